@@ -4,11 +4,8 @@
 
 only_on 4.3 programs_in_containers_are_found_watched_and_changed
 
-second_is() { # state
-    status_shows "node(\"node2\").state == \"$1\""
-}
-
 case_programs_in_containers_are_found_watched_and_changed() {
+    local SECOND=rabbit@rabbit-node2
     "$LAB" contain rabbit-node2
     RMQTOP_PASSWORD=$(< "$LAB_STATE/password")
     export RMQTOP_PASSWORD
@@ -22,7 +19,7 @@ case_programs_in_containers_are_found_watched_and_changed() {
     rmqtop run stop-node "$SECOND" --execute --confirm "$SECOND"
     expect_code 0
     expect "the container has ended" [ "$(inside rabbit-node2 podman inspect --format '{{.State.Status}}' mq)" = exited ]
-    expect "it is down" second_is down
+    expect "it is down" status_shows 'node("node2").state == "down"'
     rmqtop run start-node "$SECOND" --execute
     expect_code 0
 
