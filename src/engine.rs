@@ -118,6 +118,9 @@ impl Engine {
         // Slow questions come first: other answers would be old by the time they are finished.
         let mut model = self.survey(|kind| asks.contains(&kind)).await;
         let others = |kind: SourceKind| {
+            if kind == SourceKind::Depths {
+                return runbook::counts_messages(action);
+            }
             kind.spec().scope != Scope::Client
                 && matches!(kind.spec().demand, Demand::Always | Demand::Plans)
                 && !asks.contains(&kind)

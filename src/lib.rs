@@ -41,7 +41,7 @@
 //! - A new **source** is a row in `model/source.rs`. If a script on the host answers it, the script
 //!   and its parser are a file in `model/source/`, like `cookie.rs`; otherwise a file in `sources/`
 //!   queries it.
-//! - A new **pane** is a file in `view/pane/` and its line in `view::pane::PANES`; `queues.rs` is
+//! - A new **pane** is a file in `view/pane/` and its line in `view::pane::PANES`; `channels.rs` is
 //!   the one to copy. A new kind of thing in its list is a variant of `Subject`.
 //! - A new **runbook** is a file in `runbook/` with its row and its planner (copy
 //!   `runbook/rename_cluster.rs`), a variant of `action::Action`, and its line in `Runbook::spec`.

@@ -292,6 +292,12 @@ pub fn reads_queues(action: &Action) -> bool {
     action.spec().asks.contains(&Ask::Queues)
 }
 
+/// Whether a plan of `action` says how many messages are lost, however many queues there are.
+pub fn counts_messages(action: &Action) -> bool {
+    let may_lose = action.tier() == Tier::Destroy || matches!(action, Action::PolicySet { .. });
+    may_lose && reads_queues(action)
+}
+
 /// The single things about which a plan of `action` asks.
 pub fn looks_into(action: &Action) -> Vec<Subject> {
     let (vhost, queues) = if let Action::QueueMove {

@@ -28,7 +28,7 @@ pub trait List: fmt::Debug + Sync {
     /// What is only asked for while it is on screen.
     fn asks(&self, app: &App) -> Option<SourceKind>;
     /// What the list is about, if that is only asked for while it is on screen.
-    fn about(&self) -> Option<Subject>;
+    fn about(&self, app: &App) -> Option<Subject>;
     /// The pane that `enter` opens from the details of a row, with what belongs to it.
     fn leads_to(&self) -> Option<&'static str>;
     /// Where new rows appear.
@@ -251,7 +251,7 @@ impl Choice {
     /// Whether it needs the values of this column.
     pub fn uses(&self, column: &str) -> bool {
         let is_sorted = self.sorting.is_some_and(|it| it.column == column);
-        let filtered = self.filter.split_once(':');
+        let filtered = self.filter.trim_start_matches('!').split_once(':');
         is_sorted || filtered.is_some_and(|(name, _)| name.trim().eq_ignore_ascii_case(column))
     }
 }

@@ -343,7 +343,7 @@ impl App {
         });
         let is_asked = |thing: &&Subject| SourceKind::iter().any(|kind| kind.is_about(thing));
         let thing = details.filter(is_asked).cloned();
-        let thing = thing.or_else(|| self.pane().list.about());
+        let thing = thing.or_else(|| self.pane().list.about(self));
         if thing == self.looked_into {
             return None;
         }

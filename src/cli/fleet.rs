@@ -143,7 +143,7 @@ async fn watch(
             }
         }
     };
-    end.run_until_cancelled(looks).await;
+    end.run_until_cancelled(Box::pin(looks)).await;
     engine.close();
 }
 

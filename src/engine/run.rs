@@ -226,7 +226,7 @@ impl Task {
             };
             Ok((prepared, model))
         };
-        let (prepared, model) = unless_stopped(&control, preparing).await?;
+        let (prepared, model) = unless_stopped(&control, Box::pin(preparing)).await?;
         let Prepared {
             lock,
             mut journal,

@@ -27,6 +27,7 @@ use super::host::{AddressReport, CanaryReport, NameReport, ServiceReport};
 use super::impact::QuorumVerdict;
 use super::log::{LogPage, Logs};
 use super::name::VhostName;
+use super::queue::depths::{Sweep, SweptBy};
 use super::queue::deserted::DesertedQueues;
 use super::queue::report::QueueReport;
 use super::reading::{ByHost, OfFew, Reading};
@@ -42,7 +43,7 @@ use packages::PackageReport;
 use serde::{Deserialize, Serialize};
 use settings::SettingsReport;
 use strum::EnumCount;
-use usual::{CANARY, CLIENTS, CLUSTER, DAEMONS, FILES, NODE, SSH, secs};
+use usual::{CANARY, CLIENTS, CLUSTER, DAEMONS, FILES, NODE, SSH, THING, secs};
 
 /// The answer of a source. Without its content it is the kind of question, `SourceKind`.
 #[derive(
@@ -76,8 +77,12 @@ pub enum Payload {
     Alarms(Vec<Alarm>),
     /// Everything from `/api/queues`.
     Queues(QueuePage),
-    /// How many messages each queue has, from `/api/queues` with nothing but these totals.
-    Depths(QueuePage),
+    /// How many messages each queue has, from the Prometheus plugin or else from `/api/queues`.
+    Depths(Sweep),
+    /// Every figure of very many queues, from `/api/queues` with statistics.
+    Statistics(QueuePage),
+    /// The queues on screen out of very many, each from `/api/queues/VHOST/NAME`.
+    OnScreen(QueuePage),
     /// One queue with its consumers and bindings, from `/api/queues/VHOST/NAME`.
     Queue(Box<QueueReport>),
     /// Who uses the memory of a node, and its plugins, from `/api/nodes/NAME?memory=true`.
@@ -160,8 +165,12 @@ pub struct Readings {
     pub deserted: DesertedQueues,
     /// Whether there are too many queues for their list to say how many messages each has.
     pub counts_apart: bool,
-    /// How many queues were counted when somebody last wanted to know their messages.
-    pub depths: Reading<usize>,
+    /// Who counted the messages of very many queues, when somebody last wanted to know them.
+    pub depths: Reading<SweptBy>,
+    /// The same for their other figures.
+    pub statistics: Reading<SweptBy>,
+    /// The queues that were last on screen, out of very many.
+    pub on_screen: Reading<QueuePage>,
     /// The queues that somebody last looked at, or changed.
     pub queue: OfFew<Box<QueueReport>, 64>,
     /// The node that somebody last looked into.
@@ -225,19 +234,15 @@ pub struct Readings {
 }
 
 /// Every source; add new ones here.
+#[rustfmt::skip]
 static SOURCES: [SourceSpec; SourceKind::COUNT] = [
     SourceSpec {
-        kind: SourceKind::Management,
-        demand: Demand::Always,
-        interval: secs(5),
-        silence: Some(System::Api),
+        kind: SourceKind::Management, demand: Demand::Always, interval: secs(5), silence: Some(System::Api),
         keep: |known, seen| seen.keep(&mut known.brokers, Payload::try_as_management),
         ..NODE
     },
     SourceSpec {
-        kind: SourceKind::Totals,
-        interval: secs(5),
-        fresh: secs(30),
+        kind: SourceKind::Totals, interval: secs(5), fresh: secs(30),
         keep: |known, seen| seen.keep(&mut known.totals, Payload::try_as_totals),
         ..CLUSTER
     },
@@ -247,58 +252,46 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         ..CLUSTER
     },
     SourceSpec {
-        kind: SourceKind::Alarms,
-        interval: secs(15),
-        fresh: secs(45),
+        kind: SourceKind::Alarms, interval: secs(15), fresh: secs(45),
         keep: |known, seen| seen.keep(&mut known.alarm_check, Payload::try_as_alarms),
         ..CLUSTER
     },
+    // 100,000 queues are 30 MB.
+    // Long lists are polled rarely, to spare the broker.
     SourceSpec {
-        kind: SourceKind::Queues,
-        cost: Cost::Listing,
-        interval: secs(5),
-        // 100,000 queues are 30 MB.
-        limit: secs(25),
-        // Long lists are polled rarely, to spare the broker.
-        fresh: secs(75),
+        kind: SourceKind::Queues, cost: Cost::Listing, interval: secs(5), limit: secs(25), fresh: secs(75),
         keep: |known, seen| known.keep_queues(seen),
         ..CLUSTER
     },
+    // Without Prometheus every queue is asked: 11 s for 100,000 (`rabbit_mgmt_db:collect_info_all`).
     SourceSpec {
-        kind: SourceKind::Depths,
-        // Every queue process is asked: 11 s for 100,000 (`rabbit_mgmt_db:collect_info_all`).
-        interval: secs(30),
-        limit: secs(60),
-        fresh: secs(300),
+        kind: SourceKind::Depths, interval: secs(30), limit: secs(60), fresh: secs(300),
         keep: |known, seen| known.keep_depths(seen),
         ..CLIENTS
     },
     SourceSpec {
+        kind: SourceKind::Statistics, interval: secs(60), limit: secs(120), fresh: secs(1200),
+        keep: |known, seen| known.keep_statistics(seen),
+        ..CLIENTS
+    },
+    SourceSpec {
+        kind: SourceKind::OnScreen,
+        keep: |known, seen| seen.keep(&mut known.on_screen, Payload::try_as_on_screen),
+        ..THING
+    },
+    SourceSpec {
         kind: SourceKind::Queue,
-        scope: Scope::Thing,
-        demand: Demand::Looking,
-        interval: secs(5),
-        fresh: secs(30),
-        silence: None,
         keep: |known, seen| seen.keep(&mut known.queue, Payload::try_as_queue),
-        ..CLUSTER
+        ..THING
     },
     SourceSpec {
-        kind: SourceKind::Inside,
-        scope: Scope::Thing,
-        demand: Demand::Looking,
-        interval: secs(15),
-        fresh: secs(60),
-        silence: None,
+        kind: SourceKind::Inside, interval: secs(15), fresh: secs(60),
         keep: |known, seen| seen.keep(&mut known.inside, Payload::try_as_inside),
-        ..CLUSTER
+        ..THING
     },
+    // Their pane says why it is empty: some need a plugin, and some a user who may change things.
     SourceSpec {
-        kind: SourceKind::Resources,
-        scope: Scope::Thing,
-        interval: secs(15),
-        // Their pane says why it is empty: some need a plugin, and some a user who may change things.
-        silence: None,
+        kind: SourceKind::Resources, scope: Scope::Thing, interval: secs(15), silence: None,
         keep: |known, seen| seen.keep(&mut known.resources, Payload::try_as_resources),
         ..CLIENTS
     },
@@ -318,41 +311,27 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         ..CLUSTER
     },
     SourceSpec {
-        kind: SourceKind::OperatorPolicies,
-        interval: secs(15),
-        keep: |known, seen| {
-            seen.keep(
-                &mut known.operator_policies,
-                Payload::try_as_operator_policies,
-            );
-        },
+        kind: SourceKind::OperatorPolicies, interval: secs(15),
+        keep: |known, seen| seen.keep(&mut known.operator_policies, Payload::try_as_operator_policies),
         ..CLIENTS
     },
     SourceSpec {
-        kind: SourceKind::User,
-        demand: Demand::Runbooks,
-        silence: None,
+        kind: SourceKind::User, demand: Demand::Runbooks, silence: None,
         keep: |known, seen| seen.keep(&mut known.user, Payload::try_as_user),
         ..CLUSTER
     },
     SourceSpec {
-        kind: SourceKind::Deprecated,
-        demand: Demand::Runbooks,
-        silence: None,
+        kind: SourceKind::Deprecated, demand: Demand::Runbooks, silence: None,
         keep: |known, seen| seen.keep(&mut known.deprecated, Payload::try_as_deprecated),
         ..CLUSTER
     },
     SourceSpec {
-        kind: SourceKind::PolicyView,
-        cost: Cost::Listing,
-        limit: secs(25),
-        fresh: secs(40),
+        kind: SourceKind::PolicyView, cost: Cost::Listing, limit: secs(25), fresh: secs(40),
         keep: |known, seen| seen.keep(&mut known.policy_views, Payload::try_as_policy_view),
         ..NODE
     },
     SourceSpec {
-        kind: SourceKind::QuorumCritical,
-        demand: Demand::Plans,
+        kind: SourceKind::QuorumCritical, demand: Demand::Plans,
         keep: |known, seen| seen.keep(&mut known.quorum, Payload::try_as_quorum_critical),
         ..NODE
     },
@@ -362,56 +341,37 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         ..NODE
     },
     SourceSpec {
-        kind: SourceKind::NodeStatus,
-        limit: secs(30),
-        silence: Some(System::Node),
+        kind: SourceKind::NodeStatus, limit: secs(30), silence: Some(System::Node),
         keep: |known, seen| seen.keep(&mut known.statuses, Payload::try_as_node_status),
         ..SSH
     },
     SourceSpec {
-        kind: SourceKind::Contents,
-        limit: secs(30),
-        silence: None,
+        kind: SourceKind::Contents, limit: secs(30), silence: None,
         keep: |known, seen| seen.keep(&mut known.contents, Payload::try_as_contents),
         ..SSH
     },
     SourceSpec {
-        kind: SourceKind::NodeFiles,
-        script: Some(files::SCRIPT),
+        kind: SourceKind::NodeFiles, script: Some(files::SCRIPT),
         keep: |known, seen| seen.keep(&mut known.files, Payload::try_as_node_files),
         ..SSH
     },
     SourceSpec {
-        kind: SourceKind::Haproxy,
-        scope: Scope::Balancer,
-        demand: Demand::Always,
-        interval: secs(3),
-        limit: secs(8),
-        fresh: secs(10),
-        silence: Some(System::Haproxy),
+        kind: SourceKind::Haproxy, scope: Scope::Balancer, demand: Demand::Always, interval: secs(3), limit: secs(8), fresh: secs(10), silence: Some(System::Haproxy),
         keep: |known, seen| seen.keep(&mut known.balancers, Payload::try_as_haproxy),
         ..NODE
     },
     SourceSpec {
-        kind: SourceKind::Vip,
-        scope: Scope::Address,
-        demand: Demand::Always,
-        cost: Cost::Little,
-        interval: secs(1),
-        limit: secs(4),
-        fresh: secs(8),
+        kind: SourceKind::Vip, scope: Scope::Address, demand: Demand::Always, cost: Cost::Little, interval: secs(1), limit: secs(4), fresh: secs(8),
         keep: |known, seen| seen.keep(&mut known.addresses, Payload::try_as_vip),
         ..SSH
     },
     SourceSpec {
-        kind: SourceKind::Services,
-        scope: Scope::Host,
+        kind: SourceKind::Services, scope: Scope::Host,
         keep: |known, seen| seen.keep(&mut known.services, Payload::try_as_services),
         ..DAEMONS
     },
     SourceSpec {
-        kind: SourceKind::Keepalived,
-        scope: Scope::Keepalived,
+        kind: SourceKind::Keepalived, scope: Scope::Keepalived,
         keep: |known, seen| seen.keep(&mut known.vrrp, Payload::try_as_keepalived),
         ..DAEMONS
     },
@@ -421,21 +381,17 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         ..CANARY
     },
     SourceSpec {
-        kind: SourceKind::DirectCanary,
-        silence: Some(System::Broker),
+        kind: SourceKind::DirectCanary, silence: Some(System::Broker),
         keep: |known, seen| seen.keep(&mut known.direct_canaries, Payload::try_as_direct_canary),
         ..CANARY
     },
     SourceSpec {
-        kind: SourceKind::Names,
-        demand: Demand::Looking,
-        interval: secs(30),
+        kind: SourceKind::Names, demand: Demand::Looking, interval: secs(30),
         keep: |known, seen| seen.keep(&mut known.names, Payload::try_as_names),
         ..SSH
     },
     SourceSpec {
-        kind: SourceKind::Cookie,
-        script: Some(cookie::SCRIPT),
+        kind: SourceKind::Cookie, script: Some(cookie::SCRIPT),
         keep: |known, seen| seen.keep(&mut known.cookies, Payload::try_as_cookie),
         ..SSH
     },
@@ -445,52 +401,32 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         ..SSH
     },
     SourceSpec {
-        kind: SourceKind::Machine,
-        scope: Scope::Host,
-        demand: Demand::Looking,
-        cost: Cost::Little,
-        interval: secs(10),
-        fresh: secs(40),
-        script: Some(machine::SCRIPT),
+        kind: SourceKind::Machine, scope: Scope::Host, demand: Demand::Looking, cost: Cost::Little, interval: secs(10), fresh: secs(40), script: Some(machine::SCRIPT),
         keep: |known, seen| seen.keep(&mut known.machines, Payload::try_as_machine),
         ..SSH
     },
     SourceSpec {
-        kind: SourceKind::Packages,
-        limit: secs(30),
-        script: Some(packages::SCRIPT),
+        kind: SourceKind::Packages, limit: secs(30), script: Some(packages::SCRIPT),
         keep: |known, seen| seen.keep(&mut known.packages, Payload::try_as_packages),
         ..FILES
     },
     SourceSpec {
-        kind: SourceKind::ConfigCheck,
-        script: Some(config_check::SCRIPT),
+        kind: SourceKind::ConfigCheck, script: Some(config_check::SCRIPT),
         keep: |known, seen| seen.keep(&mut known.config_checks, Payload::try_as_config_check),
         ..FILES
     },
     SourceSpec {
-        kind: SourceKind::ConfigFiles,
-        demand: Demand::Looking,
-        interval: secs(30),
-        script: Some(config_files::SCRIPT),
+        kind: SourceKind::ConfigFiles, demand: Demand::Looking, interval: secs(30), script: Some(config_files::SCRIPT),
         keep: |known, seen| seen.keep(&mut known.config_files, Payload::try_as_config_files),
         ..FILES
     },
     SourceSpec {
-        kind: SourceKind::Settings,
-        demand: Demand::Looking,
-        interval: secs(30),
-        script: Some(settings::SCRIPT),
+        kind: SourceKind::Settings, demand: Demand::Looking, interval: secs(30), script: Some(settings::SCRIPT),
         keep: |known, seen| seen.keep(&mut known.settings, Payload::try_as_settings),
         ..FILES
     },
     SourceSpec {
-        kind: SourceKind::Logs,
-        scope: Scope::Host,
-        demand: Demand::Looking,
-        cost: Cost::Little,
-        interval: secs(2),
-        script: Some(logs::SCRIPT),
+        kind: SourceKind::Logs, scope: Scope::Host, demand: Demand::Looking, cost: Cost::Little, interval: secs(2), script: Some(logs::SCRIPT),
         keep: |known, seen| known.logs.keep(seen),
         ..SSH
     },

@@ -59,6 +59,8 @@ pub enum Subject {
         /// Its name.
         name: QueueName,
     },
+    /// Some queues out of very many: those on screen.
+    Queues(Vec<(VhostName, QueueName)>),
     /// All resources of one kind.
     Resources(Resource),
     /// One of them.
@@ -129,6 +131,7 @@ impl Subject {
             Self::Connection(name) | Self::Channel(name) | Self::Resource { name, .. } => {
                 name.to_string()
             }
+            Self::Queues(some) => format!("{} queues", some.len()),
             Self::Resources(kind) => kind.spec().name.to_owned(),
             Self::Message(number) => number.to_string(),
             Self::LogEntry { text, .. } => text.to_string(),
@@ -196,6 +199,7 @@ impl fmt::Display for Subject {
             Self::Clients
             | Self::Node(_)
             | Self::Host(_)
+            | Self::Queues(_)
             | Self::Resources(_)
             | Self::Resource { .. } => f.write_str(&self.name()),
         }

@@ -126,6 +126,17 @@ impl Client {
         Self::new(trust, page.login, None, limits)
     }
 
+    /// For another port of the host of `home`: reached the same way, but without the login.
+    pub(crate) fn beside(&self, home: &str, url: &str) -> Self {
+        let ca_file = self.trust.ca_file.clone();
+        let page = Page {
+            ca_file,
+            login: None,
+        };
+        let way = self.way(home).map(|way| (url.to_owned(), way.clone()));
+        Self::for_page(url, page, self.limits).by(way)
+    }
+
     fn new(trust: Trust, login: Option<Login>, whoami: Option<String>, limits: Limits) -> Self {
         Self {
             trust,

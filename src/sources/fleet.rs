@@ -15,7 +15,7 @@ use super::host::Services;
 use super::keepalived::Keepalived;
 use super::management::{
     AllOf, Api, ClusterView, InsideNode, NodeView, OneNode, OneQueue, PolicyCheck, QuorumCheck,
-    ThingView, VirtualHostCheck,
+    SomeQueues, ThingView, VirtualHostCheck,
 };
 use super::names::NamesOnHost;
 use super::poller;
@@ -296,6 +296,8 @@ impl Fleet {
         if let Subject::Queue { vhost, name } = thing {
             let (vhost, name) = (vhost.clone(), name.clone());
             vec![Arc::new(ThingView::new(api, OneQueue { vhost, name }))]
+        } else if let Subject::Queues(some) = thing {
+            vec![Arc::new(ThingView::new(api, SomeQueues(some.clone())))]
         } else if let Subject::Node(node) = thing {
             vec![Arc::new(ThingView::new(api, InsideNode(node.clone())))]
         } else if let Subject::Resources(kind) = thing {

@@ -10,6 +10,7 @@ mod fixtures;
 mod inside;
 mod lists;
 mod policies;
+mod prometheus;
 mod queue;
 mod resource;
 mod rows;
@@ -22,7 +23,7 @@ pub(crate) use checks::{QuorumCheck, VirtualHostCheck};
 pub(crate) use cluster::{ClusterView, ThingView};
 pub(crate) use inside::InsideNode;
 pub(crate) use policies::PolicyCheck;
-pub(crate) use queue::OneQueue;
+pub(crate) use queue::{OneQueue, SomeQueues};
 pub(crate) use resource::AllOf;
 
 use super::AskOne;

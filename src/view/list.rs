@@ -51,13 +51,18 @@ pub trait Listing: fmt::Debug + Sync + Sized + 'static {
         Self::ASKS
     }
 
+    /// What is drawn for a row: something newer may be known of the few on screen.
+    fn latest<'r, 'a>(row: &'r Self::Row<'a>, _scene: &Scene<'r>) -> &'r Self::Row<'a> {
+        row
+    }
+
     /// The depth of a row in a tree.
     fn depth(_row: &Self::Row<'_>) -> usize {
         0
     }
 
     /// What the list is about, if that is only asked for while it is on screen.
-    fn about() -> Option<Subject> {
+    fn about(_app: &App) -> Option<Subject> {
         None
     }
 
@@ -118,8 +123,8 @@ impl<L: Listing> List for L {
         <L as Listing>::asks(app)
     }
 
-    fn about(&self) -> Option<Subject> {
-        L::about()
+    fn about(&self, app: &App) -> Option<Subject> {
+        <L as Listing>::about(app)
     }
 
     fn leads_to(&self) -> Option<&'static str> {

@@ -1,6 +1,6 @@
 //! Owns the table of panes. Each describes itself in a file of its own: its key and title, its
 //! lists with their columns, what `enter` shows for a row, and how it is drawn. To add one, copy
-//! `queues`.
+//! `channels`.
 
 pub mod channels;
 pub mod connections;
@@ -214,7 +214,7 @@ fn aged<T>(scene: &Scene<'_>, list: &Reading<T>, kind: SourceKind) -> Vec<Span<'
         if scene.app.is_in_past() {
             format!("  as they were {age} earlier")
         } else {
-            format!("  as of {age} ago")
+            format!("  listed {age} ago")
         }
     });
     words

@@ -136,6 +136,11 @@ impl<'a> Scene<'a> {
         vec![self.figure(count.map(format::count))]
     }
 
+    /// The same for a rate per second.
+    pub fn rate(&self, rate: Option<f64>) -> Vec<Span<'static>> {
+        vec![self.figure(rate.map(format::rate))]
+    }
+
     /// A word from outside as a cell, or a sign that it is missing.
     pub fn word(&self, role: Role, word: Option<impl Into<String>>) -> Vec<Span<'static>> {
         vec![match word {

@@ -7,6 +7,7 @@ use super::paint::{self, Focused};
 use super::scene::Scene;
 use super::text;
 use super::theme::Role;
+use crate::app::App;
 use crate::app::list::{Choice, Heading, Order, Sorting, Value};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -162,6 +163,23 @@ pub fn first_shown(total: usize, selected: usize, height: usize) -> usize {
         .min(total.saturating_sub(height))
 }
 
+/// The rows on screen of a list that fills its pane, by their position in the data. A few more on both
+/// sides keep the answer the same for several steps of the cursor.
+pub fn around<L: Listing>(app: &App) -> impl Iterator<Item = usize> {
+    const STEP: usize = 8;
+    let (state, (width, height)) = (app.state_of(L::ID), app.size());
+    let [_, pane, _] = super::regions(Rect::new(0, 0, width, height));
+    // Below the title and the headings.
+    let height = usize::from(paint::below(pane, 2).height);
+    let first = first_shown(state.in_view(), state.selected(), height) / STEP * STEP;
+    state
+        .index()
+        .iter()
+        .skip(first)
+        .take(height + STEP - 1)
+        .copied()
+}
+
 /// What is said of a list of `things` if the operator's choice leaves none of them to show.
 pub fn none_left(things: &str, choice: &Choice) -> String {
     if choice.filter.is_empty() {
@@ -181,7 +199,9 @@ pub fn draw<L: Listing>(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let first = first_shown(state.in_view(), selected, height);
     let rows = L::rows(scene.app, scene.at);
     let on_screen = state.index().iter().skip(first).take(height);
-    let shown: Vec<&L::Row<'_>> = on_screen.filter_map(|row| rows.get(*row)).collect();
+    let shown: Vec<&L::Row<'_>> = on_screen
+        .filter_map(|row| Some(L::latest(rows.get(*row)?, scene)))
+        .collect();
     let all = L::COLUMNS.iter();
     let columns = all.filter(|column| !state.columns.is_hidden(column.id));
     let columns = state

@@ -6,9 +6,10 @@ use super::stage::{Stage, shows};
 use insta::assert_snapshot;
 use rmqtop::app::availability::Availability;
 use rmqtop::app::effect::Effect;
-use rmqtop::model::broker::{QueueFacts, QueueFigures, QueuePage, QueueType};
+use rmqtop::model::broker::{QueueFacts, QueueFigures, QueuePage, QueueRow, QueueType};
 use rmqtop::model::name::{QueueName, VhostName};
 use rmqtop::model::observation::{FailureKind, Payload, SourceFailure, SourceKind};
+use rmqtop::model::queue::depths::{Sweep, SweptBy};
 use rmqtop::model::queue::report::{Binding, Consumer, QueueReport};
 use rmqtop::model::subject::Subject;
 use rmqtop::model::text::Shown;
@@ -242,28 +243,86 @@ fn an_action_is_for_every_queue_that_is_marked() {
     assert!(!stage.text(120, 40).contains("marked"));
 }
 
-/// For very many queues the list has no message counts; sorting by messages requests them.
-#[test]
-fn sorting_very_many_queues_by_their_messages_has_them_counted() {
-    let mut many = page();
-    many.exist = Some(5000);
-    for row in &mut many.rows {
-        row.count(QueueFigures::default());
-    }
+/// Very many queues, listed without figures.
+fn many(count: u64) -> Scene {
+    let row = |at| QueueRow::new(QueueName::new(&format!("q{at:06}")), QueueFacts::default());
     let mut scene = Scene::healthy("4.0.5");
-    scene.sees(0, Payload::Queues(many));
+    let page = QueuePage {
+        exist: Some(count),
+        total: Some(count),
+        rows: (0..count).map(row).collect(),
+        ..QueuePage::default()
+    };
+    scene.sees(0, Payload::Queues(page));
+    scene
+}
+
+fn with_ready(queues: &[(&str, u64)]) -> QueuePage {
+    let row = |(name, ready): &(&str, u64)| {
+        let figures = QueueFigures {
+            ready: Some(*ready),
+            ..QueueFigures::default()
+        };
+        QueueRow::new(QueueName::new(name), QueueFacts::default()).counted(figures)
+    };
+    QueuePage {
+        rows: queues.iter().map(row).collect(),
+        ..QueuePage::default()
+    }
+}
+
+#[test]
+fn of_very_many_queues_only_those_on_screen_are_asked_for() {
+    let mut stage = Stage::on(&many(100_000));
+    stage.draw(200, 50);
+    for key in ["3", "pagedown", "pagedown", "shift-g"] {
+        let effects = stage.press(key);
+        let [Effect::LookInto(Some(Subject::Queues(asked)))] = effects.as_slice() else {
+            panic!("{key}: {effects:?}");
+        };
+        let text = stage.body(200, 50);
+        let shown = asked.iter().filter(|(_, name)| text.contains(name.0.raw()));
+        assert_eq!(shown.count(), text.matches("q0").count(), "{text}");
+        assert!(asked.len() < 60);
+    }
+    assert_eq!(stage.press("k"), []);
+    assert_eq!(stage.press("2"), [Effect::LookInto(None)]);
+}
+
+#[test]
+fn a_sweep_sorts_very_many_queues_and_newer_figures_do_not_move_them() {
+    let mut scene = many(3000);
     let mut stage = Stage::on(&scene);
-    stage.press("3");
+    let asks = |kinds: &[SourceKind]| Effect::LookAt(kinds.to_vec());
     assert!(
         stage
-            .text(120, 40)
-            .contains("sort by READY (shift-y) to count")
+            .press("3 shift-y")
+            .contains(&asks(&[SourceKind::Depths]))
     );
-    let asked = Effect::LookAt(vec![SourceKind::Depths]);
-    assert!(stage.press("shift-y").contains(&asked));
-    scene.sees(0, Payload::Depths(page()));
+    shows(&stage.text(120, 40), &[&["counting all queues"]]);
+    let page = with_ready(&[("q000007", 555), ("q002999", 777)]);
+    scene.sees(
+        0,
+        Payload::Depths(Sweep {
+            by: SweptBy::Prometheus,
+            page,
+        }),
+    );
+    scene.sees(0, Payload::OnScreen(with_ready(&[("q000007", 888)])));
     stage.shows(&scene);
-    assert_eq!(names(&stage), ["paid", "mail", "orders", "new"]);
-    assert!(stage.text(120, 40).contains("messages as of"));
-    assert!(stage.press("shift-q").contains(&Effect::LookAt(Vec::new())));
+    assert_eq!(names(&stage)[..2], ["q002999", "q000007"]);
+    shows(
+        &stage.text(120, 40),
+        &[
+            &["all counted 2s ago by Prometheus"],
+            &["q002999", "777"],
+            &["q000007", "888"],
+        ],
+    );
+    assert!(
+        stage
+            .press("shift-c")
+            .contains(&asks(&[SourceKind::Statistics]))
+    );
+    assert!(stage.press("shift-q").contains(&asks(&[])));
 }

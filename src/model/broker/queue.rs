@@ -66,7 +66,7 @@ pub struct QueueFacts {
 }
 
 /// The figures of a queue.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 pub struct QueueFigures {
     /// Messages copied so far, while mirrors are being synchronised.
     pub synced: Option<u64>,
@@ -78,16 +78,29 @@ pub struct QueueFigures {
     pub unacknowledged: Option<u64>,
     /// Consumers.
     pub consumers: Option<u64>,
+    /// The share of the time, from 0 to 1, in which a consumer could take a message at once;
+    /// `None` without consumers.
+    pub capacity: Option<f64>,
+    /// The bytes of all message bodies.
+    pub bytes: Option<u64>,
+    /// Messages per second from publishers.
+    pub published: Option<f64>,
+    /// Messages per second to consumers.
+    pub delivered: Option<f64>,
 }
 
-/// The shared figures of an empty queue if only messages are counted: in a long list, most queues
-/// are empty.
-static EMPTY: LazyLock<Arc<QueueFigures>> = LazyLock::new(|| {
-    Arc::new(QueueFigures {
-        messages: Some(0),
-        ready: Some(0),
-        unacknowledged: Some(0),
-        ..QueueFigures::default()
+/// The shared figures of an unused queue, without statistics and with them: in a long list, most
+/// queues are empty.
+static EMPTY: LazyLock<[Arc<QueueFigures>; 2]> = LazyLock::new(|| {
+    [None, Some(0)].map(|none| {
+        Arc::new(QueueFigures {
+            messages: Some(0),
+            ready: Some(0),
+            unacknowledged: Some(0),
+            consumers: none,
+            bytes: none,
+            ..QueueFigures::default()
+        })
     })
 });
 
@@ -112,15 +125,15 @@ impl QueueRow {
     pub fn count(&mut self, figures: QueueFigures) {
         self.figures = if figures == QueueFigures::default() {
             None
-        } else if figures == **EMPTY {
-            Some(Arc::clone(&EMPTY))
+        } else if let Some(empty) = EMPTY.iter().find(|empty| ***empty == figures) {
+            Some(Arc::clone(empty))
         } else {
             Some(Arc::new(figures))
         };
     }
 
     /// Takes over the figures of `other`.
-    pub(in crate::model) fn count_like(&mut self, other: &Self) {
+    pub fn count_like(&mut self, other: &Self) {
         self.figures.clone_from(&other.figures);
     }
 

@@ -1,14 +1,37 @@
-//! Owns the message counts of very many queues. Their list leaves the counts out, because they take
-//! the broker seconds. Counts that somebody asked for stay in the list until the next count.
+//! Owns the figures of very many queues. Their list leaves the figures out, because they take the
+//! broker seconds. Those of a sweep stay in the list until the next sweep; those of the queues on screen
+//! are newer, and are kept apart so that the order of the rows stands still.
 
 use super::deserted;
-use crate::model::broker::{QueuePage, QueueRow};
-use crate::model::observation::{Observation, Payload};
+use crate::model::broker::{QueueFigures, QueuePage, QueueRow};
+use crate::model::freshness_limit;
+use crate::model::moment::Moment;
+use crate::model::observation::{Observation, Payload, SourceKind};
 use crate::model::source::Readings;
+use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 
 /// Up to this many queues are listed with their statistics, in a fraction of a second.
 pub const FEW: u64 = 2000;
+
+/// The messages of all queues, counted on purpose.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Sweep {
+    /// Who counted.
+    pub by: SweptBy,
+    /// The queues, in any order. A former leader may still report one too.
+    pub page: QueuePage,
+}
+
+/// Who counted the messages of all queues.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::Display)]
+pub enum SweptBy {
+    /// The Prometheus plugin of each node.
+    Prometheus,
+    /// The management API.
+    #[strum(to_string = "the API")]
+    Api,
+}
 
 impl Readings {
     /// Keeps a list of queues. If it does not count their messages, those counted before stay.
@@ -19,20 +42,66 @@ impl Readings {
             }
             self.counts_apart = page.exist.max(page.total) > Some(FEW) && !page.is_counted();
             if let Some(before) = self.queues.last().filter(|_| self.counts_apart) {
-                page.count_like(before);
+                page.count_like(before, QueueRow::count_like);
             }
         }
         seen.keep(&mut self.queues, Payload::try_as_queues);
     }
 
-    /// Adds the messages of all queues to their list.
+    /// Adds the messages of all queues to their list. Their other figures stay while they are fresh.
     pub(in crate::model) fn keep_depths(&mut self, seen: Observation) {
-        if let Ok(Payload::Depths(counted)) = &seen.outcome {
-            self.queues.amend(|page| page.count_like(counted));
+        if !self.counts_apart && seen.outcome.is_ok() {
+            return;
         }
-        let queues = |payload: Payload| Some(payload.try_as_depths()?.rows.len());
-        seen.keep(&mut self.depths, queues);
+        if let Ok(Payload::Depths(sweep)) = &seen.outcome {
+            let limit = freshness_limit(SourceKind::Statistics);
+            let copy = if self.statistics.current(seen.at, limit).is_some() {
+                messages_like
+            } else {
+                self.statistics.forget();
+                QueueRow::count_like
+            };
+            self.queues.amend(|page| page.count_like(&sweep.page, copy));
+        }
+        seen.keep(&mut self.depths, |it| Some(it.try_as_depths()?.by));
     }
+
+    /// Adds every figure of all queues to their list.
+    pub(in crate::model) fn keep_statistics(&mut self, seen: Observation) {
+        if let Ok(Payload::Statistics(counted)) = &seen.outcome
+            && counted.is_counted()
+        {
+            self.queues
+                .amend(|page| page.count_like(counted, QueueRow::count_like));
+            self.depths.succeed(SweptBy::Api, seen.at);
+        }
+        seen.keep(&mut self.statistics, |it| {
+            it.try_as_statistics().and(Some(SweptBy::Api))
+        });
+    }
+
+    /// A listed queue as it was just seen on screen, if it is one of very many.
+    pub fn seen_on_screen(&self, listed: &QueueRow, now: Moment) -> Option<&QueueRow> {
+        let page = self
+            .on_screen
+            .current(now, freshness_limit(SourceKind::OnScreen));
+        let mut rows = page.filter(|_| self.counts_apart)?.rows.iter();
+        rows.find(|row| is_same(row, listed) && row.is_counted())
+    }
+}
+
+fn is_same(one: &QueueRow, other: &QueueRow) -> bool {
+    one.name == other.name && one.vhost == other.vhost
+}
+
+fn messages_like(row: &mut QueueRow, counted: &QueueRow) {
+    let counted = counted.figures();
+    row.count(QueueFigures {
+        messages: counted.messages,
+        ready: counted.ready,
+        unacknowledged: counted.unacknowledged,
+        ..row.figures()
+    });
 }
 
 impl QueuePage {
@@ -41,32 +110,59 @@ impl QueuePage {
         self.rows.is_empty() || self.rows.iter().any(QueueRow::is_counted)
     }
 
-    /// Copies the figures of all queues that `other` has too.
-    fn count_like(&mut self, other: &Self) {
+    /// Copies figures from `other`. Those of a queue that it lacks become unknown.
+    fn count_like(&mut self, other: &Self, copy: fn(&mut QueueRow, &QueueRow)) {
         let mut by_name = None;
         for (place, row) in self.rows.iter_mut().enumerate() {
-            let is_it = |it: &&QueueRow| it.name == row.name && it.vhost == row.vhost;
+            let is_it = |it: &&QueueRow| {
+                is_same(it, row) && (it.leader.is_none() || it.leader == row.leader)
+            };
             // Hardly a queue comes or goes between two lists.
-            let found = other.rows.get(place).filter(is_it).or_else(|| {
-                let index = || other.rows.iter().map(|row| (row.fingerprint(), row));
-                let by_name: &HashMap<u64, &QueueRow> =
-                    by_name.get_or_insert_with(|| index().collect());
-                by_name.get(&row.fingerprint()).copied()
-            });
-            if let Some(found) = found {
-                row.count_like(found);
+            let found = other.rows.get(place).filter(is_it);
+            match found.or_else(|| by_name.get_or_insert_with(|| ByName::of(other)).find(row)) {
+                Some(found) => copy(row, found),
+                None => row.count(QueueFigures::default()),
             }
         }
     }
 }
 
+/// The rows of a list by their fingerprints.
+struct ByName<'a> {
+    last: HashMap<u64, &'a QueueRow>,
+    /// The other rows of queues that several nodes report.
+    others: HashMap<u64, Vec<&'a QueueRow>>,
+}
+
+impl<'a> ByName<'a> {
+    fn of(page: &'a QueuePage) -> Self {
+        let mut last = HashMap::with_capacity(page.rows.len());
+        let mut others: HashMap<u64, Vec<&QueueRow>> = HashMap::new();
+        for row in &page.rows {
+            if let Some(other) = last.insert(row.fingerprint(), row) {
+                others.entry(row.fingerprint()).or_default().push(other);
+            }
+        }
+        Self { last, others }
+    }
+
+    /// The row of this queue; of several, the one from its leader.
+    fn find(&self, queue: &QueueRow) -> Option<&'a QueueRow> {
+        let key = queue.fingerprint();
+        let mut others = self.others.get(&key).into_iter().flatten();
+        let led = others.find(|row| row.leader == queue.leader);
+        led.or_else(|| self.last.get(&key)).copied()
+    }
+}
+
 #[cfg(test)]
 mod tests {
+    use super::{Sweep, SweptBy};
     use crate::model::Model;
     use crate::model::broker::{QueueFacts, QueueFigures, QueuePage, QueueRow};
     use crate::model::inventory::Inventory;
     use crate::model::moment::Moment;
-    use crate::model::name::{HostName, QueueName};
+    use crate::model::name::{HostName, NodeName, QueueName};
     use crate::model::observation::{Observation, Payload, SourceId, SourceKind};
     use std::time::Duration;
 
@@ -103,10 +199,20 @@ mod tests {
         assert_eq!(sees(Payload::Queues(listed)), (true, vec![None; 3]));
         let counted = page(&[("b", Some(2)), ("c", Some(0)), ("d", Some(4))]);
         let known = vec![None, Some(2), Some(0)];
-        assert_eq!(sees(Payload::Depths(counted)), (true, known));
+        let swept = |page| {
+            Payload::Depths(Sweep {
+                by: SweptBy::Prometheus,
+                page,
+            })
+        };
+        assert_eq!(sees(swept(counted)), (true, known));
         let later = page(&[("b", None), ("new", None), ("c", None)]);
         let known = vec![Some(2), None, Some(0)];
         assert_eq!(sees(Payload::Queues(later)), (true, known));
+        // A former leader of `c` still reports it, and nobody reports `b`.
+        let mut twice = page(&[("c", Some(5)), ("c", Some(99))]);
+        twice.rows[1].facts_mut().leader = NodeName::parse("rabbit@former").ok();
+        assert_eq!(sees(swept(twice)), (true, vec![None, None, Some(5)]));
         let fewer = page(&[("b", Some(7))]);
         assert_eq!(sees(Payload::Queues(fewer)), (false, vec![Some(7)]));
     }

@@ -25,20 +25,20 @@ pub struct QueueReport {
     pub effective: Keys,
     /// Whether it is deleted after its last consumer has gone.
     pub auto_delete: Option<bool>,
-    /// The bytes of all its messages.
-    pub bytes: Option<u64>,
     /// Who consumes it; `None` if the broker keeps no statistics.
     pub consumers: Option<Vec<Consumer>>,
     /// How messages get there.
     pub bindings: Vec<Binding>,
-    /// Messages per second from publishers.
-    pub published: Option<f64>,
-    /// Messages per second to consumers.
-    pub delivered: Option<f64>,
     /// Acknowledgements per second.
     pub acknowledged: Option<f64>,
     /// How many messages it had, every `SAMPLE`, the latest last.
     pub depths: Vec<u64>,
+    /// How many messages were published to it in each `SAMPLE`, the latest last.
+    #[serde(default)]
+    pub published: Vec<u64>,
+    /// How many messages it delivered in each `SAMPLE`, the latest last.
+    #[serde(default)]
+    pub delivered: Vec<u64>,
 }
 
 impl QueueReport {

@@ -52,6 +52,7 @@ impl SourceKind {
         matches!(
             (self, thing),
             (Self::Queue, Subject::Queue { .. })
+                | (Self::OnScreen, Subject::Queues(_))
                 | (Self::Inside, Subject::Node(_))
                 | (Self::Resources, Subject::Resources(_))
         )

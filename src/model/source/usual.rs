@@ -31,6 +31,16 @@ pub(super) const CLUSTER: SourceSpec = SourceSpec {
     ..NODE
 };
 
+/// A question about one thing, while somebody looks at it.
+pub(super) const THING: SourceSpec = SourceSpec {
+    scope: Scope::Thing,
+    demand: Demand::Looking,
+    interval: secs(5),
+    fresh: secs(30),
+    silence: None,
+    ..CLUSTER
+};
+
 /// A list of clients, which may be long.
 pub(super) const CLIENTS: SourceSpec = SourceSpec {
     demand: Demand::Looking,

@@ -4,6 +4,7 @@
 use super::clients;
 use crate::sim::world::{Kind, Queue, Seats, World};
 use serde_json::{Map, Value, json};
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 /// Rows in a piece.
@@ -78,6 +79,15 @@ impl Listing {
         }
         if self.figures == Figures::All {
             row.insert("consumers".to_owned(), json!(queue.consumers));
+            row.insert("message_bytes".to_owned(), json!(queue.messages * BYTES));
+            if queue.consumers > 0 {
+                let keeps_up = queue.messages == queue.unacknowledged;
+                row.insert(
+                    "consumer_capacity".to_owned(),
+                    json!(if keeps_up { 1.0 } else { 0.6 }),
+                );
+                row.insert("message_stats".to_owned(), ready.rates(world, queue));
+            }
             ready.mirrors(queue, &mut row);
         }
         if let Some(columns) = &self.columns {
@@ -97,10 +107,6 @@ pub(super) fn one(world: &World, viewer: usize, name: &str) -> Option<Value> {
         figures: Figures::All,
     };
     let mut row = listing.columns_of(world, &Ready::new(world, viewer), queue);
-    let all: u64 = world.queues().iter().map(|queue| queue.messages).sum();
-    let traffic = world.traffic();
-    let share = queue.messages as f64 / all.max(1) as f64;
-    let rate = |whole: f64| json!({ "rate": whole * share });
     // The latest comes first.
     let samples = (0..SAMPLES).map(|ago| queue.messages * (100 - (ago * 7) % 23) / 100);
     let samples: Vec<Value> = samples.map(|count| json!({ "sample": count })).collect();
@@ -109,16 +115,7 @@ pub(super) fn one(world: &World, viewer: usize, name: &str) -> Option<Value> {
             "arguments".to_owned(),
             json!({ "x-queue-type": queue.kind.to_string() }),
         ),
-        ("message_bytes".to_owned(), json!(queue.messages * BYTES)),
         ("messages_details".to_owned(), json!({ "samples": samples })),
-        (
-            "message_stats".to_owned(),
-            json!({
-                "publish_details": rate(traffic.published),
-                "deliver_get_details": rate(traffic.delivered),
-                "ack_details": rate(traffic.acknowledged),
-            }),
-        ),
         (
             "consumer_details".to_owned(),
             Value::Array(clients::consumers(world, place, queue)),
@@ -145,6 +142,8 @@ struct Ready {
     current: Seats,
     drained: Seats,
     reports_minority: bool,
+    /// The consumers of all queues, once somebody needs them.
+    consumers: OnceCell<f64>,
 }
 
 impl Ready {
@@ -158,9 +157,31 @@ impl Ready {
             seen: world.seen_by(viewer),
             current: world.current_for(viewer),
             drained: world.drained(),
+            consumers: OnceCell::new(),
             // Up to 3.12 a quorum queue without a majority is reported as running.
             reports_minority: !world.release().has_mirrors(),
         }
+    }
+
+    /// A queue has as much of the traffic as it has of the consumers.
+    fn rates(&self, world: &World, queue: &Queue) -> Value {
+        let all = || {
+            world
+                .queues()
+                .iter()
+                .map(|queue| f64::from(queue.consumers))
+                .sum()
+        };
+        let share = f64::from(queue.consumers) / self.consumers.get_or_init(all);
+        let (traffic, rate) = (
+            world.traffic(),
+            |whole: f64| json!({ "rate": whole * share }),
+        );
+        json!({
+            "publish_details": rate(traffic.published),
+            "deliver_get_details": rate(traffic.delivered),
+            "ack_details": rate(traffic.acknowledged),
+        })
     }
 
     fn names(&self, seats: Seats) -> Vec<&str> {

@@ -18,8 +18,8 @@ use tokio::time::timeout;
 
 /// A path that a node answers by itself.
 const OWN_WORD: &str = "whoami";
-/// A page of 500 rows is far below 1 MB; anything above this is not an answer to our question.
-const BODY_LIMIT: usize = 64 << 20;
+/// 100,000 queues with statistics are about 60 MB; anything above this is not an answer to our question.
+const BODY_LIMIT: usize = 128 << 20;
 
 /// The management API of all nodes of a cluster.
 #[derive(Debug)]
@@ -31,6 +31,8 @@ pub(crate) struct Api {
     preferred: AtomicUsize,
     /// The declared nodes.
     pub(super) nodes: BTreeSet<NodeName>,
+    /// The URL of each declared node, up to `/api/`.
+    homes: BTreeMap<NodeName, String>,
     /// The node that last answered at each host's address, if it gave its name.
     learnt: Mutex<BTreeMap<HostName, NodeName>>,
     /// Whether the only declared address leads to several members.
@@ -61,7 +63,24 @@ impl Api {
         let ways = ways.map(|(host, base)| (base.clone(), Way::to(host, cluster, links)));
         api.client = api.client.by(ways);
         api.nodes = inventory.nodes().map(|(_, node)| node.clone()).collect();
+        let homes = inventory
+            .nodes()
+            .map(|(host, node)| (node.clone(), inventory.api.url(host)));
+        api.homes = homes.collect();
         api
+    }
+
+    /// A client without credentials for another port of a declared node, and the URL up to the path.
+    pub(super) fn beside(
+        &self,
+        node: &NodeName,
+        scheme: &str,
+        port: u16,
+    ) -> Option<(Client, String)> {
+        let home = self.homes.get(node)?;
+        let url = reqwest::Url::parse(home).ok()?;
+        let base = format!("{scheme}://{}:{port}", url.host_str()?);
+        Some((self.client.beside(home, &base), base))
     }
 
     pub(super) fn with_limits(
@@ -76,6 +95,7 @@ impl Api {
             bases,
             preferred: AtomicUsize::new(0),
             nodes: BTreeSet::new(),
+            homes: BTreeMap::new(),
             learnt: Mutex::default(),
             is_shared: AtomicBool::new(false),
             company: Mutex::default(),

@@ -210,7 +210,10 @@ impl ClusterView {
     /// The node that counts the rows of a long list also lists them. That takes time, and no other
     /// node is asked meanwhile.
     async fn ask_for_list(&self) -> (HostName, Result<Payload, SourceFailure>) {
-        let is_of_queues = matches!(self.kind, SourceKind::Queues | SourceKind::Depths);
+        let is_of_queues = matches!(
+            self.kind,
+            SourceKind::Queues | SourceKind::Depths | SourceKind::Statistics
+        );
         let count = async |host: HostName| {
             if is_of_queues {
                 lists::count(&self.api, &host).await
@@ -222,8 +225,11 @@ impl ClusterView {
         let (api, host) = (&self.api, said.host);
         let listed = match said.outcome {
             Err(failure) => Err(failure),
-            Ok(_) if self.kind == SourceKind::Depths => {
-                lists::depths(api, &host).await.map(Payload::Depths)
+            Ok(_) if self.kind == SourceKind::Statistics => {
+                lists::statistics(api, &host).await.map(Payload::Statistics)
+            }
+            Ok(count) if self.kind == SourceKind::Depths => {
+                lists::depths(api, &host, count).await.map(Payload::Depths)
             }
             Ok(count) if is_of_queues => {
                 let queues = lists::queues(api, &host, count).await;

@@ -4,11 +4,11 @@
 //! sorts all queues for each page. So many queues are requested in a single answer with only what
 //! the broker knows without statistics.
 
-use super::{Api, expect_ok, rows, wire};
+use super::{Api, expect_ok, prometheus, rows, wire};
 use crate::model::broker::{QueueFigures, QueuePage, QueueRow};
 use crate::model::name::HostName;
 use crate::model::observation::{FailureKind, SourceFailure, SourceKind};
-use crate::model::queue::depths::FEW;
+use crate::model::queue::depths::{FEW, Sweep, SweptBy};
 use crate::model::text::Shown;
 use crate::sources::client::arriving;
 use std::collections::BTreeMap;
@@ -25,7 +25,8 @@ const COUNT: &str = "overview?disable_stats=true&columns=node,object_totals";
 /// The columns of a row.
 pub(super) const ROW: &str = "vhost,name,type,node,leader,members,online,slave_nodes,\
     synchronised_slave_nodes,state,sync_messages,durable,exclusive,policy,operator_policy,\
-    effective_policy_definition,messages,messages_ready,messages_unacknowledged,consumers";
+    effective_policy_definition,messages,messages_ready,messages_unacknowledged,consumers,\
+    consumer_capacity,message_bytes,message_stats.publish_details,message_stats.deliver_get_details";
 /// What the broker knows of each queue without statistics.
 const PLAIN: &str = "vhost,name,type,node,leader,members,online,state,durable,exclusive,policy,\
     operator_policy,effective_policy_definition";
@@ -77,9 +78,30 @@ pub(super) async fn queues(
     }
 }
 
-/// How many messages each queue has; each of their processes is asked.
-pub(super) async fn depths(api: &Api, host: &HostName) -> Result<QueuePage, SourceFailure> {
-    read(api, host, DEPTHS, SourceKind::Depths.spec().limit).await
+/// How many messages each queue has, by the cheapest way that works.
+pub(super) async fn depths(
+    api: &Api,
+    host: &HostName,
+    count: Count,
+) -> Result<Sweep, SourceFailure> {
+    let mut page = QueuePage::default();
+    // A list of few queues has these figures already.
+    let by = if count.is_some_and(|count| count <= FEW) {
+        SweptBy::Api
+    } else if let Some(rows) = prometheus::depths(api, host).await {
+        page.rows = rows;
+        SweptBy::Prometheus
+    } else {
+        page = read(api, host, DEPTHS, SourceKind::Depths.spec().limit).await?;
+        SweptBy::Api
+    };
+    Ok(Sweep { by, page })
+}
+
+/// Every figure of every queue, however many there are: the most expensive question of all.
+pub(super) async fn statistics(api: &Api, host: &HostName) -> Result<QueuePage, SourceFailure> {
+    let limit = SourceKind::Statistics.spec().limit;
+    read(api, host, &format!("queues?columns={ROW}"), limit).await
 }
 
 /// The queues of a vhost, with their messages but without statistics. `vhost` is encoded.

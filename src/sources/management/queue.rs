@@ -1,21 +1,23 @@
-//! Owns the question about a single queue, while its details are on screen, or while a run changes it.
-//! Its cost does not depend on how many queues there are.
+//! Owns the questions about single queues: one whose details are open or that a run changes, and those
+//! on screen. Their cost does not depend on how many queues there are; that of a page of the list does.
 
 use super::cluster::OneThing;
 use super::lists::{self, ROW};
 use super::{Api, expect_ok, rows};
 use crate::invocation::api::encoded;
-use crate::model::broker::QueueFacts;
+use crate::model::broker::{QueueFacts, QueuePage};
 use crate::model::name::{HostName, QueueName, VhostName};
-use crate::model::observation::{Payload, SourceFailure, SourceKind};
+use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceKind};
 use crate::model::queue::report::SAMPLE;
 use crate::model::subject::Subject;
+use futures_util::future::join_all;
+use std::time::Duration;
 
 /// How many figures of its history are asked for: ten minutes.
 const SAMPLES: u64 = 20;
 /// Besides those of its row in the list. The complete answer is three times as long.
-const COLUMNS: &str = "arguments,auto_delete,message_bytes,consumer_details,messages_details,\
-    message_stats";
+const COLUMNS: &str = "arguments,auto_delete,consumer_details,messages_details,\
+    message_stats.ack_details";
 
 /// One queue.
 #[derive(Debug)]
@@ -37,9 +39,10 @@ impl OneThing for OneQueue {
         let (vhost, name) = (encoded(self.vhost.0.raw()), encoded(self.name.0.raw()));
         let path = format!("queues/{vhost}/{name}");
         let step = SAMPLE.as_secs();
+        let age = step * SAMPLES;
         let queue = format!(
-            "{path}?lengths_age={}&lengths_incr={step}&columns={ROW},{COLUMNS}",
-            step * SAMPLES
+            "{path}?lengths_age={age}&lengths_incr={step}&msg_rates_age={age}&msg_rates_incr={step}\
+             &columns={ROW},{COLUMNS}"
         );
         let bindings = format!("{path}/bindings");
         let (queue, bindings) = tokio::join!(api.get(host, &queue), api.get(host, &bindings));
@@ -58,5 +61,42 @@ impl OneThing for OneQueue {
             }
         }
         Ok(Payload::Queue(Box::new(report)))
+    }
+}
+
+/// The queues on screen, out of very many.
+#[derive(Debug)]
+pub(crate) struct SomeQueues(pub(crate) Vec<(VhostName, QueueName)>);
+
+/// Rows that scroll past faster than this are never asked for.
+const SETTLED: Duration = Duration::from_millis(100);
+/// How many of them are asked for at the same time.
+const AT_ONCE: usize = 8;
+
+impl OneThing for SomeQueues {
+    const KIND: SourceKind = SourceKind::OnScreen;
+
+    fn subject(&self) -> Subject {
+        Subject::Queues(self.0.clone())
+    }
+
+    async fn ask(&self, api: &Api, host: &HostName) -> Result<Payload, SourceFailure> {
+        tokio::time::sleep(SETTLED).await;
+        let path = |(vhost, name): &(VhostName, QueueName)| {
+            let (vhost, name) = (encoded(vhost.0.raw()), encoded(name.0.raw()));
+            format!("queues/{vhost}/{name}?columns={ROW}")
+        };
+        let paths: Vec<String> = self.0.iter().map(path).collect();
+        let mut page = QueuePage::default();
+        for some in paths.chunks(AT_ONCE) {
+            for answer in join_all(some.iter().map(|path| api.get(host, path))).await {
+                match expect_ok(answer?) {
+                    // It was deleted after it was listed.
+                    Err(failure) if failure.kind == FailureKind::Absent => {}
+                    answer => page.rows.extend(rows::queue_row(&answer?).ok()),
+                }
+            }
+        }
+        Ok(Payload::OnScreen(page))
     }
 }

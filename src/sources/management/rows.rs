@@ -79,11 +79,13 @@ macro_rules! wire {
 }
 
 mod client;
+mod exporter;
 mod queue;
 mod report;
 
 pub(super) use client::{channels, connections};
-pub(super) use queue::{Known as KnownQueues, queues};
+pub(super) use exporter::{Exporter, exporters};
+pub(super) use queue::{Known as KnownQueues, queues, single as queue_row};
 pub(super) use report::queue;
 
 wire!(Overview {
@@ -120,7 +122,7 @@ wire!(Totals {
     messages_ready,
     messages_unacknowledged
 });
-wire!(Stats { publish as "publish_details", deliver as "deliver_get_details", ack as "ack_details" });
+wire!(Flow { publish as "publish_details", deliver as "deliver_get_details", ack as "ack_details" });
 wire!(ChurnRates {
     connection_created_details,
     connection_closed_details,
@@ -307,7 +309,7 @@ pub(super) fn totals(answer: &Answer) -> Result<MessageTotals, SourceFailure> {
     }
     let stats_disabled = wire::flag(overview.disable_stats);
     let queues: Totals<'_> = wire::object(overview.queue_totals);
-    let stats: Stats<'_> = wire::object(overview.message_stats);
+    let stats: Flow<'_> = wire::object(overview.message_stats);
     Ok(MessageTotals {
         messages: wire::count(queues.messages),
         ready: wire::count(queues.messages_ready),

@@ -62,9 +62,9 @@ impl Listing for Channels {
         Column::<Self>::new("consumers", "CONSUMERS", 'O', |it| it.consumers.into(), |it, scene| scene.count(it.consumers)).figures(9).drops(2),
         Column::<Self>::new("prefetch", "PREFETCH", 'P', |it| it.limit().into(), prefetch).figures(8),
         Column::<Self>::new("unacked", "UNACKED", 'K', |it| it.unacknowledged.into(), unacknowledged).figures(7),
-        Column::<Self>::new("publish", "PUBLISH", 'B', |it| it.published.into(), |it, scene| flow(it.published, scene)).figures(format::RATE_WIDTH).drops(1),
-        Column::<Self>::new("deliver", "DELIVER", 'D', |it| it.delivered.into(), |it, scene| flow(it.delivered, scene)).figures(format::RATE_WIDTH).drops(1),
-        Column::<Self>::new("ack", "ACK", 'A', |it| it.acknowledged.into(), |it, scene| flow(it.acknowledged, scene)).figures(format::RATE_WIDTH).drops(1),
+        Column::<Self>::new("publish", "PUBLISH", 'B', |it| it.published.into(), |it, scene| scene.rate(it.published)).figures(format::RATE_WIDTH).drops(1),
+        Column::<Self>::new("deliver", "DELIVER", 'D', |it| it.delivered.into(), |it, scene| scene.rate(it.delivered)).figures(format::RATE_WIDTH).drops(1),
+        Column::<Self>::new("ack", "ACK", 'A', |it| it.acknowledged.into(), |it, scene| scene.rate(it.acknowledged)).figures(format::RATE_WIDTH).drops(1),
     ];
 
     fn rows(app: &App, _at: Moment) -> Cow<'_, [ChannelRow]> {
@@ -141,10 +141,6 @@ fn unacknowledged(row: &ChannelRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
         Some(count) if row.is_stuck() => vec![scene.span(Role::Warn, format::count(count))],
         count => scene.count(count),
     }
-}
-
-fn flow(rate: Option<f64>, scene: &Scene<'_>) -> Vec<Span<'static>> {
-    vec![scene.figure(rate.map(format::rate))]
 }
 
 /// All that is known of one channel.

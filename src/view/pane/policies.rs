@@ -69,7 +69,7 @@ impl Listing for PolicyList {
     }
 
     /// The form of a policy tries its pattern on them.
-    fn about() -> Option<Subject> {
+    fn about(_app: &App) -> Option<Subject> {
         Some(Subject::Resources(Resource::Exchanges))
     }
 

@@ -1,11 +1,11 @@
 //! Owns the table of queues: where each is led, how many of its replicas are online, and what lies
-//! in it. There may be a hundred thousand of them. The pane to copy from. `detail` shows one.
+//! in it. There may be a hundred thousand of them. `detail` shows one.
 
 mod detail;
 
 use super::super::list::{Listing, Told};
 use super::super::scene::Scene;
-use super::super::table::Column;
+use super::super::table::{self, Column};
 use super::super::theme::Role;
 use super::{Listed, PaneSpec, draw_listed};
 use crate::app::App;
@@ -53,12 +53,18 @@ impl Listing for Queues {
     const ID: &'static str = "queues";
     const COLUMNS: &'static [Column<Self>] = &[
         Column::<Self>::new("queue", "QUEUE", 'Q', |it| Value::text(it.name.0.as_str()), name).names(16, 60),
-        Column::<Self>::new("vhost", "VHOST", 'V', |it| Value::text(it.vhost.0.as_str()), vhost).names(5, 20).drops(4),
-        Column::<Self>::new("type", "TYPE", 'T', |it| kind(it).into(), |it, scene| scene.word(Role::Dim, kind(it))).words(7).drops(3),
-        Column::<Self>::new("leader", "LEADER", 'L', |it| it.leader.as_ref().map(NodeName::as_str).into(), leader).names(6, 30).drops(2),
+        Column::<Self>::new("vhost", "VHOST", 'V', |it| Value::text(it.vhost.0.as_str()), vhost).names(5, 20).drops(7),
+        Column::<Self>::new("type", "TYPE", 'T', |it| kind(it).into(), |it, scene| scene.word(Role::Dim, kind(it))).words(7).drops(5),
+        Column::<Self>::new("policy", "POLICY", 'O', |it| policy(it).into(), |it, scene| scene.word(Role::Dim, policy(it))).names(6, 24).drops(8),
+        Column::<Self>::new("leader", "LEADER", 'L', |it| it.leader.as_ref().map(NodeName::as_str).into(), leader).names(6, 30).drops(3),
         Column::<Self>::new("replicas", "REPLICAS", 'P', |it| replicas(it).into(), online).words(12).drops(1),
         Column::<Self>::new("ready", "READY", 'Y', |it| it.figures().ready.into(), |it, scene| scene.count(it.figures().ready)).figures(format::COUNT_WIDTH),
-        Column::<Self>::new("unacked", "UNACKED", 'U', |it| it.figures().unacknowledged.into(), |it, scene| scene.count(it.figures().unacknowledged)).figures(7).drops(5),
+        Column::<Self>::new("unacked", "UNACKED", 'U', |it| it.figures().unacknowledged.into(), |it, scene| scene.count(it.figures().unacknowledged)).figures(7).drops(4),
+        Column::<Self>::new("bytes", "BYTES", 'E', |it| it.figures().bytes.into(), |it, scene| vec![scene.figure(it.figures().bytes.map(format::bytes))]).figures(format::BYTES_WIDTH).drops(9),
+        Column::<Self>::new("publish", "PUBLISH", 'B', |it| it.figures().published.into(), |it, scene| scene.rate(it.figures().published)).figures(format::RATE_WIDTH).drops(6),
+        Column::<Self>::new("deliver", "DELIVER", 'D', |it| it.figures().delivered.into(), |it, scene| scene.rate(it.figures().delivered)).figures(format::RATE_WIDTH).drops(6),
+        Column::<Self>::new("consumers", "CONSUMERS", 'C', |it| it.figures().consumers.into(), |it, scene| scene.count(it.figures().consumers)).figures(9).drops(2),
+        Column::<Self>::new("capacity", "CAPACITY", 'A', |it| capacity(it).into(), |it, scene| vec![scene.figure(capacity(it).map(|percent| format!("{percent}%")))]).figures(8).drops(10),
         Column::<Self>::new("state", "STATE", 'S', |it| it.state.as_ref().map(Shown::as_str).into(), state).words(9),
     ];
 
@@ -88,11 +94,21 @@ impl Listing for Queues {
         }
     }
 
-    /// Of very many queues, messages are only counted if the list is sorted or filtered by them.
+    /// Very many queues are only swept for the figures by which the list is sorted or filtered.
     fn asks(app: &App) -> Option<SourceKind> {
         let choice = &app.state_of(Self::ID).choice;
-        let is_wanted = choice.uses("ready") || choice.uses("unacked");
-        (is_wanted && app.model.counts_apart).then_some(SourceKind::Depths)
+        let sweep = SWEEPS.iter().find(|(_, columns)| columns.iter().any(|it| choice.uses(it)));
+        sweep.filter(|_| app.model.counts_apart).map(|(kind, _)| *kind)
+    }
+
+    fn about(app: &App) -> Option<Subject> {
+        let all = Some(listed(app)).filter(|_| app.model.counts_apart)?;
+        let rows = table::around::<Self>(app).filter_map(|row| all.get(row));
+        Some(Subject::Queues(rows.map(|row| (row.vhost.clone(), row.name.clone())).collect()))
+    }
+
+    fn latest<'r, 'a>(row: &'r Self::Row<'a>, scene: &Scene<'r>) -> &'r Self::Row<'a> {
+        scene.app.model.seen_on_screen(row, scene.at).unwrap_or(row)
     }
 
     fn generation(app: &App) -> u64 {
@@ -111,25 +127,55 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         page: &scene.app.model.queues,
         kind: SourceKind::Queues,
         things: "queues",
-        notes: uncounted(scene),
+        notes: ages(scene),
     };
     draw_listed::<Queues, _>(buf, area, scene, list);
 }
 
-/// Says how old the messages of very many queues are, or how to have them counted.
-fn uncounted(scene: &Scene<'_>) -> Vec<Span<'static>> {
-    let model = &scene.app.model;
+/// The sweeps and the columns that need them; the first brings all figures.
+const SWEEPS: [(SourceKind, &[&str]); 2] = [
+    (
+        SourceKind::Statistics,
+        &["bytes", "publish", "deliver", "consumers", "capacity"],
+    ),
+    (SourceKind::Depths, &["ready", "unacked"]),
+];
+
+/// Says how old the figures of very many queues are: those on screen, and those of the last sweep.
+fn ages(scene: &Scene<'_>) -> Vec<Span<'static>> {
+    let (app, model) = (scene.app, &scene.app.model);
     if !model.counts_apart {
         return Vec::new();
     }
-    let is_asked = Queues::asks(scene.app).is_some();
-    let words = match (model.depths.age(scene.at), model.depths.failure()) {
-        (Some(age), _) => format!("  messages as of {} ago", format::short_age(age)),
-        (None, Some(failure)) => format!("  messages not counted: {failure}"),
-        (None, None) if is_asked => "  the messages of each are being counted".to_owned(),
-        (None, None) => "  very many: sort by READY (shift-y) to count messages".to_owned(),
+    let mut rows = table::around::<Queues>(app).filter_map(|row| listed(app).get(row));
+    let is_seen = |row| model.seen_on_screen(row, scene.at).is_some();
+    let are_seen = rows.all(is_seen);
+    let mut notes = Vec::new();
+    if let Some(age) = model.on_screen.age(scene.at).filter(|_| are_seen) {
+        notes.push(scene.span(Role::Dim, format!("  rows {} old", format::short_age(age))));
+    }
+    let asked = Queues::asks(app);
+    let sweep = if asked == Some(SourceKind::Statistics) {
+        &model.statistics
+    } else {
+        &model.depths
     };
-    vec![scene.span(Role::Unknown, words)]
+    let failure = sweep
+        .failure()
+        .filter(|_| asked.is_some())
+        .or(model.on_screen.failure());
+    match sweep.last().zip(sweep.age(scene.at)) {
+        Some((by, age)) if asked.is_some() || !are_seen => {
+            let words = format!("  all counted {} ago by {by}", format::short_age(age));
+            notes.push(scene.span(Role::Dim, words));
+        }
+        None if asked.is_some() && failure.is_none() => {
+            notes.push(scene.span(Role::Unknown, "  counting all queues …"));
+        }
+        Some(_) | None => {}
+    }
+    notes.extend(failure.map(|why| scene.span(Role::Unknown, format!("  not counted: {why}"))));
+    notes
 }
 
 fn kind(row: &QueueRow) -> Option<&str> {
@@ -139,6 +185,15 @@ fn kind(row: &QueueRow) -> Option<&str> {
         QueueType::Stream => "stream",
         QueueType::Other(name) => name.as_str(),
     })
+}
+
+fn policy(row: &QueueRow) -> Option<&str> {
+    row.policy.as_ref().map(Shown::as_str)
+}
+
+/// In whole percent.
+fn capacity(row: &QueueRow) -> Option<f64> {
+    row.figures().capacity.map(|share| (share * 100.0).round())
 }
 
 /// Its replicas in words; `None` where the broker has not counted them yet.

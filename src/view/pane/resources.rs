@@ -131,7 +131,7 @@ impl<const R: usize> Listing for Of<R> {
     const ID: &'static str = Self::SPEC.name;
     const COLUMNS: &'static [Column<Self>] = Self::ALL.split_at(Self::SPEC.fields.len()).0;
 
-    fn about() -> Option<Subject> {
+    fn about(_app: &App) -> Option<Subject> {
         Some(Subject::Resources(Self::SPEC.kind))
     }
 

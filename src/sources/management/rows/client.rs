@@ -1,7 +1,7 @@
 //! Owns the rows of connections and channels: their wire types, and what their names say.
 
 use super::super::wire::{self, Raw};
-use super::rate;
+use super::{Flow, rate};
 use crate::model::client::{ChannelPage, ChannelRow, ConnectionPage, ConnectionRow, Ends};
 use crate::model::list::Page;
 use crate::model::name::VhostName;
@@ -36,7 +36,6 @@ wire!(Channel {
     messages_unconfirmed,
     message_stats,
 });
-wire!(Flow { publish as "publish_details", deliver as "deliver_get_details", ack as "ack_details" });
 
 /// All connections.
 pub(in crate::sources::management) fn connections(

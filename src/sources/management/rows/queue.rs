@@ -1,7 +1,7 @@
 //! Owns the rows of queues: their wire type, and which of their replicas could take over.
 
 use super::super::wire::{self, Raw};
-use super::definition;
+use super::{Flow, definition, rate};
 use crate::model::broker::{QueueFacts, QueueFigures, QueuePage, QueueRow, QueueType};
 use crate::model::name::{NodeName, QueueName, VhostName};
 use crate::model::observation::{FailureKind, SourceFailure};
@@ -19,7 +19,7 @@ wire!(Queue {
     vhost, name, kind as "type", node, leader, members, online, slave_nodes,
     synchronised_slave_nodes, state, sync_messages, durable, exclusive, policy, operator_policy,
     effective as "effective_policy_definition", messages, messages_ready, messages_unacknowledged,
-    consumers,
+    consumers, consumer_capacity, message_bytes, message_stats,
 });
 
 /// Values of earlier lists that the next one can share: among thousands of queues most differ only
@@ -107,7 +107,7 @@ impl Known {
 }
 
 /// The row of a queue that was asked about alone.
-pub(super) fn single(answer: &Answer) -> Result<QueueRow, SourceFailure> {
+pub(in crate::sources::management) fn single(answer: &Answer) -> Result<QueueRow, SourceFailure> {
     let row: Queue<'_> = wire::whole(answer)?;
     queue_row(&row, &mut Known::default()).ok_or_else(|| {
         let text = format!("{}: the queue has no name", answer.subject);
@@ -117,13 +117,22 @@ pub(super) fn single(answer: &Answer) -> Result<QueueRow, SourceFailure> {
 
 fn queue_row(row: &Queue<'_>, known: &mut Known) -> Option<QueueRow> {
     // A name is never empty, and without a name the row is useless.
-    let name = known.name(&wire::string(row.name)?);
+    let name = match wire::exactly::<&str>(row.name).filter(|name| !name.is_empty()) {
+        Some(unescaped) => known.name(unescaped),
+        None => known.name(&wire::string(row.name)?),
+    };
+    let flow: Flow<'_> = wire::object(row.message_stats);
+    let consumers = wire::count(row.consumers);
     let figures = QueueFigures {
         synced: wire::count(row.sync_messages),
         messages: wire::count(row.messages),
         ready: wire::count(row.messages_ready),
         unacknowledged: wire::count(row.messages_unacknowledged),
-        consumers: wire::count(row.consumers),
+        consumers,
+        capacity: wire::float(row.consumer_capacity).filter(|_| consumers > Some(0)),
+        bytes: wire::count(row.message_bytes),
+        published: rate(flow.publish),
+        delivered: rate(flow.deliver),
     };
     Some(QueueRow::new(name, known.facts(row)?).counted(figures))
 }

@@ -3,7 +3,7 @@
 use super::super::wire::{self, Raw};
 use super::client::ends_by_name;
 use super::queue::single;
-use super::rate;
+use super::{Flow, rate};
 use crate::model::broker::QueueFacts;
 use crate::model::observation::SourceFailure;
 use crate::model::queue::report::{Binding, Consumer, QueueReport};
@@ -18,13 +18,11 @@ wire!(Queue {
     arguments,
     effective_policy_definition,
     auto_delete,
-    message_bytes,
     consumer_details,
     messages_details,
     message_stats,
 });
-wire!(Flow { publish as "publish_details", deliver as "deliver_get_details", ack as "ack_details" });
-wire!(Lengths { samples });
+wire!(History { samples });
 wire!(Sample { sample });
 wire!(ConsumerWire {
     consumer_tag,
@@ -52,9 +50,6 @@ pub(in crate::sources::management) fn queue(
 ) -> Result<QueueReport, SourceFailure> {
     let row: Queue<'_> = wire::whole(queue)?;
     let flow: Flow<'_> = wire::object(row.message_stats);
-    let lengths: Lengths<'_> = wire::object(row.messages_details);
-    let samples: Vec<Sample<'_>> = wire::exactly(lengths.samples).unwrap_or_default();
-    let depths = samples.iter().rev();
     let consumers: Option<Vec<&RawValue>> = wire::exactly(row.consumer_details);
     let listed = single(queue)?;
     Ok(QueueReport {
@@ -63,14 +58,30 @@ pub(in crate::sources::management) fn queue(
         arguments: keys(row.arguments),
         effective: keys(row.effective_policy_definition),
         auto_delete: wire::flag(row.auto_delete),
-        bytes: wire::count(row.message_bytes),
         consumers: consumers.map(|rows| rows.into_iter().filter_map(consumer).collect()),
         bindings: wire::rows(bindings, |row| Some(binding(&wire::exactly(row)?)))?.rows,
-        published: rate(flow.publish),
-        delivered: rate(flow.deliver),
+        published: increases(flow.publish),
+        delivered: increases(flow.deliver),
         acknowledged: rate(flow.ack),
-        depths: depths.filter_map(|it| wire::count(it.sample)).collect(),
+        depths: samples(row.messages_details),
     })
+}
+
+/// The history of a figure, the latest last.
+fn samples(details: Raw<'_>) -> Vec<u64> {
+    let history: History<'_> = wire::object(details);
+    let samples: Vec<Sample<'_>> = wire::exactly(history.samples).unwrap_or_default();
+    let oldest_first = samples.iter().rev();
+    oldest_first
+        .filter_map(|it| wire::count(it.sample))
+        .collect()
+}
+
+/// How much a counter grew from each sample to the next.
+fn increases(details: Raw<'_>) -> Vec<u64> {
+    let totals = samples(details);
+    let pairs = totals.iter().zip(totals.iter().skip(1));
+    pairs.map(|(one, next)| next.saturating_sub(*one)).collect()
 }
 
 /// An object; without keys some releases send a list, or an empty text.
@@ -125,7 +136,8 @@ mod tests {
                 "prefetch_count":10,"channel_details":{"user":"shop","node":"rabbit@mq1",
                 "connection_name":"192.168.0.1:38438 -> 192.168.0.12:5672",
                 "name":"192.168.0.1:38438 -> 192.168.0.12:5672 (1)"}}],
-            "message_stats":{"publish_details":{"rate":2.5}},
+            "message_stats":{"publish_details":{"rate":2.5,
+                "samples":[{"sample":175},{"sample":100},{"sample":90}]}},
             "messages_details":{"samples":[{"sample":50,"timestamp":2},{"sample":7,"timestamp":1}]}}"#;
         let bindings = r#"[{"source":"","routing_key":"q","arguments":{}},
             {"source":"amq.topic","routing_key":"paid.#","arguments":{"a":1}}]"#;
@@ -133,7 +145,9 @@ mod tests {
         assert_eq!(report.depths, [7, 50]);
         assert_eq!(report.figures.messages, Some(7));
         assert_eq!(report.facts.queue_type, Some(QueueType::Quorum));
-        assert_eq!((report.published, report.delivered), (Some(2.5), None));
+        let figures = report.figures;
+        assert_eq!((figures.published, figures.delivered), (Some(2.5), None));
+        assert_eq!(report.published, [10, 75]);
         let consumers = report.consumers.unwrap();
         let [consumer] = consumers.as_slice() else {
             panic!("{consumers:?}");
@@ -155,7 +169,7 @@ mod tests {
             "policy":""}"#;
         let report = queue(&answer(body), &answer("[]")).unwrap();
         assert_eq!(
-            (report.consumers, report.bytes, report.facts.policy),
+            (report.consumers, report.figures.bytes, report.facts.policy),
             (None, None, None)
         );
         assert!(report.arguments.is_empty() && report.effective.is_empty());

@@ -96,6 +96,13 @@ fn replicas(page: &mut Page<'_>, row: &QueueRow) {
         };
         page.say(role, &format!("{member}  {word}"));
     }
+    if let Some((synced, all)) = row.figures().synced.zip(row.figures().messages) {
+        let (synced, all) = (format::count(synced), format::count(all));
+        page.figure(
+            "synchronising",
+            Some(format!("{synced} of {all} messages copied")),
+        );
+    }
 }
 
 fn messages(page: &mut Page<'_>, row: &QueueRow, report: Option<&QueueReport>) {
@@ -103,19 +110,36 @@ fn messages(page: &mut Page<'_>, row: &QueueRow, report: Option<&QueueReport>) {
     let figures = row.figures();
     page.figure("ready", figures.ready.map(format::count));
     page.figure("unacknowledged", figures.unacknowledged.map(format::count));
+    page.figure("total size", figures.bytes.map(format::bytes));
+    page.figure("published", figures.published.map(format::rate));
+    page.figure("delivered", figures.delivered.map(format::rate));
     let Some(report) = report else { return };
-    page.figure("total size", report.bytes.map(format::bytes));
-    page.figure("published", report.published.map(format::rate));
-    page.figure("delivered", report.delivered.map(format::rate));
     page.figure("acknowledged", report.acknowledged.map(format::rate));
-    if let Some(top) = report.depths.iter().max() {
-        let steps = u32::try_from(report.depths.len()).map_or(0, |count| count - 1);
-        let label = format!("in the last {}", format::age(SAMPLE * steps));
-        let bars = page.scene.theme.charset().bars(&report.depths);
-        let bars = page.scene.span_raw(Role::Accent, bars);
-        let top = format!("  at most {}", format::count(*top));
-        let top = page.scene.span(Role::Dim, top);
-        page.fact(&label, vec![bars, top]);
+    history(page, report);
+}
+
+fn history(page: &mut Page<'_>, report: &QueueReport) {
+    let Some(steps) = u32::try_from(report.depths.len())
+        .ok()
+        .and_then(|all| all.checked_sub(1))
+    else {
+        return;
+    };
+    page.heading(&format!("In the last {}", format::age(SAMPLE * steps)));
+    let per_second: fn(u64) -> String = |count| format::rate(count as f64 / SAMPLE.as_secs_f64());
+    for (label, samples, figure) in [
+        ("published", &report.published, per_second),
+        ("delivered", &report.delivered, per_second),
+        ("messages", &report.depths, format::count),
+    ] {
+        if let Some(top) = samples.iter().max() {
+            let bars = page.scene.theme.charset().bars(samples);
+            let bars = page.scene.span_raw(Role::Accent, bars);
+            let top = page
+                .scene
+                .span(Role::Dim, format!("  at most {}", figure(*top)));
+            page.fact(label, vec![bars, top]);
+        }
     }
 }
 
@@ -154,6 +178,13 @@ fn consumers(page: &mut Page<'_>, report: &QueueReport) {
     };
     if consumers.is_empty() {
         page.say(Role::Text, "none: nobody takes its messages");
+    }
+    if let Some(share) = report.figures.capacity {
+        let words = format!(
+            "they can take a message at once {:.0}% of the time",
+            share * 100.0
+        );
+        page.say(Role::Dim, &words);
     }
     for consumer in consumers.iter().take(LISTED) {
         consumes(page, consumer);

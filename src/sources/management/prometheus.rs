@@ -1,0 +1,197 @@
+//! Owns the cheapest way to count the messages of all queues: the Prometheus plugin of each node
+//! reads a table and wakes no queue (RabbitMQ's guide "Monitoring with Prometheus", the endpoint
+//! `/metrics/detailed`). It never gets the password of the management API.
+
+use super::rows::{Exporter, exporters};
+use super::{Api, expect_ok};
+use crate::model::broker::{QueueFacts, QueueFigures, QueueRow};
+use crate::model::name::{HostName, NodeName, QueueName, VhostName};
+use crate::sources::client::arriving;
+use futures_util::future::join_all;
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::io::{BufRead, BufReader, Read};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::spawn_blocking;
+
+const NODES: &str = "nodes?columns=name,running,contexts";
+const METRICS: &str = "metrics/detailed?family=queue_coarse_metrics";
+const READY: &[u8] = b"rabbitmq_detailed_queue_messages_ready{";
+const UNACKNOWLEDGED: &[u8] = b"rabbitmq_detailed_queue_messages_unacked{";
+const IDENTITY: &[u8] = b"rabbitmq_identity_info{";
+/// A node with 100,000 queues takes a second or two. After this, the management API is asked instead.
+const LIMIT: Duration = Duration::from_secs(15);
+
+/// The messages of the queues on all running nodes, which `host` names. The leader of each row is the
+/// node that counted it. `None` if any of them cannot be asked this way.
+pub(super) async fn depths(api: &Api, host: &HostName) -> Option<Vec<QueueRow>> {
+    let nodes = api.get(host, NODES).await.and_then(expect_ok).ok()?;
+    let asked = exporters(&nodes)?.into_iter().map(|it| ask(api, it));
+    let mut rows = Vec::new();
+    for of_one in join_all(asked).await {
+        rows.append(&mut of_one?);
+    }
+    Some(rows).filter(|rows| !rows.is_empty())
+}
+
+async fn ask(api: &Api, exporter: Exporter) -> Option<Vec<QueueRow>> {
+    let (client, base) = api.beside(&exporter.node, exporter.scheme, exporter.port)?;
+    let (into, pieces) = arriving();
+    let reading = spawn_blocking(move || read(pieces, &exporter.node));
+    let url = format!("{base}/{METRICS}");
+    let answer = client.get_within(&url, LIMIT, Some(into)).await;
+    answer.and_then(expect_ok).ok()?;
+    reading.await.ok()?
+}
+
+/// Parses the text while it arrives; `None` if it is broken, or comes from another node.
+fn read(from: impl Read, node: &NodeName) -> Option<Vec<QueueRow>> {
+    let mut from = BufReader::with_capacity(1 << 16, from);
+    let (mut line, mut table) = (Vec::new(), Table::default());
+    while from.read_until(b'\n', &mut line).ok()? > 0 {
+        if let Some(rest) = line.strip_prefix(READY) {
+            table.ready(&sample(&String::from_utf8_lossy(rest))?, node);
+        } else if let Some(rest) = line.strip_prefix(UNACKNOWLEDGED) {
+            table.unacknowledged(&sample(&String::from_utf8_lossy(rest))?)?;
+        } else if let Some(rest) = line.strip_prefix(IDENTITY) {
+            let own = format!("rabbitmq_node=\"{node}\"");
+            String::from_utf8_lossy(rest).find(&own)?;
+        }
+        line.clear();
+    }
+    (table.done == table.rows.len()).then_some(table.rows)
+}
+
+/// The queues of one node. The plugin reads its table once, and writes each metric in that order.
+#[derive(Default)]
+struct Table {
+    rows: Vec<QueueRow>,
+    ready: Vec<u64>,
+    /// How many rows have both figures.
+    done: usize,
+    /// What the rows of each vhost share.
+    facts: BTreeMap<String, Arc<QueueFacts>>,
+    /// A row for each pair of figures, so that equal ones are stored once.
+    figures: BTreeMap<(u64, u64), QueueRow>,
+}
+
+impl Table {
+    fn ready(&mut self, sample: &Sample<'_>, node: &NodeName) {
+        let facts = self.facts.get(&*sample.vhost).cloned().unwrap_or_else(|| {
+            let facts = Arc::new(QueueFacts {
+                vhost: VhostName::new(&sample.vhost),
+                leader: Some(node.clone()),
+                ..QueueFacts::default()
+            });
+            self.facts
+                .insert(sample.vhost.to_string(), Arc::clone(&facts));
+            facts
+        });
+        self.rows
+            .push(QueueRow::new(QueueName::new(&sample.queue), facts));
+        self.ready.push(sample.value);
+    }
+
+    fn unacknowledged(&mut self, sample: &Sample<'_>) -> Option<()> {
+        let (row, ready) = (self.rows.get_mut(self.done)?, *self.ready.get(self.done)?);
+        if row.name.0.raw() != sample.queue || row.vhost.0.raw() != sample.vhost {
+            return None;
+        }
+        let like = self
+            .figures
+            .entry((ready, sample.value))
+            .or_insert_with(|| {
+                row.clone().counted(QueueFigures {
+                    messages: ready.checked_add(sample.value),
+                    ready: Some(ready),
+                    unacknowledged: Some(sample.value),
+                    ..QueueFigures::default()
+                })
+            });
+        row.count_like(like);
+        self.done += 1;
+        Some(())
+    }
+}
+
+struct Sample<'a> {
+    vhost: Cow<'a, str>,
+    queue: Cow<'a, str>,
+    value: u64,
+}
+
+/// Parses `vhost="/",queue="orders"} 7`.
+fn sample(line: &str) -> Option<Sample<'_>> {
+    let (vhost, rest) = label(line.strip_prefix("vhost=\"")?)?;
+    let (queue, rest) = label(rest.strip_prefix(",queue=\"")?)?;
+    let value = rest.strip_prefix("} ")?.strip_suffix('\n')?.parse().ok()?;
+    Some(Sample {
+        vhost,
+        queue,
+        value,
+    })
+}
+
+/// The value of a label, and what follows its closing quote (Prometheus, "Exposition formats").
+fn label(text: &str) -> Option<(Cow<'_, str>, &str)> {
+    let end = text.bytes().position(|byte| matches!(byte, b'"' | b'\\'))?;
+    let (plain, rest) = text.split_at(end);
+    if let Some(rest) = rest.strip_prefix('"') {
+        return Some((plain.into(), rest));
+    }
+    let (mut value, mut rest) = (plain.to_owned(), rest.chars());
+    loop {
+        value.push(match rest.next()? {
+            '"' => return Some((value.into(), rest.as_str())),
+            '\\' => match rest.next()? {
+                'n' => '\n',
+                escaped @ ('"' | '\\') => escaped,
+                _ => return None,
+            },
+            other => other,
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::model::name::NodeName;
+
+    const TEXT: &str = r#"# TYPE rabbitmq_detailed_queue_messages_ready gauge
+rabbitmq_detailed_queue_messages_ready{vhost="/",queue="a\"b\\c,} ä"} 7
+rabbitmq_detailed_queue_messages_ready{vhost="shop",queue="paid"} 0
+rabbitmq_detailed_queue_messages_unacked{vhost="/",queue="a\"b\\c,} ä"} 2
+rabbitmq_detailed_queue_messages_unacked{vhost="shop",queue="paid"} 30
+rabbitmq_detailed_queue_info{vhost="/",queue="other",membership="follower"} 1
+rabbitmq_identity_info{rabbitmq_node="rabbit@mq1",rabbitmq_cluster="prod"} 1
+"#;
+
+    fn read(text: &str) -> Option<Vec<String>> {
+        let rows = super::read(text.as_bytes(), &NodeName::parse("rabbit@mq1").unwrap())?;
+        let rows = rows.iter().map(|row| {
+            let (ready, all) = (
+                row.figures().ready.unwrap(),
+                row.figures().messages.unwrap(),
+            );
+            format!("{} {}: {ready} of {all}", row.vhost, row.name)
+        });
+        Some(rows.collect())
+    }
+
+    #[test]
+    fn each_queue_gets_its_own_figures_whatever_its_name() {
+        assert_eq!(
+            read(TEXT).unwrap(),
+            [r#"/ a"b\c,} ä: 7 of 9"#, "shop paid: 0 of 30"]
+        );
+    }
+
+    #[test]
+    fn a_doubtful_answer_is_not_used() {
+        assert_eq!(read(&TEXT.replace("@mq1", "@mq12")), None);
+        assert_eq!(read(&TEXT.replacen("paid", "new", 1)), None);
+        let (cut_in_a_figure, _) = TEXT.rsplit_once("0\n").unwrap();
+        assert_eq!(read(cut_in_a_figure), None);
+    }
+}
