@@ -35,14 +35,22 @@ fn main() -> anyhow::Result<()> {
     let stock = median(5, || stock_table(&page));
     let mut app = console(page)?;
     let theme = Theme::embedded("dark", Depth::TrueColor, Charset::Unicode).context("no theme")?;
+    app.update(
+        Msg::Resized {
+            width: SCREEN.width,
+            height: SCREEN.height,
+        },
+        Moment::ORIGIN,
+    );
     press(&mut app, "3")?;
     // From the middle, so that nothing is near an end.
     press(&mut app, "shift-g")?;
-    let frame = median(200, || {
+    let frames = times(500, || {
         let mut buf = Buffer::empty(SCREEN);
         draw_on(&mut buf, SCREEN, &app, &theme, Moment::ORIGIN);
         black_box(buf);
     });
+    let (frame, p99) = (percentile(&frames, 50), percentile(&frames, 99));
     let keys = ["up", "pageup", "down"];
     let mut pressed = keys.iter().cycle();
     let key = median(200, || {
@@ -54,27 +62,30 @@ fn main() -> anyhow::Result<()> {
     let read = median(9, || {
         black_box(app.list().open(&app, Moment::ORIGIN).values("ready"));
     });
+    let bare = bare.saturating_sub(read);
     let sort = median(9, || {
         press(&mut app, "shift-y").ok();
     });
     let mut out = std::io::stdout().lock();
     writeln!(
         out,
-        "{values} rows, a screen of {} by {}",
+        "{values} rows, a screen of {} by {}; 99 of 100 frames within {p99:?}",
         SCREEN.width, SCREEN.height
     )?;
     let figures = [
         ("a frame, to ratatui's table", frame, stock, 1.0 / 400.0),
         ("a key, to a frame", key, frame, 2.0),
-        (
-            "a sort, to the bare sort of its keys",
-            sort,
-            bare.saturating_sub(read),
-            5.0,
-        ),
+        ("a sort, to the bare sort of its keys", sort, bare, 5.0),
+        ("a sort and its frame, to the same", sort + frame, bare, 6.0),
     ];
+    judge(&figures)
+}
+
+/// Prints each cost beside its yardstick, and fails if a ratio is beyond its limit.
+fn judge(figures: &[(&str, Duration, Duration, f64)]) -> anyhow::Result<()> {
+    let mut out = std::io::stdout().lock();
     let mut beyond = Vec::new();
-    for (what, cost, yardstick, limit) in figures {
+    for &(what, cost, yardstick, limit) in figures {
         let ratio = cost.as_secs_f64() / yardstick.as_secs_f64();
         writeln!(
             out,
@@ -90,8 +101,19 @@ fn main() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The median of so many runs.
-fn median(runs: usize, mut run: impl FnMut()) -> Duration {
+fn median(runs: usize, run: impl FnMut()) -> Duration {
+    percentile(&times(runs, run), 50)
+}
+
+fn percentile(sorted: &[Duration], percent: usize) -> Duration {
+    sorted
+        .get(sorted.len() * percent / 100)
+        .copied()
+        .unwrap_or_default()
+}
+
+/// How long each of so many runs takes, the shortest first.
+fn times(runs: usize, mut run: impl FnMut()) -> Vec<Duration> {
     let mut times: Vec<Duration> = (0..runs)
         .map(|_| {
             let begun = Instant::now();
@@ -100,7 +122,7 @@ fn median(runs: usize, mut run: impl FnMut()) -> Duration {
         })
         .collect();
     times.sort();
-    times.get(runs / 2).copied().unwrap_or_default()
+    times
 }
 
 fn queues() -> anyhow::Result<QueuePage> {

@@ -36,7 +36,7 @@ struct Running {
     output: Receiver<Vec<u8>>,
     started: Instant,
     // Closing it would hang up the program.
-    _master: Box<dyn MasterPty + Send>,
+    master: Box<dyn MasterPty + Send>,
     input: Box<dyn Write + Send>,
 }
 
@@ -74,7 +74,40 @@ fn main() -> anyhow::Result<()> {
         "processor and memory while idle for {} s, side by side:",
         idle.as_secs()
     ))?;
-    measure_idle(&subjects, idle)
+    measure_idle(&subjects, idle)?;
+    measure_manners(subjects.first().context("no subject")?, idle / 3)
+}
+
+/// What the console sends to its terminal: left alone, while the window is dragged, and paused.
+fn measure_manners(subject: &Subject, span: Duration) -> anyhow::Result<()> {
+    const FRAME: &str = "\u{1b}[?2026h";
+    let mut running = Running::start(subject)?;
+    running.drain_until(Instant::now() + SETTLE);
+    let bytes = running.drain_until(Instant::now() + span).len() as f64;
+    say(&format!(
+        "left alone: {:.0} bytes a second",
+        bytes / span.as_secs_f64()
+    ))?;
+    let (begun, mut sent) = (Instant::now(), Vec::new());
+    for turn in 1..=1000_u16 {
+        running.master.resize(PtySize {
+            cols: SIZE.cols - turn % 50,
+            ..SIZE
+        })?;
+        sent.extend(running.drain_until(begun + Duration::from_millis(turn.into())));
+    }
+    let frames = String::from_utf8_lossy(&sent).matches(FRAME).count();
+    say(&format!(
+        "1000 resizes in {:.2?}: {frames} frames",
+        begun.elapsed()
+    ))?;
+    running.input.write_all(b"p")?;
+    running.drain_until(Instant::now() + SETTLE);
+    let before = ticks(&running)?;
+    running.drain_until(Instant::now() + span);
+    let share = (ticks(&running)? - before) as f64 / span.as_secs_f64();
+    say(&format!("paused: {share:.2} % of a core"))?;
+    running.quit()
 }
 
 fn subjects(binary: &str, config: &str) -> Vec<Subject> {
@@ -146,7 +179,7 @@ impl Running {
             child,
             output,
             started,
-            _master: pty.master,
+            master: pty.master,
             input,
         })
     }
@@ -174,14 +207,14 @@ impl Running {
     }
 
     /// Takes all output for a while, as a terminal does.
-    fn drain_until(&self, end: Instant) {
-        loop {
-            let left = end.saturating_duration_since(Instant::now());
-            match self.output.recv_timeout(left) {
-                Ok(_bytes) if !left.is_zero() => {}
-                Ok(_) | Err(_) => return,
-            }
+    fn drain_until(&self, end: Instant) -> Vec<u8> {
+        let mut all = Vec::new();
+        while let Some(left) = end.checked_duration_since(Instant::now())
+            && let Ok(bytes) = self.output.recv_timeout(left)
+        {
+            all.extend(bytes);
         }
+        all
     }
 
     fn quit(mut self) -> anyhow::Result<()> {

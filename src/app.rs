@@ -1,6 +1,7 @@
 //! Owns the state of the screen: panes, lists, modals, runs, messages. `App::update` is the only
 //! writer: synchronous, pure, with the time as an argument. No I/O, no drawing, no clock.
 
+mod asked;
 pub mod availability;
 pub mod changes;
 pub mod command;
@@ -8,6 +9,7 @@ pub mod effect;
 pub mod field;
 pub mod fleet;
 pub mod focus;
+mod heard;
 pub mod keymap;
 pub mod lints;
 pub mod list;
@@ -26,8 +28,8 @@ pub mod setup;
 pub mod views;
 mod wall;
 
-use crate::executor::event::RunOutcome;
-use crate::executor::record::{RunNews, RunRecord};
+use crate::action::Action;
+use crate::findings::criticals::{Criticals, Edge};
 use crate::findings::seen::Seen;
 use crate::findings::{self, Finding};
 use crate::guard::Mode;
@@ -35,11 +37,11 @@ use crate::model::Model;
 use crate::model::inventory::Inventory;
 use crate::model::message::Looked;
 use crate::model::moment::Moment;
-use crate::model::name::RunId;
-use crate::model::observation::{Observation, SourceKind};
+use crate::model::observation::Observation;
 use crate::model::policy::usage::PolicyUse;
-use crate::model::subject::Subject;
-use changes::{Changes, Event, News};
+use crate::model::source::Demand;
+use asked::Asked;
+use changes::{Changes, News};
 use command::CommandSpec;
 use effect::{Effect, Leaving};
 use field::Field;
@@ -50,10 +52,10 @@ use list::ListState;
 use loss::Loss;
 use modal::Modal;
 use modal::form::Form;
+use modal::palette::Entry;
 use msg::{Msg, Ticket};
 use notice::{Notice, Tone};
 use past::Past;
-use run::StopAsked;
 use runs::Runs;
 pub use setup::Setup;
 use std::collections::BTreeMap;
@@ -94,18 +96,19 @@ pub struct App {
     uses_basis: policies::Basis,
     panes: Panes,
     commands: Vec<&'static CommandSpec>,
-    /// Names that the palette found, the latest first.
-    recent: Vec<String>,
+    /// What the palette found and the filters that were typed, the latest first.
+    recent: Vec<Entry>,
     /// By id.
     lists: BTreeMap<&'static str, ListState>,
-    /// What is asked only because it is on screen.
-    looked_at: Vec<SourceKind>,
-    /// What is asked about only because its details are on screen.
-    looked_into: Option<Subject>,
+    asked: Asked,
+    /// The action of the plan that was closed last.
+    aside: Option<Action>,
+    criticals: Criticals,
     /// Counts how often findings and the like were derived: the generation of lists based on them.
     judged: u64,
     trail: Trail,
-    side: Side,
+    /// Which list has the focus, by pane.
+    sides: BTreeMap<&'static str, Side>,
     keymap: Keymap,
     notice: Option<Notice>,
     held: Vec<Observation>,
@@ -143,11 +146,12 @@ impl App {
             runs: Runs::default(),
             frozen: None,
             lists: BTreeMap::new(),
-            looked_at: Vec::new(),
-            looked_into: None,
+            asked: Asked::default(),
+            aside: None,
+            criticals: Criticals::default(),
             judged: 0,
             trail: Trail::new(panes.home),
-            side: Side::List,
+            sides: BTreeMap::new(),
             keymap: commands.iter().copied().collect(),
             commands,
             recent: Vec::new(),
@@ -176,8 +180,16 @@ impl App {
         self.refresh_lists(now);
         self.count_loss(now);
         self.lint_again(now);
-        effects.extend(self.look_at_pane());
-        effects.extend(self.look_into_details());
+        effects.extend(self.ask_for_screen(now));
+        if self.setup.bell && self.frozen.is_none() {
+            let changed = self.criticals.look(&self.findings, now);
+            effects.extend(
+                changed
+                    .iter()
+                    .any(|it| it.edge == Edge::Opened)
+                    .then_some(Effect::Bell),
+            );
+        }
         effects
     }
 
@@ -219,6 +231,9 @@ impl App {
             Msg::Begun(Err(reason)) | Msg::Told(Err(reason)) => {
                 self.say(Tone::Refused, reason, now);
             }
+            Msg::Glanced { cluster, line } => {
+                self.asked.others.insert(cluster, *line);
+            }
             Msg::Runs(news) => return self.heard(news, now),
             Msg::Ticked => {
                 self.judge(now);
@@ -228,68 +243,12 @@ impl App {
         Vec::new()
     }
 
-    /// Shows a run from its confirmation on.
-    fn begun(&mut self, record: RunRecord, now: Moment) {
-        let id = record.run.clone();
-        // An earlier message about the plan no longer applies.
-        self.notice = None;
-        self.note_run(&id, &record.plan.action.to_string(), None, now);
-        self.runs.begin(record, now);
-        self.judge(now);
-        self.modals.retain(|modal| !matches!(modal, Modal::Run(..)));
-        self.show_run(id);
-    }
-
-    fn heard(&mut self, news: RunNews, now: Moment) -> Vec<Effect> {
-        match news {
-            RunNews::Event(event) => {
-                let closely = self.closely(now, |app| {
-                    app.runs.apply(&event, now);
-                    app.say_end(&event.run, now);
-                });
-                if closely.is_empty() {
-                    self.after(&event)
-                } else {
-                    closely
-                }
-            }
-            RunNews::Looked(looked) => {
-                self.show_messages(looked);
-                Vec::new()
-            }
-            RunNews::Ended { run, outcome } => self.closely(now, |app| {
-                app.runs.end(&run, outcome);
-                app.say_end(&run, now);
-            }),
-            RunNews::Journals(Ok(look)) => self.closely(now, |app| app.runs.read(look, now)),
-            RunNews::Journals(Err(fault)) => {
-                self.runs.fault = Some(fault);
-                Vec::new()
-            }
-        }
-    }
-
-    /// Applies the news of a run. After the last run has ended nothing is expected any more, so
-    /// every source is asked again: whatever the run repaired must not raise an alarm until the
-    /// next poll.
-    fn closely(&mut self, now: Moment, fold: impl FnOnce(&mut Self)) -> Vec<Effect> {
-        let expected = self.expects(now);
-        fold(self);
-        self.judge(now);
-        let is_over = !expected.is_empty() && self.under_way().is_none();
-        if is_over && self.frozen.is_none() {
-            vec![Effect::PollNow]
-        } else {
-            Vec::new()
-        }
-    }
-
     fn resized(&mut self, size: (u16, u16)) {
         let was_low = self.is_low();
         self.size = size;
         if self.is_low() && !was_low {
             // There is only room for one list: the findings come first.
-            self.side = Side::Beside;
+            self.sides.insert(self.panes.home.name(), Side::Beside);
         }
     }
 
@@ -300,6 +259,10 @@ impl App {
             self.held.drain(..excess);
             return;
         }
+        // Somebody has just opened a pane or details, and waits for these.
+        let is_awaited = batch
+            .iter()
+            .any(|seen| seen.source.kind.spec().demand == Demand::Looking);
         for observation in batch {
             self.model.apply(observation);
         }
@@ -312,7 +275,8 @@ impl App {
             .under_way()
             .map(|run| run.record.plan.action.to_string());
         let (model, findings) = (&self.model, &self.findings);
-        self.news = self.changes.look(model, findings, run.as_deref(), now);
+        let news = self.changes.look(model, findings, run.as_deref(), now);
+        self.news = if is_awaited { News::Some } else { news };
         let moved = self.changes.moves().next().filter(|last| last.at == now);
         if let Some(words) = moved.map(|last| last.words()) {
             self.say(Tone::News, words, now);
@@ -366,54 +330,6 @@ impl App {
         let (expected, news): (Vec<_>, Vec<_>) = findings.partition(|finding| finding.expected);
         self.findings = news;
         self.findings.extend(expected);
-    }
-
-    /// Writes the start or the end of a run into the timeline.
-    fn note_run(&mut self, id: &RunId, action: &str, outcome: Option<RunOutcome>, now: Moment) {
-        let what = Event::Run {
-            run: id.clone(),
-            action: action.to_owned(),
-            outcome,
-        };
-        let about = Subject::Run(id.clone());
-        self.changes_now().add(what, about, None, now);
-    }
-
-    /// Writes the end of a run into the timeline, and shows a message if the run is not on screen.
-    fn say_end(&mut self, id: &RunId, now: Moment) {
-        let ended = self.runs.get(id).and_then(|run| {
-            let outcome = run.ended()?.clone();
-            Some((run.record.plan.action.to_string(), outcome))
-        });
-        if let Some((action, outcome)) = ended {
-            self.note_run(id, &action, Some(outcome), now);
-        }
-        let is_shown = matches!(self.modals.last(), Some(Modal::Run(..)));
-        let run = self.runs.get(id).filter(|_| !is_shown);
-        if let Some((run, outcome)) = run.and_then(|run| Some((run, run.ended()?))) {
-            let action = &run.record.plan.action;
-            let words = format!("{action}: {outcome}; R shows it");
-            self.say(Tone::News, words, now);
-        }
-    }
-
-    fn interrupt(&mut self, now: Moment) -> Vec<Effect> {
-        let Some(run) = self.runs.own_mut() else {
-            return vec![Effect::Quit(Leaving::Done)];
-        };
-        let id = run.id().clone();
-        if run.stop == StopAsked::AfterStep {
-            return vec![Effect::Quit(Leaving::RunLeft { run: id })];
-        }
-        run.stop = StopAsked::AfterStep;
-        let words = if run.has_sent() {
-            "the run stops after this step; ctrl-c again quits without waiting"
-        } else {
-            "the run stops before it sends anything; ctrl-c again quits without waiting"
-        };
-        self.show_run(id.clone());
-        self.say(Tone::Plain, words, now);
-        vec![Effect::StopRun { run: id }]
     }
 
     /// The pane on screen.

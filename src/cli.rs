@@ -73,6 +73,9 @@ pub struct Common {
     /// Use only ASCII characters in the console
     #[arg(long, global = true)]
     pub ascii: bool,
+    /// Ring the bell of the terminal for each new critical finding in the console
+    #[arg(long, global = true)]
+    pub bell: bool,
     /// Allow changes, unless the cluster's configuration forbids them [default]
     #[arg(long, global = true)]
     pub write: bool,

@@ -8,6 +8,7 @@ mod balancer;
 mod canary;
 mod capacity;
 mod clients;
+pub mod criticals;
 mod fold;
 mod impact;
 mod member;

@@ -3,7 +3,7 @@
 
 mod check;
 pub mod cluster;
-mod haproxy;
+pub mod haproxy;
 mod host;
 mod hosts;
 mod instance;

@@ -65,7 +65,7 @@ use std::time::Duration;
 pub struct Model {
     /// What the operator declared.
     pub inventory: Inventory,
-    readings: Readings,
+    readings: Box<Readings>,
     /// The latest stop of the whole cluster in the journal of this machine, if a plan asked for it.
     pub remembered: Option<StopRecord>,
     /// The listeners of each member when it was last listed, kept even after it has stopped.
@@ -226,6 +226,12 @@ impl Model {
                 .iter()
                 .filter(|row| row.route == Some(Route::Direct));
             self.direct_connections = direct.count();
+        }
+        if let Ok(Payload::Channels(page)) = &mut observation.outcome {
+            for row in &mut page.rows {
+                let known = row.ends.zip(row.node.as_ref());
+                row.route = known.and_then(|(ends, node)| self.route_between(ends, node));
+            }
         }
         (kind.spec().keep)(&mut self.readings, observation);
         if kind == SourceKind::Management {

@@ -9,6 +9,7 @@ pub mod terminal;
 use crate::action::Action;
 use crate::app::command::SavedAs;
 use crate::app::effect::Leaving;
+use crate::app::fleet::ClusterLine;
 use crate::app::views::Views;
 use crate::app::{App, Setup};
 use crate::executor::record::{Review, RunNews, RunRecord};
@@ -69,6 +70,8 @@ pub trait Backend: Send {
     fn look_at(&mut self, kinds: &[SourceKind]);
     /// Polls what is asked about this thing alone, until another one is named.
     fn look_into(&mut self, thing: Option<&Subject>);
+    /// Asks another cluster of the configuration for its state.
+    fn glance(&mut self, cluster: &str) -> BoxFuture<'static, Result<ClusterLine, String>>;
     /// Re-reads what `action` depends on and plans it. Changes nothing.
     fn survey(&mut self, action: Action) -> BoxFuture<'static, Result<Plan, Refusal>>;
     /// Runs a plan that was shown and confirmed; `guard` compares what was typed. `follow` reports

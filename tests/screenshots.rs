@@ -23,8 +23,11 @@ mod stage;
 use plans::{kept, plan, refusal, run_events};
 use rmqtop::app::msg::Msg;
 use rmqtop::executor::event::{RunEventKind, RunOutcome};
-use rmqtop::executor::record::Writer;
+use rmqtop::executor::record::{RunNews, Writer};
+use rmqtop::model::message::{Body, Death, Looked, Message};
+use rmqtop::model::name::{QueueName, VhostName};
 use rmqtop::model::observation::{Observation, Payload};
+use rmqtop::model::text::Shown;
 use rmqtop::model::vrrp::Daemon;
 use rmqtop::view::glyphs::Charset;
 use rmqtop::view::picture::svg;
@@ -96,6 +99,7 @@ fn every_pane() {
         stage.types(&format!(":{name}"));
         stage.press("enter");
         shot(&mut stage, name, (120, 40));
+        shot(&mut stage, &format!("{name}-80"), (80, 24));
     }
 }
 
@@ -109,8 +113,40 @@ fn overview_app_stopped() {
     shot(&mut stage, "overview-app-stopped-60", (60, 20));
     stage.press("0");
     shot(&mut stage, "timeline", (120, 40));
+    shot(&mut stage, "timeline-80", (80, 24));
     stage.press("6 shift-g");
     shot(&mut stage, "haproxy-app-stopped", (120, 40));
+}
+
+#[test]
+fn dead_letters() {
+    let mut stage = recorded(&["healthy"]);
+    let letter = |number| {
+        let body = format!(r#"{{"order":{},"currency":"EUR"}}"#, 4710 + number);
+        let death = Death {
+            queue: Shown::new("orders.paid"),
+            reason: Shown::new("rejected"),
+            count: 1,
+            ..Death::default()
+        };
+        Message {
+            number,
+            key: Shown::new("orders.dead"),
+            deaths: vec![death],
+            bytes: body.len() as u64,
+            body: Body::of(body.as_bytes(), body.len()),
+            ..Message::default()
+        }
+    };
+    let looked = Looked {
+        vhost: VhostName::new("/"),
+        queue: QueueName::new("orders.dead"),
+        at: stage.now.wall,
+        messages: (1..=10).map(letter).collect(),
+    };
+    stage.update(Msg::Runs(RunNews::Looked(looked.into())));
+    shot(&mut stage, "messages", (120, 40));
+    shot(&mut stage, "messages-80", (80, 24));
 }
 
 #[test]

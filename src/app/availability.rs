@@ -3,6 +3,7 @@
 
 use super::App;
 use super::command::{Command, SavedAs};
+use super::list::Told;
 use super::past::Step;
 use crate::model::moment::Moment;
 
@@ -27,6 +28,7 @@ impl Availability {
 
 impl App {
     /// Whether `command` can be used now.
+    #[expect(clippy::too_many_lines, reason = "a table: what each command needs")]
     pub fn availability(&self, command: Command, now: Moment) -> Availability {
         match command {
             Command::Open | Command::Copy | Command::Mark => {
@@ -35,7 +37,9 @@ impl App {
             Command::NextList => {
                 Availability::when(self.pane().beside.is_some(), "this view has one list only")
             }
-            Command::SaveAs(SavedAs::Json | SavedAs::Csv) if !self.list().is_known(self) => {
+            Command::SaveAs(SavedAs::Json | SavedAs::Csv)
+                if self.list().told(self) != Told::Rows =>
+            {
                 Availability::Disabled("the rows of this list are not known".to_owned())
             }
             Command::Columns | Command::SaveAs(SavedAs::Json | SavedAs::Csv) => Availability::when(
@@ -45,6 +49,14 @@ impl App {
             Command::Run => Availability::when(
                 self.run_in_focus().is_some(),
                 "nothing was run in this session",
+            ),
+            Command::Plan | Command::Undo if let Some(reason) = self.forbids_any() => {
+                Availability::Disabled(reason)
+            }
+            Command::Plan => Availability::when(self.aside.is_some(), "no plan was put aside"),
+            Command::Undo => Availability::when(
+                self.way_back(now).is_some(),
+                "only a run that changed a policy can be undone here",
             ),
             Command::LastView | Command::HistoryBack => {
                 Availability::when(self.trail.last().is_some(), "this is the first view")

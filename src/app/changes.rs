@@ -13,6 +13,7 @@ use crate::model::name::{HostName, NodeName, RunId};
 use crate::model::node::NodeState;
 use crate::model::subject::Subject;
 use crate::model::vip::VipVerdict;
+use crate::model::vrrp::Daemon;
 use crate::timeline::{Change, Differences, VipState, names};
 pub use depth::Depth;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -23,6 +24,9 @@ use std::time::Duration;
 const KEPT: usize = 5000;
 /// Sources answer one after the other: a state that ends within this time was only half seen.
 const MOMENT: Duration = Duration::from_secs(1);
+
+/// Two looks at keepalived: what is seen later is no longer taken for the cause of a move.
+const EXPLAINED_WITHIN: Duration = Duration::from_secs(11);
 
 /// What was seen to change.
 #[derive(Debug, Clone, Default)]
@@ -38,6 +42,8 @@ pub struct Changes {
     told: BTreeSet<(String, Subject)>,
     /// How many sources have ever answered.
     answered: usize,
+    /// The number of the latest move whose cause is settled.
+    explained: Option<u64>,
     /// The figures of the last minutes.
     pub history: History,
     /// The deepest queues, and those that grow fastest.
@@ -95,9 +101,34 @@ pub struct VipMove<'a> {
     pub from: &'a [HostName],
     /// Who holds it since; empty: nobody.
     pub to: &'a [HostName],
+    /// Why, if that is known.
+    pub cause: Option<&'a str>,
 }
 
 impl VipMove<'_> {
+    /// The host that gave the address up.
+    fn left(&self) -> Option<&HostName> {
+        self.from.iter().find(|host| !self.to.contains(host))
+    }
+
+    /// Why the address left its holder, by the state of both hosts now.
+    fn why(&self, model: &Model, now: Moment) -> Option<String> {
+        let from = self.left()?;
+        let report = model.keepalived(from, now)?;
+        if matches!(report.daemon, Daemon::Inactive | Daemon::Failed) {
+            return Some(format!("keepalived stopped on {from}"));
+        }
+        let instance = model.instance(from, self.address, now)?;
+        if let Some(why) = report.logged(instance).fault(instance) {
+            return Some(format!("{from} is in FAULT{why}"));
+        }
+        let (holders, _) = model.holders.get(&self.address)?;
+        let to = holders.first()?;
+        let (_, old) = model.current_priorities(from, self.address, now)?;
+        let (new, _) = model.current_priorities(to, self.address, now)?;
+        (new > old).then(|| format!("{to} has the higher priority: {new} against {old}"))
+    }
+
     /// Describes it.
     pub fn words(&self) -> String {
         let (from, to) = (names(self.from), names(self.to));
@@ -125,6 +156,7 @@ impl Entry {
             address: *address,
             from,
             to: &to.holders,
+            cause: self.cause.as_deref(),
         })
     }
 
@@ -184,7 +216,27 @@ impl Changes {
                 self.add(what, subject.clone(), cause, now);
             }
         }
+        self.explain_move(model, run, now);
         news
+    }
+
+    /// Gives the latest move of a VIP its cause. A move is seen at once, its cause only with the next
+    /// look at the hosts.
+    fn explain_move(&mut self, model: &Model, run: Option<&str>, now: Moment) {
+        let recent = self.entries.iter_mut().rev();
+        let recent = recent.take_while(|entry| now.since(entry.at) < EXPLAINED_WITHIN);
+        // A handover is often seen as two moves, with no holder or two in between.
+        let mut left =
+            recent.filter(|entry| entry.vip_move().is_some_and(|seen| seen.left().is_some()));
+        if let Some(entry) = left
+            .next()
+            .filter(|entry| self.explained != Some(entry.number))
+        {
+            let why = entry.vip_move().and_then(|seen| seen.why(model, now));
+            self.explained = why.is_some().then_some(entry.number);
+            let during = || run.map(|run| format!("during the run {run}"));
+            entry.cause = why.or(entry.cause.take()).or_else(during);
+        }
     }
 
     /// Removes the entry that `change` ends, if it is newer than `MOMENT`. Returns whether the state

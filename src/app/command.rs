@@ -14,6 +14,10 @@ pub enum Command {
     Back,
     /// Shows the current run, or the last one.
     Run,
+    /// Takes up the plan that was put aside.
+    Plan,
+    /// Plans the way back from a run.
+    Undo,
     /// Opens the palette.
     Palette,
     /// Edits the filter.
@@ -30,7 +34,7 @@ pub enum Command {
     Save,
     /// Saves the view in this form.
     SaveAs(SavedAs),
-    /// Moves the focus between path and findings.
+    /// Moves the focus between the two lists of a pane.
     NextList,
     /// Selects the row above.
     Up,
@@ -196,7 +200,7 @@ pub static COMMANDS: &[CommandSpec] = &[
     spec(Command::Open, "details", &["enter", "d"], Group::Selected, "Opens everything known about the selected thing, with the evidence.").everywhere().hint("details"),
     spec(Command::Back, "close", &["esc"], Group::Selected, "Closes what is open, clears the filter, or goes back.").everywhere(),
     spec(Command::Faults, "faults", &["ctrl-z"], Group::Selected, "Shows only rows that are not well, or all again.").hint("faults"),
-    spec(Command::Columns, "columns", &["ctrl-w"], Group::Selected, "Shows, hides and moves the columns of a list."),
+    spec(Command::Columns, "columns", &["ctrl-w"], Group::Selected, "Shows, hides, widens and moves the columns of a list."),
     spec(Command::Mark, "mark", &["space"], Group::Selected, "Marks or unmarks the selected thing. Actions then apply to everything that is marked; esc clears all marks."),
     spec(Command::Copy, "copy", &["c"], Group::Selected, "Copies the names of what is marked, or of the selected thing, to the clipboard, through the terminal (OSC 52)."),
     spec(Command::Save, "save", &["ctrl-s"], Group::Selected, "Offers to save the screen as text or as a picture, or the rows of the list as JSON or CSV."),
@@ -204,7 +208,7 @@ pub static COMMANDS: &[CommandSpec] = &[
     spec(Command::SaveAs(SavedAs::Svg), "save-svg", &[], Group::Selected, "Saves the screen as a picture, in the current folder."),
     spec(Command::SaveAs(SavedAs::Json), "save-json", &[], Group::Selected, "Saves the rows of the list as JSON, in the current folder."),
     spec(Command::SaveAs(SavedAs::Csv), "save-csv", &[], Group::Selected, "Saves the rows of the list as CSV, in the current folder."),
-    spec(Command::NextList, "next-list", &["tab", "backtab"], Group::Moving, "Moves between the path and the findings.").hint("path/findings"),
+    spec(Command::NextList, "next-list", &["tab", "backtab"], Group::Moving, "Moves between the two lists of a pane.").hint("other list"),
     spec(Command::Up, "up", &["k", "up"], Group::Moving, "Selects the row above.").everywhere(),
     spec(Command::Down, "down", &["j", "down"], Group::Moving, "Selects the row below.").everywhere(),
     spec(Command::PageUp, "page-up", &["pageup", "ctrl-b"], Group::Moving, "Selects a screenful above.").everywhere(),
@@ -212,6 +216,8 @@ pub static COMMANDS: &[CommandSpec] = &[
     spec(Command::Top, "top", &["g", "home"], Group::Moving, "Selects the first row.").everywhere(),
     spec(Command::Bottom, "bottom", &["shift-g", "end"], Group::Moving, "Selects the last row.").everywhere(),
     spec(Command::Run, "run", &["shift-r"], Group::Console, "Shows the run under way, or else the last one of this session."),
+    spec(Command::Plan, "plan", &["ctrl-p"], Group::Console, "Takes up the plan that you closed last, and checks it against the cluster again."),
+    spec(Command::Undo, "undo", &[], Group::Console, "Plans how to undo the selected run, or the last one, if it changed a policy."),
     spec(Command::PollNow, "poll", &["r"], Group::Console, "Asks every source at once."),
     spec(Command::Pause, "pause", &["p"], Group::Console, "Freezes the screen, and polls nothing until you continue.").hint("pause"),
     spec(Command::Earlier, "earlier", &["{"], Group::Console, "Shows the whole console as it was ten seconds earlier, up to half an hour back. Nothing is polled meanwhile."),

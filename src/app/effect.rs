@@ -30,6 +30,10 @@ pub enum Effect {
     /// Ask what is only asked about this one thing, because its details are on screen; `None`: about
     /// nothing any more.
     LookInto(Option<Subject>),
+    /// Ask another cluster for its state, once; answered by `Msg::Glanced`.
+    Glance(String),
+    /// Ring the bell of the terminal.
+    Bell,
     /// Copy a text to the operator's clipboard.
     Copy(String),
     /// Write what is on screen to a file; answered by `Msg::Told`.
@@ -105,6 +109,8 @@ impl Effect {
             | Self::ResumePolling
             | Self::LookAt(_)
             | Self::LookInto(_)
+            | Self::Glance(_)
+            | Self::Bell
             | Self::Copy(_)
             | Self::Save(_)
             | Self::Keep(_)

@@ -19,6 +19,8 @@ pub struct Pane {
     pub short: &'static str,
     /// The command that opens it, with its name, its key and its sentence in the help.
     pub command: CommandSpec,
+    /// What the footer says on the first visit; `<name>` stands for the key of that command.
+    pub hint: &'static str,
     /// The list in which something can be selected.
     pub list: &'static dyn List,
     /// A second list beside it. If there is only room for one, this one is shown.

@@ -3,18 +3,25 @@
 
 use super::App;
 use super::modal::Modal;
-use crate::lint::Defect;
 use crate::lint::cluster::{ASKS, Linted};
+use crate::lint::{Defect, haproxy};
 use crate::model::moment::Moment;
+use crate::model::name::HostName;
 use crate::model::observation::SourceKind;
 use crate::model::reading::Reading;
+use crate::model::source::config_files::ConfigKind;
 use crate::model::subject::Subject;
+use crate::model::text::Shown;
+use std::collections::BTreeMap;
+use std::time::Duration;
 
 /// The lints of all hosts, and the times of the answers on which they are based.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Lints {
     basis: Vec<Option<Moment>>,
     linted: Linted,
+    /// By load balancer: see `haproxy::detection`.
+    detection: BTreeMap<HostName, BTreeMap<(String, String), Duration>>,
 }
 
 impl App {
@@ -23,7 +30,13 @@ impl App {
         let is_open = self.modals.iter().any(|modal| {
             matches!(
                 modal,
-                Modal::Detail(Subject::Host(_) | Subject::Balancer(_) | Subject::Vip(_), _)
+                Modal::Detail(
+                    Subject::Host(_)
+                        | Subject::Balancer(_)
+                        | Subject::Proxy { .. }
+                        | Subject::Vip(_),
+                    _
+                )
             )
         });
         if is_open { &ASKS } else { &[] }
@@ -31,7 +44,12 @@ impl App {
 
     /// Judges the files again, if another answer has arrived since.
     pub(super) fn lint_again(&mut self, now: Moment) {
-        if self.asked_for_lints().is_empty() {
+        let mut asked = self
+            .pane()
+            .lists()
+            .flat_map(|list| list.asks(self))
+            .chain(self.asked_for_lints());
+        if !asked.any(|kind| *kind == SourceKind::ConfigFiles) {
             return;
         }
         let model = &self.model;
@@ -46,8 +64,23 @@ impl App {
         let basis: Vec<Option<Moment>> = basis.collect();
         if basis != self.lints.basis {
             let linted = Linted::of_hosts(model, now);
-            self.lints = Lints { basis, linted };
+            let detection = model.config_files.iter().filter_map(|(host, files)| {
+                let content = files.last()?.get(&ConfigKind::Haproxy)?.content.as_ref()?;
+
+                Some((host.clone(), haproxy::detection(&content.lines.join("\n"))))
+            });
+            self.lints = Lints {
+                basis,
+                linted,
+                detection: detection.collect(),
+            };
         }
+    }
+
+    /// How long a server may refuse clients before this HAProxy notices, according to its file.
+    pub fn detection(&self, on: &HostName, backend: &Shown, server: &Shown) -> Option<Duration> {
+        let key = (backend.raw().to_owned(), server.raw().to_owned());
+        self.lints.detection.get(on)?.get(&key).copied()
     }
 
     /// What is wrong in the files and settings of a host, or in those that decide who holds a VIP.

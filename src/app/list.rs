@@ -2,12 +2,16 @@
 //! index over the rows, rebuilt only if data, filter or sorting changed; keys and frames just read
 //! it. Only `view` knows what a row looks like.
 
+mod columns;
 pub(super) mod filter;
 pub mod growth;
+
+pub use columns::Columns;
 
 use super::App;
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
+use crate::model::reading::Reading;
 use crate::model::subject::Subject;
 use filter::{Filter, kept};
 use growth::Growth;
@@ -24,9 +28,9 @@ pub trait List: fmt::Debug + Sync {
     /// Changes whenever its rows may have changed.
     fn generation(&self, app: &App) -> u64;
     /// Whether its rows are known: before the first answer, none is not zero.
-    fn is_known(&self, app: &App) -> bool;
+    fn told(&self, app: &App) -> Told;
     /// What is only asked for while it is on screen.
-    fn asks(&self, app: &App) -> Option<SourceKind>;
+    fn asks(&self, app: &App) -> &'static [SourceKind];
     /// What the list is about, if that is only asked for while it is on screen.
     fn about(&self, app: &App) -> Option<Subject>;
     /// The pane that `enter` opens from the details of a row, with what belongs to it.
@@ -37,6 +41,28 @@ pub trait List: fmt::Debug + Sync {
     fn headings(&self) -> Vec<Heading>;
     /// Its rows, in the order of the data.
     fn open<'a>(&self, app: &'a App, at: Moment) -> Box<dyn Rows + 'a>;
+}
+
+/// Whether the rows of a list are known: before the first answer, an empty list proves nothing.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Told {
+    /// They are.
+    Rows,
+    /// There is no answer yet.
+    NotYet,
+    /// There was never an answer, for this reason.
+    Failed(String),
+}
+
+impl Told {
+    /// By the reading of the list.
+    pub fn by<T>(list: &Reading<T>) -> Self {
+        match (list.last(), list.failure()) {
+            (Some(_), _) => Self::Rows,
+            (None, Some(failure)) => Self::Failed(failure.to_string()),
+            (None, None) => Self::NotYet,
+        }
+    }
 }
 
 /// The rows of a list, by their position in the data.
@@ -256,64 +282,6 @@ impl Choice {
     }
 }
 
-/// Which columns are shown, and in which order.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Columns {
-    /// From left to right; empty for the order of the pane.
-    order: Vec<&'static str>,
-    hidden: Vec<&'static str>,
-}
-
-impl Columns {
-    /// With this order, from left to right, and without the hidden ones.
-    pub(super) fn new(order: Vec<&'static str>, hidden: Vec<&'static str>) -> Self {
-        Self { order, hidden }
-    }
-
-    /// From left to right; empty for the order of the pane.
-    pub(super) fn order(&self) -> &[&'static str] {
-        &self.order
-    }
-
-    /// The columns that are not shown.
-    pub(super) fn hidden(&self) -> &[&'static str] {
-        &self.hidden
-    }
-
-    /// Whether the operator hid this column.
-    pub fn is_hidden(&self, column: &str) -> bool {
-        self.hidden.contains(&column)
-    }
-
-    /// Puts columns in the chosen order; `id` names each.
-    pub fn in_order<T>(&self, mut columns: Vec<T>, id: impl Fn(&T) -> &'static str) -> Vec<T> {
-        let place = |column: &T| {
-            let known = self.order.iter().position(|known| *known == id(column));
-            known.unwrap_or(usize::MAX)
-        };
-        columns.sort_by_key(place);
-        columns
-    }
-
-    /// Hides or shows one of `all`; one column always stays.
-    pub(super) fn toggle(&mut self, all: &[&'static str], place: usize) {
-        let Some(column) = all.get(place) else { return };
-        if self.is_hidden(column) {
-            self.hidden.retain(|hidden| hidden != column);
-        } else if self.hidden.len() + 1 < all.len() {
-            self.hidden.push(column);
-        }
-    }
-
-    /// Exchanges the column at `place` with the next one.
-    pub(super) fn swap(&mut self, mut all: Vec<&'static str>, place: usize) {
-        if place + 1 < all.len() {
-            all.swap(place, place + 1);
-            self.order = all;
-        }
-    }
-}
-
 /// The state of one list.
 #[derive(Debug, Clone, Default)]
 pub struct ListState {
@@ -321,6 +289,8 @@ pub struct ListState {
     pub choice: Choice,
     /// The operator's choice of columns.
     pub columns: Columns,
+    /// Whether the operator has seen the hint of its pane.
+    pub(super) is_introduced: bool,
     /// The things that the operator marked.
     pub marked: BTreeSet<Subject>,
     /// How many of them are not among the rows that are shown.
@@ -347,10 +317,8 @@ impl ListState {
             faults: Faults::Off,
             sorting: None,
         },
-        columns: Columns {
-            order: Vec::new(),
-            hidden: Vec::new(),
-        },
+        columns: Columns::USUAL,
+        is_introduced: false,
         marked: BTreeSet::new(),
         hidden_marks: 0,
         cursor: None,

@@ -114,14 +114,49 @@ fn subject_of(modal: &Modal) -> Option<Subject> {
 }
 
 impl App {
-    /// From the help and from details, the key of a pane leads there.
-    pub(super) fn turn_to_pane(&mut self, press: KeyPress, now: Moment) -> Option<Vec<Effect>> {
-        let is_read = matches!(self.modals.last(), Some(Modal::Help(_) | Modal::Detail(..)));
-        let command = self.keymap.in_pane(press.chord).filter(|_| is_read)?;
-        matches!(command, Command::Pane(_)).then(|| {
-            self.modals.clear();
-            self.command(command, now)
-        })
+    /// While something is only being read, the keys of panes and of the console itself still work.
+    pub(super) fn pass_through(&mut self, press: KeyPress, now: Moment) -> Option<Vec<Effect>> {
+        let command = self.keymap.in_pane(press.chord)?;
+        let top = self.modals.last()?;
+        let is_read = matches!(
+            top,
+            Modal::Help(_) | Modal::Detail(..) | Modal::Run(..) | Modal::Refused(..)
+        );
+        match (command, top) {
+            _ if !is_read => return None,
+            // What is typed after a confirmation must not hide or freeze the run.
+            (Command::Pane(_) | Command::Pause | Command::PollNow, Modal::Run(..))
+            | (Command::Help, Modal::Help(_)) => return None,
+            (Command::Copy, Modal::Detail(subject, _)) => {
+                return Some(self.copy(vec![subject.clone()], now));
+            }
+            (Command::Pane(_), _) => self.close_all(),
+            (
+                Command::Palette
+                | Command::Help
+                | Command::Save
+                | Command::Pause
+                | Command::PollNow,
+                _,
+            ) => {}
+            _ => return None,
+        }
+        Some(self.command(command, now))
+    }
+
+    /// Closes everything above the pane; nothing that was typed is lost.
+    fn close_all(&mut self) {
+        for modal in self.modals.drain(..) {
+            if let Modal::Form(form) = modal {
+                self.drafts.insert(form.spec.name, *form);
+            }
+        }
+    }
+
+    /// Makes the palette offer this first.
+    pub(super) fn remember(&mut self, entry: Entry) {
+        self.recent.retain(|known| *known != entry);
+        self.recent.insert(0, entry);
     }
 
     /// Sends a key to the topmost modal.
@@ -196,10 +231,16 @@ impl App {
 
     /// Runs what the palette found.
     fn found(&mut self, entry: Entry, now: Moment) -> Vec<Effect> {
-        let name = entry.name();
-        self.recent.retain(|known| *known != name);
-        self.recent.insert(0, name);
+        self.remember(entry.clone());
+        if !matches!(entry, Entry::Command(spec) if matches!(spec.command, Command::SaveAs(_))) {
+            self.close_all();
+        }
         match entry {
+            Entry::Filter { pane, text } => {
+                self.visit(pane);
+                self.list_state_mut().choice.filter = text;
+                Vec::new()
+            }
             Entry::Command(spec) => self.command(spec.command, now),
             Entry::Cluster(name) => self.leave(Leaving::To(name), now),
             Entry::Runbook(spec) => self.begin_if_possible(spec, now),
@@ -327,7 +368,7 @@ impl App {
         Vec::new()
     }
 
-    fn survey(&mut self, action: Action, now: Moment) -> Vec<Effect> {
+    pub(super) fn survey(&mut self, action: Action, now: Moment) -> Vec<Effect> {
         if !self.may_change() {
             return Vec::new();
         }
@@ -351,6 +392,15 @@ impl App {
                     }],
                     Purpose::Abandon(record) => vec![Effect::Abandon { record }],
                 }
+            }
+            (Answer::Closed, Modal::Confirm(confirm))
+                if matches!(confirm.purpose, Purpose::Run) =>
+            {
+                self.aside = Some(confirm.plan.action);
+                let words = self
+                    .with_keys("not confirmed; nothing was done; <plan> takes the plan up again");
+                self.say(Tone::Plain, words, now);
+                Vec::new()
             }
             (Answer::Closed | Answer::Confirmed(_), _) => {
                 self.say(Tone::Plain, "not confirmed; nothing was done", now);

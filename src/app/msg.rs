@@ -2,6 +2,7 @@
 //! `App::update` receives them all in one order. Data only: no I/O, and no terminal types except
 //! keys.
 
+use super::fleet::ClusterLine;
 use super::focus::Pane;
 use crate::executor::record::{Review, RunNews, RunRecord};
 use crate::model::name::RunId;
@@ -61,6 +62,13 @@ pub enum Msg {
     Told(Result<String, String>),
     /// Time passed, and something on screen ages.
     Ticked,
+    /// The answer to `Effect::Glance`.
+    Glanced {
+        /// Its name in the configuration.
+        cluster: String,
+        /// Its state, or why it cannot be asked.
+        line: Box<Result<ClusterLine, String>>,
+    },
     /// A signal asks the process to stop (`SIGINT` from outside the terminal).
     Interrupted,
     /// A signal tells the process to end (`SIGTERM`, `SIGHUP`).

@@ -9,17 +9,17 @@ use super::field::Field;
 use super::focus::Side;
 use super::list::{Choice, Faults, List, ListState};
 use super::modal::columns::ColumnMenu;
-use super::modal::palette::Palette;
+use super::modal::palette::{Entry, Palette};
 use super::modal::{Modal, Scroll};
 use super::msg::{KeyPress, PlacedRow, Stroke, Turn};
 use super::notice::Tone;
 use super::past::Step;
 use super::run::Run;
-use crate::action::Runbook;
+use crate::action::{Action, Runbook};
 use crate::model::moment::Moment;
 use crate::model::name::RunId;
-use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;
+use crate::model::text::Shown;
 use crokey::key;
 use strum::IntoEnumIterator;
 
@@ -28,7 +28,7 @@ impl App {
         if self.keymap.in_pane(press.chord) == Some(Command::Interrupt) {
             return self.interrupt(now);
         }
-        if let Some(effects) = self.turn_to_pane(press, now) {
+        if let Some(effects) = self.pass_through(press, now) {
             return effects;
         }
         if !self.modals.is_empty() {
@@ -79,7 +79,15 @@ impl App {
                 self.filter = None;
                 self.list_state_mut().choice.filter.clear();
             }
-            key!(enter) => self.filter = None,
+            key!(enter) => {
+                let typed = self.filter.take().filter(|field| !field.text().is_empty());
+                if let Some(typed) = typed {
+                    self.remember(Entry::Filter {
+                        pane: self.pane().name(),
+                        text: typed.text().to_owned(),
+                    });
+                }
+            }
             key!(up) => self.step(Motion::Up, now),
             key!(down) => self.step(Motion::Down, now),
             _ => {
@@ -107,7 +115,21 @@ impl App {
             return Vec::new();
         }
         match command {
-            Command::Pane(name) => self.visit(name),
+            Command::Pane(name) => {
+                self.visit(name);
+                return Vec::from_iter(self.introduce_pane(now));
+            }
+            Command::Plan => {
+                return self
+                    .aside
+                    .clone()
+                    .map_or_else(Vec::new, |action| self.survey(action, now));
+            }
+            Command::Undo => {
+                return self
+                    .way_back(now)
+                    .map_or_else(Vec::new, |action| self.survey(action, now));
+            }
             Command::LastView => self.trail.toggle_last(),
             Command::HistoryBack => self.trail.back(),
             Command::HistoryForward => self.trail.forward(),
@@ -133,16 +155,7 @@ impl App {
             }
             Command::Columns => self.modals.push(Modal::Columns(ColumnMenu::default())),
             Command::Mark => self.mark(now),
-            Command::Copy => {
-                let texts: Vec<String> =
-                    self.chosen(now).iter().map(|it| self.copied(it)).collect();
-                let said = match texts.as_slice() {
-                    [one] => format!("copied {one}"),
-                    several => format!("copied {} lines", several.len()),
-                };
-                self.say(Tone::Plain, said, now);
-                return vec![Effect::Copy(texts.join("\n"))];
-            }
+            Command::Copy => return self.copy(self.chosen(now), now),
             Command::Back => self.back_out(),
             Command::Run => {
                 if let Some(run) = self.run_in_focus() {
@@ -168,6 +181,16 @@ impl App {
         Vec::new()
     }
 
+    pub(super) fn copy(&mut self, things: Vec<Subject>, now: Moment) -> Vec<Effect> {
+        let texts: Vec<String> = things.into_iter().map(|it| self.copied(&it)).collect();
+        let said = match texts.as_slice() {
+            [one] => format!("copied {}", Shown::new(one)),
+            several => format!("copied {} lines", several.len()),
+        };
+        self.say(Tone::Plain, said, now);
+        vec![Effect::Copy(texts.join("\n"))]
+    }
+
     /// Opens the palette with this text.
     fn find(&mut self, typed: &str) {
         let palette = Palette::new(&self.commands, &self.setup.others, &self.recent, typed);
@@ -178,7 +201,10 @@ impl App {
     pub(super) fn click(&mut self, row: &PlacedRow, now: Moment) {
         let pane = self.pane();
         let is_beside = pane.beside.is_some_and(|list| list.id() == row.list);
-        self.side = if is_beside { Side::Beside } else { Side::List };
+        self.sides.insert(
+            pane.name(),
+            if is_beside { Side::Beside } else { Side::List },
+        );
         let is_selected = self.list_state().selected() == row.place;
         if is_selected && let Some(subject) = self.selected(now) {
             self.open(subject);
@@ -214,6 +240,19 @@ impl App {
         self.under_way().or_else(|| self.runs.latest())
     }
 
+    /// What undoes the selected run, or else the last one.
+    pub(super) fn way_back(&self, now: Moment) -> Option<Action> {
+        let run = match self.selected(now) {
+            Some(Subject::Run(id)) => self.runs.get(&id),
+            _ => self.run_in_focus(),
+        };
+        let plan = &run.filter(|run| run.has_sent())?.record.plan;
+        plan.undo
+            .as_deref()
+            .filter(|_| plan.cluster == self.setup.cluster)
+            .cloned()
+    }
+
     pub(super) fn show_run(&mut self, id: RunId) {
         let is_shown = matches!(self.modals.last(), Some(Modal::Run(shown, _)) if *shown == id);
         if !is_shown {
@@ -241,8 +280,10 @@ impl App {
         };
     }
 
-    fn next_list(&mut self) {
-        self.side = match self.side {
+    /// Moves the focus to the other list of the pane.
+    pub fn next_list(&mut self) {
+        let side = self.sides.entry(self.pane().name()).or_insert(Side::List);
+        *side = match side {
             Side::List => Side::Beside,
             Side::Beside => Side::List,
         };
@@ -309,52 +350,10 @@ impl App {
         }
     }
 
-    /// Polls what only the lists on screen show; `None` if that is polled already.
-    pub(super) fn look_at_pane(&mut self) -> Option<Effect> {
-        let asked = self.pane().lists();
-        let mut asked: Vec<_> = asked.filter_map(|list| list.asks(self)).collect();
-        let for_lints = self.asked_for_lints().iter().copied();
-        let more: Vec<_> = for_lints.filter(|kind| !asked.contains(kind)).collect();
-        asked.extend(more);
-        // The hosts of the nodes are asked how they find each other.
-        let is_host = self.modals.iter().any(|modal| {
-            matches!(
-                modal,
-                Modal::Detail(Subject::Host(_) | Subject::Balancer(_), _)
-            )
-        });
-        asked.extend(is_host.then_some(SourceKind::Names));
-        if asked == self.looked_at {
-            return None;
-        }
-        self.looked_at.clone_from(&asked);
-        Some(Effect::LookAt(asked))
-    }
-
-    /// Polls what is only asked about the thing whose details or list are on screen, even below a
-    /// menu; `None` if that is polled already.
-    pub(super) fn look_into_details(&mut self) -> Option<Effect> {
-        let details = self.modals.iter().rev().find_map(|modal| {
-            if let Modal::Detail(subject, _) = modal {
-                Some(subject)
-            } else {
-                None
-            }
-        });
-        let is_asked = |thing: &&Subject| SourceKind::iter().any(|kind| kind.is_about(thing));
-        let thing = details.filter(is_asked).cloned();
-        let thing = thing.or_else(|| self.pane().list.about(self));
-        if thing == self.looked_into {
-            return None;
-        }
-        self.looked_into.clone_from(&thing);
-        Some(Effect::LookInto(thing))
-    }
-
     /// The list that receives the keys.
     pub fn list(&self) -> &'static dyn List {
         let pane = self.pane();
-        match self.side {
+        match self.sides.get(pane.name()).unwrap_or(&Side::List) {
             Side::List => pane.list,
             Side::Beside => pane.beside.unwrap_or(pane.list),
         }

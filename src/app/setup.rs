@@ -20,6 +20,10 @@ pub struct Setup {
     pub zone: TimeZone,
     /// How long a wall screen shows each pane, if it shows them in turn.
     pub rotate: Option<Duration>,
+    /// Whether each pane shows a hint on the first visit.
+    pub hints: bool,
+    /// Whether the terminal rings for each new critical finding.
+    pub bell: bool,
     /// The other clusters of the configuration.
     pub others: Vec<String>,
     /// What was chosen for the lists in earlier sessions, or why that is not known.
@@ -37,6 +41,8 @@ impl Setup {
             mode,
             zone: TimeZone::UTC,
             rotate: None,
+            hints: false,
+            bell: false,
             others: Vec::new(),
             views: Ok(Views::default()),
             commands: None,

@@ -1,8 +1,12 @@
 //! Owns what the operator chose for each list, as it is kept from one session to the next: columns
-//! and sorting.
+//! and sorting, and whether its hint was shown.
 
 use super::App;
+use super::effect::Effect;
+use super::keymap::chord_words;
 use super::list::{Columns, Heading, ListState, Sorting};
+use super::notice::Tone;
+use crate::model::moment::Moment;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -17,6 +21,9 @@ struct View {
     /// From left to right; empty for the order of the pane.
     order: Vec<String>,
     hidden: Vec<String>,
+    wide: Vec<String>,
+    /// Whether the hint of its pane was shown.
+    introduced: bool,
     /// The column by which the list is sorted; a leading `-` reverses its usual order.
     sort: Option<String>,
 }
@@ -31,8 +38,10 @@ impl View {
             format!("{sign}{}", sorting.column)
         });
         Self {
-            order: names(state.columns.order()),
-            hidden: names(state.columns.hidden()),
+            order: names(&state.columns.order),
+            hidden: names(&state.columns.hidden),
+            wide: names(&state.columns.wide),
+            introduced: state.is_introduced,
             sort,
         }
     }
@@ -42,7 +51,11 @@ impl View {
             let known = |name: &String| headings.iter().find(|it| it.column == name);
             names.iter().filter_map(known).map(|it| it.column).collect()
         };
-        Columns::new(known(&self.order), known(&self.hidden))
+        Columns {
+            order: known(&self.order),
+            hidden: known(&self.hidden),
+            wide: known(&self.wide),
+        }
     }
 }
 
@@ -69,6 +82,27 @@ impl App {
         Views(views.collect())
     }
 
+    /// Shows the hint of the pane on screen, if this operator has never seen it.
+    pub(super) fn introduce_pane(&mut self, now: Moment) -> Option<Effect> {
+        let pane = self.pane();
+        let state = self.lists.entry(pane.list.id()).or_default();
+        if !self.setup.hints || std::mem::replace(&mut state.is_introduced, true) {
+            return None;
+        }
+        let words = self.with_keys(pane.hint);
+        self.say(Tone::Plain, words, now);
+        Some(Effect::Keep(self.views()))
+    }
+
+    /// Puts this operator's keys in the place of commands that are written as `<name>`.
+    pub(super) fn with_keys(&self, words: &str) -> String {
+        self.commands.iter().fold(words.to_owned(), |words, spec| {
+            let key = spec.chords.first().map(|chord| chord_words(chord));
+            let key = key.unwrap_or_else(|| format!(":{}", spec.name));
+            words.replace(&format!("<{}>", spec.name), &key)
+        })
+    }
+
     /// Applies the choices of an earlier session.
     pub(super) fn recall(&mut self, views: &Views) {
         for list in self.panes.all.iter().flat_map(|pane| pane.lists()) {
@@ -76,6 +110,7 @@ impl App {
                 let headings = list.headings();
                 let state = self.lists.entry(list.id()).or_default();
                 state.columns = view.columns(&headings);
+                state.is_introduced = view.introduced;
                 let sort = view.sort.as_deref();
                 state.choice.sorting = sort.and_then(|name| sorting(name, &headings));
             }
@@ -111,7 +146,7 @@ mod tests {
         let mut state = ListState::default();
         state.columns = view.columns(&HEADINGS);
         state.choice.sorting = super::sorting("-ready", &HEADINGS);
-        assert_eq!(state.columns.order(), ["ready", "queue"]);
+        assert_eq!(state.columns.order, ["ready", "queue"]);
         assert!(state.columns.is_hidden("queue"));
         assert_eq!(state.choice.sorting.unwrap().order, Order::Ascending);
         let kept = View::of(&state, &HEADINGS);

@@ -3,10 +3,11 @@
 
 use super::output::{Out, chain, failed, say};
 use super::run::{heed, say_how_to_resume};
-use super::{ColorChoice, Common, kept, mode, save, select};
+use super::{ColorChoice, Common, kept, mode, save, select, status};
 use crate::action::Action;
 use crate::app::command::SavedAs;
 use crate::app::effect::Leaving;
+use crate::app::fleet::ClusterLine;
 use crate::app::views::Views;
 use crate::app::{App, Setup};
 use crate::config::Cluster;
@@ -84,10 +85,16 @@ pub async fn show(
         paper: theme(common, Depth::TrueColor)?,
         seen,
         watch: None,
+        common: common.clone(),
     };
     // The state of the screen is large.
     let ended = Box::pin(tui::run(tui::Session {
-        setup: Setup { views, ..setup },
+        setup: Setup {
+            hints: views.is_ok(),
+            bell: common.bell,
+            views,
+            ..setup
+        },
         inventory: engine.cluster.inventory.clone(),
         theme: theme(common, depth(common))?,
         observations,
@@ -176,6 +183,7 @@ struct Client {
     paper: Theme,
     seen: mpsc::Sender<Observation>,
     watch: Option<Watch>,
+    common: Common,
 }
 
 /// The run continues without its handle: the console follows it like all others.
@@ -219,6 +227,18 @@ impl Backend for Client {
         if let Some(watch) = &mut self.watch {
             watch.look_into(thing);
         }
+    }
+
+    fn glance(&mut self, cluster: &str) -> BoxFuture<'static, Result<ClusterLine, String>> {
+        let cluster = Some(cluster.to_owned());
+        let common = Common {
+            cluster,
+            ..self.common.clone()
+        };
+        Box::pin(async move {
+            let cluster = select::cluster(&common).map_err(|error| chain(&error))?;
+            Ok(status::line(&status::survey(&cluster).await))
+        })
     }
 
     fn survey(&mut self, action: Action) -> BoxFuture<'static, Result<Plan, Refusal>> {

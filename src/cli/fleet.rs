@@ -4,14 +4,13 @@
 use super::check::word;
 use super::output::{Out, progress};
 use super::report::whole_seconds;
-use super::status::{Format, look, survey};
-use super::{Common, console, kept};
+use super::status::{Format, line, look, survey};
+use super::{Common, console};
 use crate::app::effect::Leaving;
 use crate::app::fleet::{ClusterLine, Fleet};
 use crate::config::Cluster;
 use crate::engine::Engine;
-use crate::findings::{self, Severity};
-use crate::model::Model;
+use crate::findings::Severity;
 use crate::model::format::count;
 use crate::tui;
 use clap::Args;
@@ -57,7 +56,7 @@ pub async fn run(
         return show(clusters, common).await;
     }
     progress(format_args!("looking at {} clusters …", clusters.len()));
-    let look = async |cluster: &Cluster| line(&cluster.name, &survey(cluster).await);
+    let look = async |cluster: &Cluster| line(&survey(cluster).await);
     let lines = join_all(clusters.iter().map(look)).await;
     if args.format == Some(Format::Json) {
         let entry = |line| Entry {
@@ -74,13 +73,6 @@ pub async fn run(
         out.line(&line)?;
     }
     Ok(0)
-}
-
-fn line(cluster: &str, model: &Model) -> ClusterLine {
-    let now = crate::clock::now();
-    let mut findings = findings::all(model, now);
-    kept::recall(cluster, &mut findings, now.wall);
-    ClusterLine::of(model, &findings, now)
 }
 
 /// The live list, and the consoles that are opened from it.
@@ -133,7 +125,7 @@ async fn watch(
     let engine = Engine::open(&cluster);
     let looks = async {
         loop {
-            let line = line(&cluster.name, &look(&engine).await);
+            let line = line(&look(&engine).await);
             if seen.send(line).await.is_err() {
                 return;
             }

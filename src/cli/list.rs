@@ -3,7 +3,7 @@
 
 use super::output::{Out, say};
 use super::status::look;
-use crate::app::list::{Choice, Faults, Rows, Value};
+use crate::app::list::{Choice, Faults, Rows, Told, Value};
 use crate::app::msg::Msg;
 use crate::app::views::sorting;
 use crate::app::{App, Setup};
@@ -12,10 +12,13 @@ use crate::engine::Engine;
 use crate::guard::{Mode, ReadOnly};
 use crate::model::Model;
 use crate::model::moment::Moment;
-use crate::model::observation::SourceKind;
+use crate::model::observation::{Observation, SourceKind};
+use crate::model::resource::RESOURCES;
+use crate::model::subject::Subject;
 use crate::view::pane::panes;
 use crate::view::text;
 use anyhow::{Context, bail};
+use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand, ValueEnum};
 use serde_json::{Map, Number};
 use std::io::{self, BufWriter, Write};
@@ -70,17 +73,26 @@ pub enum ListCommand {
     Hosts(ListArgs),
     /// What RabbitMQ, HAProxy and keepalived logged last on every host
     Logs(ListArgs),
+    /// The rows of any other pane: haproxy, vip, exchanges, bindings, users, …
+    List {
+        /// The pane, by its name in the console
+        #[arg(value_parser = printable())]
+        pane: String,
+        /// Options of the lists.
+        #[command(flatten)]
+        args: ListArgs,
+    },
 }
 
 /// A list that can be printed: its pane, and the source of its rows.
 #[derive(Debug, Clone, Copy)]
-struct Printed {
-    pane: &'static str,
-    from: SourceKind,
+struct Printed<'a> {
+    pane: &'a str,
+    from: Option<SourceKind>,
 }
 
 impl ListCommand {
-    const fn parts(&self) -> (Printed, &ListArgs) {
+    fn parts(&self) -> (Printed<'_>, &ListArgs) {
         let (pane, from, args) = match self {
             Self::Nodes(args) => ("nodes", SourceKind::Management, args),
             Self::Queues(args) => ("queues", SourceKind::Queues, args),
@@ -88,17 +100,56 @@ impl ListCommand {
             Self::Channels(args) => ("channels", SourceKind::Channels, args),
             Self::Policies(args) => ("policies", SourceKind::Policies, args),
             Self::Hosts(args) => ("hosts", SourceKind::Machine, args),
+            Self::List { pane, args } => return (Printed { pane, from: None }, args),
             Self::Logs(args) => ("logs", SourceKind::Logs, args),
         };
-        (Printed { pane, from }, args)
+        (
+            Printed {
+                pane,
+                from: Some(from),
+            },
+            args,
+        )
     }
+}
+
+/// The panes for `list`: those without a command of their own whose rows need no session.
+fn printable() -> PossibleValuesParser {
+    let resources = RESOURCES.iter().map(|spec| spec.name);
+    ["haproxy", "vip"].into_iter().chain(resources).into()
+}
+
+/// Asks what the list in focus needs and was not asked yet.
+async fn ask(engine: &Engine, app: &App, list: Printed<'_>) -> Vec<Observation> {
+    let mut wanted = app.list().asks(app).to_vec();
+    if list.from != Some(SourceKind::Queues) {
+        wanted.extend(list.from);
+    } else if app.model.counts_apart && !wanted.contains(&SourceKind::Statistics) {
+        wanted.push(SourceKind::Depths);
+        say(
+            "rmqtop: with this many queues only messages are counted; --sort consumers asks for every figure",
+        );
+    }
+    let is_asked = |kind| app.model.sources.values().any(|it| it.source.kind == kind);
+    let mut seen = engine
+        .observe(|kind| wanted.contains(&kind) && !is_asked(kind))
+        .await;
+    if let Some(thing @ Subject::Resources(_)) = app.list().about(app) {
+        seen.extend(engine.fleet.look_into(&thing).await);
+    }
+    seen
 }
 
 /// Asks everything once and prints the rows.
 pub async fn run(cluster: &Cluster, list: &ListCommand, out: &Out) -> anyhow::Result<u8> {
     let (list, args) = list.parts();
     let engine = Engine::open(cluster);
-    let model = look(&engine).await;
+    let model = if list.from == Some(SourceKind::Queues) {
+        // Nothing else is in their rows, and a dead host must not delay them.
+        engine.survey(|kind| kind == SourceKind::Queues).await
+    } else {
+        look(&engine).await
+    };
     let mut app = shown(cluster, model, crate::clock::now());
     let pane = panes()
         .all
@@ -106,17 +157,26 @@ pub async fn run(cluster: &Cluster, list: &ListCommand, out: &Out) -> anyhow::Re
         .find(|pane| pane.name() == list.pane);
     let pane = pane.context("there is no such pane")?;
     app.update(Msg::TabClicked(pane), crate::clock::now());
+    if app.list().headings().is_empty() {
+        app.next_list();
+    }
     choose(&mut app, args, crate::clock::now())?;
-    // Sources that only this list or its sorting needs, and that were not polled yet.
-    let is_asked = |kind| app.model.sources.values().any(|it| it.source.kind == kind);
-    let also = [Some(list.from), app.list().asks(&app)];
-    let also: Vec<SourceKind> = also.into_iter().flatten().collect();
-    let also: Vec<SourceKind> = also.into_iter().filter(|it| !is_asked(*it)).collect();
-    let seen = engine.observe(|kind| also.contains(&kind)).await;
+    let seen = ask(&engine, &app, list).await;
     engine.close();
     let now = crate::clock::now();
     app.update(Msg::Observed(seen), now);
     heard(&app.model, list)?;
+    if let Told::Failed(why) = app.list().told(&app) {
+        bail!("the rows of {} are not known: {why}", list.pane);
+    }
+    if let Some(why) = app
+        .model
+        .statistics
+        .failure()
+        .or(app.model.depths.failure())
+    {
+        bail!("the messages of the queues could not be counted: {why}");
+    }
     let mut to = BufWriter::new(io::stdout().lock());
     Table::with(&app, now, |table| match args.format {
         Format::Json => table.json(&mut to),
@@ -127,17 +187,19 @@ pub async fn run(cluster: &Cluster, list: &ListCommand, out: &Out) -> anyhow::Re
 }
 
 /// Fails if nobody answered, and reports what is missing from the list.
-fn heard(model: &Model, list: Printed) -> anyhow::Result<()> {
+fn heard(model: &Model, list: Printed<'_>) -> anyhow::Result<()> {
     let asked = model.sources.values();
-    let asked: Vec<_> = asked.filter(|it| it.source.kind == list.from).collect();
+    let asked: Vec<_> = asked
+        .filter(|it| Some(it.source.kind) == list.from)
+        .collect();
     let failure = asked.iter().find_map(|it| it.failure.as_ref());
-    if asked.iter().all(|it| it.answered_at.is_none()) {
+    if list.from.is_some() && asked.iter().all(|it| it.answered_at.is_none()) {
         match failure {
             Some(failure) => bail!("the {} are not known: {failure}", list.pane),
             None => bail!("the {} are not known: no host could be asked", list.pane),
         }
     }
-    if list.from == SourceKind::Logs {
+    if list.from == Some(SourceKind::Logs) {
         for unread in model.logs.unread() {
             say(format_args!("rmqtop: {unread}"));
         }
@@ -156,7 +218,7 @@ fn heard(model: &Model, list: Printed) -> anyhow::Result<()> {
             model.channels.last().and_then(|it| it.gap(list.pane)),
         ),
     ];
-    let gap = gaps.into_iter().find(|(kind, _)| *kind == list.from);
+    let gap = gaps.into_iter().find(|(kind, _)| Some(*kind) == list.from);
     if let Some(gap) = gap.and_then(|(_, gap)| gap) {
         say(format_args!("rmqtop: {gap}"));
     }

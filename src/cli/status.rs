@@ -3,6 +3,7 @@
 use super::kept;
 use super::output::Out;
 use super::report::Report;
+use crate::app::fleet::ClusterLine;
 use crate::config::Cluster;
 use crate::engine::Engine;
 use crate::findings::{self, Finding};
@@ -54,6 +55,14 @@ pub async fn run(cluster: &Cluster, args: &StatusArgs, out: &Out) -> anyhow::Res
         }
     }
     Ok(0)
+}
+
+/// A cluster in one line.
+pub(super) fn line(model: &Model) -> ClusterLine {
+    let now = crate::clock::now();
+    let mut findings = findings::all(model, now);
+    kept::recall(&model.inventory.cluster, &mut findings, now.wall);
+    ClusterLine::of(model, &findings, now)
 }
 
 /// Queries every source once, except those that start an Erlang VM on the hosts: `check` may run

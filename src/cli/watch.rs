@@ -1,9 +1,10 @@
 //! Owns `rmqtop watch`: a stream of changes. Every line is written as soon as it is known.
 
-use super::alarm::Alarms;
+use super::alarm;
 use super::output::Out;
 use crate::config::Cluster;
 use crate::engine::Engine;
+use crate::findings::criticals::Criticals;
 use crate::findings::{self, Finding};
 use crate::model::Model;
 use crate::model::moment::Moment;
@@ -100,7 +101,7 @@ pub async fn run(cluster: &Cluster, args: &WatchArgs, out: &Out) -> anyhow::Resu
         signal(SignalKind::hangup())?,
     ];
     let [interrupt, terminate, hangup] = &mut stop;
-    let (mut alarms, mut calls) = (Alarms::default(), JoinSet::new());
+    let (mut criticals, mut calls) = (Criticals::default(), JoinSet::new());
     // Ages advance without observations: a silent source must not look fresh.
     let mut ageing = tokio::time::interval(std::time::Duration::from_secs(1));
     let outcome = loop {
@@ -122,8 +123,8 @@ pub async fn run(cluster: &Cluster, args: &WatchArgs, out: &Out) -> anyhow::Resu
             break Err(error);
         }
         if let Some(command) = &args.on_critical {
-            for alarm in alarms.look(&watcher.findings, crate::clock::now()) {
-                calls.spawn(alarm.call(command.clone(), cluster.name.clone()));
+            for alert in criticals.look(&watcher.findings, crate::clock::now()) {
+                calls.spawn(alarm::call(alert, command.clone(), cluster.name.clone()));
             }
         }
         while calls.try_join_next().is_some() {}

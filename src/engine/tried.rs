@@ -269,6 +269,7 @@ mod tests {
             stop: None,
             definitions: Vec::new(),
             drill: None,
+            undo: None,
         }
     }
 }

@@ -175,8 +175,8 @@ for link in /sys/class/net/*; do
     echo "link=${link##*/} $state"
 done
 journalctl -q -t Keepalived_vrrp -n 100 -o cat 2> /dev/null |
-    grep -E 'Entering .* STATE|VRRP_Script\(|now returning|is down|Netlink reports|permanent error|FAULT' |
-    tail -n 12 | sed 's/^/log=/'
+    grep -E 'Entering .* STATE|VRRP_Script\(|effective priority|now returning|is down|Netlink reports|permanent error|FAULT' |
+    tail -n 18 | sed 's/^/log=/'
 echo end"#;
 
 /// An absolute path or glob pattern that an include may name.

@@ -7,7 +7,9 @@ use super::rules::{
 };
 use super::{Defect, Source};
 use crate::findings::Severity;
+use crate::syntax::haproxy::proxy::{Proxy, duration};
 use crate::syntax::haproxy::{Line, Section, sections};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 const AMQP: [u16; 2] = [5671, 5672];
@@ -31,76 +33,17 @@ const KNOWN: [&str; 6] = [
     "admin:haproxy",
 ];
 
-/// A proxy with the `defaults` from which it inherits, the nearest first.
-#[derive(Clone)]
-struct Proxy<'a> {
-    own: &'a Section,
-    defaults: Vec<&'a Section>,
-}
-
-impl<'a> Proxy<'a> {
-    fn of(all: &'a [Section], at: usize) -> Option<Self> {
-        let own = all.get(at)?;
-        let (mut from, mut defaults) = (own, Vec::new());
-        let named = |name: &str| {
-            let mut found = all.iter().filter(|it| it.kind() == "defaults");
-            found.find(|it| it.name() == Some(name))
-        };
-        while defaults.len() < all.len() {
-            let next = match from.head.value_of("from") {
-                Some(name) => named(name),
-                // Only a proxy inherits from the last `defaults` above it without naming it.
-                None if defaults.is_empty() => {
-                    let above = all.iter().take(at).rev();
-                    above.clone().find(|it| it.kind() == "defaults")
-                }
-                None => None,
-            };
-            let Some(next) = next else { break };
-            defaults.push(next);
-            from = next;
-        }
-        Some(Self { own, defaults })
+/// For each server with a health check, by backend and name: how long it may refuse clients before
+/// HAProxy marks it DOWN.
+pub fn detection(text: &str) -> BTreeMap<(String, String), Duration> {
+    let mut found = BTreeMap::new();
+    for proxy in Proxy::all(&sections(text)) {
+        found.extend(proxy.servers().filter_map(|server| {
+            let key = (proxy.own.name()?.to_owned(), server.word(1)?.to_owned());
+            Some((key, proxy.detection(server)?))
+        }));
     }
-
-    /// The line in force among those that begin with these words.
-    fn says(&self, words: &[&str]) -> Option<&'a Line> {
-        let begins = |line: &&Line| {
-            (0..)
-                .zip(words)
-                .all(|(at, word)| line.word(at) == Some(*word))
-        };
-        let all = std::iter::once(&self.own).chain(&self.defaults);
-        let mut found = all.filter_map(|section| section.lines.iter().rfind(begins));
-        found.next()
-    }
-
-    fn servers(&self) -> impl Iterator<Item = &'a Line> {
-        let servers = self.own.lines.iter();
-        servers.filter(|line| ["server", "server-template"].contains(&line.keyword()))
-    }
-
-    /// Whether a server has this setting, itself or from a `default-server`. All `default-server`
-    /// lines above it count, and those of the `defaults`.
-    fn has(&self, server: &Line, word: &str) -> bool {
-        let above = self
-            .own
-            .all("default-server")
-            .filter(|line| line.number < server.number);
-        let inherited = self
-            .defaults
-            .iter()
-            .flat_map(|section| section.all("default-server"));
-        server.has(word) || above.chain(inherited).any(|line| line.has(word))
-    }
-
-    fn binds(&self) -> impl Iterator<Item = &'a Line> {
-        self.own.all("bind")
-    }
-
-    fn is_http(&self) -> bool {
-        self.says(&["mode"]).and_then(|mode| mode.word(1)) == Some("http")
-    }
+    found
 }
 
 /// The ports in an address: there may be several with commas, and each may be a range.
@@ -120,13 +63,7 @@ fn ports(line: &Line) -> Vec<u16> {
 
 pub(super) fn lint(source: &Source) -> Vec<Defect> {
     let all = sections(&source.text);
-    let proxies: Vec<Proxy<'_>> = (0..all.len())
-        .filter(|at| {
-            let kind = all.get(*at).map(Section::kind);
-            matches!(kind, Some("listen" | "frontend" | "backend"))
-        })
-        .filter_map(|at| Proxy::of(&all, at))
-        .collect();
+    let proxies = Proxy::all(&all);
     let (mut defects, mut leads_to_brokers) = (Vec::new(), false);
     for back in &proxies {
         let fronts: Vec<&Proxy<'_>> = proxies.iter().filter(|it| leads(it, back)).collect();
@@ -361,22 +298,6 @@ fn idle(source: &Source, back: &Proxy<'_>, fronts: &[&Proxy<'_>]) -> Option<Defe
         limit.as_secs_f64()
     );
     Some(source.defect(rule, line, "", words))
-}
-
-/// A time as HAProxy reads it: milliseconds, unless it has a unit.
-fn duration(text: &str) -> Option<Duration> {
-    let digits = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
-    let number: u64 = digits.parse().ok()?;
-    let unit = match text.get(digits.len()..)? {
-        "us" => return Some(Duration::from_micros(number)),
-        "" | "ms" => 1,
-        "s" => 1000,
-        "m" => 60_000,
-        "h" => 3_600_000,
-        "d" => 86_400_000,
-        _ => return None,
-    };
-    Some(Duration::from_millis(number.checked_mul(unit)?))
 }
 
 /// Only an HTTP proxy can show the statistics page.

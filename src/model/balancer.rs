@@ -163,6 +163,8 @@ pub struct Backend {
     pub sessions: Option<u64>,
     /// Active servers HAProxy would use.
     pub active: Option<u64>,
+    /// Clients that wait for any of its servers.
+    pub queued: Option<u64>,
     /// Backup servers HAProxy would use.
     pub backup: Option<u64>,
     /// The total weight of the servers HAProxy would use.
@@ -211,6 +213,14 @@ pub struct ServerRow {
     pub role: ServerRole,
     /// Current sessions.
     pub sessions: Option<u64>,
+    /// New sessions per second.
+    pub rate: Option<u64>,
+    /// Clients that wait for one of its sessions.
+    pub queued: Option<u64>,
+    /// Connections to it that failed or broke, since HAProxy was started or reloaded.
+    pub errors: Option<u64>,
+    /// Connections to it that were tried again, since then.
+    pub retries: Option<u64>,
     /// Effective weight.
     pub weight: Option<u64>,
     /// Last check's result, such as `L4OK`, `L4CON`, `L4TOUT`.

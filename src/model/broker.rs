@@ -337,10 +337,13 @@ pub enum MetadataStore {
 }
 
 /// What `/api/feature-flags` reports about the metadata store.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MetadataStoreReport {
     /// State of the flag `khepri_db`; `None` if the broker has no such flag.
     pub khepri_enabled: Option<bool>,
+    /// All flags that are not enabled.
+    #[serde(default)]
+    pub disabled: Vec<Shown>,
 }
 
 /// A row of `/api/policies`.

@@ -108,6 +108,11 @@ pub struct ChannelRow {
     pub vhost: Option<VhostName>,
     /// The node that it is on.
     pub node: Option<NodeName>,
+    /// Both ends of its connection, as the broker sees them.
+    pub ends: Option<Ends>,
+    /// How that reaches the broker; the model adds this.
+    #[serde(skip)]
+    pub route: Option<Route>,
     /// `running`, `idle`, `flow`, …
     pub state: Option<Shown>,
     /// Consumers.

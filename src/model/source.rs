@@ -391,7 +391,7 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         ..SSH
     },
     SourceSpec {
-        kind: SourceKind::Cookie, script: Some(cookie::SCRIPT),
+        kind: SourceKind::Cookie, demand: Demand::Looking, interval: secs(30), script: Some(cookie::SCRIPT),
         keep: |known, seen| seen.keep(&mut known.cookies, Payload::try_as_cookie),
         ..SSH
     },

@@ -38,6 +38,9 @@ pub struct Plan {
     /// What is measured meanwhile, in a drill.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drill: Option<Drill>,
+    /// What restores the state before it, where one action does.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undo: Option<Box<Action>>,
 }
 
 /// What is measured while a plan runs.
@@ -63,6 +66,14 @@ impl Plan {
     pub(super) fn copying(self, definitions: Vec<NodeName>) -> Self {
         Self {
             definitions,
+            ..self
+        }
+    }
+
+    /// Is undone by this action.
+    pub(super) fn undone_with(self, undo: Option<Action>) -> Self {
+        Self {
+            undo: undo.map(Box::new),
             ..self
         }
     }

@@ -202,14 +202,15 @@ pub(super) fn set(target: Target<'_>, rule: &PolicyRule) -> Result<Plan, Refusal
     let after = before.with(rule);
     let preview = preview(&before, &after, &ready, rows);
     let mut blast = words::of_set(target, rule, &preview);
-    blast.push(words::undo(target, before.named(name), rule, &before));
+    let back = way_back(&before, vhost, name);
+    blast.push(words::undo(target, back.as_ref(), name));
     let title = format!("set the policy {name} of vhost {vhost}");
     let call = ApiCall::SetPolicy { rule: rule.clone() };
     let step = asks(target, "policy-set", title, DEADLINE, call)
         .only_if(may_change(target, &before, vhost, name))
         .proved_by([Question::policy_is(rule)])
         .and_until([Question::policy_in_force(rule, target.node)]);
-    checks.plan(target, blast, vec![step])
+    Ok(checks.plan(target, blast, vec![step])?.undone_with(back))
 }
 
 /// The target is the member whose management API gets the request.
@@ -222,13 +223,14 @@ pub(super) fn clear(
     checks.make(&MAY_CHANGE_POLICIES, target);
     let before = Policies::of(known(target), vhost);
     let (rows, _) = target.model.queue_rows(target.now);
+    let back = way_back(&before, vhost, name);
     let blast = match before.named(name) {
         Some(rule) => {
             let gone = Ready::new(rule.clone());
             let after = before.without(name);
             let preview = preview(&before, &after, &gone, rows);
             let mut blast = words::of_clear(target, rule, &preview);
-            blast.push(words::undo(target, Some(rule), rule, &before));
+            blast.push(words::undo(target, back.as_ref(), name));
             blast
         }
         None if before.unread.contains(name) => vec![words::unread(known(target), name)],
@@ -244,7 +246,19 @@ pub(super) fn clear(
         .only_if(before)
         .proved_by([Question::no_policy(vhost, name)])
         .and_until([Question::policy_nowhere(vhost, name, target.node)]);
-    checks.plan(target, blast, vec![step])
+    Ok(checks.plan(target, blast, vec![step])?.undone_with(back))
+}
+
+/// What restores a policy as it is now; `None` if it cannot be read.
+fn way_back(now: &Policies, vhost: &VhostName, name: &PolicyName) -> Option<Action> {
+    match now.named(name) {
+        Some(rule) => Some(Action::PolicySet { rule: rule.clone() }),
+        None if now.unread.contains(name) => None,
+        None => Some(Action::PolicyClear {
+            vhost: vhost.clone(),
+            name: name.clone(),
+        }),
+    }
 }
 
 /// The checks before a write to a management API.

@@ -69,6 +69,13 @@ fn line(release: Release, cells: Cells) -> String {
     let row: Vec<&str> = columns(release)
         .map(|column| match column {
             "-" => "-",
+            // Nobody waits here, and no connection fails.
+            "qcur" | "econ" | "eresp" | "wretr"
+                if cells.get("type").is_some_and(|it| it != "0") =>
+            {
+                "0"
+            }
+            "rate" => cells.get(column).map_or("0", String::as_str),
             _ => cells.get(column).map_or("", String::as_str),
         })
         .collect();

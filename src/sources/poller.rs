@@ -3,7 +3,8 @@
 
 use super::{Source, seen};
 use crate::model::freshness_limit;
-use crate::model::observation::{FailureKind, Observation, SourceFailure, SourceKind};
+use crate::model::observation::{FailureKind, Observation, Payload, SourceFailure, SourceKind};
+use crate::model::queue::depths::FEW;
 use crate::remote::backoff::{Backoff, roll};
 use futures_util::FutureExt;
 use std::sync::Arc;
@@ -144,10 +145,13 @@ pub(super) fn pause_after(
     roll: f64,
 ) -> Duration {
     match &observation.outcome {
-        Ok(_) => {
+        Ok(answer) => {
             // However slow the other side is, an answer must not become stale before the next one.
             let longest = freshness_limit(observation.source.kind).mul_f64(0.8);
-            let polite = observation.took.saturating_mul(IDLE_SHARE).min(longest);
+            let polite = observation
+                .took
+                .saturating_mul(IDLE_SHARE * sharers(answer))
+                .min(longest);
             polite.max(cadence.interval)
         }
         Err(failure) if failure.kind.is_settled() => SETTLED_INTERVAL,
@@ -159,6 +163,17 @@ pub(super) fn pause_after(
             backoff.wait(failures, roll)
         }
     }
+}
+
+/// How many sources divide one `IDLE_SHARE` among them. With very many queues three are expensive at
+/// the same time: their list, their totals, and the rows on screen.
+fn sharers(answer: &Payload) -> u32 {
+    let listed = answer.try_as_queues_ref().and_then(|page| page.total);
+    let counted = answer
+        .try_as_totals_ref()
+        .and_then(|totals| totals.objects.queues);
+    let has_many = listed.or(counted) > Some(FEW) || matches!(answer, Payload::OnScreen(_));
+    if has_many { 3 } else { 1 }
 }
 
 /// Asks `source` until it is told to end.

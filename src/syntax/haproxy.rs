@@ -2,6 +2,8 @@
 //! words of every line with their positions, comments, and the sections that lines belong to. The
 //! meaning of a word is decided elsewhere; environment variables are not expanded.
 
+pub mod proxy;
+
 use std::ops::Range;
 
 /// A word as HAProxy reads it, with quotes and escapes resolved.

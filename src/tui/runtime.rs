@@ -18,8 +18,8 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
-/// At most this many frames a second for observations; a key is drawn at once.
-const FRAME: Duration = Duration::from_millis(16);
+/// The shortest time between two frames, for at most 60 a second; a key is drawn at once.
+const FRAME: Duration = Duration::from_millis(17);
 /// Messages applied before the next frame, so that a flood cannot starve the screen.
 const BATCH: usize = 4096;
 
@@ -147,7 +147,9 @@ where
         });
         result.context("draw on the terminal")?;
         let (width, height) = size;
-        self.app.update(Msg::Resized { width, height }, now);
+        if size != self.app.size() {
+            self.apply(Msg::Resized { width, height });
+        }
         self.app.settle(drawn.scroll_limit);
         self.drawn = drawn;
         self.drawn_at = Some(Instant::now());
@@ -166,14 +168,15 @@ where
         is_intact: impl Fn() -> bool,
     ) -> anyhow::Result<Leaving> {
         let mut due: Option<Instant> = None;
-        let mut watching = true;
+        let (mut watching, mut has_ticked) = (true, true);
         let timer = sleep_until(Instant::now());
         tokio::pin!(timer);
         loop {
             let wake = Instant::now() + self.app.wake_after(clock::now());
             let wake = due.map_or(wake, |due| due.min(wake));
-            // Setting a timer wakes another thread, so it is set only if needed.
-            if timer.is_elapsed() || wake + TIMER_GRAIN < timer.deadline() {
+            // Setting a timer wakes another thread, so it is set only if needed. One that ran out while
+            // a message was applied must still tick.
+            if std::mem::take(&mut has_ticked) || wake + TIMER_GRAIN < timer.deadline() {
                 timer.as_mut().reset(wake);
             }
             let mut seen = Vec::new();
@@ -183,6 +186,8 @@ where
                 biased;
                 msg = signals.next() => (Some(msg), Urgency::Now),
                 event = input.next() => match event {
+                    // Dragging a window sends hundreds of these a second.
+                    Some(Ok(event @ Event::Resize(..))) => (input::message(event, &self.app, &self.drawn), Urgency::Soon),
                     Some(Ok(event)) => (input::message(event, &self.app, &self.drawn), Urgency::Now),
                     // The terminal is gone, so nobody is watching.
                     Some(Err(_)) | None => return Ok(Leaving::Terminated),
@@ -198,6 +203,7 @@ where
                 bail!("a part of the program failed; the terminal was given back");
             }
             let Some(msg) = msg else { continue };
+            has_ticked = matches!(msg, Msg::Ticked);
             let mut quiet = matches!(msg, Msg::Observed(_));
             if let Some(leaving) = self.apply(msg) {
                 return Ok(leaving);
@@ -253,6 +259,11 @@ where
             Effect::LookAt(kinds) => self.backend.look_at(&kinds),
             Effect::LookInto(thing) => self.backend.look_into(thing.as_ref()),
             Effect::Copy(text) => self.backend.copy(&text),
+            Effect::Bell => terminal::ring(),
+            Effect::Glance(cluster) => {
+                let answer = self.backend.glance(&cluster).map(Box::new);
+                self.answer(answer.map(move |line| Msg::Glanced { cluster, line }));
+            }
             Effect::Suspend => self.suspends = true,
             Effect::Save(form) => {
                 let saved = self.backend.save(&self.app, form);

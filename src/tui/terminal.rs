@@ -108,6 +108,12 @@ pub fn whole<T>(draw: impl FnOnce() -> T) -> T {
     drawn
 }
 
+/// Rings the bell.
+pub fn ring() {
+    // If the terminal is gone, drawing reports it.
+    let _rung = crossterm::execute!(stdout(), crossterm::style::Print('\u{7}'));
+}
+
 /// How long to wait to be stopped; without a shell that never happens.
 const STOPPED: Duration = Duration::from_secs(1);
 

@@ -4,11 +4,11 @@
 use super::scene::Scene;
 use super::table::Column;
 use crate::app::App;
+pub use crate::app::list::Told;
 use crate::app::list::growth::Growth;
 use crate::app::list::{Heading, Health, List, Rows, Value};
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
-use crate::model::reading::Reading;
 use crate::model::subject::Subject;
 use std::borrow::Cow;
 use std::fmt;
@@ -21,7 +21,7 @@ pub trait Listing: fmt::Debug + Sync + Sized + 'static {
     /// Its name, which is unique among lists.
     const ID: &'static str;
     /// What is only asked for while this list is on screen.
-    const ASKS: Option<SourceKind> = None;
+    const ASKS: &'static [SourceKind] = &[];
     /// The pane that `enter` opens from the details of a row, with what belongs to it.
     const LEADS_TO: Option<&'static str> = None;
     /// Where new rows appear.
@@ -47,7 +47,7 @@ pub trait Listing: fmt::Debug + Sync + Sized + 'static {
     fn text(row: &Self::Row<'_>, text: &mut String);
 
     /// What is only asked for now, because the list is on screen.
-    fn asks(_app: &App) -> Option<SourceKind> {
+    fn asks(_app: &App) -> &'static [SourceKind] {
         Self::ASKS
     }
 
@@ -73,28 +73,6 @@ pub trait Listing: fmt::Debug + Sync + Sized + 'static {
     }
 }
 
-/// Whether the rows of a list are known: before the first answer, an empty list proves nothing.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Told {
-    /// They are.
-    Rows,
-    /// There is no answer yet.
-    NotYet,
-    /// There was never an answer, for this reason.
-    Failed(String),
-}
-
-impl Told {
-    /// By the reading of the list.
-    pub fn by<T>(list: &Reading<T>) -> Self {
-        match (list.last(), list.failure()) {
-            (Some(_), _) => Self::Rows,
-            (None, Some(failure)) => Self::Failed(failure.to_string()),
-            (None, None) => Self::NotYet,
-        }
-    }
-}
-
 /// The rows that are shown, in order, each with whether it is selected. For short lists.
 pub fn shown<'a, L: Listing>(scene: &Scene<'a>) -> (Vec<L::Row<'a>>, usize) {
     let state = scene.app.state_of(L::ID);
@@ -115,11 +93,11 @@ impl<L: Listing> List for L {
         <L as Listing>::generation(app)
     }
 
-    fn is_known(&self, app: &App) -> bool {
-        L::told(app) == Told::Rows
+    fn told(&self, app: &App) -> Told {
+        <L as Listing>::told(app)
     }
 
-    fn asks(&self, app: &App) -> Option<SourceKind> {
+    fn asks(&self, app: &App) -> &'static [SourceKind] {
         <L as Listing>::asks(app)
     }
 

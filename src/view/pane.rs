@@ -22,7 +22,7 @@ pub mod vip;
 use super::glyphs::Glyph;
 use super::list::{Listing, Told};
 use super::modal::detail::Page;
-use super::paint::{self, Focused};
+use super::paint;
 use super::scene::Scene;
 use super::table;
 use super::text;
@@ -113,7 +113,11 @@ fn titled<L: Listing>(
     notes: Vec<Span<'static>>,
 ) -> Rect {
     let state = scene.app.state_of(L::ID);
-    let mut title = vec![paint::title(scene, scene.app.pane().title, Focused::Yes)];
+    let mut title = vec![paint::title(
+        scene,
+        scene.app.pane().title,
+        table::focus::<L>(scene),
+    )];
     if L::told(scene.app) == Told::Rows {
         let (shown, choice) = (state.index().len(), &state.choice);
         let is_cut = !choice.filter.is_empty() || choice.faults == Faults::Only;
@@ -130,7 +134,7 @@ fn titled<L: Listing>(
         title.push(scene.span(Role::Accent, words));
     }
     title.extend(notes);
-    paint::section(buf, area, scene, title, Focused::Yes)
+    paint::section(buf, area, scene, title, table::focus::<L>(scene))
 }
 
 /// Why the rows of a list are not known; `None` if they are.

@@ -8,7 +8,7 @@ use super::scene::Scene;
 use super::text;
 use super::theme::Role;
 use crate::app::App;
-use crate::app::list::{Choice, Heading, Order, Sorting, Value};
+use crate::app::list::{Choice, Heading, ListState, Order, Sorting, Value};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
@@ -17,6 +17,9 @@ use ratatui::text::Span;
 const GAP: u16 = 2;
 /// The column for the cursor.
 const MARGIN: u16 = 2;
+
+/// The limit of a widened column: that of a name in AMQP.
+const WIDEST: u16 = 255;
 
 /// One column of a list.
 pub struct Column<L: Listing> {
@@ -209,7 +212,7 @@ pub fn draw<L: Listing>(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         .in_order(columns.collect(), |column| column.id);
     let columns = columns.into_iter();
     let wanted = columns.map(|column| (column, wanted(column, &shown, scene)));
-    let kept = fitting(wanted.collect(), area.width);
+    let kept = fitting(wanted.collect(), area.width, state);
     let widths = widths(&kept, area.width);
     let kept: Vec<&Column<L>> = kept.into_iter().map(|(column, _)| column).collect();
     let places = places(&widths, area);
@@ -219,20 +222,9 @@ pub fn draw<L: Listing>(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     for ((row, at), number) in shown.iter().zip(paint::lines(body)).zip(first..) {
         scene.place(at, L::ID, number);
         if number == selected {
-            paint::select(buf, at, scene, Focused::Yes);
+            paint::select(buf, at, scene, focus::<L>(scene));
         }
-        if !state.marked.is_empty() && state.marked.contains(&L::subject(row)) {
-            let beside = Rect {
-                x: at.x + MARGIN - 1,
-                width: 1,
-                ..at
-            };
-            paint::left(
-                buf,
-                beside.intersection(at),
-                vec![scene.sign(Role::Accent, Glyph::Marked)],
-            );
-        }
+        mark::<L>(buf, at, scene, row);
         for (column, place) in kept.iter().zip(&places) {
             cell(buf, Rect { y: at.y, ..*place }, scene, column, row);
         }
@@ -243,14 +235,53 @@ pub fn draw<L: Listing>(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         paint::left(buf, paint::line(body, 0), words);
     }
     if total > height {
-        let words = format!(" {}-{} of {total}", first + 1, first + shown.len());
-        let rule = Rect {
-            y: area.y.saturating_sub(1),
-            height: 1,
-            ..area
-        };
-        paint::right(buf, rule, vec![scene.span(Role::Dim, words)]);
+        position(
+            buf,
+            area,
+            scene,
+            format!(" {}-{} of {total}", first + 1, first + shown.len()),
+        );
     }
+}
+
+/// Says on the rule above the table which rows are on screen.
+fn position(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, words: String) {
+    let rule = Rect {
+        y: area.y.saturating_sub(1),
+        height: 1,
+        ..area
+    };
+    let words = vec![scene.span(Role::Dim, words)];
+    // The title may reach that far, and what it says matters more.
+    let from = rule.right().saturating_sub(paint::spans_width(&words));
+    if buf
+        .cell((from, rule.y))
+        .is_some_and(|cell| cell.symbol() == scene.theme.sign(Glyph::Rule))
+    {
+        paint::right(buf, rule, words);
+    }
+}
+
+/// Shows beside a row that it is marked.
+pub fn mark<L: Listing>(buf: &mut Buffer, at: Rect, scene: &Scene<'_>, row: &L::Row<'_>) {
+    let state = scene.app.state_of(L::ID);
+    if !state.marked.is_empty() && state.marked.contains(&L::subject(row)) {
+        let beside = Rect {
+            x: at.x + MARGIN - 1,
+            width: 1,
+            ..at
+        };
+        paint::left(
+            buf,
+            beside.intersection(at),
+            vec![scene.sign(Role::Accent, Glyph::Marked)],
+        );
+    }
+}
+
+/// Whether this list receives the keys.
+pub fn focus<L: Listing>(scene: &Scene<'_>) -> Focused {
+    (scene.app.list().id() == L::ID).into()
 }
 
 /// The positions of columns with these widths in the first line of `area`.
@@ -314,6 +345,7 @@ fn heading<L: Listing>(
 
 /// The preferred width of a column for the rows on screen.
 fn wanted<L: Listing>(column: &Column<L>, shown: &[&L::Row<'_>], scene: &Scene<'_>) -> u16 {
+    let is_wide = scene.app.state_of(L::ID).columns.is_wide(column.id);
     match column.width {
         Width::Fixed(width) => width,
         Width::Names { min, max } | Width::Sentence { min, max } => shown
@@ -321,28 +353,35 @@ fn wanted<L: Listing>(column: &Column<L>, shown: &[&L::Row<'_>], scene: &Scene<'
             .map(|row| paint::spans_width(&(column.cell)(row, scene)))
             .max()
             .unwrap_or(min)
-            .clamp(min, max),
+            .clamp(min, if is_wide { WIDEST } else { max }),
     }
 }
 
 /// The columns that fit, in their order, with their preferred widths. Columns are dropped before a
-/// name is cut.
+/// name is cut, except those that the operator sorts by, filters by or has widened.
 fn fitting<L: Listing>(
     mut kept: Vec<(&'static Column<L>, u16)>,
     width: u16,
+    state: &ListState,
 ) -> Vec<(&'static Column<L>, u16)> {
+    let priority = |column: &Column<L>| {
+        let is_wanted = state.choice.uses(column.id) || state.columns.is_wide(column.id);
+        if is_wanted { 0 } else { column.priority }
+    };
     let needs = |kept: &[(&Column<L>, u16)]| {
         let columns: u16 = kept.iter().map(|(_, wanted)| wanted + GAP).sum();
         MARGIN + columns.saturating_sub(GAP)
     };
     while needs(&kept) > width {
-        let Some(last) = kept.iter().map(|(column, _)| column.priority).max() else {
+        let Some(last) = kept.iter().map(|(column, _)| priority(column)).max() else {
             break;
         };
         if last == 0 {
             break;
         }
-        let at = kept.iter().rposition(|(column, _)| column.priority == last);
+        let at = kept
+            .iter()
+            .rposition(|(column, _)| priority(column) == last);
         if let Some(at) = at {
             kept.remove(at);
         }

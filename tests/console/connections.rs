@@ -82,6 +82,8 @@ pub(crate) fn pane() -> Stage {
 
 fn channel(name: &str, unacknowledged: u64) -> ChannelRow {
     ChannelRow {
+        ends: None,
+        route: None,
         name: Shown::new(name),
         user: Some(Shown::new("shop")),
         vhost: Some(VhostName::new("/")),

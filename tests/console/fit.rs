@@ -147,7 +147,7 @@ fn words(text: &str) -> Vec<Vec<String>> {
 /// an edge. A word that is too long for a whole line continues on the next.
 fn cut_words(rows: &[Vec<String>], others: &BTreeSet<&String>) -> Vec<String> {
     // The count of the rest is only shown if something is left out.
-    let counts = ["more", "lines", "above", "below", "below,", "PgDn"];
+    let counts = ["of", "more", "lines", "above", "below", "below,", "PgDn"];
     let mut cut = Vec::new();
     for (number, row) in rows.iter().enumerate() {
         let next = rows.get(number + 1).and_then(|row| row.first());

@@ -5,6 +5,7 @@ use super::stage::{Stage, cell, shows};
 use rmqtop::app::effect::Effect;
 use rmqtop::model::host::{CanaryReport, Door, Met, NameReport, PortTried};
 use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
+use rmqtop::model::source::cookie::{CookieDigest, CookieReport};
 use rmqtop::model::source::machine::{MachineReport, Space};
 use rmqtop::model::text::Shown;
 use rmqtop::view::theme::Role;
@@ -109,7 +110,7 @@ fn the_actions_of_an_address_begin_with_its_move() {
 #[test]
 fn a_host_is_only_asked_about_itself_while_somebody_looks() {
     let mut stage = Stage::on(&healthy());
-    let looks = Effect::LookAt(vec![SourceKind::Machine]);
+    let looks = Effect::LookAt(vec![SourceKind::Machine, SourceKind::Cookie]);
     assert_eq!(stage.press("8"), [looks]);
     assert_eq!(stage.press("1"), [Effect::LookAt(Vec::new())]);
 }
@@ -121,6 +122,7 @@ fn the_details_show_what_lint_says() {
     stage.press("down");
     let looks = vec![
         SourceKind::Machine,
+        SourceKind::Cookie,
         SourceKind::ConfigFiles,
         SourceKind::Settings,
         SourceKind::Names,
@@ -186,4 +188,36 @@ fn the_details_say_whether_a_client_could_connect() {
         ],
     ];
     shows(&stage.body(140, 60), rows);
+}
+
+#[test]
+fn the_figures_of_a_silent_host_are_not_shown_as_current() {
+    let mut stage = pane();
+    assert!(
+        !stage
+            .passes(Duration::from_secs(60))
+            .text(120, 40)
+            .contains("GB")
+    );
+}
+
+#[test]
+fn the_host_with_another_cookie_is_marked() {
+    let mut scene = healthy();
+    for (member, digit) in ["a", "b", "a"].into_iter().enumerate() {
+        let digest = CookieDigest::parse(&digit.repeat(64));
+        scene.sees(
+            member,
+            Payload::Cookie(CookieReport {
+                digest,
+                is_private: true,
+                obstacles: Vec::new(),
+            }),
+        );
+    }
+    let mut stage = Stage::on(&scene);
+    stage.press("8");
+    let text = stage.text(200, 50);
+    shows(&text, &[&["rabbit-node2", " bbbb differs"]]);
+    assert_eq!(text.matches("differs").count(), 1);
 }

@@ -1,20 +1,26 @@
 //! Conveniences that operators know from other tools: filters for columns and patterns, going back
 //! in time, saving files, clicks, and choices that are remembered for the next session.
 
+use super::plans::{asked, plan, run_events};
 use super::queues;
-use super::scene::Scene;
+use super::scene::{Scene, Vip, addresses, keepalived};
 use super::screens::{app_stopped, healthy};
 use super::stage::{Stage, rows, shows};
 use crossterm::event::{Event, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
+use rmqtop::action::Action;
 use rmqtop::app::command::SavedAs;
 use rmqtop::app::effect::{Effect, Leaving};
+use rmqtop::app::fleet::ClusterLine;
 use rmqtop::app::msg::Msg;
 use rmqtop::app::views::Views;
 use rmqtop::app::{App, Setup};
 use rmqtop::guard::Mode;
+use rmqtop::model::observation::Payload;
 use rmqtop::model::subject::Subject;
+use rmqtop::model::vrrp::Daemon;
+use rmqtop::runbook::plan::Plan;
 use rmqtop::tui::input;
 use rmqtop::view::draw_on;
 use rmqtop::view::pane::panes;
@@ -216,4 +222,120 @@ fn a_filter_is_shown_even_on_a_narrow_screen() {
         let text = stage.text(width, 24);
         assert!(text.contains("faults only  esc shows all"), "{text}");
     }
+}
+
+#[test]
+fn the_palette_shows_the_state_of_other_clusters() {
+    let mut stage = Stage::on(&healthy());
+    stage.app.setup.others = vec!["staging".to_owned()];
+    assert_eq!(stage.types(":"), []);
+    assert_eq!(
+        stage.types("cluster"),
+        [Effect::Glance("staging".to_owned())]
+    );
+    let other = Stage::on(&app_stopped());
+    let line = Box::new(Ok(ClusterLine::of(
+        &other.app.model,
+        &other.app.findings,
+        other.now,
+    )));
+    stage.update(Msg::Glanced {
+        cluster: "staging".to_owned(),
+        line,
+    });
+    shows(
+        &stage.text(120, 40),
+        &[&["cluster staging", "nodes 2/3", "✖", "rabbit-node3"]],
+    );
+}
+
+#[test]
+fn the_palette_takes_a_filter_and_remembers_it_also_above_details() {
+    let mut stage = queues::pane();
+    for typed in [":que /paid", ":paid"] {
+        stage.press("esc 2 enter");
+        stage.types(typed);
+        stage.press("enter");
+        assert!(stage.app.modals.is_empty());
+        assert_eq!(stage.listed().len(), 1, "{typed}");
+    }
+}
+
+#[test]
+fn a_pane_shows_its_hint_once_and_in_full() {
+    let mut stage = Stage::on(&healthy());
+    stage.app.setup.hints = true;
+    for pane in panes().all {
+        for is_first in [true, false] {
+            stage.types(&format!(":{}", pane.name()));
+            let is_kept = stage
+                .press("enter")
+                .iter()
+                .any(|it| matches!(it, Effect::Keep(_)));
+            let footer = rows(&stage.draw(80, 24)).pop().unwrap();
+            assert_eq!((is_kept, footer.contains("quit")), (is_first, !is_first));
+            assert!(!footer.contains(['<', '…']), "{footer}");
+        }
+    }
+}
+
+#[test]
+fn the_bell_rings_once_for_a_critical_finding_and_only_by_choice() {
+    for (cluster, bell, rings) in [
+        (app_stopped(), true, 1),
+        (app_stopped(), false, 0),
+        (healthy(), true, 0),
+    ] {
+        let mut stage = Stage::on(&cluster);
+        stage.app.setup.bell = bell;
+        let ticks = (0..6).flat_map(|_| stage.passes(Duration::from_secs(1)).update(Msg::Ticked));
+        assert_eq!(ticks.filter(|it| *it == Effect::Bell).count(), rings);
+    }
+}
+
+#[test]
+fn a_plan_is_put_aside_taken_up_and_undone() {
+    let mut stage = Stage::on(&healthy());
+    let back = Action::StartCluster;
+    let plan = Plan {
+        undo: Some(Box::new(back.clone())),
+        ..plan()
+    };
+    for keys in ["2 shift-g a enter", "esc 3 ctrl-p"] {
+        let effects = stage.press(keys);
+        assert!(matches!(&effects[..], [Effect::Survey { action, .. }] if *action == plan.action));
+        let answer = Box::new(Ok(plan.clone()));
+        stage.update(Msg::Planned {
+            ticket: asked(&effects).ticket,
+            answer,
+        });
+    }
+    stage
+        .passes(Duration::from_secs(1))
+        .types("rabbit@rabbit-node3");
+    stage.press("enter");
+    for event in run_events(12).into_iter().skip(1) {
+        stage.ran(event);
+    }
+    assert_eq!(stage.press("esc ctrl-p"), [], "it is no longer aside");
+    stage.types(":undo");
+    assert!(
+        matches!(&stage.press("enter")[..], [Effect::Survey { action, .. }] if *action == back)
+    );
+}
+
+#[test]
+fn a_move_of_the_vip_gets_its_cause_when_that_is_seen() {
+    let mut cluster = healthy();
+    let mut stage = Stage::on(&cluster);
+    stage.press("7");
+    cluster.sees(0, Payload::Vip(addresses(0, Vip::Absent)));
+    stage.shows(&cluster);
+    cluster.sees(1, Payload::Vip(addresses(1, Vip::Held)));
+    stage.shows(&cluster);
+    let cause = "keepalived stopped on rabbit-node1";
+    assert!(!stage.text(120, 40).contains(cause));
+    cluster.sees(0, Payload::Keepalived(keepalived(0, Daemon::Inactive)));
+    stage.passes(Duration::from_secs(2)).shows(&cluster);
+    assert!(stage.text(120, 40).contains(cause));
 }

@@ -161,7 +161,8 @@ fn the_details_say_who_consumes_and_where_each_setting_comes_from() {
     let expected: [&[&str]; 8] = [
         // The list is older, and says 7.
         &["ready", "9"],
-        &["in the last 30s", "▁█", "at most 7"],
+        &["In the last 30s"],
+        &["messages", "▁█", "at most 7"],
         &["operator policy", "none"],
         &["worker", "prefetch 10, does not acknowledge, user shop"],
         &["from an unknown address to rabbit@rabbit-node1, channel 1"],
@@ -325,4 +326,38 @@ fn a_sweep_sorts_very_many_queues_and_newer_figures_do_not_move_them() {
             .contains(&asks(&[SourceKind::Statistics]))
     );
     assert!(stage.press("shift-q").contains(&asks(&[])));
+}
+
+#[test]
+fn odd_names_leave_the_figures_in_line_and_a_widened_column_shows_them_whole() {
+    let long = "x".repeat(255);
+    let names = ["订单队列", "תור\u{202e}abc", "\u{1b}[2Jred", &long];
+    let mut scene = Scene::healthy("4.0.5");
+    scene.sees(
+        0,
+        Payload::Queues(with_ready(&names.map(|name| (name, 987)))),
+    );
+    let mut stage = Stage::on(&scene);
+    stage.press("3");
+    for width in [80, 200] {
+        let buf = stage.draw(width, 24);
+        let place = |y| (0..width).find(|x| buf[(*x, y)].symbol() == "9").unwrap();
+        assert_eq!([5, 6, 7].map(place), [place(8); 3]);
+        let text = stage.text(width, 24);
+        assert!(
+            text.contains("x…x") && !text.contains(['\u{1b}', '\u{202e}']),
+            "{text}"
+        );
+    }
+    assert!(!stage.text(300, 24).contains(&long));
+    stage.press("ctrl-w w esc");
+    assert!(stage.text(300, 24).contains(&long));
+}
+
+#[test]
+fn the_sorted_column_is_never_dropped() {
+    let mut stage = pane();
+    assert!(!stage.text(80, 24).contains("CAPACITY"));
+    stage.press("shift-a");
+    assert!(stage.text(80, 24).contains("CAPACITY"));
 }

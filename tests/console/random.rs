@@ -13,7 +13,20 @@ use rmqtop::executor::record::{Review, RunNews, RunRecord, Writer};
 use std::time::Duration;
 use strum::IntoEnumIterator;
 
-const KEYS: [&str; 48] = [
+const KEYS: [&str; 61] = [
+    "3",
+    "4",
+    "5",
+    "8",
+    "0",
+    "{",
+    "}",
+    "ctrl-s",
+    "ctrl-p",
+    "w",
+    "shift-y",
+    "shift-n",
+    "shift-s",
     "1",
     "2",
     "6",

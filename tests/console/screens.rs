@@ -116,7 +116,7 @@ fn the_path_breaks_where_the_cluster_does() {
         &["HAProxy rabbit-node1", "?"],
         &["rabbit-node3", "? unknown"],
     ];
-    for (cluster, rows) in vec![
+    for (cluster, rows) in [
         (listed(), alive),
         (host_dead(), host_down),
         (nobody_holds(), vip_lost),

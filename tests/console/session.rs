@@ -12,6 +12,7 @@ use ratatui::backend::TestBackend;
 use rmqtop::action::Action;
 use rmqtop::app::command::SavedAs;
 use rmqtop::app::effect::Leaving;
+use rmqtop::app::fleet::ClusterLine;
 use rmqtop::app::views::Views;
 use rmqtop::app::{App, Setup};
 use rmqtop::executor::record::{Review, RunNews, RunRecord};
@@ -49,6 +50,10 @@ impl Scripted {
 }
 
 impl Backend for Scripted {
+    fn glance(&mut self, _cluster: &str) -> BoxFuture<'static, Result<ClusterLine, String>> {
+        Box::pin(std::future::pending())
+    }
+
     fn start(&mut self) {
         self.note("start");
     }

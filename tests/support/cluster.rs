@@ -371,6 +371,7 @@ impl Cluster {
             }
             SourceKind::MetadataStore if first => {
                 Some(Ok(Payload::MetadataStore(MetadataStoreReport {
+                    disabled: Vec::new(),
                     khepri_enabled: self.khepri,
                 })))
             }

@@ -67,7 +67,10 @@ impl Scene {
         let khepri_enabled = (version >= "3.13").then_some(version >= "4.3");
         scene.sees(
             0,
-            Payload::MetadataStore(MetadataStoreReport { khepri_enabled }),
+            Payload::MetadataStore(MetadataStoreReport {
+                disabled: Vec::new(),
+                khepri_enabled,
+            }),
         );
         scene
     }

@@ -52,6 +52,10 @@ impl App {
                 menu.selected = place + 1;
                 state.columns.swap(ids, place);
             }
+            key!(w) => ids
+                .get(place)
+                .into_iter()
+                .for_each(|id| state.columns.widen(id)),
             _ => {}
         }
         self.stays(Modal::Columns(menu))

@@ -8,6 +8,7 @@ use super::super::msg::KeyPress;
 use super::menu::Picked;
 use super::{edits, is_deliberate};
 use crate::action::Runbook;
+use crate::model::text::Shown;
 use crate::runbook::spec::RunbookSpec;
 use strum::IntoEnumIterator;
 
@@ -16,8 +17,8 @@ use strum::IntoEnumIterator;
 pub struct Palette {
     commands: Vec<&'static CommandSpec>,
     clusters: Vec<String>,
-    /// Names that were found before, the latest first.
-    recent: Vec<String>,
+    /// What was used before, the latest first.
+    recent: Vec<Entry>,
     /// What was typed.
     pub field: Field,
     /// The selected match.
@@ -33,6 +34,13 @@ pub enum Entry {
     Runbook(&'static RunbookSpec),
     /// Another cluster of the configuration.
     Cluster(String),
+    /// A pane with a filter: `queues /orders`.
+    Filter {
+        /// The name of the pane.
+        pane: &'static str,
+        /// The filter, as typed.
+        text: String,
+    },
 }
 
 impl Entry {
@@ -41,6 +49,7 @@ impl Entry {
         match self {
             Self::Command(spec) => spec.name.to_owned(),
             Self::Runbook(spec) => spec.name.to_owned(),
+            Self::Filter { pane, text } => format!("{pane} /{}", Shown::new(text)),
             Self::Cluster(name) => format!("cluster {name}"),
         }
     }
@@ -50,7 +59,7 @@ impl Palette {
     pub(in crate::app) fn new(
         commands: &[&'static CommandSpec],
         clusters: &[String],
-        recent: &[String],
+        recent: &[Entry],
         typed: &str,
     ) -> Self {
         Self {
@@ -94,20 +103,47 @@ impl Palette {
         let clusters = self.clusters.iter().filter_map(|name| {
             let entry = Entry::Cluster(name.clone());
             let is_it = name.starts_with(&wanted) || entry.name().starts_with(&wanted);
-            let rank = if is_it {
+            let rank = if wanted.starts_with("clu") && is_it {
+                Some(0)
+            } else if is_it {
                 Some(1)
             } else {
                 gapped(name, &wanted)
             };
             Some((rank?, entry))
         });
-        let mut found: Vec<(u8, Entry)> = commands.chain(runbooks).chain(clusters).collect();
+        let mut found: Vec<(u8, Entry)> = commands.chain(clusters).chain(runbooks).collect();
+        found.extend(self.filters(&wanted));
         let used = |entry: &Entry| {
-            let place = self.recent.iter().position(|name| *name == entry.name());
+            let place = self.recent.iter().position(|known| known == entry);
             place.unwrap_or(usize::MAX)
         };
         found.sort_by_cached_key(|(rank, entry)| (*rank, entry.name() != wanted, used(entry)));
         found.into_iter().map(|(_, entry)| entry).collect()
+    }
+
+    /// The filter that is being typed after the name of a pane, and earlier ones that match.
+    fn filters(&self, wanted: &str) -> Vec<(u8, Entry)> {
+        let typed = self.field.text().split_once(" /").and_then(|(name, text)| {
+            let mut panes = self
+                .commands
+                .iter()
+                .filter(|it| matches!(it.command, Command::Pane(_)));
+            let pane = panes.find(|it| it.name.starts_with(name.trim()))?.name;
+            Some(Entry::Filter {
+                pane,
+                text: text.to_owned(),
+            })
+        });
+        let earlier = self.recent.iter().filter(|entry| {
+            matches!(entry, Entry::Filter { .. })
+                && Some(*entry) != typed.as_ref()
+                && entry.name().to_lowercase().contains(wanted)
+        });
+        let earlier = earlier.map(|entry| (1, entry.clone()));
+        earlier
+            .chain(typed.clone().map(|entry| (0, entry)))
+            .collect()
     }
 
     pub(super) fn key(&mut self, press: KeyPress, moving: Option<Command>) -> Picked<Entry> {

@@ -124,6 +124,7 @@ fn plan() -> Plan {
         stop: None,
         definitions: Vec::new(),
         drill: None,
+        undo: None,
     }
 }
 

@@ -274,7 +274,7 @@ pub(super) fn of_unknown(model: &Model, vip: &VipView, now: Moment) -> Vec<Strin
             causes.push(if host.services.is_container(service) {
                 format!("the container {service} on {on} has another name (set container.keepalived), or was removed")
             } else {
-                format!("keepalived of {on} has another name (set services.keepalived), or is not installed there")
+                format!("keepalived on {on} is not installed, or its service has another name (set services.keepalived)")
             });
         }
     }

@@ -25,7 +25,7 @@ pub(super) const SCRIPT: Script = Script {
 };
 
 /// A digest of a cookie with a salt that is as short-lived as this process: equal for equal
-/// cookies, and useless to anyone else. Never shown, and never stored in full.
+/// cookies, and useless to anyone else. Never shown or stored in full.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "String", from = "String")]
 pub struct CookieDigest(Box<str>);

@@ -1,7 +1,10 @@
 //! Owns what a host reports about itself: its load, memory, disks and clock, the versions of its
 //! programs, and which services start with it.
 
-use super::{Payload, Script};
+use super::{Payload, Script, SourceKind};
+use crate::model::Model;
+use crate::model::moment::Moment;
+use crate::model::name::HostName;
 use crate::model::text::Shown;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -57,6 +60,22 @@ pub struct Space {
     pub size: u64,
     /// What can still be used.
     pub free: u64,
+}
+
+/// The difference between two clocks that network delay can explain, in seconds.
+pub const CLOCK_SLACK: u64 = 2;
+
+impl Model {
+    /// What a host reports about itself, if current.
+    pub fn machine(&self, host: &HostName, now: Moment) -> Option<&MachineReport> {
+        Self::current(&self.machines, host, SourceKind::Machine, now)
+    }
+
+    /// The seconds by which the clock of a host is ahead of ours.
+    pub fn clock_ahead(&self, host: &HostName, now: Moment) -> Option<i64> {
+        let seen = self.machines.get(host)?.seen_at()?;
+        Some(self.machine(host, now)?.clock?.as_second() - seen.wall.as_second())
+    }
 }
 
 impl MachineReport {

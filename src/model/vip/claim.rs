@@ -105,7 +105,7 @@ impl Model {
     }
 
     /// The lowest and the highest priority that a host may have now, by what its checks last said.
-    pub(super) fn current_priorities(
+    pub fn current_priorities(
         &self,
         host: &HostName,
         address: IpAddr,

@@ -13,6 +13,8 @@ use std::net::IpAddr;
 pub struct Logged<'m> {
     /// `MASTER`, `BACKUP` or `FAULT`, whichever it entered last.
     pub state: Option<&'m str>,
+    /// The priority to which it last changed since keepalived started.
+    pub priority: Option<u8>,
     log: &'m [Shown],
 }
 
@@ -24,8 +26,18 @@ impl VrrpReport {
             let (_, rest) = line.split_once(&mark)?.1.split_once("Entering ")?;
             rest.split_once(" STATE").map(|(state, _)| state)
         });
+        let own = self
+            .log
+            .iter()
+            .rev()
+            .map(Shown::raw)
+            .filter(|line| line.contains(&mark));
+        let mut since_start = own.take_while(|line| !line.ends_with("(init)"));
+        let changed = since_start.find(|line| line.contains("Changing effective priority"));
+        let priority = changed.and_then(|line| line.rsplit(' ').next()?.parse().ok());
         Logged {
             state,
+            priority,
             log: &self.log,
         }
     }

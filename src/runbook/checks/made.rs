@@ -228,6 +228,7 @@ impl<'a> Checks<'a> {
             stop: None,
             definitions: Vec::new(),
             drill: None,
+            undo: None,
         })
     }
 

@@ -178,25 +178,11 @@ fn blocked(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -> Option<S
 }
 
 /// How to restore the current policy, on this very cluster.
-pub(super) fn undo(
-    target: Target<'_>,
-    was: Option<&PolicyRule>,
-    rule: &PolicyRule,
-    before: &Policies,
-) -> String {
-    let back = match was {
-        Some(was) => Action::PolicySet { rule: was.clone() },
-        None if before.unread.contains(&rule.name) => {
-            return format!(
-                "the current {} cannot be read here: note it down first, so that you can restore \
-                it",
-                rule.name
-            );
-        }
-        None => Action::PolicyClear {
-            vhost: rule.vhost.clone(),
-            name: rule.name.clone(),
-        },
+pub(super) fn undo(target: Target<'_>, back: Option<&Action>, name: &PolicyName) -> String {
+    let Some(back) = back else {
+        return format!(
+            "the current {name} cannot be read here: note it down first, so that you can restore it"
+        );
     };
     let cluster = quoted(&target.model.inventory.cluster);
     format!("to undo: rmqtop run {back} --cluster {cluster} --execute")

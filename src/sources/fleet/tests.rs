@@ -95,7 +95,7 @@ fn every_kind_of_question_is_asked() {
     };
     let listed = Subject::Resources(Resource::Exchanges);
     let node = Subject::Node(NodeName::parse("rabbit@rabbit-node1").unwrap());
-    let about = [queue, node, listed]
+    let about = [queue, node, listed, Subject::Queues(Vec::new())]
         .into_iter()
         .flat_map(|it| fleet.about(&it));
     let about = about.map(|source| source.id());

@@ -8,9 +8,14 @@ use crate::model::subject::Subject;
 use crate::sources::Source;
 use crate::sources::poller::{Control, Neighbours, Pace};
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::{Notify, mpsc, watch};
+use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+
+/// What scrolls past faster than this is never asked about.
+const SETTLED: Duration = Duration::from_millis(80);
 
 /// The running pollers of a fleet. Dropping it ends them.
 #[derive(Debug)]
@@ -134,7 +139,12 @@ impl Watch {
         for source in thing.map_or_else(Vec::new, |thing| self.fleet.about(thing)) {
             let call = Call::new(source.id(), self.end.child_token());
             let control = call.control(&self.out, Neighbours::default());
-            self.tasks.spawn(source.watch(control));
+            let settled = async move {
+                sleep(SETTLED).await;
+                source.watch(control).await;
+            };
+            self.tasks
+                .spawn(call.end.clone().run_until_cancelled_owned(settled));
             self.calls.push(call);
         }
         self.steer();

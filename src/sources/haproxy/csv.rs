@@ -197,6 +197,7 @@ fn add(report: &mut BalancerReport, line: &Line<'_>) -> Option<()> {
             backend.mode = line.text("mode");
             backend.status = line.text("status")?;
             backend.sessions = line.count("scur");
+            backend.queued = line.count("qcur");
             backend.active = line.count("act");
             backend.backup = line.count("bck");
             backend.weight = line.count("weight");
@@ -238,6 +239,13 @@ fn server(name: Shown, line: &Line<'_>) -> Option<ServerRow> {
             ServerRole::Active
         },
         sessions: line.count("scur"),
+        rate: line.count("rate"),
+        queued: line.count("qcur"),
+        errors: line
+            .count("econ")
+            .zip(line.count("eresp"))
+            .map(|(failed, broke)| failed.saturating_add(broke)),
+        retries: line.count("wretr"),
         weight: line.count("weight"),
         // `* ` marks a check that is running; the text after it is the last result.
         check_status: line

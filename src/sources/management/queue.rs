@@ -11,7 +11,6 @@ use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceKind}
 use crate::model::queue::report::SAMPLE;
 use crate::model::subject::Subject;
 use futures_util::future::join_all;
-use std::time::Duration;
 
 /// How many figures of its history are asked for: ten minutes.
 const SAMPLES: u64 = 20;
@@ -68,8 +67,6 @@ impl OneThing for OneQueue {
 #[derive(Debug)]
 pub(crate) struct SomeQueues(pub(crate) Vec<(VhostName, QueueName)>);
 
-/// Rows that scroll past faster than this are never asked for.
-const SETTLED: Duration = Duration::from_millis(100);
 /// How many of them are asked for at the same time.
 const AT_ONCE: usize = 8;
 
@@ -81,7 +78,6 @@ impl OneThing for SomeQueues {
     }
 
     async fn ask(&self, api: &Api, host: &HostName) -> Result<Payload, SourceFailure> {
-        tokio::time::sleep(SETTLED).await;
         let path = |(vhost, name): &(VhostName, QueueName)| {
             let (vhost, name) = (encoded(vhost.0.raw()), encoded(name.0.raw()));
             format!("queues/{vhost}/{name}?columns={ROW}")

@@ -347,17 +347,19 @@ pub(super) fn queue_count(overview: &Answer) -> Result<Option<u64>, SourceFailur
 
 /// The state of the flag that chooses the metadata store.
 pub(super) fn metadata_store(answer: &Answer) -> Result<MetadataStoreReport, SourceFailure> {
-    let states = wire::rows(answer, |row| {
+    let flags = wire::rows(answer, |row| {
         let flag: Flag<'_> = wire::exactly(row)?;
-        let is_it = wire::string(flag.name).as_deref() == Some("khepri_db");
-        is_it.then(|| wire::string(flag.state))
-    })?;
+        Some((
+            wire::text(flag.name)?,
+            wire::exactly(flag.state) == Some("enabled"),
+        ))
+    })?
+    .rows;
+    let khepri = flags.iter().find(|(name, _)| name.raw() == "khepri_db");
+    let disabled = flags.iter().filter(|(_, is_enabled)| !is_enabled);
     Ok(MetadataStoreReport {
-        khepri_enabled: states
-            .rows
-            .into_iter()
-            .next()
-            .map(|state| state.as_deref() == Some("enabled")),
+        khepri_enabled: khepri.map(|(_, is_enabled)| *is_enabled),
+        disabled: disabled.map(|(name, _)| name.clone()).collect(),
     })
 }
 

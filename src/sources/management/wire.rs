@@ -100,20 +100,58 @@ pub(super) fn rows<T>(
 /// The rows of a list, parsed one by one, whether it is a page or a bare array; rows that are not
 /// objects, or cannot be parsed, are counted.
 pub(super) fn list<T>(
-    from: impl Read,
-    understand: impl FnMut(Raw<'_>) -> Option<T>,
+    mut from: impl Read,
+    mut understand: impl FnMut(Raw<'_>) -> Option<T>,
 ) -> serde_json::Result<Page<T>> {
-    let mut json = serde_json::Deserializer::from_reader(BufReader::new(from));
-    let page = json.deserialize_any(List { understand })?;
+    // serde_json parses a slice several times faster than a reader. So whole rows are cut out of the
+    // array piece by piece, and the reader only gets what is left.
+    let (mut page, mut piece) = (Page::default(), Vec::new());
+    loop {
+        let read = from.by_ref().take(PIECE).read_to_end(&mut piece);
+        read.map_err(serde_json::Error::io)?;
+        let array = piece.strip_prefix(b"[").unwrap_or_default();
+        let mut rest = array;
+        while let Some((row, after)) = row_before_comma(rest) {
+            add(&mut page, row, &mut understand);
+            rest = after;
+        }
+        match array.len() - rest.len() {
+            0 => break,
+            used => drop(piece.drain(1..=used)),
+        }
+    }
+    let mut json = serde_json::Deserializer::from_reader(BufReader::new(piece.chain(from)));
+    let page = json.deserialize_any(List { understand, page })?;
     json.end()?;
     Ok(page)
 }
 
-struct List<F> {
-    understand: F,
+/// The bytes of a list that are read at once.
+const PIECE: u64 = 1 << 16;
+
+fn row_before_comma(bytes: &[u8]) -> Option<(&RawValue, &[u8])> {
+    let mut values = serde_json::Deserializer::from_slice(bytes).into_iter();
+    let row = values.next()?.ok()?;
+    Some((row, bytes.get(values.byte_offset()..)?.strip_prefix(b",")?))
 }
 
-impl<'de, T, F: FnMut(Raw<'_>) -> Option<T>> Visitor<'de> for List<F> {
+fn add<T>(page: &mut Page<T>, row: &RawValue, understand: impl FnOnce(Raw<'_>) -> Option<T>) {
+    match is_object(row.get())
+        .then(|| understand(Some(row)))
+        .flatten()
+    {
+        Some(row) => page.rows.push(row),
+        None => page.skipped_rows += 1,
+    }
+}
+
+struct List<T, F> {
+    understand: F,
+    /// The rows so far.
+    page: Page<T>,
+}
+
+impl<'de, T, F: FnMut(Raw<'_>) -> Option<T>> Visitor<'de> for List<T, F> {
     type Value = Page<T>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -121,13 +159,9 @@ impl<'de, T, F: FnMut(Raw<'_>) -> Option<T>> Visitor<'de> for List<F> {
     }
 
     fn visit_seq<S: SeqAccess<'de>>(mut self, mut list: S) -> Result<Page<T>, S::Error> {
-        let mut page = Page::default();
+        let mut page = self.page;
         while let Some(row) = list.next_element::<Box<RawValue>>()? {
-            let row = Some(&*row).filter(|row| is_object(row.get()));
-            match row.and_then(|row| (self.understand)(Some(row))) {
-                Some(row) => page.rows.push(row),
-                None => page.skipped_rows += 1,
-            }
+            add(&mut page, &row, &mut self.understand);
         }
         page.total = Some((page.rows.len() + page.skipped_rows) as u64);
         Ok(page)
@@ -139,7 +173,10 @@ impl<'de, T, F: FnMut(Raw<'_>) -> Option<T>> Visitor<'de> for List<F> {
             match key.as_str() {
                 "items" => {
                     let understand = &mut self.understand;
-                    page = Some(map.next_value_seed(List { understand })?);
+                    page = Some(map.next_value_seed(List {
+                        understand,
+                        page: Page::default(),
+                    })?);
                 }
                 "total_count" => total = count(Some(&*map.next_value::<Box<RawValue>>()?)),
                 _ => {
@@ -152,7 +189,7 @@ impl<'de, T, F: FnMut(Raw<'_>) -> Option<T>> Visitor<'de> for List<F> {
     }
 }
 
-impl<'de, T, F: FnMut(Raw<'_>) -> Option<T>> DeserializeSeed<'de> for List<F> {
+impl<'de, T, F: FnMut(Raw<'_>) -> Option<T>> DeserializeSeed<'de> for List<T, F> {
     type Value = Page<T>;
 
     fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<Page<T>, D::Error> {
@@ -202,4 +239,26 @@ pub(super) fn reason(answer: &Answer) -> Option<String> {
     let refusal: Refusal<'_> = serde_json::from_str(&answer.body).ok()?;
     let words = string(refusal.reason).or_else(|| string(refusal.error))?;
     Some(words.chars().take(200).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Raw, list};
+
+    #[test]
+    fn no_row_is_lost_between_pieces_however_long_it_is() {
+        let row = |at: usize| {
+            format!(
+                r#"{{"n":"{at}{}"}}"#,
+                "ä},".repeat(if at == 9000 { 50_000 } else { at % 7 })
+            )
+        };
+        let rows: Vec<String> = (0..10_000).map(row).collect();
+        let text = format!("[12,{}]", rows.join(","));
+        let read = |text: &str| list(text.as_bytes(), |row: Raw<'_>| Some(row?.get().to_owned()));
+        let page = read(&text).unwrap();
+        assert_eq!((page.total, page.skipped_rows), (Some(10_001), 1));
+        assert!(page.rows == rows);
+        assert!(read(text.trim_end_matches(']')).unwrap_err().is_eof());
+    }
 }

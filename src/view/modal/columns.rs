@@ -35,6 +35,8 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, menu: ColumnMenu) -
         let is_hidden = scene.app.list_state().columns.is_hidden(heading.column);
         let (glyph, role, word) = if is_hidden {
             (Glyph::Resting, Role::Dim, "hidden")
+        } else if scene.app.list_state().columns.is_wide(heading.column) {
+            (Glyph::Well, Role::Text, "wide: always shown, and in full")
         } else {
             (Glyph::Well, Role::Text, "")
         };
@@ -45,7 +47,7 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, menu: ColumnMenu) -
         ];
         paint::fitted(buf, indented(row), scene, spans);
     }
-    let hint = "space hides or shows   ←→ moves it   esc closes";
+    let hint = "space hides or shows  w widens  ←→ moves  esc closes";
     let bottom = paint::line(inside, inside.height.saturating_sub(1));
     paint::fitted(buf, bottom, scene, vec![scene.span(Role::Dim, hint)]);
     Drawn::default()

@@ -84,7 +84,9 @@ impl Page<'_> {
             Subject::Node(node) => self.node(node),
             Subject::Server { .. } => self.server(subject),
             Subject::Vip(address) => self.vip(*address),
-            Subject::Balancer(host) | Subject::Host(host) => self.host(host),
+            Subject::Balancer(host)
+            | Subject::Host(host)
+            | Subject::Proxy { balancer: host, .. } => self.host(host),
             Subject::Finding { .. } => self.finding(subject),
             Subject::Clients => self.clients(),
             Subject::Policy { .. } => (pane::policies::PANE.detail)(self, subject),

@@ -8,6 +8,7 @@ use super::super::scene::Scene;
 use super::super::table::first_shown;
 use super::super::text;
 use super::super::theme::Role;
+use super::super::words;
 use super::{indented, width};
 use crate::app::availability::Availability;
 use crate::app::keymap::chord_words;
@@ -53,13 +54,37 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, palette: &Palette) 
             paint::select(buf, row, scene, Focused::Yes);
         }
         let inner = indented(row);
-        paint::left(buf, inner, entry_row(scene, &asking, entry, inner.width));
+        paint::fitted(
+            buf,
+            inner,
+            scene,
+            entry_row(scene, &asking, entry, inner.width),
+        );
     }
     let x = inside.x + 1 + u16::try_from(palette.field.cursor()).unwrap_or(0);
     Drawn {
         cursor: Some((x.min(inside.right().saturating_sub(1)), inside.y)),
         ..Drawn::default()
     }
+}
+
+/// Another cluster with its state.
+fn cluster_row(scene: &Scene<'_>, entry: &Entry, name: &str) -> Vec<Span<'static>> {
+    let mut spans = vec![scene.span(Role::Text, format!("{:<NAMES$} ", entry.name()))];
+    match scene.app.other_cluster(name) {
+        None => spans.push(scene.span(Role::Dim, "Leaves this cluster and opens that one.")),
+        Some(Err(why)) => spans.push(scene.span(Role::Unknown, why)),
+        Some(Ok(line)) => {
+            spans.push(scene.span(
+                Role::Dim,
+                format!("nodes {}/{}  ", line.running, line.members),
+            ));
+            let (glyph, role) = words::severity(line.severity);
+            spans.extend([scene.sign(role, glyph), Span::raw(" ")]);
+            spans.push(scene.span(role, line.summary()));
+        }
+    }
+    spans
 }
 
 fn entry_row(
@@ -78,14 +103,15 @@ fn entry_row(
             let offer = scene.app.offer(spec, asking);
             (None, spec.words, offer.availability)
         }
-        Entry::Cluster(_) => (
+        Entry::Filter { .. } => (
             None,
-            "Leaves this cluster and opens that one.",
+            "Opens the pane with this filter.",
             Availability::Enabled,
         ),
+        Entry::Cluster(name) => return cluster_row(scene, entry, name),
     };
     let known_as = match entry {
-        Entry::Command(_) | Entry::Cluster(_) => None,
+        Entry::Command(_) | Entry::Cluster(_) | Entry::Filter { .. } => None,
         Entry::Runbook(spec) => spec.known_as.first().copied(),
     };
     let cut = scene.theme.sign(Glyph::Ellipsis);

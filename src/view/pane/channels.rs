@@ -6,12 +6,13 @@ use super::super::modal::detail::Page;
 use super::super::scene::Scene;
 use super::super::table::Column;
 use super::super::theme::Role;
+use super::super::words;
 use super::{Listed, PaneSpec, draw_listed};
 use crate::app::App;
 use crate::app::command::CommandSpec;
 use crate::app::focus::Pane;
 use crate::app::list::{Health, Value};
-use crate::model::client::ChannelRow;
+use crate::model::client::{ChannelRow, Route};
 use crate::model::format;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
@@ -36,6 +37,7 @@ pub static PANE: PaneSpec = PaneSpec {
             &[],
             "Every channel: its prefetch limit, its unacknowledged messages, and its rates.",
         ),
+        hint: "<faults> shows only the channels that are stuck",
         list: &Channels,
         beside: None,
         runbook: None,
@@ -52,10 +54,11 @@ impl Listing for Channels {
     type Row<'a> = ChannelRow;
 
     const ID: &'static str = NAME;
-    const ASKS: Option<SourceKind> = Some(SourceKind::Channels);
+    const ASKS: &'static [SourceKind] = &[SourceKind::Channels];
     const COLUMNS: &'static [Column<Self>] = &[
         Column::<Self>::new("channel", "CHANNEL", 'C', |it| Value::text(it.name.as_str()), |it, scene| scene.word(Role::Text, Some(it.name.as_str()))).names(16, 64),
         Column::<Self>::new("user", "USER", 'U', |it| it.user.as_ref().map(Shown::as_str).into(), |it, scene| scene.word(Role::Dim, it.user.as_ref().map(Shown::as_str))).names(4, 20).drops(3),
+        Column::<Self>::new("through", "THROUGH", 'T', |it| through(it.route.as_ref()).into(), |it, scene| route(it.route.as_ref(), scene)).names(7, 24).drops(6),
         Column::<Self>::new("node", "NODE", 'N', |it| it.node.as_ref().map(NodeName::as_str).into(), node).names(4, 30).drops(4),
         Column::<Self>::new("vhost", "VHOST", 'V', |it| it.vhost.as_ref().map(|vhost| vhost.0.as_str()).into(), vhost).names(5, 20).drops(6),
         Column::<Self>::new("state", "STATE", 'S', |it| state(it).into(), |it, scene| scene.word(if it.is_stuck() { Role::Warn } else { Role::Dim }, state(it))).words(8).drops(5),
@@ -140,6 +143,20 @@ fn unacknowledged(row: &ChannelRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
     match row.unacknowledged {
         Some(count) if row.is_stuck() => vec![scene.span(Role::Warn, format::count(count))],
         count => scene.count(count),
+    }
+}
+
+pub(super) fn through(route: Option<&Route>) -> Option<&str> {
+    route.map(|route| match route {
+        Route::Through(host) => host.as_str(),
+        Route::Direct => "direct",
+    })
+}
+
+pub(super) fn route(route: Option<&Route>, scene: &Scene<'_>) -> Vec<Span<'static>> {
+    match route {
+        Some(Route::Direct) => scene.mark(&words::direct("direct")),
+        Some(Route::Through(_)) | None => scene.word(Role::Dim, through(route)),
     }
 }
 

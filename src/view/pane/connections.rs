@@ -7,6 +7,7 @@ use super::super::scene::Scene;
 use super::super::table::Column;
 use super::super::theme::Role;
 use super::super::words;
+use super::channels::{route, through};
 use super::{Listed, PaneSpec, channels, draw_listed};
 use crate::app::App;
 use crate::app::command::CommandSpec;
@@ -34,6 +35,7 @@ pub static PANE: PaneSpec = PaneSpec {
             &["4"],
             "Every connection: whose it is, through which load balancer it came, and its state.",
         ),
+        hint: "<details> shows a connection, and again its channels; <actions> closes it",
         list: &Connections,
         beside: None,
         runbook: Some("connection-close"),
@@ -50,12 +52,12 @@ impl Listing for Connections {
     type Row<'a> = ConnectionRow;
 
     const ID: &'static str = "connections";
-    const ASKS: Option<SourceKind> = Some(SourceKind::Connections);
+    const ASKS: &'static [SourceKind] = &[SourceKind::Connections];
     const LEADS_TO: Option<&'static str> = Some(channels::NAME);
     const COLUMNS: &'static [Column<Self>] = &[
         Column::<Self>::new("user", "USER", 'U', |it| word(it.user.as_ref()).into(), |it, scene| scene.word(Role::Text, word(it.user.as_ref()))).names(4, 20),
         Column::<Self>::new("application", "APPLICATION", 'A', |it| word(application(it)).into(), |it, scene| scene.word(Role::Text, word(application(it)))).names(11, 32),
-        Column::<Self>::new("through", "THROUGH", 'T', |it| through(it).into(), route).names(7, 24),
+        Column::<Self>::new("through", "THROUGH", 'T', |it| through(it.route.as_ref()).into(), |it, scene| route(it.route.as_ref(), scene)).names(7, 24),
         Column::<Self>::new("node", "NODE", 'N', |it| it.node.as_ref().map(NodeName::as_str).into(), node).names(4, 30).drops(3),
         Column::<Self>::new("state", "STATE", 'S', |it| word(it.state.as_ref()).into(), state).words(16),
         Column::<Self>::new("in", "IN", 'I', |it| it.received.into(), |it, scene| flow(it.received, scene)).figures(format::BYTE_RATE_WIDTH).drops(1),
@@ -87,7 +89,7 @@ impl Listing for Connections {
         text.push_str(row.name.as_str());
         let words = [&row.user, &row.given_name, &row.library, &row.state, &row.protocol];
         let words = words.into_iter().flatten().map(Shown::as_str);
-        let places = [through(row), row.node.as_ref().map(NodeName::as_str), row.vhost.as_ref().map(|vhost| vhost.0.as_str())];
+        let places = [through(row.route.as_ref()), row.node.as_ref().map(NodeName::as_str), row.vhost.as_ref().map(|vhost| vhost.0.as_str())];
         for word in words.chain(places.into_iter().flatten()) {
             text.extend([" ", word]);
         }
@@ -139,20 +141,6 @@ fn word(word: Option<&Shown>) -> Option<&str> {
 /// What its application calls itself, or else its library.
 fn application(row: &ConnectionRow) -> Option<&Shown> {
     row.given_name.as_ref().or(row.library.as_ref())
-}
-
-fn through(row: &ConnectionRow) -> Option<&str> {
-    row.route.as_ref().map(|route| match route {
-        Route::Through(host) => host.as_str(),
-        Route::Direct => "direct",
-    })
-}
-
-fn route(row: &ConnectionRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
-    match &row.route {
-        Some(Route::Direct) => scene.mark(&words::direct("direct")),
-        Some(Route::Through(_)) | None => scene.word(Role::Dim, through(row)),
-    }
 }
 
 fn node(row: &ConnectionRow, scene: &Scene<'_>) -> Vec<Span<'static>> {

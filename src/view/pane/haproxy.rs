@@ -1,11 +1,13 @@
 //! Owns the load balancers side by side: one row for each server, one group of columns for each
 //! load balancer; or one below the other if the screen is narrow.
 
+mod traffic;
+
 use super::super::glyphs::Glyph;
 use super::super::list::{self, Listing, Told};
-use super::super::paint::{self, Focused};
+use super::super::paint;
 use super::super::scene::Scene;
-use super::super::table::first_shown;
+use super::super::table::{first_shown, focus, mark};
 use super::super::text;
 use super::super::theme::Role;
 use super::super::words::{self, Mark};
@@ -42,8 +44,9 @@ pub static PANE: PaneSpec = PaneSpec {
             &["6"],
             "Every load balancer side by side, server by server.",
         ),
+        hint: "<actions> drains a server on every load balancer; <next-list> goes to the traffic",
         list: &Servers,
-        beside: None,
+        beside: Some(&traffic::Traffic),
         runbook: Some("lb-server"),
     },
     draw,
@@ -118,7 +121,18 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
             lead,
             group: share.min(GROUP.0 + 4),
         };
-        block(buf, body, scene, &rows, selected, &hosts, plan);
+        let needed = u16::try_from(rows.len() + 2).unwrap_or(u16::MAX);
+        let height = needed.min(body.height * 2 / 3);
+        block(
+            buf,
+            Rect { height, ..body },
+            scene,
+            &rows,
+            selected,
+            &hosts,
+            plan,
+        );
+        traffic::draw(buf, paint::below(body, height + 1), scene);
         return;
     }
     let plan = Plan {
@@ -138,6 +152,7 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         block(buf, at, scene, &rows, selected, hosts, plan);
         rest = paint::below(rest, needed.saturating_add(1));
     }
+    traffic::draw(buf, rest, scene);
 }
 
 /// The positions of the columns.
@@ -191,8 +206,9 @@ fn block(
     for ((number, row), at) in rows.iter().enumerate().skip(first).zip(paint::lines(body)) {
         scene.place(at, Servers::ID, number);
         if number == selected {
-            paint::select(buf, at, scene, Focused::Yes);
+            paint::select(buf, at, scene, focus::<Servers>(scene));
         }
+        mark::<Servers>(buf, at, scene, row);
         let inside = Rect {
             x: at.x + 2,
             width: plan.lead.saturating_sub(2),

@@ -17,8 +17,7 @@ use crate::model::format;
 use crate::model::inventory::HostEntry;
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
-use crate::model::reading::Reading;
-use crate::model::source::machine::{MachineReport, Space};
+use crate::model::source::machine::{CLOCK_SLACK, MachineReport, Space};
 use crate::model::subject::Subject;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -35,6 +34,7 @@ pub static PANE: PaneSpec = PaneSpec {
             &["8"],
             "Every host: its services, its load, memory, disks and clock.",
         ),
+        hint: "<details> shows ports and lints of a host, and again its logs",
         list: &Hosts,
         beside: None,
         runbook: None,
@@ -42,9 +42,6 @@ pub static PANE: PaneSpec = PaneSpec {
     draw,
     detail,
 };
-
-/// The difference between two clocks that network delay can explain, in seconds.
-const CLOCK_SLACK: u64 = 2;
 
 /// A limit is near if less than this share is left, in percent.
 const SCARCE: u64 = 10;
@@ -59,23 +56,32 @@ struct HostRow<'a> {
     machine: Option<&'a MachineReport>,
     /// Seconds by which its clock is ahead of ours.
     ahead: Option<i64>,
+    /// Four digits of a salted digest of its Erlang cookie.
+    cookie: Option<String>,
+    /// Whether most hosts have another one.
+    has_odd_cookie: bool,
 }
 
 impl<'a> HostRow<'a> {
     fn new(model: &'a Model, entry: &'a HostEntry, at: Moment) -> Self {
         let host = &entry.name;
         let [broker, haproxy, keepalived] = words::services(model, entry, at);
-        let reading = model.machines.get(host);
-        let machine = reading.and_then(|reading| reading.last());
-        let seen = reading.and_then(Reading::seen_at);
-        let clock = machine.and_then(|machine| machine.clock).zip(seen);
+        let digest = |host| {
+            Model::current(&model.cookies, host, SourceKind::Cookie, at)?
+                .digest
+                .as_ref()
+        };
+        let all: Vec<_> = model.cookies.keys().filter_map(digest).collect();
+        let same = all.iter().filter(|it| Some(**it) == digest(host)).count();
         Self {
             entry,
             broker,
             haproxy,
             keepalived,
-            machine,
-            ahead: clock.map(|(clock, seen)| clock.as_second() - seen.wall.as_second()),
+            machine: model.machine(host, at),
+            ahead: model.clock_ahead(host, at),
+            cookie: digest(host).cloned().map(String::from),
+            has_odd_cookie: same > 0 && same * 2 <= all.len(),
         }
     }
 
@@ -112,7 +118,7 @@ impl Listing for Hosts {
     type Row<'a> = HostRow<'a>;
 
     const ID: &'static str = "hosts";
-    const ASKS: Option<SourceKind> = Some(SourceKind::Machine);
+    const ASKS: &'static [SourceKind] = &[SourceKind::Machine, SourceKind::Cookie];
     const LEADS_TO: Option<&'static str> = Some(logs::NAME);
     const COLUMNS: &'static [Column<Self>] = &[
         Column::<Self>::new("host", "HOST", 'H', |it| Value::text(it.entry.name.as_str()), |it, scene| scene.word(Role::Text, Some(it.entry.name.as_str()))).names(10, 40),
@@ -123,6 +129,7 @@ impl Listing for Hosts {
         Column::<Self>::new("memory_free", "MEM FREE", 'M', |it| it.memory().map(|it| it.free).into(), |it, scene| left(it.memory(), scene)).figures(8).drops(3),
         Column::<Self>::new("disk_free", "DISK FREE", 'D', |it| it.disk().map(|it| it.free).into(), |it, scene| left(it.disk(), scene)).figures(9).drops(2),
         Column::<Self>::new("clock", "CLOCK", 'C', |it| it.ahead.map(i64::unsigned_abs).into(), clock).figures(10).drops(5),
+        Column::<Self>::new("cookie", "COOKIE", 'O', |it| it.cookie.as_deref().into(), cookie).words(12).drops(6),
     ];
 
     fn rows(app: &App, at: Moment) -> Cow<'_, [HostRow<'_>]> {
@@ -137,7 +144,7 @@ impl Listing for Hosts {
     fn health(row: &HostRow<'_>) -> Health {
         let is_up = row.marks().all(|mark| mark.role == Role::Dim);
         let is_scarce = [row.memory(), row.disk()].into_iter().flatten().any(is_scarce);
-        Health::of(is_up && !is_scarce && !row.is_late() && !row.is_off())
+        Health::of(is_up && !is_scarce && !row.is_late() && !row.is_off() && !row.has_odd_cookie)
     }
 
     fn text(row: &HostRow<'_>, text: &mut String) {
@@ -171,6 +178,15 @@ fn load(row: &HostRow<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
     ]
 }
 
+fn cookie(row: &HostRow<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
+    let mut spans = scene.word(Role::Dim, row.cookie.as_deref());
+    spans.extend(
+        row.has_odd_cookie
+            .then(|| scene.span(Role::Warn, " differs")),
+    );
+    spans
+}
+
 fn is_scarce(space: Space) -> bool {
     space.free < space.size / 100 * SCARCE
 }
@@ -201,7 +217,7 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
     };
     page.say(Role::Dim, "enter shows its logs");
     let reading = page.scene.app.model.machines.get(host);
-    let machine = reading.and_then(|reading| reading.last()).cloned();
+    let machine = page.scene.app.model.machine(host, page.scene.at).cloned();
     page.heading("Machine");
     let Some(machine) = machine else {
         let why = reading.map_or_else(

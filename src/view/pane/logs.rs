@@ -40,6 +40,7 @@ pub static PANE: PaneSpec = PaneSpec {
             &[],
             "What RabbitMQ, HAProxy and keepalived log on every host, the latest last.",
         ),
+        hint: "<up> stops following, <bottom> follows again; <filter>host:NAME shows one host",
         list: &Logs,
         beside: None,
         runbook: None,
@@ -56,7 +57,7 @@ impl Listing for Logs {
     type Row<'a> = Arc<LogRow>;
 
     const ID: &'static str = NAME;
-    const ASKS: Option<SourceKind> = Some(SourceKind::Logs);
+    const ASKS: &'static [SourceKind] = &[SourceKind::Logs];
     const GROWTH: Growth = Growth::AtEnd;
     const COLUMNS: &'static [Column<Self>] = &[
         Column::<Self>::new("time", "TIME", 'T', |it| Value::text(format!("{:.6}", it.entry.at)), time).names(8, 12),

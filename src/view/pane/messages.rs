@@ -33,6 +33,7 @@ pub static PANE: PaneSpec = PaneSpec {
             &[],
             "The messages that queue-look showed last, with headers, deaths and body.",
         ),
+        hint: "<details> shows headers and body; <actions> replays or moves messages",
         list: &Messages,
         beside: None,
         runbook: None,

@@ -31,6 +31,7 @@ pub static PANE: PaneSpec = PaneSpec {
             &["2"],
             "Every member: state, memory, disk, descriptors.",
         ),
+        hint: "<details> shows memory, listeners and who sees whom; <actions> lists the runbooks",
         list: &Nodes,
         beside: None,
         runbook: None,

@@ -34,6 +34,7 @@ pub static PANE: PaneSpec = PaneSpec {
             &["1"],
             "The live path from the clients to the nodes, with the findings beside it.",
         ),
+        hint: "<next-list> goes to the findings, <details> shows their evidence, <actions> what answers them",
         list: &Path,
         beside: Some(&Findings),
         runbook: None,
@@ -93,10 +94,11 @@ type Draw = fn(&mut Buffer, Rect, &Scene<'_>);
 fn below_path(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let gap = 1;
     let members = load::height(scene);
-    let mut room = area.height;
+    // The last section needs no gap.
+    let mut room = area.height + gap;
     let mut take = |height: u16| {
-        let fits = height <= room;
-        room -= if fits { (height + gap).min(room) } else { 0 };
+        let fits = height + gap <= room;
+        room -= if fits { height + gap } else { 0 };
         fits
     };
     let has_messages = take(MESSAGES);
@@ -104,7 +106,7 @@ fn below_path(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let has_charts = take(CHARTS.0);
     let has_queues = take(depth::HEIGHT);
     // What clients open and close is part of the messages, if there is room.
-    let messages_height = MESSAGES + if take(CHURN) { CHURN } else { 0 };
+    let messages_height = MESSAGES + if take(CHURN - gap) { CHURN } else { 0 };
     let charts = (CHARTS.0 + room).min(CHARTS.1);
     let sections: [(bool, u16, Draw); 4] = [
         (has_messages, messages_height, messages),

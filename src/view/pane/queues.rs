@@ -35,6 +35,7 @@ pub static PANE: PaneSpec = PaneSpec {
             &["3"],
             "Every queue: its leader, its replicas that are online, and its messages.",
         ),
+        hint: "shift and a bright letter sort; <filter>ready:>0 filters; <mark> marks for <actions>",
         list: &Queues,
         beside: None,
         runbook: Some("queue-look"),
@@ -95,10 +96,10 @@ impl Listing for Queues {
     }
 
     /// Very many queues are only swept for the figures by which the list is sorted or filtered.
-    fn asks(app: &App) -> Option<SourceKind> {
+    fn asks(app: &App) -> &'static [SourceKind] {
         let choice = &app.state_of(Self::ID).choice;
         let sweep = SWEEPS.iter().find(|(_, columns)| columns.iter().any(|it| choice.uses(it)));
-        sweep.filter(|_| app.model.counts_apart).map(|(kind, _)| *kind)
+        sweep.filter(|_| app.model.counts_apart).map_or(&[], |(kind, _)| std::slice::from_ref(kind))
     }
 
     fn about(app: &App) -> Option<Subject> {
@@ -133,7 +134,7 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
 }
 
 /// The sweeps and the columns that need them; the first brings all figures.
-const SWEEPS: [(SourceKind, &[&str]); 2] = [
+static SWEEPS: [(SourceKind, &[&str]); 2] = [
     (
         SourceKind::Statistics,
         &["bytes", "publish", "deliver", "consumers", "capacity"],
@@ -154,7 +155,7 @@ fn ages(scene: &Scene<'_>) -> Vec<Span<'static>> {
     if let Some(age) = model.on_screen.age(scene.at).filter(|_| are_seen) {
         notes.push(scene.span(Role::Dim, format!("  rows {} old", format::short_age(age))));
     }
-    let asked = Queues::asks(app);
+    let asked = Queues::asks(app).first().copied();
     let sweep = if asked == Some(SourceKind::Statistics) {
         &model.statistics
     } else {

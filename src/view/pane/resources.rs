@@ -43,6 +43,7 @@ impl<const R: usize> Of<R> {
             title: Self::SPEC.title,
             short: Self::SPEC.title,
             command: CommandSpec::pane(Self::SPEC.name, &[], Self::SPEC.doc),
+            hint: "this list is read-only; <details> shows every field, <save> saves the rows",
             list: &Self,
             beside: None,
             runbook: None,

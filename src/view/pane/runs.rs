@@ -36,6 +36,7 @@ pub static PANE: PaneSpec = PaneSpec {
             &["9"],
             "Every run of this machine, of the console and of the command line: live, and from its journal.",
         ),
+        hint: "<details> shows a run; <actions> resumes or abandons an interrupted one",
         list: &Runs,
         beside: None,
         runbook: None,

@@ -31,6 +31,7 @@ pub static PANE: PaneSpec = PaneSpec {
             &["0"],
             "Everything that changed since the console was started, with its cause.",
         ),
+        hint: "<earlier> and <later> step the whole console through the last half hour",
         list: &Timeline,
         beside: None,
         runbook: None,

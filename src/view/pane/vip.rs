@@ -43,6 +43,7 @@ pub static PANE: PaneSpec = PaneSpec {
             &["7"],
             "Who holds the virtual address, who could take over, and its moves.",
         ),
+        hint: "<actions> moves the VIP, or tests in a drill whether it would move",
         list: &VipHosts,
         beside: None,
         runbook: Some("vip-move"),
@@ -124,6 +125,10 @@ struct HostRow<'a> {
     /// The instance with one of our VIPs; the first if several have one.
     instance: Option<&'a VrrpInstance>,
     several: bool,
+    /// The lowest and highest priority that its checks may give it now.
+    computed: Option<(i32, i32)>,
+    /// The priority that keepalived itself last logged.
+    logged: Option<u8>,
     /// The VIPs that it holds, each with its interface; `None` if that is not known.
     held: Option<Vec<&'a HostAddress>>,
     age: Option<Duration>,
@@ -140,8 +145,16 @@ impl<'a> HostRow<'a> {
             all.filter(|instance| instance.addresses.iter().any(|ip| vips.contains(ip)))
         });
         let (instance, several) = (ours.next(), ours.next().is_some());
+        let runs = model
+            .keepalived(host, at)
+            .is_some_and(|it| it.daemon.is_up());
+        let vip = instance
+            .filter(|_| runs && !several)
+            .and_then(|it| it.addresses.first().copied());
         Self {
             entry,
+            computed: vip.and_then(|vip| model.current_priorities(host, vip, at)),
+            logged: vip.and_then(|vip| model.logged(host, vip, at)?.priority),
             services: model.service(host, at),
             addresses: model.address(host, at),
             vrrp: model.keepalived(host, at),
@@ -190,6 +203,8 @@ impl Listing for VipHosts {
         Column::<Self>::new("haproxy", "HAPROXY", 'X', |it| it.haproxy().map(|mark| mark.words).into(), haproxy).words(14).drops(1),
         Column::<Self>::new("initial", "INITIAL", 'I', |it| it.only().and_then(|i| i.initial_state.as_ref()).map(Shown::as_str).into(), state).words(7).drops(3),
         Column::<Self>::new("priority", "PRIO", 'P', |it| it.only().and_then(|i| i.priority).map(u64::from).into(), priority).figures(4).drops(2),
+        Column::<Self>::new("computed", "COMPUTED", 'C', |it| it.computed.map_or(Value::Unknown, |(_, high)| Value::Signed(high.into())), computed).figures(8).drops(2),
+        Column::<Self>::new("logged", "LOGGED", 'L', |it| it.logged.map(u64::from).into(), |it, scene| scene.count(it.logged.map(u64::from))).figures(6).drops(3),
         Column::<Self>::new("watched", "WATCHED", 'W', |it| it.addresses.map(|report| report.via.to_string()).into(), watched).words(7).drops(4),
         Column::<Self>::new("seen", "SEEN", 'S', |it| it.age.into(), seen).figures(5).drops(5),
     ];
@@ -261,6 +276,17 @@ fn priority(row: &HostRow<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
     vec![scene.figure(priority.map(|priority| priority.to_string()))]
 }
 
+fn computed(row: &HostRow<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
+    let words = row.computed.map(|(low, high)| {
+        if low == high {
+            low.to_string()
+        } else {
+            format!("{low}-{high}")
+        }
+    });
+    vec![scene.figure(words)]
+}
+
 fn watched(row: &HostRow<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
     vec![match row.addresses {
         Some(report) => scene.span(Role::Dim, report.via.to_string()),
@@ -289,7 +315,19 @@ fn moves(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     )];
     let body = paint::section(buf, area, scene, title, Focused::No);
     let mut any = false;
-    for (seen, at) in scene.app.changes.moves().zip(paint::lines(body)) {
+    let mut lines = paint::lines(body);
+    for seen in scene.app.changes.moves() {
+        let Some(at) = lines.next() else { break };
+        if let Some(cause) = seen.cause
+            && let Some(below) = lines.next()
+        {
+            paint::fitted(
+                buf,
+                below,
+                scene,
+                vec![scene.span(Role::Dim, format!("    {cause}"))],
+            );
+        }
         any = true;
         let zone = scene.app.setup.zone.clone();
         let wall = seen
@@ -324,10 +362,6 @@ fn moves(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         );
     }
     if !any {
-        paint::left(
-            buf,
-            paint::line(body, 0),
-            vec![scene.span(Role::Dim, "  none")],
-        );
+        super::say(buf, body, scene, Role::Dim, "none");
     }
 }

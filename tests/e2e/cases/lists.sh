@@ -35,7 +35,10 @@ case_lists_say_what_the_cluster_says() {
     start client client
     eventually 60 "the connection came through the load balancer at the VIP" lists connections \
         'length == 1 and all(.[]; .user == "guest" and .through == "rabbit-node1")'
-    eventually 20 "its channel" lists channels 'length >= 1 and all(.[]; .user == "guest")'
+    eventually 20 "its channel" lists channels 'length >= 1 and all(.[]; .user == "guest" and .through == "rabbit-node1")'
+    eventually 30 "the rate and the size of its queue" lists queues '.[0].publish > 0 and .[0].bytes > 0' --sort publish
+    expect "its session" lists list 'map(.sessions) | add == 1' haproxy --filter mq-node
+    expect "the users" lists list 'any(.[][]; . == "guest")' users
 
     expect "hosts with their services, disks and clocks" lists hosts \
         'length == 3 and all(.[]; .broker == "active" and .disk_free > 0 and .memory_free > 0 and .clock < 5)'

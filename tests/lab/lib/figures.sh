@@ -242,36 +242,10 @@ figures_of_moves() {
 
 # ---- a plan among 20,000 queues -----------------------------------------------
 
-# Queues in one virtual host, a third of them on each host; one of 67 is a quorum queue.
-many_queues() { # host number of numbers
-    jq -n -c --argjson at "$2" --argjson of "$3" --arg user "$LAB_USER" '
-        {vhosts: [{name: "many"}],
-         permissions: [{user: $user, vhost: "many", configure: ".*", write: ".*", read: ".*"}],
-         queues: [range($of) | select(. % 3 == $at) |
-            {name: "orders.\(.)", vhost: "many", durable: true, auto_delete: false,
-             arguments: {"x-queue-type": (if (. / 3 | floor) % 67 == 0 then "quorum" else "classic" end)}}]}' |
-        in_operator curl -s -f -m 600 --config "$LAB_STATE/guest.curl" -o /dev/null \
-            -H "content-type: application/json" --data-binary @- \
-            "http://${LAB_ADDRESS[$1]}:15672/api/definitions"
-}
-
-declare_many() {
-    local host at=0
-    for host in "${LAB_HOSTS[@]}"; do
-        many_queues "$host" "$at" "$QUEUES" || { echo "  the queues could not be declared" && return 1; }
-        at=$((at + 1))
-    done
-}
-
-remove_many() {
-    in_operator curl -s -f -m 600 --config "$LAB_STATE/guest.curl" -X DELETE \
-        "http://${LAB_ADDRESS[rabbit-node1]}:15672/api/vhosts/many"
-}
-
 figures_of_plan20k() {
     local plan=(plan restart-app "$MEASURED") i
     for ((i = 0; i < PLANS; i++)); do timed "$CASE_DIR/few" rmqtop "${plan[@]}"; done
-    declare_many
+    declare_many "$QUEUES"
     for ((i = 0; i < PLANS; i++)); do
         timed "$CASE_DIR/many" rmqtop "${plan[@]}"
         ((code == 0)) || { cat "$out" && echo "  the plan was refused" && return 1; }
@@ -310,7 +284,7 @@ load() {
 # A start that is delayed for a minute, and a wait for replicas that will never catch up.
 figures_of_wait20k() {
     local unit=/run/systemd/system/rabbitmq-server.service.d
-    declare_many
+    declare_many "$QUEUES"
     rmqtop run stop-node "$MEASURED" --execute --confirm "$MEASURED"
     ((code == 0)) || { cat "$out" "$err" && return 1; }
     # The effects of the declarations and of the stop last for one net tick; the baseline is taken
@@ -331,4 +305,56 @@ figures_of_wait20k() {
     stop_background
     inside rabbit-node3 sh -c "rm -f $unit/late.conf && systemctl daemon-reload"
     remove_many
+}
+
+# ---- what the console and a sweep cost the brokers, among 20,000 queues ----------------
+
+brokers_ms() {
+    local host sum=0
+    for host in "${LAB_HOSTS[@]}"; do sum=$((sum + $(broker_ms "$host"))); done
+    printf '%s' "$sum"
+}
+
+# costs WORDS TIMES COMMAND...: the time of one run, and what it costs all members together beyond
+# $idle, which is in milliseconds a second.
+costs() {
+    local words=$1 times=$2 before begun i wall
+    shift 2
+    before=$(brokers_ms) begun=$(now_us)
+    for ((i = 0; i < times; i++)); do "$@" > /dev/null; done
+    wall=$((($(now_us) - begun) / 1000))
+    used=$(($(brokers_ms) - before - idle * wall / 1000))
+    printf '  %-40s %6d ms, brokers %6d ms\n' "$words" $((wall / times)) $((used / times))
+}
+
+bare_metrics() { # host
+    in_operator curl -sf --compressed "http://${LAB_ADDRESS[$1]}:15692/metrics/detailed?family=queue_coarse_metrics"
+}
+
+costs_of_queues() {
+    local idle=0 used
+    costs "nobody asks" 1 sleep "$LOAD_SECONDS"
+    idle=$((used / LOAD_SECONDS))
+    open_console monitor
+    press 3
+    eventually 60 "the rows have figures" on_screen 'orders\..* 0 B'
+    costs "the pane of queues is open" 1 sleep "$LOAD_SECONDS"
+    stop_background
+    costs "/api/queues" 2 api rabbit-node1 queues -m 120
+    costs "rabbitmqctl list_queues" 1 ctl node1 list_queues -p many name messages
+    costs "the requests of a sweep by Prometheus" 3 each bare_metrics -- "${LAB_HOSTS[@]}"
+    costs "rmqtop queues: list, sweep and print" 3 rmqtop queues --sort ready
+    costs "rmqtop plan restart-app" 2 rmqtop plan restart-app "$MEASURED"
+}
+
+figures_of_queues20k() {
+    each with_prometheus -- "${LAB_HOSTS[@]}"
+    idle=0 costs "rmqtop plan restart-app, no queues" 2 rmqtop plan restart-app "$MEASURED"
+    declare_many "$QUEUES"
+    # New queues report their statistics, and then hibernate.
+    sleep 30
+    echo "beside $QUEUES queues:"
+    costs_of_queues
+    remove_many
+    each without_prometheus -- "${LAB_HOSTS[@]}"
 }

@@ -129,8 +129,14 @@ fn library(properties: &Properties<'_>) -> Option<Shown> {
 
 fn channel(row: &Channel<'_>) -> Option<ChannelRow> {
     let flow: Flow<'_> = wire::object(row.message_stats);
+    let name = wire::text(row.name)?;
     Some(ChannelRow {
-        name: wire::text(row.name)?,
+        ends: name
+            .raw()
+            .rsplit_once(" (")
+            .and_then(|(connection, _)| ends_by_name(connection)),
+        route: None,
+        name,
         user: wire::text(row.user),
         vhost: vhost(row.vhost),
         node: wire::node(row.node),

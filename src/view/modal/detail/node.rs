@@ -17,6 +17,19 @@ use ratatui::text::Span;
 const LARGEST: usize = 8;
 
 impl Page<'_> {
+    fn flags(&mut self) {
+        let Some(report) = self.scene.app.model.metadata_store.last() else {
+            return;
+        };
+        self.heading("Feature flags of the cluster");
+        if report.disabled.is_empty() {
+            self.say(Role::Dim, "all are enabled");
+        }
+        for flag in &report.disabled {
+            self.say(Role::Text, &format!("{flag} is not enabled"));
+        }
+    }
+
     pub(super) fn node(&mut self, name: &NodeName) {
         let model = &self.scene.app.model;
         let view = model.node(name, self.scene.at);
@@ -62,6 +75,7 @@ impl Page<'_> {
         if view.state == NodeState::Running {
             self.listeners(name);
             self.inside(name);
+            self.flags();
         }
         self.views_of_each_other();
         self.servers_before(name);

@@ -14,13 +14,17 @@ use ratatui::text::Span;
 /// With the title.
 pub(super) fn height(scene: &Scene<'_>) -> u16 {
     let members = scene.app.model.members().len();
-    u16::try_from(members).unwrap_or(u16::MAX).saturating_add(1)
+    let balancers = scene.app.model.inventory.balancers().take(1).count();
+    u16::try_from(members + balancers)
+        .unwrap_or(u16::MAX)
+        .saturating_add(1)
 }
 
 /// Draws a row for each member.
 pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let model = &scene.app.model;
-    let title = vec![paint::title(scene, "Load", Focused::No)];
+    let mut title = vec![paint::title(scene, "Load", Focused::No)];
+    title.extend(skew(scene));
     let body = paint::section(buf, area, scene, title, Focused::No);
     let nodes = model.nodes(scene.at);
     let clients = |node: &NodeView<'_>| model.connections_of(&node.name, scene.at);
@@ -40,27 +44,7 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         };
         let short = scene.span_raw(Role::Text, scene.short(&node.name));
         paint::fitted(buf, lead, scene, vec![short]);
-        let stats = node.stats;
-        let memory = stats.and_then(|it| Some((it.memory_used?, it.memory_limit?)));
-        let disk = stats.and_then(|it| Some((it.disk_free_limit?, it.disk_free?)));
-        let gauges = [
-            // Disk space is used up when what is free has shrunk to its limit.
-            gauge(
-                "memory",
-                memory,
-                memory.map(|(used, _)| format::bytes(used)),
-            ),
-            gauge(
-                "disk",
-                disk,
-                disk.map(|(_, free)| format!("{} free", format::bytes(free))),
-            ),
-            gauge(
-                "clients",
-                clients(node).map(|count| (count, most)),
-                clients(node).map(format::count),
-            ),
-        ];
+        let gauges = gauges(node, clients(node), most);
         for (index, gauge) in (0u16..).zip(gauges) {
             let place = Rect {
                 x: lead.right() + 2 + index * group,
@@ -70,6 +54,65 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
             put(buf, place, scene, gauge);
         }
     }
+    if let Some(at) = paint::lines(body).nth(nodes.len()) {
+        paint::fitted(buf, at, scene, through(scene));
+    }
+}
+
+/// Names the member that has far more than its share of the clients.
+fn skew(scene: &Scene<'_>) -> Option<Span<'static>> {
+    let shares = scene.app.model.shares(scene.at)?;
+    let (node, percent) = shares.skew().filter(|_| !shares.crowded().is_empty())?;
+    let words = format!(
+        "  {} has {percent}% more clients than its share",
+        scene.short(node)
+    );
+    Some(scene.span(Role::Warn, words))
+}
+
+/// How many clients each load balancer passes on.
+fn through(scene: &Scene<'_>) -> Vec<Span<'static>> {
+    let model = &scene.app.model;
+    let mut spans = Vec::new();
+    for (host, _) in model.inventory.balancers() {
+        let sessions = model.balancer(&host.name, scene.at).and_then(|report| {
+            let backends = model.broker_backends(host, report);
+            backends.iter().map(|backend| backend.sessions).sum()
+        });
+        let lead = if spans.is_empty() {
+            "  clients by HAProxy:"
+        } else {
+            ","
+        };
+        spans.push(scene.span(Role::Dim, format!("{lead} {} ", host.name)));
+        spans.extend(scene.count(sessions));
+    }
+    spans
+}
+
+/// The bars of a member; `most` is the greatest number of clients that any has.
+fn gauges(node: &NodeView<'_>, clients: Option<u64>, most: u64) -> [Gauge; 3] {
+    let stats = node.stats;
+    let memory = stats.and_then(|it| Some((it.memory_used?, it.memory_limit?)));
+    let disk = stats.and_then(|it| Some((it.disk_free_limit?, it.disk_free?)));
+    [
+        // Disk space is used up when what is free has shrunk to its limit.
+        gauge(
+            "memory",
+            memory,
+            memory.map(|(used, _)| format::bytes(used)),
+        ),
+        gauge(
+            "disk",
+            disk,
+            disk.map(|(_, free)| format!("{} free", format::bytes(free))),
+        ),
+        gauge(
+            "clients",
+            clients.map(|count| (count, most)),
+            clients.map(format::count),
+        ),
+    ]
 }
 
 /// A part of a whole, drawn as a bar.

@@ -1,0 +1,112 @@
+//! Owns what is asked only because it is on screen: the sources of a pane, the thing whose details are
+//! open, and the other clusters while the palette lists them.
+
+use super::App;
+use super::effect::Effect;
+use super::fleet::ClusterLine;
+use super::modal::Modal;
+use super::modal::palette::Entry;
+use crate::model::moment::Moment;
+use crate::model::observation::SourceKind;
+use crate::model::subject::Subject;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use strum::IntoEnumIterator;
+
+/// How long another cluster is left alone between two looks.
+const PAUSE: Duration = Duration::from_secs(30);
+
+/// What is asked now.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Asked {
+    kinds: Vec<SourceKind>,
+    thing: Option<Subject>,
+    /// When the other clusters were last asked.
+    others_at: Option<Moment>,
+    /// Their answers since, by name.
+    pub(super) others: BTreeMap<String, Result<ClusterLine, String>>,
+}
+
+impl App {
+    /// What must be asked from now on, where that has changed.
+    pub(super) fn ask_for_screen(&mut self, now: Moment) -> Vec<Effect> {
+        let mut effects = self.glance_at_others(now);
+        effects.extend(self.look_at_pane());
+        effects.extend(self.look_into_details());
+        effects
+    }
+
+    /// The state of another cluster, or why it cannot be asked; `None` before its answer.
+    pub fn other_cluster(&self, name: &str) -> Option<&Result<ClusterLine, String>> {
+        self.asked.others.get(name)
+    }
+
+    /// Asks the other clusters while one of them is selected in the palette.
+    fn glance_at_others(&mut self, now: Moment) -> Vec<Effect> {
+        let Some(Modal::Palette(palette)) = self.modals.last() else {
+            return Vec::new();
+        };
+        if self.asked.others_at.is_some_and(|at| now.since(at) < PAUSE) {
+            return Vec::new();
+        }
+        self.asked.others.clear();
+        if !matches!(
+            palette.matches().get(palette.selected),
+            Some(Entry::Cluster(_))
+        ) {
+            return Vec::new();
+        }
+        self.asked.others_at = Some(now);
+        self.setup
+            .others
+            .iter()
+            .cloned()
+            .map(Effect::Glance)
+            .collect()
+    }
+
+    /// Polls what only the lists on screen show; `None` if that is polled already.
+    fn look_at_pane(&mut self) -> Option<Effect> {
+        let asked = self.pane().lists();
+        let mut asked: Vec<_> = asked.flat_map(|list| list.asks(self)).copied().collect();
+        let for_lints = self.asked_for_lints().iter().copied();
+        let more: Vec<_> = for_lints.filter(|kind| !asked.contains(kind)).collect();
+        asked.extend(more);
+        // The hosts of the nodes are asked how they find each other.
+        let is_host = self.modals.iter().any(|modal| {
+            matches!(
+                modal,
+                Modal::Detail(
+                    Subject::Host(_) | Subject::Balancer(_) | Subject::Proxy { .. },
+                    _
+                )
+            )
+        });
+        asked.extend(is_host.then_some(SourceKind::Names));
+        if asked == self.asked.kinds {
+            return None;
+        }
+        self.asked.kinds.clone_from(&asked);
+        Some(Effect::LookAt(asked))
+    }
+
+    /// Polls what is only asked about the thing whose details or list are on screen, even below a
+    /// menu; `None` if that is polled already.
+    fn look_into_details(&mut self) -> Option<Effect> {
+        let details = self.modals.iter().rev().find_map(|modal| {
+            if let Modal::Detail(subject, _) = modal {
+                Some(subject)
+            } else {
+                None
+            }
+        });
+        let is_asked = |thing: &&Subject| SourceKind::iter().any(|kind| kind.is_about(thing));
+        let thing = details.filter(is_asked).cloned();
+        let thing = thing.or_else(|| self.pane().list.about(self));
+        if thing == self.asked.thing {
+            return None;
+        }
+        self.asked.thing.clone_from(&thing);
+        Some(Effect::LookInto(thing))
+    }
+}

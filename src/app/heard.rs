@@ -1,0 +1,132 @@
+//! Owns how the console reacts to a run: to its start, its events and its end, and to the key that
+//! stops it.
+
+use super::App;
+use super::changes::Event;
+use super::effect::{Effect, Leaving};
+use super::modal::Modal;
+use super::notice::Tone;
+use super::run::StopAsked;
+use crate::executor::event::RunOutcome;
+use crate::executor::record::{RunNews, RunRecord};
+use crate::model::moment::Moment;
+use crate::model::name::RunId;
+use crate::model::subject::Subject;
+
+impl App {
+    /// Shows a run from its confirmation on.
+    pub(super) fn begun(&mut self, record: RunRecord, now: Moment) {
+        let id = record.run.clone();
+        // An earlier message about the plan no longer applies.
+        self.notice = None;
+        self.aside.take_if(|aside| *aside == record.plan.action);
+        self.note_run(&id, &record.plan.action.to_string(), None, now);
+        self.runs.begin(record, now);
+        self.judge(now);
+        self.modals.retain(|modal| !matches!(modal, Modal::Run(..)));
+        self.show_run(id);
+    }
+
+    pub(super) fn heard(&mut self, news: RunNews, now: Moment) -> Vec<Effect> {
+        match news {
+            RunNews::Event(event) => {
+                let closely = self.closely(now, |app| {
+                    app.runs.apply(&event, now);
+                    app.say_end(&event.run, now);
+                });
+                if closely.is_empty() {
+                    self.after(&event)
+                } else {
+                    closely
+                }
+            }
+            RunNews::Looked(looked) => {
+                self.show_messages(looked);
+                Vec::new()
+            }
+            RunNews::Ended { run, outcome } => self.closely(now, |app| {
+                app.runs.end(&run, outcome);
+                app.say_end(&run, now);
+            }),
+            RunNews::Journals(Ok(look)) => self.closely(now, |app| app.runs.read(look, now)),
+            RunNews::Journals(Err(fault)) => {
+                self.runs.fault = Some(fault);
+                Vec::new()
+            }
+        }
+    }
+
+    /// Applies the news of a run. After the last run has ended nothing is expected any more, so
+    /// every source is asked again: whatever the run repaired must not raise an alarm until the
+    /// next poll.
+    fn closely(&mut self, now: Moment, fold: impl FnOnce(&mut Self)) -> Vec<Effect> {
+        let expected = self.expects(now);
+        fold(self);
+        self.judge(now);
+        let is_over = !expected.is_empty() && self.under_way().is_none();
+        if is_over && self.frozen.is_none() {
+            vec![Effect::PollNow]
+        } else {
+            Vec::new()
+        }
+    }
+
+    /// Writes the start or the end of a run into the timeline.
+    fn note_run(&mut self, id: &RunId, action: &str, outcome: Option<RunOutcome>, now: Moment) {
+        let what = Event::Run {
+            run: id.clone(),
+            action: action.to_owned(),
+            outcome,
+        };
+        let about = Subject::Run(id.clone());
+        self.changes_now().add(what, about, None, now);
+    }
+
+    /// Writes the end of a run into the timeline, and shows a message if the run is not on screen.
+    fn say_end(&mut self, id: &RunId, now: Moment) {
+        let ended = self.runs.get(id).and_then(|run| {
+            let outcome = run.ended()?.clone();
+            Some((run.record.plan.action.to_string(), outcome))
+        });
+        if let Some((action, outcome)) = ended {
+            self.note_run(id, &action, Some(outcome), now);
+            if self
+                .runs
+                .get(id)
+                .is_some_and(|run| run.has_sent() && run.record.plan.undo.is_some())
+            {
+                self.say(
+                    Tone::Plain,
+                    self.with_keys("<undo> plans the way back"),
+                    now,
+                );
+            }
+        }
+        let is_shown = matches!(self.modals.last(), Some(Modal::Run(..)));
+        let run = self.runs.get(id).filter(|_| !is_shown);
+        if let Some((run, outcome)) = run.and_then(|run| Some((run, run.ended()?))) {
+            let action = &run.record.plan.action;
+            let words = format!("{action}: {outcome}; {}", self.with_keys("<run> shows it"));
+            self.say(Tone::News, words, now);
+        }
+    }
+
+    pub(super) fn interrupt(&mut self, now: Moment) -> Vec<Effect> {
+        let Some(run) = self.runs.own_mut() else {
+            return vec![Effect::Quit(Leaving::Done)];
+        };
+        let id = run.id().clone();
+        if run.stop == StopAsked::AfterStep {
+            return vec![Effect::Quit(Leaving::RunLeft { run: id })];
+        }
+        run.stop = StopAsked::AfterStep;
+        let words = if run.has_sent() {
+            "the run stops after this step; ctrl-c again quits without waiting"
+        } else {
+            "the run stops before it sends anything; ctrl-c again quits without waiting"
+        };
+        self.show_run(id.clone());
+        self.say(Tone::Plain, words, now);
+        vec![Effect::StopRun { run: id }]
+    }
+}

@@ -1,0 +1,66 @@
+//! Owns the operator's choice of the columns of one list: their order, and which are hidden or wide.
+
+/// Which columns are shown, and in which order.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Columns {
+    /// From left to right; empty for the order of the pane.
+    pub(in crate::app) order: Vec<&'static str>,
+    pub(in crate::app) hidden: Vec<&'static str>,
+    pub(in crate::app) wide: Vec<&'static str>,
+}
+
+impl Columns {
+    /// As the pane has them.
+    pub(super) const USUAL: Self = Self {
+        order: Vec::new(),
+        hidden: Vec::new(),
+        wide: Vec::new(),
+    };
+
+    /// Whether this column is shown in full, even if others must make room for it.
+    pub fn is_wide(&self, column: &str) -> bool {
+        self.wide.contains(&column)
+    }
+
+    /// Widens a column, or gives it its usual width again.
+    pub(in crate::app) fn widen(&mut self, column: &'static str) {
+        if self.is_wide(column) {
+            self.wide.retain(|wide| *wide != column);
+        } else {
+            self.wide.push(column);
+        }
+    }
+
+    /// Whether the operator hid this column.
+    pub fn is_hidden(&self, column: &str) -> bool {
+        self.hidden.contains(&column)
+    }
+
+    /// Puts columns in the chosen order; `id` names each.
+    pub fn in_order<T>(&self, mut columns: Vec<T>, id: impl Fn(&T) -> &'static str) -> Vec<T> {
+        let place = |column: &T| {
+            let known = self.order.iter().position(|known| *known == id(column));
+            known.unwrap_or(usize::MAX)
+        };
+        columns.sort_by_key(place);
+        columns
+    }
+
+    /// Hides or shows one of `all`; one column always stays.
+    pub(in crate::app) fn toggle(&mut self, all: &[&'static str], place: usize) {
+        let Some(column) = all.get(place) else { return };
+        if self.is_hidden(column) {
+            self.hidden.retain(|hidden| hidden != column);
+        } else if self.hidden.len() + 1 < all.len() {
+            self.hidden.push(column);
+        }
+    }
+
+    /// Exchanges the column at `place` with the next one.
+    pub(in crate::app) fn swap(&mut self, mut all: Vec<&'static str>, place: usize) {
+        if place + 1 < all.len() {
+            all.swap(place, place + 1);
+            self.order = all;
+        }
+    }
+}

@@ -1,0 +1,133 @@
+//! Owns when a critical finding wakes somebody: once when it has lasted for a moment, and once when it is
+//! over.
+
+use super::{Finding, Severity};
+use crate::model::moment::Moment;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// A finding that lasts for less time wakes nobody: while a fault begins or ends, its consequences
+/// may be reported without it for a moment.
+const LASTS: Duration = Duration::from_secs(3);
+
+/// A finding that is missing for less time is not over yet: one answer may have been late.
+const STAYS_AWAY: Duration = Duration::from_secs(30);
+
+/// What is critical, and what was already reported.
+#[derive(Debug, Clone, Default)]
+pub struct Criticals(BTreeMap<(String, String), Standing>);
+
+#[derive(Debug, Clone)]
+struct Standing {
+    finding: Finding,
+    /// Whether the last look still found it.
+    is_there: bool,
+    /// Since when that is so.
+    since: Moment,
+    is_reported: bool,
+}
+
+/// A critical finding that has begun or ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Alert {
+    /// As it was last seen.
+    pub finding: Finding,
+    /// Which of the two.
+    pub edge: Edge,
+}
+
+/// The beginning or the end.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display, strum::IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
+pub enum Edge {
+    /// It has lasted long enough to wake somebody.
+    Opened,
+    /// It is over.
+    Closed,
+}
+
+impl Criticals {
+    /// What must be reported now.
+    pub fn look(&mut self, findings: &[Finding], now: Moment) -> Vec<Alert> {
+        let critical = findings.iter();
+        let critical = critical.filter(|it| it.counts() && it.severity == Severity::Critical);
+        let mut current: BTreeMap<_, _> = critical
+            .map(|finding| ((finding.id.clone(), finding.subject.name()), finding))
+            .collect();
+        let mut alerts = Vec::new();
+        self.0.retain(|key, standing| {
+            let found = current.remove(key);
+            if found.is_some() != standing.is_there {
+                standing.is_there = found.is_some();
+                standing.since = now;
+            }
+            if let Some(finding) = found {
+                standing.finding = finding.clone();
+            }
+            let needs = if standing.is_there { LASTS } else { STAYS_AWAY };
+            let lasts = now.since(standing.since) >= needs;
+            if lasts && standing.is_there != standing.is_reported {
+                standing.is_reported = standing.is_there;
+                alerts.push(Alert {
+                    finding: standing.finding.clone(),
+                    edge: if standing.is_there {
+                        Edge::Opened
+                    } else {
+                        Edge::Closed
+                    },
+                });
+            }
+            standing.is_there || standing.is_reported
+        });
+        let new = current.into_iter().map(|(key, finding)| {
+            let standing = Standing {
+                finding: finding.clone(),
+                is_there: true,
+                since: now,
+                is_reported: false,
+            };
+            (key, standing)
+        });
+        self.0.extend(new);
+        alerts
+    }
+}
+#[cfg(test)]
+mod tests {
+    use super::{Alert, Criticals};
+    use crate::findings::{Finding, Severity};
+    use crate::model::moment::Moment;
+    use crate::model::subject::Subject;
+    use jiff::Timestamp;
+    use std::time::Duration;
+
+    /// Looks once a second; `#` is a second in which the finding is there.
+    fn events(seconds: &str) -> Vec<(usize, &'static str)> {
+        let mut alerts = Criticals::default();
+        let looks = seconds.chars().enumerate();
+        let events = looks.flat_map(|(second, there)| {
+            let finding = Finding::new("N1", Severity::Critical, Subject::Clients, "down");
+            let found = if there == '#' {
+                vec![finding]
+            } else {
+                Vec::new()
+            };
+            let elapsed = Duration::from_secs(second as u64);
+            let now = Moment::new(elapsed, Timestamp::UNIX_EPOCH);
+            let alerts = alerts.look(&found, now).into_iter();
+            alerts.map(move |Alert { edge, .. }| (second, edge.into()))
+        });
+        events.collect()
+    }
+
+    #[test]
+    fn an_alert_opens_once_it_lasts_and_closes_once_it_stays_away() {
+        assert_eq!(events("..##.."), [], "it was too short");
+        assert_eq!(events("#########"), [(3, "opened")]);
+        let away = |seconds| format!("#####{}", ".".repeat(seconds));
+        assert_eq!(events(&away(30)), [(3, "opened")]);
+        assert_eq!(events(&away(40)), [(3, "opened"), (35, "closed")]);
+        let gap = format!("{}#####", away(20));
+        assert_eq!(events(&gap), [(3, "opened")], "one answer was late");
+    }
+}

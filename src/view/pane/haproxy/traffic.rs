@@ -1,0 +1,172 @@
+//! Owns the table of traffic: each frontend and each server on each load balancer, with its sessions,
+//! waiting clients, errors and weight, and how long a failure would go unnoticed.
+
+use crate::app::App;
+use crate::app::list::{Health, Value};
+use crate::model::balancer::{Backend, Entrance, Frontend, ServerRow};
+use crate::model::format;
+use crate::model::moment::Moment;
+use crate::model::name::HostName;
+use crate::model::observation::SourceKind;
+use crate::model::subject::Subject;
+use crate::view::list::{Listing, Told};
+use crate::view::paint;
+use crate::view::scene::Scene;
+use crate::view::table::{self, Column};
+use crate::view::theme::Role;
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::text::Span;
+use std::borrow::Cow;
+use std::time::Duration;
+
+/// A frontend or a server on one load balancer.
+#[derive(Debug, Clone)]
+pub(super) struct Row<'a> {
+    on: &'a HostName,
+    subject: Subject,
+    name: &'a str,
+    status: &'a str,
+    takes_clients: bool,
+    sessions: Option<u64>,
+    limit: Option<u64>,
+    rate: Option<u64>,
+    queued: Option<u64>,
+    server: Option<&'a ServerRow>,
+    detection: Option<Duration>,
+}
+
+impl<'a> Row<'a> {
+    fn of_frontend(on: &'a HostName, frontend: &'a Frontend, backend: &Backend) -> Self {
+        Self {
+            on,
+            subject: Subject::Proxy {
+                balancer: on.clone(),
+                name: frontend.name.clone(),
+            },
+            name: frontend.name.as_str(),
+            status: frontend.status.as_str(),
+            takes_clients: frontend.entrance() == Entrance::Open,
+            sessions: frontend.sessions,
+            limit: frontend.session_limit,
+            rate: frontend.rate,
+            queued: backend.queued,
+            server: None,
+            detection: None,
+        }
+    }
+
+    fn of_server(app: &App, on: &'a HostName, server: &'a ServerRow, backend: &Backend) -> Self {
+        Self {
+            on,
+            subject: Subject::Server {
+                balancer: Some(on.clone()),
+                backend: Some(backend.name.clone()),
+                name: server.name.clone(),
+            },
+            name: server.name.as_str(),
+            status: server.status.short(),
+            takes_clients: server.takes_clients(),
+            sessions: server.sessions,
+            limit: None,
+            rate: server.rate,
+            queued: server.queued,
+            server: Some(server),
+            detection: app.detection(on, &backend.name, &server.name),
+        }
+    }
+
+    /// A figure that only servers have.
+    fn count(
+        &self,
+        figure: fn(&ServerRow) -> Option<u64>,
+        scene: &Scene<'_>,
+    ) -> Vec<Span<'static>> {
+        self.server
+            .map_or_else(Vec::new, |server| scene.count(figure(server)))
+    }
+}
+
+/// The frontends and servers of the load balancers that answer.
+#[derive(Debug)]
+pub(super) struct Traffic;
+
+#[rustfmt::skip]
+impl Listing for Traffic {
+    type Row<'a> = Row<'a>;
+
+    const ID: &'static str = "traffic";
+    const ASKS: &'static [SourceKind] = &[SourceKind::ConfigFiles];
+    const COLUMNS: &'static [Column<Self>] = &[
+        Column::<Self>::new("host", "HOST", 'H', |it| Value::text(it.on.as_str()), |it, scene| scene.word(Role::Dim, Some(it.on.as_str()))),
+        Column::<Self>::new("name", "NAME", 'N', |it| Value::text(it.name), name),
+        Column::<Self>::new("status", "STATUS", 'S', |it| Value::text(it.status), |it, scene| scene.word(if it.takes_clients { Role::Dim } else { Role::Warn }, Some(it.status))).names(6, 10),
+        Column::<Self>::new("sessions", "SESS", 'E', |it| it.sessions.into(), |it, scene| scene.count(it.sessions)).figures(5),
+        Column::<Self>::new("limit", "LIMIT", 'L', |it| it.limit.into(), |it, scene| it.limit.map_or_else(Vec::new, |_| scene.count(it.limit))).figures(5).drops(7),
+        Column::<Self>::new("rate", "RATE", 'A', |it| it.rate.into(), |it, scene| scene.rate(it.rate.map(|rate| rate as f64))).figures(format::RATE_WIDTH).drops(5),
+        Column::<Self>::new("queued", "QUEUED", 'Q', |it| it.queued.into(), |it, scene| scene.count(it.queued)).figures(6).drops(4),
+        Column::<Self>::new("errors", "ERRORS", 'O', |it| it.server.and_then(|it| it.errors).into(), |it, scene| it.count(|it| it.errors, scene)).figures(6).drops(2),
+        Column::<Self>::new("retries", "RETRIES", 'T', |it| it.server.and_then(|it| it.retries).into(), |it, scene| it.count(|it| it.retries, scene)).figures(7).drops(6),
+        Column::<Self>::new("weight", "WEIGHT", 'W', |it| it.server.and_then(|it| it.weight).into(), |it, scene| it.count(|it| it.weight, scene)).figures(6).drops(1),
+        Column::<Self>::new("detection", "FAULT SEEN IN", 'F', |it| it.detection.into(), detection).figures(13).drops(3),
+    ];
+
+    fn rows(app: &App, at: Moment) -> Cow<'_, [Row<'_>]> {
+        let mut rows: Vec<Row<'_>> = Vec::new();
+        for (host, _) in app.model.inventory.balancers() {
+            let on = &host.name;
+            let Some(report) = app.model.balancer(on, at) else { continue };
+            for backend in app.model.broker_backends(host, report) {
+                for frontend in report.entrances(backend.name.raw()) {
+                    let row = Row::of_frontend(on, frontend, backend);
+                    if rows.iter().all(|it| it.subject != row.subject) {
+                        rows.push(row);
+                    }
+                }
+                rows.extend(backend.servers.iter().map(|server| Row::of_server(app, on, server, backend)));
+            }
+        }
+        rows.into()
+    }
+
+    fn subject(row: &Row<'_>) -> Subject {
+        row.subject.clone()
+    }
+
+    fn health(row: &Row<'_>) -> Health {
+        Health::of(row.takes_clients && row.queued.is_none_or(|queued| queued == 0))
+    }
+
+    fn told(app: &App) -> Told {
+        let mut all = app.model.balancers.values().map(Told::by);
+        all.clone().find(|it| *it == Told::Rows).or_else(|| all.next()).unwrap_or(Told::NotYet)
+    }
+
+    fn text(row: &Row<'_>, text: &mut String) {
+        text.extend([row.on.as_str(), " ", row.name, " ", row.status]);
+    }
+}
+
+pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
+    if area.height < 3 || Traffic::told(scene.app) != Told::Rows {
+        return;
+    }
+    let focus = table::focus::<Traffic>(scene);
+    let title = vec![
+        paint::title(scene, "Traffic", focus),
+        scene.span(Role::Dim, "  errors and retries since the last reload"),
+    ];
+    let body = paint::section(buf, area, scene, title, focus);
+    table::draw::<Traffic>(buf, body, scene);
+}
+
+fn name(row: &Row<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
+    let indent = if row.server.is_some() { "  " } else { "" };
+    scene.word(Role::Text, Some(format!("{indent}{}", row.name)))
+}
+
+fn detection(row: &Row<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
+    let words = row.detection.map(format::age);
+    row.server
+        .map_or_else(Vec::new, |_| scene.word(Role::Dim, words))
+}

@@ -1,0 +1,59 @@
+# shellcheck shell=bash disable=SC2154
+# The console itself, in tmux.
+
+only_on 4.3 no_key_changes_anything_in_a_read_only_console
+only_on 4.0 the_deepest_of_very_many_queues_is_found
+
+case_the_deepest_of_very_many_queues_is_found() {
+    local odd='zz "a\b",} ä'
+    declare_many 2010
+    declare_queue "$odd" quorum
+    put_numbers "$odd" 7
+    expect "without Prometheus, the API counts" lists queues \
+        '(.[0].queue | startswith("zz")) and (map(.ready) | .[0] == 7 and add == 7 and length == 2011)' --sort ready
+    each with_prometheus -- "${LAB_HOSTS[@]}"
+    eventually 30 "every node names its plugin" all_export
+    open_console monitor
+    press 3
+    eventually 40 "the rows on screen have figures without a sweep" on_screen 'orders\.1001 .* 0 B'
+    press Y
+    eventually 60 "Prometheus counts" on_screen 'all counted .* by Prometheus'
+    press / 'ready:>6' Enter
+    eventually 60 "one queue is that deep" on_screen 'Queues 1 of 2011'
+    eventually 20 "it has its figures" on_screen 'zz .*3/3 online +7 +0 +7 B'
+    without_prometheus rabbit-node3
+    press r
+    eventually 60 "one node without the plugin is enough for the API to count" on_screen 'by the API'
+    each without_prometheus -- rabbit-node1 rabbit-node2
+    remove_many
+}
+
+all_export() {
+    api rabbit-node1 nodes | jq -e 'all(.[]; any(.contexts[]; .port == "15692"))'
+}
+
+case_no_key_changes_anything_in_a_read_only_console() {
+    local keys=(1 2 3 4 5 6 7 8 9 0 a a a Enter Enter Enter y y j k Tab Space Escape Escape C-p r) i host
+    declare_queue orders quorum
+    put_numbers orders 3
+    record_commands
+    record_requests
+    open_console monitor
+    press 6
+    eventually 30 "the article's check takes 15 s to notice a fault" on_screen 'mq-node1 +UP .* 15s'
+    RANDOM=11
+    for ((i = 0; i < 500; i++)); do press "${keys[RANDOM % ${#keys[@]}]}"; done
+    expect "the console is still there" on_screen READ-ONLY
+    press C-c
+    eventually 60 "it has handled every key" is_closed
+    expect "it read the API" reads_recorded rabbit-node1
+    expect_not "it wrote to the API" writes_recorded
+    for host in "${LAB_HOSTS[@]}"; do
+        recorded "$host" > "$CASE_DIR/commands"
+        expect "it read $host" test -s "$CASE_DIR/commands"
+        expect_not "it changed $host" grep -E 'systemd-run|flock|set server|_app|systemctl (start|stop|re)' "$CASE_DIR/commands"
+    done
+    expect "the messages are there" counts_ready orders 3
+}
+
+is_closed() { ! terminal has-session; }
