@@ -220,7 +220,7 @@ pub enum Action {
     RollingRestart {
         /// The members, in no particular order; empty for all.
         only: Vec<NodeName>,
-        /// What is restarted of each.
+        /// What to restart on each member.
         #[serde(default, skip_serializing_if = "RestartManner::is_service")]
         manner: RestartManner,
     },

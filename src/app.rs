@@ -40,7 +40,7 @@ use crate::model::moment::Moment;
 use crate::model::observation::Observation;
 use crate::model::policy::usage::PolicyUse;
 use crate::model::source::Demand;
-use asked::Asked;
+use asked::Polled;
 use changes::{Changes, News};
 use command::CommandSpec;
 use effect::{Effect, Leaving};
@@ -100,7 +100,7 @@ pub struct App {
     recent: Vec<Entry>,
     /// By id.
     lists: BTreeMap<&'static str, ListState>,
-    asked: Asked,
+    asked: Polled,
     /// The action of the plan that was closed last.
     aside: Option<Action>,
     criticals: Criticals,
@@ -146,7 +146,7 @@ impl App {
             runs: Runs::default(),
             frozen: None,
             lists: BTreeMap::new(),
-            asked: Asked::default(),
+            asked: Polled::default(),
             aside: None,
             criticals: Criticals::default(),
             judged: 0,
@@ -169,7 +169,7 @@ impl App {
             Ok(views) => app.recall(&views),
             Err(fault) => app.say(Tone::Refused, fault, Moment::ORIGIN),
         }
-        // What was declared is on screen before anything was seen.
+        // Show the configured hosts before the first observation arrives.
         app.refresh_lists(Moment::ORIGIN);
         app
     }
@@ -215,7 +215,7 @@ impl App {
                 self.click(&row, now);
             }
             Msg::TabClicked(_) | Msg::RowClicked(_) => {}
-            Msg::Told(Ok(words)) => self.say(Tone::Plain, words, now),
+            Msg::Reported(Ok(words)) => self.say(Tone::Plain, words, now),
             Msg::Resized { width, height } => self.resized((width, height)),
             Msg::Observed(batch) => self.observed(batch, now),
             Msg::Planned { ticket, answer } => self.planned(ticket, *answer, now),
@@ -228,7 +228,7 @@ impl App {
                 Err(reason) => self.say(Tone::Refused, reason, now),
             },
             Msg::Begun(Ok(record)) => self.begun(*record, now),
-            Msg::Begun(Err(reason)) | Msg::Told(Err(reason)) => {
+            Msg::Begun(Err(reason)) | Msg::Reported(Err(reason)) => {
                 self.say(Tone::Refused, reason, now);
             }
             Msg::Glanced { cluster, line } => {

@@ -29,8 +29,8 @@ impl Edit {
     }
 }
 
-/// The lines that go and those that come, for people. Comments beside them are left out: they may hold what
-/// nobody should read in a plan.
+/// The removed and added lines, for display. Trailing comments are left out: they may contain text
+/// that must not appear in a plan.
 pub fn changes(lines: &[String], edit: &Edit) -> Vec<String> {
     let old: Vec<&String> = edit
         .drop

@@ -13,5 +13,5 @@ pub mod target;
 
 pub use api::node_at;
 pub use cluster::find;
-pub use found::Found;
+pub use found::Discovered;
 pub use target::Target;

@@ -216,7 +216,7 @@ impl Finding {
         }
     }
 
-    /// Whether it alarms: it follows from no other, no run of ours causes it, and nobody accepts it.
+    /// Whether it raises an alert: it is not a consequence, not caused by our run, and not accepted.
     pub const fn counts(&self) -> bool {
         !self.expected && self.accepted.is_none() && self.consequence_of.is_none()
     }

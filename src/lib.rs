@@ -31,6 +31,10 @@
 //!
 //! `tests/architecture.rs` reads the `use` lines and fails where an arrow runs the wrong way.
 //!
+//! Both ends of the drawing meet in `remote`: `sources` reads hosts through it, and `executor` proves each
+//! step with `sources`. What they send is typed in `invocation`. Below everything lie `config`, the parsers
+//! of `syntax`, `clock` and `system`.
+//!
 //! `blueprint` says what the configuration of a load balancer should be; runbooks put it there.
 //!
 //! `lint` says what is wrong in files that somebody else wrote.
@@ -44,7 +48,7 @@
 //! - A new **pane** is a file in `view/pane/` and its line in `view::pane::PANES`; `channels.rs` is
 //!   the one to copy. A new kind of thing in its list is a variant of `Subject`.
 //! - A new **runbook** is a file in `runbook/` with its row and its planner (copy
-//!   `runbook/rename_cluster.rs`), a variant of `action::Action`, and its line in `Runbook::spec`.
+//!   `runbook/rename_cluster.rs`), a variant of `action::Action`, and two lines in `runbook.rs`.
 //! - A new **scenario** of `rmqtop demo` is a variant of `sim::scenario::Scenario` with its
 //!   events. It answers `sources` and `remote` like a real cluster, so that nothing above them can
 //!   tell the difference.

@@ -84,7 +84,7 @@ pub struct Defect {
     pub columns: Range<usize>,
     /// What is wrong, as a sentence without a full stop.
     pub words: String,
-    /// What should stand instead of the line: one or several.
+    /// The suggested replacement: one or more lines.
     pub better: Option<String>,
     /// Why somebody accepts it; then it does not count.
     pub accepted: Option<Acceptance>,
@@ -179,7 +179,7 @@ impl Source {
 }
 
 impl Defect {
-    /// One that is in no file: `of` names the host or the cluster.
+    /// A defect that is not tied to a file; `of` names the host or the cluster.
     fn without_file(rule: &'static Rule, of: &str, words: impl Into<String>) -> Self {
         Self {
             rule,
@@ -303,7 +303,7 @@ pub fn shown(line: &str) -> String {
         {
             return format!("{}…", line.get(..end).unwrap_or_default());
         }
-        // Of `default_pass=secret` the last part of the key announces it.
+        // In `default_pass=secret`, the last part of the key marks the value as a secret.
         let key = lower.split('=').next().unwrap_or_default();
         let mut parts = key
             .trim_matches(|c: char| !c.is_alphanumeric())

@@ -73,7 +73,7 @@ pub struct Model {
     /// Servers that were last taken out by a run, by the journal of this machine, where a plan asked:
     /// load balancer, backend, server.
     pub taken_out: BTreeSet<(HostName, HaproxyName, HaproxyName)>,
-    /// The same of those that a run drained and did not give back.
+    /// Likewise, the servers that a run drained and did not restore.
     pub drained: BTreeSet<(HostName, HaproxyName, HaproxyName)>,
     /// The files that a run replaced, by the journal of this machine, where a plan asked.
     pub replaced: Vec<Replaced>,

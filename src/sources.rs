@@ -136,12 +136,12 @@ impl<S: AskOne> Source for S {
 
 /// The link to a host, or the reason why it is missing.
 #[derive(Debug, Clone)]
-pub(crate) struct Reach {
+pub(crate) struct HostAccess {
     pub(crate) host: HostName,
     pub(crate) link: Option<Arc<dyn Observe>>,
 }
 
-impl Reach {
+impl HostAccess {
     pub(crate) fn link(&self) -> Result<&dyn Observe, SourceFailure> {
         self.link.as_deref().ok_or_else(|| {
             let text = format!("no ssh is configured for {}", self.host);
@@ -149,8 +149,8 @@ impl Reach {
         })
     }
 
-    /// Runs a command for a source. It ends a second before the source itself is given up, so that
-    /// what it says of its failure is heard.
+    /// Runs a command for a source. It times out a second before the source does, so that the
+    /// command's own error is reported.
     async fn read(&self, kind: SourceKind, read: &Read) -> Result<Output, SourceFailure> {
         let limit = kind.spec().limit.saturating_sub(Duration::from_secs(1));
         Ok(self.link()?.read(read, limit).await?)

@@ -94,7 +94,7 @@ impl PackageManner {
 pub struct Patience(Duration);
 
 impl Patience {
-    /// Whoever wants to wait longer does not want a deadline.
+    /// The upper limit: a longer deadline is as good as none.
     const LONGEST: Duration = Duration::from_secs(24 * 3600);
 
     /// The time.

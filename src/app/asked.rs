@@ -1,5 +1,5 @@
-//! Owns what is asked only because it is on screen: the sources of a pane, the thing whose details are
-//! open, and the other clusters while the palette lists them.
+//! Owns the polling that depends on what is on screen: the sources of a pane, the subject whose
+//! details are open, and the other clusters while the palette lists them.
 
 use super::App;
 use super::effect::Effect;
@@ -18,7 +18,7 @@ const PAUSE: Duration = Duration::from_secs(30);
 
 /// What is asked now.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Asked {
+pub(super) struct Polled {
     kinds: Vec<SourceKind>,
     thing: Option<Subject>,
     /// When the other clusters were last asked.

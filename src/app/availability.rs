@@ -3,7 +3,7 @@
 
 use super::App;
 use super::command::{Command, SavedAs};
-use super::list::Told;
+use super::list::Loaded;
 use super::past::Step;
 use crate::model::moment::Moment;
 
@@ -38,7 +38,7 @@ impl App {
                 Availability::when(self.pane().beside.is_some(), "this view has one list only")
             }
             Command::SaveAs(SavedAs::Json | SavedAs::Csv)
-                if self.list().told(self) != Told::Rows =>
+                if self.list().loaded(self) != Loaded::Rows =>
             {
                 Availability::Disabled("the rows of this list are not known".to_owned())
             }

@@ -22,10 +22,10 @@ use std::time::Duration;
 
 /// How many changes are kept.
 const KEPT: usize = 5000;
-/// Sources answer one after the other: a state that ends within this time was only half seen.
+/// Sources answer at different times, so a state shorter than this comes from a partial update.
 const MOMENT: Duration = Duration::from_secs(1);
 
-/// Two looks at keepalived: what is seen later is no longer taken for the cause of a move.
+/// Two polls of keepalived. Anything seen later does not count as the cause of a move.
 const EXPLAINED_WITHIN: Duration = Duration::from_secs(11);
 
 /// What was seen to change.

@@ -36,7 +36,7 @@ pub enum Effect {
     Bell,
     /// Copy a text to the operator's clipboard.
     Copy(String),
-    /// Write what is on screen to a file; answered by `Msg::Told`.
+    /// Write what is on screen to a file; answered by `Msg::Reported`.
     Save(SavedAs),
     /// Remember the choice of columns for the next session.
     Keep(Views),

@@ -94,7 +94,7 @@ pub struct Fleet {
 
 /// What a key asks for.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Wish {
+pub enum Request {
     /// Nothing outside the screen.
     Nothing,
     /// To look at all clusters again now.
@@ -119,7 +119,7 @@ impl Fleet {
         }
     }
 
-    /// Takes in what a look showed.
+    /// Updates the row of a cluster with its latest summary.
     pub fn see(&mut self, line: ClusterLine) {
         let row = self.rows.iter_mut().find(|row| row.cluster == line.cluster);
         if let Some(row) = row {
@@ -134,7 +134,7 @@ impl Fleet {
     }
 
     /// Answers a key, with the same keys as the console.
-    pub fn press(&mut self, key: KeyCode) -> Wish {
+    pub fn press(&mut self, key: KeyCode) -> Request {
         const PAGE: isize = 10;
         let is = |keys: &[KeyCode]| keys.contains(&key);
         let steps = [
@@ -149,12 +149,12 @@ impl Fleet {
             self.step(*rows);
         } else if is(&[KeyCode::Enter]) {
             let row = self.rows.get(self.selected);
-            return row.map_or(Wish::Nothing, |row| Wish::Open(row.cluster.clone()));
+            return row.map_or(Request::Nothing, |row| Request::Open(row.cluster.clone()));
         } else if is(&[KeyCode::Char('r')]) {
-            return Wish::LookAgain;
+            return Request::LookAgain;
         } else if is(&[KeyCode::Char('q'), KeyCode::Esc]) {
-            return Wish::Leave;
+            return Request::Leave;
         }
-        Wish::Nothing
+        Request::Nothing
     }
 }

@@ -1,5 +1,5 @@
-//! Owns what the console knows of lints: files are read, and judged, only while somebody looks at the
-//! details of what they concern.
+//! Owns the console's lint results. Files are read and checked only while the details of their
+//! subject are open.
 
 use super::App;
 use super::modal::Modal;

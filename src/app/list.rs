@@ -28,7 +28,7 @@ pub trait List: fmt::Debug + Sync {
     /// Changes whenever its rows may have changed.
     fn generation(&self, app: &App) -> u64;
     /// Whether its rows are known: before the first answer, none is not zero.
-    fn told(&self, app: &App) -> Told;
+    fn loaded(&self, app: &App) -> Loaded;
     /// What is only asked for while it is on screen.
     fn asks(&self, app: &App) -> &'static [SourceKind];
     /// What the list is about, if that is only asked for while it is on screen.
@@ -45,7 +45,7 @@ pub trait List: fmt::Debug + Sync {
 
 /// Whether the rows of a list are known: before the first answer, an empty list proves nothing.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Told {
+pub enum Loaded {
     /// They are.
     Rows,
     /// There is no answer yet.
@@ -54,8 +54,8 @@ pub enum Told {
     Failed(String),
 }
 
-impl Told {
-    /// By the reading of the list.
+impl Loaded {
+    /// Derives the state from the list's reading.
     pub fn by<T>(list: &Reading<T>) -> Self {
         match (list.last(), list.failure()) {
             (Some(_), _) => Self::Rows,

@@ -59,7 +59,7 @@ pub enum Msg {
         answer: Result<(), String>,
     },
     /// What became of something outside the cluster, like a saved file, in words for the operator.
-    Told(Result<String, String>),
+    Reported(Result<String, String>),
     /// Time passed, and something on screen ages.
     Ticked,
     /// The answer to `Effect::Glance`.

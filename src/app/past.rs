@@ -1,5 +1,5 @@
-//! Owns the last half hour: the console as it was, every few seconds, and the way back and forward
-//! through it. What is on screen is then of that moment, and nothing can be changed.
+//! Owns the last half hour: snapshots of the console, taken every few seconds, and stepping through
+//! them. While a snapshot is on screen, nothing can be changed.
 
 use super::App;
 use super::changes::{Changes, Depth};
@@ -189,7 +189,7 @@ impl App {
         }
     }
 
-    /// What was seen to change until now, whatever is on screen.
+    /// The live history of changes, even while the screen shows the past.
     pub(super) fn changes_now(&mut self) -> &mut Changes {
         match &mut self.past.away {
             Some(away) => &mut away.changes,

@@ -124,7 +124,7 @@ impl Proxy {
     }
 }
 
-/// The beginning of a file that does not exist yet, as the examples of the packages have it.
+/// The opening lines of a new file, modelled on the packaged examples.
 pub fn global(socket: Option<&str>) -> Vec<String> {
     let text = GLOBAL.replace("SOCKET", socket.unwrap_or("/var/lib/haproxy/admin.sock"));
     text.lines().map(str::to_owned).collect()

@@ -29,8 +29,8 @@ const RECEIVE: [&str; 2] = [
 
 /// What must change in our rules of rsyslog, so that each of `logs` is written; `None` if nothing must.
 ///
-/// Rules of others that come later still get every message: one may send them to another machine. The short
-/// form of the action heeds the mode and the group that the host gives to its log files.
+/// Later rules still get every message, since one may forward them to another machine. The short
+/// form of the action respects the host's default mode and group for log files.
 pub fn rsyslog(lines: &[String], logs: &[Log], input: Input) -> Option<Edit> {
     let receive = RECEIVE.iter().filter(|_| input == Input::Loopback);
     let mut body: Vec<String> = receive.map(ToString::to_string).collect();

@@ -32,7 +32,7 @@ async fn run(alert: &Alert, command: &str, cluster: &str) -> anyhow::Result<()> 
         .stdout(std::io::stderr())
         .spawn()?;
     if let Some(mut stdin) = child.stdin.take() {
-        // A command that does not read it is no fault.
+        // The command is free to ignore its input.
         drop(stdin.write_all(&serde_json::to_vec(finding)?).await);
     }
     let status = child.wait().await?;

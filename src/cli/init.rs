@@ -10,7 +10,7 @@ use crate::discover::cluster::Start;
 use crate::discover::entry::{self, Choices, PASSWORD_ENV};
 use crate::discover::found::LeadsTo;
 use crate::discover::target::TargetError;
-use crate::discover::{Found, Target, find};
+use crate::discover::{Discovered, Target, find};
 use crate::invocation::api::WATCHERS;
 use crate::invocation::quoted;
 use anyhow::{Context, bail};
@@ -104,7 +104,7 @@ pub async fn run(args: &InitArgs, common: &Common) -> anyhow::Result<u8> {
 fn choose(
     place: &Place,
     before: &str,
-    found: &Found,
+    found: &Discovered,
     args: &InitArgs,
     common: &Common,
     ssh_config: Option<PathBuf>,
@@ -163,7 +163,7 @@ fn targets(args: &InitArgs) -> Result<Vec<Target>, TargetError> {
 }
 
 /// Reports what was found, and what was not.
-fn report(found: &Found) {
+fn report(found: &Discovered) {
     let store = match found.is_khepri {
         Some(true) => " · khepri",
         Some(false) => " · mnesia",
@@ -203,7 +203,7 @@ fn report(found: &Found) {
 }
 
 /// The cluster's own name, changed so that a command needs no quotes for it.
-fn entry_name(found: &Found) -> String {
+fn entry_name(found: &Discovered) -> String {
     let own = found.name.as_deref().unwrap_or_default();
     let own = own.split('@').next_back().unwrap_or_default();
     let plain: String = own
@@ -224,7 +224,7 @@ fn entry_name(found: &Found) -> String {
     }
 }
 
-fn username(args: &InitArgs, found: &Found) -> anyhow::Result<String> {
+fn username(args: &InitArgs, found: &Discovered) -> anyhow::Result<String> {
     let chosen = args.username.clone().or_else(|| found.user.clone());
     match chosen {
         Some(name) => Ok(name),
@@ -309,7 +309,7 @@ fn print_changes(changes: &[String]) {
 }
 
 /// How to create the user, and how to supply its password.
-fn advise(found: &Found, choices: &Choices) {
+fn advise(found: &Discovered, choices: &Choices) {
     let user = quoted(&choices.username);
     let known = found
         .users
@@ -377,7 +377,7 @@ fn console(path: &Path, cluster: &str, common: &Common) -> String {
 mod tests {
     use super::{EXAMPLE, entry_name};
     use crate::config::file;
-    use crate::discover::Found;
+    use crate::discover::Discovered;
     use std::path::Path;
     use toml_edit::{DocumentMut, Item, Table, Value};
 
@@ -452,9 +452,9 @@ mod tests {
     #[test]
     fn the_entry_has_the_name_of_the_cluster_without_special_characters() {
         let of = |name: &str| {
-            entry_name(&Found {
+            entry_name(&Discovered {
                 name: Some(name.to_owned()),
-                ..Found::default()
+                ..Discovered::default()
             })
         };
         assert_eq!(of("my_rabbitmq_cluster"), "my_rabbitmq_cluster");

@@ -3,7 +3,7 @@
 
 use super::output::{Out, say};
 use super::status::look;
-use crate::app::list::{Choice, Faults, Rows, Told, Value};
+use crate::app::list::{Choice, Faults, Loaded, Rows, Value};
 use crate::app::msg::Msg;
 use crate::app::views::sorting;
 use crate::app::{App, Setup};
@@ -166,7 +166,7 @@ pub async fn run(cluster: &Cluster, list: &ListCommand, out: &Out) -> anyhow::Re
     let now = crate::clock::now();
     app.update(Msg::Observed(seen), now);
     heard(&app.model, list)?;
-    if let Told::Failed(why) = app.list().told(&app) {
+    if let Loaded::Failed(why) = app.list().loaded(&app) {
         bail!("the rows of {} are not known: {why}", list.pane);
     }
     if let Some(why) = app

@@ -1,4 +1,4 @@
-//! Owns `rmqtop rights`: what the configuration needs to be allowed, and which of it is there.
+//! Owns `rmqtop rights`: the permissions that the configuration needs, and which are granted.
 
 use super::output::{Out, announce};
 use super::report::whole_seconds;

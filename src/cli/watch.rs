@@ -129,7 +129,7 @@ pub async fn run(cluster: &Cluster, args: &WatchArgs, out: &Out) -> anyhow::Resu
         }
         while calls.try_join_next().is_some() {}
     };
-    // The last one may still be on its way; one that hangs ends with us.
+    // The last call may still be running; if it hangs, it ends when we exit.
     let calls = async { while calls.join_next().await.is_some() {} };
     drop(tokio::time::timeout(LAST_CALL, calls).await);
     watch.close().await;

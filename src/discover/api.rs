@@ -43,14 +43,14 @@ pub(super) struct ApiMember {
 }
 
 /// Access to the API as one user.
-struct Door<'a> {
+struct ApiSession<'a> {
     client: reqwest::Client,
     base: String,
     user: &'a str,
     password: &'a SecretString,
 }
 
-impl<'a> Door<'a> {
+impl<'a> ApiSession<'a> {
     /// Sends nothing yet.
     fn new(target: &ApiTarget, user: &'a str, password: &'a SecretString) -> Result<Self, String> {
         let base = base(target);
@@ -100,7 +100,7 @@ fn base(target: &ApiTarget) -> String {
 
 /// The name of the node that answers at `target`, if it says so soon.
 pub async fn node_at(target: &ApiTarget, user: &str, password: &SecretString) -> Option<NodeName> {
-    let door = Door::new(target, user, password).ok()?;
+    let door = ApiSession::new(target, user, password).ok()?;
     let asked = door.get("overview?columns=node");
     let answer = tokio::time::timeout(SOON, asked).await.ok()?.ok()?;
     NodeName::parse(&word(&answer, "node")?).ok()
@@ -123,7 +123,7 @@ pub(super) async fn ask(
              and never saved)"
         ));
     };
-    let door = Door::new(target, user, password)?;
+    let door = ApiSession::new(target, user, password)?;
     let whoami = door.get("whoami").await?;
     let overview = door
         .get("overview?columns=node,cluster_name,rabbitmq_version,listeners")

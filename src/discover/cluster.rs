@@ -6,7 +6,7 @@ mod tests;
 
 use super::api::{self, ApiFacts};
 use super::balancer::{Backend, Page};
-use super::found::{Found, FoundBalancer, FoundHost};
+use super::found::{Discovered, FoundBalancer, FoundHost};
 use super::host::{self, BrokerFacts, HostFacts};
 use super::target::{ApiTarget, Destination, Target};
 use crate::model::name::NodeName;
@@ -59,7 +59,7 @@ pub struct Start {
 /// # Errors
 ///
 /// If no broker could be asked.
-pub async fn find(start: &Start) -> Result<Found, FindError> {
+pub async fn find(start: &Start) -> Result<Discovered, FindError> {
     let (mut ssh, mut apis) = (Vec::new(), Vec::new());
     for target in &start.targets {
         match target {
@@ -103,7 +103,7 @@ async fn ask_api(start: &Start, target: &ApiTarget) -> Result<ApiFacts, String> 
 }
 
 /// Members and their API, without their hosts.
-fn by_api_alone(facts: ApiFacts) -> Found {
+fn by_api_alone(facts: ApiFacts) -> Discovered {
     let mut gaps = facts.gaps;
     gaps.push(
         "hosts, load balancers and VIP: only a management API was given; add a host to reach over \
@@ -119,7 +119,7 @@ fn by_api_alone(facts: ApiFacts) -> Found {
         node: Some(member.node),
         ..FoundHost::default()
     });
-    Found {
+    Discovered {
         name: facts.cluster_name,
         version: facts.version,
         is_https: facts.is_https,
@@ -129,7 +129,7 @@ fn by_api_alone(facts: ApiFacts) -> Found {
         users: facts.users,
         user: facts.user,
         gaps,
-        ..Found::default()
+        ..Discovered::default()
     }
 }
 
@@ -139,7 +139,7 @@ type Away = BTreeMap<NodeName, (String, String)>;
 async fn by_hosts(
     named: Vec<Destination>,
     ssh_config: Option<&PathBuf>,
-) -> Result<Found, FindError> {
+) -> Result<Discovered, FindError> {
     let asked = join_all(named.iter().map(|it| host::ask(it.clone(), ssh_config))).await;
     let (mut hosts, mut gaps, mut failure) = (Vec::new(), Vec::new(), None);
     for answer in asked {
@@ -257,7 +257,12 @@ fn most(values: impl Iterator<Item = u16>) -> Option<u16> {
     best.map(|(value, _)| value)
 }
 
-fn join(hosts: &[HostFacts], broker: &BrokerFacts, away: &Away, mut gaps: Vec<String>) -> Found {
+fn join(
+    hosts: &[HostFacts],
+    broker: &BrokerFacts,
+    away: &Away,
+    mut gaps: Vec<String>,
+) -> Discovered {
     gaps.extend(hosts.iter().flat_map(|it| it.gaps.clone()));
     let apis: Vec<(bool, u16)> = hosts
         .iter()
@@ -273,7 +278,7 @@ fn join(hosts: &[HostFacts], broker: &BrokerFacts, away: &Away, mut gaps: Vec<St
         .collect();
     let fronts = hosts.iter().filter_map(|it| in_front(it, broker));
     let fronts = fronts.flat_map(|backend| backend.ports.clone());
-    let found = Found {
+    let found = Discovered {
         name: Some(broker.name.clone()),
         version: Some(broker.version.clone()),
         is_khepri: Some(broker.is_khepri),
@@ -340,7 +345,7 @@ fn stranger(facts: &HostFacts) -> String {
 }
 
 /// Adds what is missing from the cluster as a whole.
-fn with_gaps(mut found: Found, hosts: &[HostFacts], broker: &BrokerFacts) -> Found {
+fn with_gaps(mut found: Discovered, hosts: &[HostFacts], broker: &BrokerFacts) -> Discovered {
     let gaps = &mut found.gaps;
     gaps.extend(hosts.iter().filter_map(|host| balancer_gap(host, broker)));
     let words = [

@@ -5,7 +5,7 @@
 mod tests;
 mod update;
 
-use super::found::{Found, FoundBalancer, FoundHost, LeadsTo};
+use super::found::{Discovered, FoundBalancer, FoundHost, LeadsTo};
 use crate::config::Cluster;
 use crate::config::file::{self, ConfigError};
 use crate::model::inventory::HostEntry;
@@ -48,7 +48,7 @@ pub enum EntryError {
 pub fn standing(
     path: &Path,
     text: &str,
-    found: &Found,
+    found: &Discovered,
 ) -> Result<Option<(String, String)>, ConfigError> {
     let is_begun = text
         .parse::<DocumentMut>()
@@ -94,7 +94,7 @@ pub fn is_taken(text: &str, name: &str) -> bool {
 /// If the text cannot be edited.
 pub fn into_text(
     text: &str,
-    found: &Found,
+    found: &Discovered,
     choices: &Choices,
 ) -> Result<(String, Vec<String>), EntryError> {
     let mut document: DocumentMut = text.parse()?;
@@ -122,7 +122,7 @@ fn quoted(word: &str) -> String {
 }
 
 /// A new entry.
-fn render(found: &Found, choices: &Choices) -> String {
+fn render(found: &Discovered, choices: &Choices) -> String {
     let name = toml_edit::Key::new(&choices.name).to_string();
     let mut lines = vec![format!("[clusters.{name}]")];
     let vips: Vec<String> = found
@@ -151,7 +151,7 @@ fn render(found: &Found, choices: &Choices) -> String {
     lines.join("\n") + "\n"
 }
 
-fn management(found: &Found, choices: &Choices) -> Vec<String> {
+fn management(found: &Discovered, choices: &Choices) -> Vec<String> {
     let others = "or password_file = \"…\" (mode 0600), or password_command = \"…\"";
     let mut lines = vec![
         format!("username = {}", quoted(&choices.username)),

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 /// The cluster that was found.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Found {
+pub struct Discovered {
     /// The cluster's own name.
     pub name: Option<String>,
     /// The version of the broker that was asked.

@@ -121,7 +121,7 @@ impl Surroundings {
         let odd = PROGRAMS.into_iter().filter_map(|(key, program, usual)| {
             let unit = self.unit(program)?.to_string();
             let runs = self.units.get(program).is_some_and(|(_, runs)| *runs);
-            // Of a program in a container, the unit that starts the container.
+            // For a program in a container, this is the unit that starts the container.
             let is_named = if self.containers.contains_key(program) {
                 runs
             } else {

@@ -6,7 +6,7 @@ use super::Engine;
 use super::prepare::StartError;
 use crate::executor::Links;
 use crate::executor::hosts::HostLocks;
-use crate::executor::journal::copy::{JournalCopy, Told, adopt};
+use crate::executor::journal::copy::{HostRuns, JournalCopy, adopt};
 use crate::executor::journal::{self, JournalError};
 use crate::executor::record::RunRecord;
 use crate::executor::state::StateDir;
@@ -23,7 +23,7 @@ const LIMIT: Duration = Duration::from_secs(6);
 
 /// The copies on the hosts of a cluster.
 #[derive(Debug, Default)]
-pub struct Found {
+pub struct HostCopies {
     /// Each run that a host knows.
     pub runs: BTreeMap<RunId, Abroad>,
     /// The hosts that answered.
@@ -42,7 +42,7 @@ pub struct Abroad {
 }
 
 impl Abroad {
-    /// The copy that tells most.
+    /// The most up-to-date copy.
     pub fn newest(&self) -> Option<&JournalCopy> {
         let usable = self.copies.values().filter_map(|copy| copy.as_ref().ok());
         usable.reduce(|newest, copy| {
@@ -86,11 +86,11 @@ impl Abroad {
 
 impl Engine {
     /// Asks every host for its copies, or for those of one run.
-    pub async fn copies(&self, of: Option<&RunId>) -> Found {
-        Found::over(&self.links, of).await
+    pub async fn copies(&self, of: Option<&RunId>) -> HostCopies {
+        HostCopies::over(&self.links, of).await
     }
 
-    /// The run from the journal that counts: this machine's, or a copy that tells more.
+    /// Reads the run from the most up-to-date journal: the local one, or a copy on a host.
     pub(super) async fn newest(&self, state: &StateDir, run: &RunId) -> Result<RunRecord, String> {
         let own = match journal::read(state, run) {
             Ok((events, _tail)) => Some(events),
@@ -119,7 +119,7 @@ impl Engine {
     }
 
     /// Why nobody has the journal of a run.
-    fn nowhere(&self, found: &Found, abroad: Option<&Abroad>) -> String {
+    fn nowhere(&self, found: &HostCopies, abroad: Option<&Abroad>) -> String {
         if let Some(Err(why)) = abroad.map(Abroad::record) {
             return why;
         }
@@ -147,8 +147,8 @@ impl Engine {
         )
     }
 
-    /// Makes the newest copy the journal of this machine, if it tells more, and is what the operator
-    /// has `seen`. Nobody else goes on with the run while these hosts are locked.
+    /// Adopts the newest copy as the local journal, if it is further along and matches what the
+    /// operator has `seen`. Nobody else can continue the run while these hosts are locked.
     pub(super) async fn bring_home(
         &self,
         state: &StateDir,
@@ -163,7 +163,7 @@ impl Engine {
         };
         let mut locked = self.links.clone();
         locked.retain(|host, _| locks.held().any(|held| held == host));
-        let found = Found::over(&locked, Some(run)).await;
+        let found = HostCopies::over(&locked, Some(run)).await;
         match found.runs.get(run).and_then(Abroad::newest) {
             Some(copy) if copy.is_past(&own) => {
                 if RunRecord::fold(copy.events()).as_ref() != Some(seen) {
@@ -177,7 +177,7 @@ impl Engine {
     }
 }
 
-impl Found {
+impl HostCopies {
     async fn over(links: &Links, of: Option<&RunId>) -> Self {
         let read = Read::Journals { of: of.cloned() };
         let asked = links.iter().map(|(host, link)| {
@@ -194,7 +194,7 @@ impl Found {
                         .lines()
                         .next()
                         .unwrap_or("the answer is not complete");
-                    Told::read(&output.stdout).ok_or_else(|| Shown::new(why).to_string())
+                    HostRuns::read(&output.stdout).ok_or_else(|| Shown::new(why).to_string())
                 });
             match told {
                 Ok(told) => found.add(host, told),
@@ -204,7 +204,7 @@ impl Found {
         found
     }
 
-    fn add(&mut self, host: HostName, told: Told) {
+    fn add(&mut self, host: HostName, told: HostRuns) {
         for (run, copy) in told.copies {
             let abroad = self.runs.entry(run).or_default();
             abroad.copies.insert(host.clone(), copy);

@@ -21,7 +21,7 @@ use crate::model::subject::Subject;
 use crate::remote::outcome::RemoteError;
 use crate::runbook::spec::Group;
 use futures_util::future::join_all;
-use openings::{Door, Knocked};
+use openings::{Knocked, Opening};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -93,7 +93,7 @@ struct Known<'a> {
     model: &'a Model,
     now: Moment,
     logins: &'a BTreeMap<HostName, Result<Login, RemoteError>>,
-    doors: &'a [(Door, Knocked)],
+    doors: &'a [(Opening, Knocked)],
 }
 
 impl Engine {

@@ -65,7 +65,7 @@ impl Control {
         *self.receiver.borrow()
     }
 
-    /// Returns once the operator wants at least this much; never, if nobody does.
+    /// Waits, possibly forever, until the operator requests a stop at level `least` or above.
     pub async fn wanted(&self, least: Stop) {
         let mut receiver = self.receiver.clone();
         if receiver.wait_for(|stop| *stop >= least).await.is_err() {

@@ -8,8 +8,8 @@ use crate::model::moment::Moment;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
-/// Marks the accepted findings with what follows from them, puts them last, and says of the others why
-/// they count again.
+/// Marks accepted findings and their consequences, and sorts them last. Where an acceptance no
+/// longer applies, adds the reason.
 pub(super) fn mark(model: &Model, findings: &mut [Finding], now: Moment) {
     if model.inventory.accepted.is_empty() {
         return;
@@ -17,7 +17,7 @@ pub(super) fn mark(model: &Model, findings: &mut [Finding], now: Moment) {
     let today = now.wall.to_zoned(TimeZone::UTC).date();
     let mut reason = None;
     for finding in findings.iter_mut() {
-        // What follows from a finding stands directly below it.
+        // A finding's consequences come directly after it.
         if finding.consequence_of.is_none() {
             let subject = finding.subject.name();
             let accepted = &model.inventory.accepted;

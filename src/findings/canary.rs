@@ -62,8 +62,8 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     found
 }
 
-/// Whether S1 has nothing to add to the failure of this source: a finding of this file reports it,
-/// clients get in past it, or it is too old.
+/// Whether S1 can skip this source's failure: a finding in this file already reports it, clients
+/// can connect anyway, or it is stale.
 pub(super) fn tells(model: &Model, source: &SourceId, now: Moment) -> bool {
     let Some(way) = Way::of(source, &model.inventory) else {
         return false;
@@ -105,7 +105,7 @@ fn elsewhere(others: &[(Way, String)]) -> String {
     )
 }
 
-/// D19: nobody answers at the VIP, though somebody does at another address.
+/// D19: no broker answers at the VIP, but one does at another address.
 fn at_vip(model: &Model, vip: &VipView, now: Moment) -> Option<Finding> {
     let address = vip.address;
     let own = Way::Vip(address);
@@ -171,7 +171,7 @@ fn causes_at_vip(vip: &VipView, failure: &SourceFailure) -> Vec<String> {
     ]
 }
 
-/// D20: nobody answers through this load balancer, though somebody does past it.
+/// D20: no broker answers through this load balancer, but one does by another route.
 fn at_balancer(model: &Model, host: &HostEntry, now: Moment) -> Option<Finding> {
     let name = &host.name;
     let own = Way::Balancer(name.clone());

@@ -15,14 +15,14 @@ const STAYS_AWAY: Duration = Duration::from_secs(30);
 
 /// What is critical, and what was already reported.
 #[derive(Debug, Clone, Default)]
-pub struct Criticals(BTreeMap<(String, String), Standing>);
+pub struct Criticals(BTreeMap<(String, String), Critical>);
 
 #[derive(Debug, Clone)]
-struct Standing {
+struct Critical {
     finding: Finding,
     /// Whether the last look still found it.
     is_there: bool,
-    /// Since when that is so.
+    /// When it entered this state.
     since: Moment,
     is_reported: bool,
 }
@@ -80,7 +80,7 @@ impl Criticals {
             standing.is_there || standing.is_reported
         });
         let new = current.into_iter().map(|(key, finding)| {
-            let standing = Standing {
+            let standing = Critical {
                 finding: finding.clone(),
                 is_there: true,
                 since: now,

@@ -5,7 +5,7 @@ use super::{Finding, Root, Severity, partition};
 use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
-use crate::model::node::Ground;
+use crate::model::node::StateRule;
 use crate::model::subject::Subject;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -87,8 +87,8 @@ fn follows_partition(
         // With pause_minority a member stops its own app.
         "N1" => about.is_some_and(|node| {
             let ground = model.node(node, now).ground;
-            let by_peers = matches!(ground, Ground::PeersAlone | Ground::Disputed);
-            torn.contains(node) && (by_peers || ground == Ground::AppStopped)
+            let by_peers = matches!(ground, StateRule::PeersAlone | StateRule::Disputed);
+            torn.contains(node) && (by_peers || ground == StateRule::AppStopped)
         }),
         "S1" => finding.consequence_of.is_some() && about.is_some_and(|node| torn.contains(node)),
         _ => about.is_some_and(|node| torn.contains(node)),

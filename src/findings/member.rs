@@ -64,7 +64,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let mut found: Vec<Finding> = nodes
         .iter()
         .filter(|node| {
-            // Without a host of its own only others can tell, and their silence has findings itself.
+            // Only peers can report on a node without a host; their silence is reported separately.
             let is_asked = match node.host {
                 Some(host) => model.was_asked(SourceKind::Management, &host.name),
                 None => model.views(now).next().is_some(),

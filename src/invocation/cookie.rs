@@ -123,7 +123,7 @@ pub enum CookieVerb {
         /// The service that must be stopped on the receiving host.
         #[serde(default = "ServiceName::rabbitmq_server")]
         service: ServiceName,
-        /// The node that uses the cookie at once, and need not be stopped: one that knows no other.
+        /// A running node without peers, which switches to the new cookie without a restart.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         running: Option<NodeName>,
     },

@@ -226,7 +226,7 @@ mod tests {
             .stderr(Stdio::piped())
             .spawn()
             .unwrap();
-        // One that reads nothing may have ended.
+        // A script that ignores its input may have exited already.
         let _unread = child.stdin.take().unwrap().write_all(input.as_bytes());
         child.wait_with_output().unwrap()
     }

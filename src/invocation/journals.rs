@@ -154,7 +154,7 @@ mod tests {
         assert_eq!(add(root, 0, true, "a\n"), 0);
         assert_eq!(add(root, 0, true, "a\nresumed\n"), 0);
         assert_eq!(add(root, 2, false, "b\n"), GOES_ON_OTHERWISE);
-        // Whoever resumes it once more has the lock, and goes on from the journal that counts.
+        // The next process to resume holds the lock and continues from the authoritative journal.
         assert_eq!(add(root, 0, true, "a\nb\n"), 0);
         let runs = root.join("rmqtop/runs");
         let read = |name: &str| fs::read_to_string(runs.join(format!("{RUN}{name}.jsonl")));

@@ -12,7 +12,7 @@ use crate::model::source::config_files::ConfigKind;
 use crate::syntax::rabbitmq::read;
 use jiff::tz::TimeZone;
 
-/// What is asked for it, beside what a member reports anyway.
+/// The sources that linting needs, in addition to what members always report.
 pub const ASKS: [SourceKind; 3] = [
     SourceKind::ConfigFiles,
     SourceKind::Settings,
@@ -157,8 +157,8 @@ impl Linted {
     }
 }
 
-/// The files that no rule is for. One that a host sent may have nothing but comments, or settings of
-/// plugins.
+/// The files to which no rule applies. A file from a host may contain only comments or plugin
+/// settings.
 fn unknown(sources: &[Source]) -> Vec<String> {
     let kinds = sources.iter().zip(kinds(sources));
     let unknown = kinds.filter(|(source, kind)| {

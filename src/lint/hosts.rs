@@ -95,7 +95,7 @@ fn differs(entry: &Entry<'_>, file: &[Entry<'_>], files: &[Vec<Entry<'_>>]) -> O
     };
     let all = files.iter().flatten().filter(is_alike);
     let agree = |it: &&Entry<'_>| files.iter().filter(|file| has(file, it.address)).count();
-    // Of several with the same count the last would be taken.
+    // Reversed, because `max_by_key` picks the last item on a tie.
     let usual = all.rev().max_by_key(agree)?;
     (!has(file, usual.address)).then(|| {
         let (name, address, other) = (entry.name, usual.address, &usual.source.name);

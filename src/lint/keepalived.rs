@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// keepalived ignores the rest of a password.
 const PASSWORD: usize = 8;
 
-/// Whether this stands for a password that stayed on its host.
+/// Whether this is the placeholder for a password that was redacted on its host.
 fn is_unsaid(word: &str) -> bool {
     word == UNSAID || word == OTHER_PASSWORD
 }

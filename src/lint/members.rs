@@ -24,7 +24,7 @@ use std::net::IpAddr;
 /// The smallest limit of open files that a package of RabbitMQ sets.
 const FILES: u64 = 32_768;
 
-/// Two members, of which neither can do without the other.
+/// Two members, each of which depends on the other.
 static TWO_MEMBERS: Rule = Rule {
     severity: Severity::Warning,
     ..EVEN_MEMBERS

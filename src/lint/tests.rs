@@ -325,7 +325,7 @@ fn hosts_agree_on_names(#[case] text: &str, #[case] expected: &[(&str, usize, &s
     let first = source("one", "127.0.0.1 localhost\n10.0.0.1 a\n10.0.0.2 b\n");
     let defects = all(&[first.clone(), source("two", text)]);
     assert_eq!(found(&defects), expected);
-    // The one that differs is named, wherever it stands.
+    // The file that differs is reported, whatever its position.
     let defects = all(&[
         source("two", text),
         first.clone(),

@@ -291,7 +291,7 @@ pub struct Holdings {
     pub users: usize,
     /// Virtual hosts.
     pub vhosts: usize,
-    /// What else somebody made: exchanges, bindings, policies, parameters, and users but `guest`.
+    /// Other user-created objects: exchanges, bindings, policies, parameters, users except `guest`.
     pub others: usize,
 }
 

@@ -112,7 +112,7 @@ impl Model {
         let (kind, target) = way.source(&self.inventory)?;
         let fresh = super::freshness_limit(kind);
         let is_settled = greeting.failure().is_some_and(|it| it.kind.is_settled());
-        // What only a person can change is asked once a minute.
+        // Failures that need a manual fix are retried only once a minute.
         let limit = if is_settled { fresh * 2 } else { fresh };
         if now.since(at) > limit {
             return None;

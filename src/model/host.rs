@@ -233,7 +233,7 @@ pub struct PortTried {
     /// The other node.
     pub of: Shown,
     /// What should listen there.
-    pub door: Door,
+    pub door: PortKind,
     /// The port.
     pub port: u16,
     /// What came of it.
@@ -256,7 +256,7 @@ pub struct PortTried {
 )]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "lowercase")]
-pub enum Door {
+pub enum PortKind {
     /// Which Erlang VMs are there.
     Epmd,
     /// The Erlang VM, for other members.
@@ -267,7 +267,7 @@ pub enum Door {
     Api,
 }
 
-impl Door {
+impl PortKind {
     /// What listens there.
     pub fn word(self) -> &'static str {
         match self {

@@ -25,7 +25,7 @@ pub struct Inventory {
     pub amqp: AmqpEntry,
     /// The settings for the files that runbooks write.
     pub blueprint: BlueprintEntry,
-    /// What the operator wants to be told of.
+    /// The operator's alert thresholds.
     pub thresholds: Thresholds,
     /// Findings that the operator knows.
     pub accepted: Vec<Accepted>,

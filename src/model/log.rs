@@ -143,8 +143,8 @@ impl Logs {
         self.count
     }
 
-    /// Adds what came. The clocks of hosts differ and their answers come one after the other, so an
-    /// entry may belong between older ones.
+    /// Adds new entries. Host clocks differ and answers arrive at different times, so a new entry
+    /// may belong between existing ones.
     pub(super) fn keep(&mut self, seen: Observation) {
         if let Ok(Payload::Logs(page)) = &seen.outcome {
             let host = &seen.source.host;

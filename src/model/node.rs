@@ -12,8 +12,8 @@ use super::moment::Moment;
 use super::name::{HostName, NodeName};
 use super::observation::{FailureKind, SourceKind};
 use super::source::Scope;
-pub use evidence::{Door, Evidence, Silence};
-pub use rules::Ground;
+pub use evidence::{Evidence, Response, Silence};
+pub use rules::StateRule;
 use serde::{Deserialize, Serialize};
 pub use service::Service;
 use std::collections::BTreeSet;
@@ -121,7 +121,7 @@ pub struct NodeView<'a> {
     /// Its state.
     pub state: NodeState,
     /// The row of the table that decided it.
-    pub ground: Ground,
+    pub ground: StateRule,
     /// Whether the other members list it; `None` if no other member can be asked.
     pub member: Option<bool>,
     /// The reasons for that state, one per line.
@@ -354,7 +354,7 @@ impl Model {
         }
     }
 
-    /// Whether every declared member but `name` says of itself that it runs.
+    /// Whether every declared member except `name` reports itself as running.
     fn others_run(&self, name: &NodeName, now: Moment) -> bool {
         let mut others = self.inventory.nodes().filter(|(_, node)| *node != name);
         others.all(|(host, node)| {
@@ -428,7 +428,8 @@ impl Model {
         let nodes = self.nodes(now).into_iter();
         let suspects = nodes.filter(|node| {
             let seen = &node.known;
-            let takes_nobody = seen.door == Door::Refused && seen.by_host(Service::takes_nobody);
+            let takes_nobody =
+                seen.door == Response::Refused && seen.by_host(Service::takes_nobody);
             let may_run = matches!(node.state, NodeState::Running | NodeState::AppStopped)
                 && !seen.is_denied()
                 && seen.by_host(Service::has_runtime);

@@ -55,7 +55,7 @@ pub enum Resource {
 pub enum Holds {
     /// A list of them.
     Them,
-    /// All queues: they are those of this type.
+    /// The list of all queues, filtered to this type.
     Queues(&'static str),
     /// A list for each kind of definition, with secrets: they are only counted, and only if there
     /// are few queues.

@@ -165,7 +165,7 @@ pub struct Readings {
     pub deserted: DesertedQueues,
     /// Whether there are too many queues for their list to say how many messages each has.
     pub counts_apart: bool,
-    /// Who counted the messages of very many queues, when somebody last wanted to know them.
+    /// Where the latest on-demand message count of a very long queue list came from.
     pub depths: Reading<SweptBy>,
     /// The same for their other figures.
     pub statistics: Reading<SweptBy>,
@@ -175,7 +175,7 @@ pub struct Readings {
     pub queue: OfFew<Box<QueueReport>, 64>,
     /// The node that somebody last looked into.
     pub inside: OfFew<InsideReport, 1>,
-    /// What is only listed, of the kind that somebody last looked at.
+    /// The list-only resources of the most recently viewed kind.
     pub resources: OfFew<ResourcePage, 1>,
     /// The connections, when somebody last looked.
     pub connections: Reading<ConnectionPage>,

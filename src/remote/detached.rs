@@ -25,7 +25,7 @@ const NOT_STARTED: std::ops::RangeInclusive<i32> = 200..=243;
 const NO_UNITS: i32 = 127;
 
 /// The answer to a query for a unit.
-enum Found {
+enum UnitSeen {
     /// It is running, and has printed this so far.
     Running(String),
     /// It ended.
@@ -69,29 +69,29 @@ pub(super) async fn run(
     let found = wait(channel, unit, deadline, printed).await;
     let left = deadline.saturating_duration_since(Instant::now());
     match (found, lost) {
-        (Found::Ended(output), None)
+        (UnitSeen::Ended(output), None)
             if failed && output.code.is_some_and(|code| NOT_STARTED.contains(&code)) =>
         {
             clear(channel, unit).await;
             sent(channel, argv(), left).await
         }
-        (Found::Ended(output), _) => {
+        (UnitSeen::Ended(output), _) => {
             clear(channel, unit).await;
             CommandOutcome::Ended(output)
         }
         // The host confirms that it created no unit, so the change was certainly not started.
-        (Found::NoUnits, None) if failed => sent(channel, argv(), left).await,
-        (Found::Absent { .. }, None) if failed => {
+        (UnitSeen::NoUnits, None) if failed => sent(channel, argv(), left).await,
+        (UnitSeen::Absent { .. }, None) if failed => {
             // Whoever resumes the run must not take it for a command that was never sent.
             clear(channel, unit).await;
             sent(channel, argv(), left).await
         }
-        (Found::NoUnits | Found::Absent { .. } | Found::Gone, None) => {
+        (UnitSeen::NoUnits | UnitSeen::Absent { .. } | UnitSeen::Gone, None) => {
             CommandOutcome::Lost(channel.fault("the unit in which it ran is gone"))
         }
-        (Found::Running(_), _) => CommandOutcome::TimedOut,
-        (Found::NoUnits | Found::Absent { .. } | Found::Gone, Some(error))
-        | (Found::Unseen(error), _) => CommandOutcome::Lost(error),
+        (UnitSeen::Running(_), _) => CommandOutcome::TimedOut,
+        (UnitSeen::NoUnits | UnitSeen::Absent { .. } | UnitSeen::Gone, Some(error))
+        | (UnitSeen::Unseen(error), _) => CommandOutcome::Lost(error),
     }
 }
 
@@ -117,8 +117,8 @@ async fn heard<T>(
 }
 
 /// Passes on what a running unit has printed, if there is more of it.
-fn hand_on(found: &Found, printed: &Printed) {
-    if let Found::Running(text) = found {
+fn hand_on(found: &UnitSeen, printed: &Printed) {
+    if let UnitSeen::Running(text) = found {
         printed.send_if_modified(|known| {
             let is_new = text != known;
             if is_new {
@@ -196,14 +196,16 @@ pub(super) async fn collect(
     printed: &Printed,
 ) -> Leftover {
     match wait(channel, unit, Instant::now() + limit, printed).await {
-        Found::Ended(output) => {
+        UnitSeen::Ended(output) => {
             clear(channel, unit).await;
             Leftover::Ended(output)
         }
-        Found::Running(_) => Leftover::Running,
-        Found::Absent { booted: false } => Leftover::Nothing,
-        Found::NoUnits | Found::Absent { booted: true } | Found::Gone => Leftover::Forgotten,
-        Found::Unseen(error) => Leftover::Unseen(error),
+        UnitSeen::Running(_) => Leftover::Running,
+        UnitSeen::Absent { booted: false } => Leftover::Nothing,
+        UnitSeen::NoUnits | UnitSeen::Absent { booted: true } | UnitSeen::Gone => {
+            Leftover::Forgotten
+        }
+        UnitSeen::Unseen(error) => Leftover::Unseen(error),
     }
 }
 
@@ -213,38 +215,40 @@ async fn wait(
     unit: &UnitName,
     deadline: Instant,
     printed: &Printed,
-) -> Found {
+) -> UnitSeen {
     loop {
         let found = look(channel, unit).await;
         hand_on(&found, printed);
         let is_over = Instant::now() >= deadline;
         match found {
-            Found::Ended(_) | Found::NoUnits | Found::Absent { .. } | Found::Gone => return found,
-            Found::Running(_) | Found::Unseen(_) if is_over => return found,
-            Found::Running(_) => {}
-            Found::Unseen(_) => channel.hurry(),
+            UnitSeen::Ended(_) | UnitSeen::NoUnits | UnitSeen::Absent { .. } | UnitSeen::Gone => {
+                return found;
+            }
+            UnitSeen::Running(_) | UnitSeen::Unseen(_) if is_over => return found,
+            UnitSeen::Running(_) => {}
+            UnitSeen::Unseen(_) => channel.hurry(),
         }
         sleep(PAUSE).await;
     }
 }
 
-async fn look(channel: &dyn Channel, unit: &UnitName) -> Found {
+async fn look(channel: &dyn Channel, unit: &UnitName) -> UnitSeen {
     match sent(channel, unit.state(), LOOK_LIMIT).await {
         CommandOutcome::Ended(output) => {
-            read(&output).unwrap_or_else(|words| Found::Unseen(channel.fault(&words)))
+            read(&output).unwrap_or_else(|words| UnitSeen::Unseen(channel.fault(&words)))
         }
-        CommandOutcome::NotSent(error) | CommandOutcome::Lost(error) => Found::Unseen(error),
+        CommandOutcome::NotSent(error) | CommandOutcome::Lost(error) => UnitSeen::Unseen(error),
         CommandOutcome::TimedOut | CommandOutcome::Answered(_) | CommandOutcome::Looked(_) => {
-            Found::Unseen(channel.fault("systemctl did not answer in time"))
+            UnitSeen::Unseen(channel.fault("systemctl did not answer in time"))
         }
     }
 }
 
 /// Reads the answer to a query; `Err` says why it has no meaning.
-fn read(answer: &Output) -> Result<Found, String> {
+fn read(answer: &Output) -> Result<UnitSeen, String> {
     match answer.code {
         Some(0) => {}
-        Some(NO_UNITS) => return Ok(Found::NoUnits),
+        Some(NO_UNITS) => return Ok(UnitSeen::NoUnits),
         Some(_) | None => {
             let words = answer.stderr.lines().next().unwrap_or("no reason given");
             return Err(format!("the state of the unit could not be read: {words}"));
@@ -261,10 +265,10 @@ fn read(answer: &Output) -> Result<Found, String> {
     };
     match value("LoadState") {
         Some("loaded") => {}
-        Some("not-found") if value("Printed") == Some("yes") => return Ok(Found::Gone),
+        Some("not-found") if value("Printed") == Some("yes") => return Ok(UnitSeen::Gone),
         Some("not-found") => {
             let booted = value("Booted") == Some("yes");
-            return Ok(Found::Absent { booted });
+            return Ok(UnitSeen::Absent { booted });
         }
         other => {
             return Err(format!(
@@ -274,12 +278,12 @@ fn read(answer: &Output) -> Result<Found, String> {
         }
     }
     if matches!(value("ActiveState"), Some("activating" | "reloading")) {
-        return Ok(Found::Running(printed.to_owned()));
+        return Ok(UnitSeen::Running(printed.to_owned()));
     }
     // `CLD_EXITED` of waitid(2); anything else is a signal.
     let has_exited = value("ExecMainCode") == Some("1");
     let status = value("ExecMainStatus").and_then(|text| text.parse().ok());
-    Ok(Found::Ended(Output {
+    Ok(UnitSeen::Ended(Output {
         code: status.filter(|_| has_exited),
         stdout: printed.to_owned(),
         stderr: String::new(),

@@ -68,8 +68,8 @@ pub enum Leftover {
     Ended(Output),
     /// It is still running.
     Running,
-    /// The host would have a trace of it, and has none: it was not started, unless it is still
-    /// being sent.
+    /// The host has no record of the command, though it would keep one: the command never started,
+    /// unless it is still in transit.
     Nothing,
     /// The host kept no result: it was begun and is over, or the host keeps nothing and it may still
     /// be running.

@@ -49,7 +49,7 @@ impl Answer {
         }
     }
 
-    /// No if anything speaks against it; otherwise unknown if anything is not known; otherwise yes.
+    /// No if there are objections; otherwise unknown if there are gaps; otherwise yes.
     pub(super) fn weighed(against: &[String], gaps: &[String], holds: String) -> Self {
         if !against.is_empty() {
             no(against.join("; "))
@@ -60,7 +60,7 @@ impl Answer {
         }
     }
 
-    /// No, with what speaks against it in front of what does not; yes if nothing does.
+    /// Yes if `bad` is empty; otherwise no, with the bad evidence listed first.
     pub(super) fn listed(good: Vec<String>, bad: Vec<String>) -> Self {
         if bad.is_empty() {
             yes(good)

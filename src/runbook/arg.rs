@@ -177,7 +177,7 @@ impl Arg {
     ///
     /// # Errors
     ///
-    /// If there must be an answer, and is none.
+    /// If a required answer is missing.
     pub(super) fn value(&self, given: &Answers) -> Result<Option<(String, Value)>, Fault> {
         let answers = given.all(self.key);
         let value = match (self.place, answers) {
@@ -258,7 +258,7 @@ pub(super) fn fault<T, E: ToString>(read: Result<T, E>) -> Result<(), String> {
     read.map(drop).map_err(|error| error.to_string())
 }
 
-/// Refuses what no broker accepts; lets pass what only a broker can judge.
+/// Rejects invalid patterns, but allows those that only a broker can evaluate.
 pub(super) fn pattern(text: &str) -> Result<Shown, String> {
     match Pattern::new(text) {
         Pattern::Invalid(fault) => Err(fault.to_string()),

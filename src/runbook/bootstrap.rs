@@ -53,7 +53,7 @@ pub(super) static BOOTSTRAP: RunbookSpec = RunbookSpec {
     ..USUAL
 };
 
-/// For what takes seconds.
+/// The deadline for steps that take only seconds.
 const SHORT: Duration = Duration::from_secs(60);
 
 pub(super) fn plan(asked: Asked<'_>, manner: PackageManner) -> Result<Plan, Refusal> {
@@ -61,7 +61,7 @@ pub(super) fn plan(asked: Asked<'_>, manner: PackageManner) -> Result<Plan, Refu
     let lacks = packages::lacks(asked, manner)?;
     let brokers = broker::all(asked, &lacks)?;
     checks.found(&INSTALLED, packages::answer(&lacks, &brokers));
-    // The one that knows the most members, or holds something; the others join it.
+    // The others join the broker that knows the most members or, on a tie, is in use.
     let worth = |it: &&Broker<'_>| (it.status.members().count(), it.is_used());
     let first = brokers.iter().rev().max_by_key(worth);
     let Some(first) = first else {

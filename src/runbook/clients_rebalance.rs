@@ -2,7 +2,7 @@
 //! hardly any. Some connections to the other members are closed, a few at a time, while the load
 //! balancers prefer the members that have few.
 
-use super::lb_server::{Told, known, told};
+use super::lb_server::{ServerCommand, known, told};
 use super::prelude::*;
 use crate::invocation::haproxy::ServerState;
 use crate::model::totals::Shares;
@@ -71,7 +71,7 @@ pub(super) fn counted(model: &Model, now: Moment) -> Answer {
 }
 
 /// The servers of members with few clients, on every load balancer that takes commands.
-fn preferred<'a>(asked: Asked<'a>, lonely: &[&NodeName]) -> Vec<Told<'a>> {
+fn preferred<'a>(asked: Asked<'a>, lonely: &[&NodeName]) -> Vec<ServerCommand<'a>> {
     let model = asked.model;
     let is_lonely = |node: &NodeName| lonely.contains(&node);
     let balancers = model.inventory.balancers();
@@ -124,7 +124,7 @@ fn close(target: Target<'_>, batch: u64, at_most: u64, total: u64) -> Step {
 }
 
 /// What clients notice, in sentences.
-fn effects(shares: &Shares, at_once: u64, preferred: &[Told<'_>]) -> Vec<String> {
+fn effects(shares: &Shares, at_once: u64, preferred: &[ServerCommand<'_>]) -> Vec<String> {
     let surplus: u64 = shares.crowded().iter().map(|(_, surplus)| surplus).sum();
     let most = at_once.saturating_mul(MOST as u64);
     let lonely = and(shares.lonely());

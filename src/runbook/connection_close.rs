@@ -152,7 +152,7 @@ pub(super) fn plan(
     checks.plan(target, effects(&rows), steps)
 }
 
-/// The connections that are meant, if they are known.
+/// The connections to close, if they are known.
 fn meant<'a>(
     target: Target<'a>,
     connections: &[Shown],

@@ -40,7 +40,7 @@ const DEADLINE: Duration = Duration::from_secs(60);
 /// A server is known to be down after three checks, one every three seconds.
 const LOADED: Duration = Duration::from_secs(30);
 
-/// What a runbook does where somebody else wrote what it would write.
+/// How a runbook treats existing configuration that rmqtop did not write.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Theirs {
     /// It refuses, and says how to adopt it.
@@ -124,7 +124,7 @@ impl<'a> Files<'a> {
                 own.push(old.taking_back(steps.len()));
                 let write = write(on, kind(program), it.file, edit, &stamp);
                 before.extend(write.after.clone());
-                // Those that were changed before must serve by now.
+                // The hosts changed earlier must be serving by now.
                 steps.push(write.only_if(serve.clone()));
             }
             let (forth, undo) = if it.runs {
@@ -159,7 +159,7 @@ impl<'a> Files<'a> {
     }
 }
 
-/// A host that does not hear the others takes the VIP after four seconds, and a check fails after as many.
+/// A host that hears no adverts takes the VIP after four seconds; a check takes as long to fail.
 fn settled(program: Front) -> Duration {
     match program {
         Front::Haproxy => Duration::ZERO,
@@ -358,7 +358,7 @@ pub(super) fn runs(asked: Asked<'_>, host: &HostEntry, program: Front) -> bool {
         Front::Haproxy => Package::Haproxy,
         Front::Keepalived => Package::Keepalived,
     };
-    // What is about to be installed is stopped until it has its configuration.
+    // A program that is about to be installed stays stopped until it is configured.
     let packages = packages::report(model, &host.name, now);
     let machine = model
         .machines

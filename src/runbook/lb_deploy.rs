@@ -154,7 +154,7 @@ pub(super) fn files<'a>(
             served: serves(asked, host, file, &placed.name, coming),
         });
     }
-    // With the example of its package it runs, and listens nowhere.
+    // With the packaged example configuration, HAProxy runs but listens on no port.
     let listens = |line: &String| line.split_whitespace().next() == Some("bind");
     let serves = |it: &Wanted<'_>| it.runs && it.file.lines.iter().any(listens);
     files.at_once = !files.wanted.iter().any(serves);

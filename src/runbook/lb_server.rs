@@ -198,13 +198,13 @@ fn meant<'m>(asked: Asked<'m>, wanted: &str) -> Result<Vec<KnownServer<'m>>, Ref
 }
 
 /// A server on one load balancer, and the command for it.
-pub(super) struct Told<'a> {
+pub(super) struct ServerCommand<'a> {
     server: &'a ServerRow,
     row: BalancerServer,
     set: SetServer,
 }
 
-impl Told<'_> {
+impl ServerCommand<'_> {
     /// The state to restore.
     fn back(&self) -> Option<ServerState> {
         Some(match (self.set.state, &self.server.status) {
@@ -252,7 +252,7 @@ pub(super) fn told<'a>(
     (host, entry): (&HostEntry, &BalancerEntry),
     servers: &[KnownServer<'a>],
     to: ServerState,
-) -> Result<Vec<Told<'a>>, Answer> {
+) -> Result<Vec<ServerCommand<'a>>, Answer> {
     let (model, now, on) = (asked.model, asked.now, &host.name);
     if model.balancer(on, now).is_none() {
         return Err(match model.balancer_state(host, now) {
@@ -292,7 +292,7 @@ pub(super) fn told<'a>(
             is_down: false,
         };
         let (server, row) = (known.server, BalancerServer::of(on, &set));
-        Ok(Told { server, row, set })
+        Ok(ServerCommand { server, row, set })
     };
     servers.iter().map(one).collect()
 }
@@ -392,12 +392,12 @@ fn of_the_cluster(asked: Asked<'_>, servers: &[KnownServer<'_>]) -> Answer {
 }
 
 /// One step for each server, and then one that puts each back in case a later one fails.
-fn steps(all: &[Told<'_>], others: Option<&Question>, to: ServerState) -> Vec<Step> {
-    let one = |(place, told): (usize, &Told<'_>)| {
+fn steps(all: &[ServerCommand<'_>], others: Option<&Question>, to: ServerState) -> Vec<Step> {
+    let one = |(place, told): (usize, &ServerCommand<'_>)| {
         let so_far = all.iter().take(place).map(|earlier| earlier.is(to));
         told.step(others.cloned().into_iter().chain(so_far).collect())
     };
-    let back = |(place, told): (usize, &Told<'_>)| {
+    let back = |(place, told): (usize, &ServerCommand<'_>)| {
         let step = told.undo("back")?.taking_back(place);
         Some(step)
     };
@@ -427,7 +427,7 @@ fn deed(row: &BalancerServer, to: ServerState) -> String {
 
 /// What clients notice, in sentences.
 fn effects(
-    all: &[Told<'_>],
+    all: &[ServerCommand<'_>],
     wanted: &Shown,
     to: ServerState,
     shut_after: Option<Patience>,

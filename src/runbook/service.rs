@@ -117,7 +117,7 @@ pub(super) fn has(host: &HostEntry, program: Front) -> bool {
     }
 }
 
-/// The one that an operator most likely means: what is down, on the selected host if there is one.
+/// The best default: prefers the selected host, then a service that is down.
 fn likely<'a>(asking: &Asking<'a>) -> Option<Served<'a>> {
     let all = declared(asking);
     let rank = |it: &Served<'_>| (asking.host != Some(&it.host.name), it.runs != Some(false));

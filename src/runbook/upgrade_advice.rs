@@ -144,7 +144,7 @@ fn stages(version: &Version, steps: &[&Upgrade]) -> Vec<String> {
             "upgrade to the latest {}, with Erlang {}",
             step.to, step.erlang
         ));
-        // Whoever installs it takes the latest.
+        // Assume that the latest patch release gets installed.
         (before, patch) = (step.to, u16::MAX);
     }
     lines

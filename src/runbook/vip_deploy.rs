@@ -111,7 +111,7 @@ pub(super) fn plan(
     checks.plan(asked, effects, files.steps(asked))
 }
 
-/// What clients notice where the holder has to begin a VRRP instance anew.
+/// What clients notice when the holder has to restart a VRRP instance.
 pub(super) fn interruption(holder: &HostName) -> String {
     format!(
         "{holder} gives the VIP up and takes it back within seconds: no client reaches it meanwhile"
@@ -145,7 +145,7 @@ pub(super) fn files<'a>(
         let file = super::deploy::file(asked, host, ConfigKind::Keepalived)?;
         let mut is_written = meant.iter().any(|it| it.name == host.name);
         let known = instance.known_as.as_deref();
-        // The file of a host that is left alone only shows how it speaks.
+        // If the host is not being changed, its file is only read for its VRRP settings.
         let name = if is_written {
             adopt.map(Shown::raw)
         } else {
@@ -218,7 +218,7 @@ fn not_by_hand(asked: Asked<'_>, held: Option<&HostName>) -> Result<(), Refusal>
     Err(forbidden(asked, no(words).instead(instead)))
 }
 
-/// A host that speaks to the others.
+/// A host that takes part in VRRP.
 struct Speaker<'a> {
     host: &'a HostEntry,
     /// As it should be there.
@@ -300,8 +300,8 @@ fn live<'a>(asked: Asked<'a>, host: &HostEntry) -> Option<&'a VrrpInstance> {
     vips.find_map(|vip| asked.model.instance(&host.name, *vip, asked.now))
 }
 
-/// Whoever starts first takes a VIP that nobody has. A host that has not spoken yet comes last: unless the
-/// holder already speaks to it, it hears nobody, and takes the VIP too.
+/// The first host to start takes an unclaimed VIP. A host that is not running keepalived comes
+/// last: unless the holder already sends it adverts, it hears none and takes the VIP too.
 fn turn(asked: Asked<'_>, host: &HostEntry, held: Option<&HostName>) -> u8 {
     if held == Some(&host.name) {
         1
@@ -312,7 +312,7 @@ fn turn(asked: Asked<'_>, host: &HostEntry, held: Option<&HostName>) -> u8 {
     }
 }
 
-/// Whether a holder keeps the VIP when it goes on with `wanted`.
+/// Whether a holder keeps the VIP when it switches to `wanted`.
 fn is_same(wanted: &Instance, known: &VrrpInstance) -> bool {
     let interface = known.interface.as_ref().map(Shown::raw);
     known.router_id == Some(wanted.router_id) && interface == Some(wanted.interface.as_str())

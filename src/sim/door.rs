@@ -38,7 +38,7 @@ type Kept = (String, Option<Output>);
 
 /// The connection to one host.
 #[derive(Debug)]
-pub(super) struct Door {
+pub(super) struct HostLink {
     stage: Stage,
     at: usize,
     destination: Shown,
@@ -49,7 +49,7 @@ pub(super) struct Door {
     journals: Mutex<Journals>,
 }
 
-impl Door {
+impl HostLink {
     /// The connection to the host of this place.
     pub(super) fn new(stage: Stage, at: usize, name: &HostName) -> Self {
         Self {
@@ -106,7 +106,7 @@ async fn carry_out(stage: &Stage, at: usize, change: &Change) -> Output {
     }
 }
 
-impl Observe for Door {
+impl Observe for HostLink {
     fn read<'a>(
         &'a self,
         read: &'a Read,
@@ -171,7 +171,7 @@ async fn follow_addresses(
     }
 }
 
-impl Operate for Door {
+impl Operate for HostLink {
     fn change<'a>(
         &'a self,
         _permit: &'a Permit,
@@ -323,7 +323,7 @@ impl Drop for Held {
     }
 }
 
-impl Door {
+impl HostLink {
     /// The output of what runs in `unit`, if it ends within `limit`.
     async fn await_unit(&self, unit: &UnitName, limit: Duration) -> Option<Output> {
         let deadline = Instant::now() + limit;

@@ -33,7 +33,7 @@ impl Journals {
         self.0.get(run).map(String::as_str)
     }
 
-    /// What the host prints of its copies, or of one, while somebody has locked it with these words.
+    /// The host's output for all its journal copies, or for one; `holder` describes the lock's owner.
     pub fn print(&self, of: Option<&RunId>, holder: Option<&str>) -> String {
         let mut text = String::new();
         if let Some(words) = holder {

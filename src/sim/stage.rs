@@ -3,7 +3,7 @@
 //! dropped.
 
 use super::api::USER;
-use super::door::Door;
+use super::door::HostLink;
 use super::http::{self, Gate, Site};
 use super::knock::AtVip;
 use super::world::{BACKEND, Host, VIP, World};
@@ -130,7 +130,7 @@ impl Simulation {
         }
         let (count, rounds) = watch::channel(0);
         let door = |(at, name): (usize, HostName)| {
-            let door: Arc<dyn Operate> = Arc::new(Door::new(stage.clone(), at, &name));
+            let door: Arc<dyn Operate> = Arc::new(HostLink::new(stage.clone(), at, &name));
             (name, door)
         };
         Ok(Self {

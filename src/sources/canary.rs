@@ -30,7 +30,7 @@ use tokio::time::Instant;
 /// A target for clients: a VIP, a load balancer's own address, or a broker.
 #[derive(Debug)]
 pub(crate) struct Handshake {
-    /// Through what stands before the brokers, or with a broker itself.
+    /// Whether it connects through the VIP or a load balancer, or directly to a broker.
     kind: SourceKind,
     /// `vip`, or the host of the load balancer or broker.
     target: HostName,
@@ -186,7 +186,7 @@ impl Handshake {
         {
             return Err(self.fault((fault.kind, fault.words)));
         }
-        // Perhaps no host has the VIP, so that nobody accepted it.
+        // The VIP may have no holder, in which case nothing accepted the connection.
         let is_unsure = self.is_vip && kind == FailureKind::Lost;
         let cut = || "the connection was cut before a channel was open".to_owned();
         Err(self.fault((kind, if is_unsure { cut() } else { words })))

@@ -375,7 +375,7 @@ impl Client {
         }
         let made = make(self.trust.clone(), self.login.clone()).await;
         let mut state = self.state();
-        // Only its age speaks against a token in use; the broker decides.
+        // If renewal fails, keep the old token: the broker may still accept it.
         let made = made.or_else(|failure| state.ready.take().map(|old| old.again()).ok_or(failure));
         match made {
             Ok(ready) => Ok(Arc::clone(state.ready.insert(Arc::new(ready)))),

@@ -1,6 +1,6 @@
 //! Owns the question where a host's node keeps its data, which setting says so, and who uses it.
 
-use super::{AskOne, Reach};
+use super::{AskOne, HostAccess};
 use crate::invocation::Read;
 use crate::model::data::{DEFAULT_BASE, DataReport, DataState};
 use crate::model::name::{DataPath, ServiceName};
@@ -11,7 +11,7 @@ use crate::remote::outcome::Output;
 /// The data directory of one host's node.
 #[derive(Debug)]
 pub(crate) struct DataOnHost {
-    pub(crate) reach: Reach,
+    pub(crate) reach: HostAccess,
     /// The node's service.
     pub(crate) service: ServiceName,
 }

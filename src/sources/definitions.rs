@@ -2,7 +2,7 @@
 //! queues. It is fetched right before a run that destroys some of them, and is never an
 //! observation: nothing that is displayed or kept in the model may contain secrets.
 
-use super::Reach;
+use super::HostAccess;
 use crate::invocation::Read;
 use crate::model::name::NodeName;
 use crate::model::observation::{FailureKind, SourceFailure};
@@ -17,7 +17,7 @@ const LIMIT: Duration = Duration::from_secs(63);
 /// The definitions of one node.
 #[derive(Debug)]
 pub(super) struct DefinitionsOf {
-    pub(super) reach: Reach,
+    pub(super) reach: HostAccess,
     pub(super) node: NodeName,
 }
 

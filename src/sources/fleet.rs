@@ -22,7 +22,7 @@ use super::poller;
 use super::script::Scripted;
 use super::status::{ContentsOfNode, StatusOfNode};
 use super::vip::Addresses;
-use super::{Reach, Source};
+use super::{HostAccess, Source};
 use crate::config::Cluster;
 use crate::invocation::cookie::Salt;
 use crate::invocation::peers::Peer;
@@ -68,7 +68,7 @@ pub struct Fleet {
 struct Site<'a> {
     cluster: &'a Cluster,
     host: &'a HostEntry,
-    reach: Reach,
+    reach: HostAccess,
     /// How its ports are reached.
     way: Way,
     api: &'a Arc<Api>,
@@ -196,7 +196,7 @@ impl Fleet {
         let mut sources = Vec::new();
         let mut definitions = Vec::new();
         for host in &inventory.hosts {
-            let reach = Reach {
+            let reach = HostAccess {
                 host: host.name.clone(),
                 link: links.get(&host.name).cloned(),
             };
@@ -284,7 +284,7 @@ impl Fleet {
         *one == Subject::Host(source.host.clone())
     }
 
-    /// Asks once what is asked about this thing alone.
+    /// Queries each source specific to `thing` once.
     pub async fn look_into(&self, thing: &Subject) -> Vec<Observation> {
         let sources = self.about(thing);
         join_all(sources.iter().map(|source| ask(source, usual(source)))).await
@@ -337,12 +337,12 @@ async fn ask(source: &Arc<dyn Source>, limit: Duration) -> Observation {
 }
 
 /// The answer of one source of a survey, and its time.
-struct Asked {
+struct Surveyed {
     seen: Vec<Observation>,
     at: Instant,
 }
 
-impl Asked {
+impl Surveyed {
     fn is_answered(&self) -> bool {
         self.seen.iter().any(|seen| seen.outcome.is_ok())
     }
@@ -355,7 +355,7 @@ impl Asked {
 }
 
 /// Asks one source; if it accepts the question but does not answer, it waits until that is certain.
-async fn ask_until_sure(source: &Arc<dyn Source>) -> Asked {
+async fn ask_until_sure(source: &Arc<dyn Source>) -> Surveyed {
     let begun = Instant::now();
     let mut seen = vec![ask(source, usual(source)).await];
     // These answers come from the process itself; an answer for the cluster may have to wait for
@@ -368,7 +368,7 @@ async fn ask_until_sure(source: &Arc<dyn Source>) -> Asked {
         let left = SURE.saturating_sub(begun.elapsed());
         seen.push(ask(source, left.max(SHORTEST)).await);
     }
-    Asked {
+    Surveyed {
         seen,
         at: Instant::now(),
     }

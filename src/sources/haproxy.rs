@@ -8,7 +8,7 @@ mod csv;
 mod tests;
 
 use super::client::{Client, Limits};
-use super::{AskOne, Reach};
+use super::{AskOne, HostAccess};
 use crate::config::Page;
 use crate::invocation::Read;
 use crate::model::balancer::{BalancerReport, ServerRow, StatsVia};
@@ -44,7 +44,7 @@ const KNOCK_LIMIT: Duration = Duration::from_secs(1);
 /// One HAProxy.
 #[derive(Debug)]
 pub(crate) struct Haproxy {
-    reach: Reach,
+    reach: HostAccess,
     way: Way,
     entry: BalancerEntry,
     client: Client,
@@ -122,7 +122,7 @@ impl AskOne for Haproxy {
 
 impl Haproxy {
     pub(crate) fn new(
-        reach: Reach,
+        reach: HostAccess,
         way: Way,
         entry: BalancerEntry,
         page: Page,

@@ -3,7 +3,7 @@
 
 mod units;
 
-use super::{AskOne, Reach};
+use super::{AskOne, HostAccess};
 use crate::invocation::Read;
 use crate::model::host::{ServiceReport, UnitState};
 use crate::model::inventory::ServiceNames;
@@ -15,7 +15,7 @@ use crate::remote::outcome::Output;
 /// Services and Erlang VMs of one host.
 #[derive(Debug)]
 pub(crate) struct Services {
-    pub(crate) reach: Reach,
+    pub(crate) reach: HostAccess,
     pub(crate) names: ServiceNames,
     /// The node of the host, if it has one.
     pub(crate) node: Option<NodeName>,

@@ -5,7 +5,7 @@ mod instances;
 #[cfg(test)]
 mod tests;
 
-use super::{AskOne, Reach};
+use super::{AskOne, HostAccess};
 use crate::invocation::Read;
 use crate::invocation::keepalived::FilePattern;
 use crate::model::name::ServiceName;
@@ -29,7 +29,7 @@ const FILES: usize = 128;
 /// keepalived on one host.
 #[derive(Debug)]
 pub(crate) struct Keepalived {
-    reach: Reach,
+    reach: HostAccess,
     service: ServiceName,
     /// The configuration, and when it was read.
     known: Mutex<Option<(Instant, VrrpConfig)>>,
@@ -54,7 +54,7 @@ impl AskOne for Keepalived {
 }
 
 impl Keepalived {
-    pub(crate) fn new(reach: Reach, service: ServiceName) -> Self {
+    pub(crate) fn new(reach: HostAccess, service: ServiceName) -> Self {
         Self {
             reach,
             service,

@@ -1,7 +1,7 @@
 //! Asks a host how it finds the hosts of the other nodes: at which addresses, and whether it reaches
 //! the ports that members need of each other. A node can only join another if both find each other.
 
-use super::{AskOne, Reach};
+use super::{AskOne, HostAccess};
 use crate::invocation::Read;
 use crate::invocation::peers::Peer;
 use crate::model::host::{NameReport, PortTried};
@@ -12,7 +12,7 @@ use crate::remote::outcome::Output;
 /// How one host finds the others.
 #[derive(Debug)]
 pub(crate) struct NamesOnHost {
-    pub(crate) reach: Reach,
+    pub(crate) reach: HostAccess,
     /// The other nodes of the inventory.
     pub(crate) others: Vec<Peer>,
 }
@@ -70,7 +70,7 @@ fn tried(of: &str, door: &str, port: &str, met: &str) -> Option<PortTried> {
 #[cfg(test)]
 mod tests {
     use super::parse;
-    use crate::model::host::{Door, Met};
+    use crate::model::host::{Met, PortKind};
     use crate::remote::outcome::Output;
 
     fn output(code: i32, stdout: &str) -> Output {
@@ -106,8 +106,8 @@ mod tests {
         assert_eq!(
             ports,
             [
-                (Door::Epmd, 4369, Met::Open),
-                (Door::Erlang, 25672, Met::Silent)
+                (PortKind::Epmd, 4369, Met::Open),
+                (PortKind::Erlang, 25672, Met::Silent)
             ]
         );
         assert!(parse(&output(69, "")).is_err());

@@ -120,7 +120,7 @@ pub(super) async fn ask<S: Source + ?Sized>(source: &S, longest: Duration) -> Ob
     }
 }
 
-/// No answer came: from nobody, or from someone who accepts connections.
+/// Describes a timeout, depending on whether the other side accepts connections at all.
 async fn late<S: Source + ?Sized>(source: &S, limit: Duration) -> SourceFailure {
     let accepts = timeout(KNOCK_LIMIT, source.accepts())
         .await

@@ -1,7 +1,7 @@
 //! Owns the questions that a script on a host answers: the table of sources says which
 //! script, and how its lines are read.
 
-use super::{AskOne, Reach};
+use super::{AskOne, HostAccess};
 use crate::invocation::Read;
 use crate::invocation::call::{Place, ScriptCall};
 use crate::invocation::cookie::Salt;
@@ -18,7 +18,7 @@ const MAY_NOT: i32 = 77;
 /// A script on a host.
 #[derive(Debug)]
 pub(crate) struct Scripted {
-    pub(crate) reach: Reach,
+    pub(crate) reach: HostAccess,
     pub(crate) kind: SourceKind,
     pub(crate) script: Script,
     /// The host's, if it has one.

@@ -1,7 +1,7 @@
 //! Owns a host with prepared answers, for tests: every command gets its prepared answer, and a
 //! command without one fails the test.
 
-use super::Reach;
+use super::HostAccess;
 use crate::invocation::Read;
 use crate::model::name::HostName;
 use crate::model::observation::FailureKind;
@@ -79,12 +79,12 @@ impl Script {
         asked.iter().filter(|asked| *asked == read).count()
     }
 
-    pub(crate) fn reach(self) -> Reach {
+    pub(crate) fn reach(self) -> HostAccess {
         Arc::new(self).shared_reach()
     }
 
-    pub(crate) fn shared_reach(self: Arc<Self>) -> Reach {
-        Reach {
+    pub(crate) fn shared_reach(self: Arc<Self>) -> HostAccess {
+        HostAccess {
             host: HostName::parse("rabbit-node1").unwrap(),
             link: Some(self),
         }

@@ -1,7 +1,7 @@
 //! Owns the question to a node itself through `rabbitmqctl` on its host: its report about its
 //! cluster. It starts an Erlang VM there, so it is only asked on demand and never polled.
 
-use super::{AskOne, Reach};
+use super::{AskOne, HostAccess};
 use crate::invocation::Read;
 use crate::model::broker::{Holdings, NodeStatus, Version};
 use crate::model::name::NodeName;
@@ -20,7 +20,7 @@ const ALONE: Duration = Duration::from_secs(25);
 /// What a node reports about its cluster.
 #[derive(Debug)]
 pub(crate) struct StatusOfNode {
-    pub(crate) reach: Reach,
+    pub(crate) reach: HostAccess,
     pub(crate) node: NodeName,
     /// The other nodes of the inventory.
     pub(crate) others: Vec<NodeName>,
@@ -96,7 +96,7 @@ impl StatusOfNode {
 /// The members that a node knows, and what it holds: one question, where `StatusOfNode` asks several.
 #[derive(Debug)]
 pub(crate) struct ContentsOfNode {
-    pub(crate) reach: Reach,
+    pub(crate) reach: HostAccess,
     pub(crate) node: NodeName,
 }
 

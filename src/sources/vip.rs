@@ -7,7 +7,7 @@ mod addresses;
 mod tests;
 
 use super::poller::{Control, Pace};
-use super::{Reach, Source, seen};
+use super::{HostAccess, Source, seen};
 use crate::invocation::Read;
 use crate::model::host::{AddressReport, AddressVia};
 use crate::model::observation::{
@@ -44,7 +44,7 @@ const SETTLED_RETRY: Duration = Duration::from_secs(60);
 /// The addresses of one host.
 #[derive(Debug)]
 pub(crate) struct Addresses {
-    reach: Reach,
+    reach: HostAccess,
 }
 
 /// Why a watch ended.
@@ -60,7 +60,7 @@ enum End {
 }
 
 impl Addresses {
-    pub(crate) fn new(reach: Reach) -> Self {
+    pub(crate) fn new(reach: HostAccess) -> Self {
         Self { reach }
     }
 

@@ -1,7 +1,7 @@
 //! Owns the language of rabbitmq.conf (the grammar of cuttlefish): one `key = value` on each line,
 //! and comments from `#` on.
 
-/// What stands for a value that has not left its host.
+/// The placeholder for a value that was redacted on its host.
 pub const HIDDEN: &str = "…";
 
 /// The first parts of keys by which such a file is recognised.

@@ -2,7 +2,7 @@
 
 use super::runtime::Signals;
 use super::terminal::{self, Guard};
-use crate::app::fleet::{ClusterLine, Fleet, Wish};
+use crate::app::fleet::{ClusterLine, Fleet, Request};
 use crate::clock;
 use crate::view::fleet::draw;
 use crate::view::theme::Theme;
@@ -17,8 +17,8 @@ use tokio::time::sleep;
 /// Ages are shown in seconds.
 const TICK: Duration = Duration::from_secs(1);
 
-/// Shows the clusters until one is opened, or the operator leaves: then `None`. `again` is called
-/// when they shall all be asked now.
+/// Shows the clusters until one is opened; returns `None` if the operator quits. Calls `again` to
+/// request an immediate refresh of all clusters.
 ///
 /// # Errors
 /// Standard input or output is not a terminal, or the terminal failed meanwhile.
@@ -41,34 +41,34 @@ pub async fn run(
         })?;
         let wish = tokio::select! {
             biased;
-            _ = signals.next() => Wish::Leave,
+            _ = signals.next() => Request::Leave,
             event = input.next() => match event {
                 Some(Ok(event)) => answer(fleet, &event),
-                Some(Err(_)) | None => Wish::Leave,
+                Some(Err(_)) | None => Request::Leave,
             },
             Some(line) = lines.recv() => {
                 fleet.see(line);
-                Wish::Nothing
+                Request::Nothing
             }
-            () = sleep(TICK) => Wish::Nothing,
+            () = sleep(TICK) => Request::Nothing,
         };
         match wish {
-            Wish::Nothing => {}
-            Wish::LookAgain => again(),
-            Wish::Open(cluster) => break Some(cluster),
-            Wish::Leave => break None,
+            Request::Nothing => {}
+            Request::LookAgain => again(),
+            Request::Open(cluster) => break Some(cluster),
+            Request::Leave => break None,
         }
     };
     drop(guard);
     Ok(wish)
 }
 
-fn answer(fleet: &mut Fleet, event: &Event) -> Wish {
+fn answer(fleet: &mut Fleet, event: &Event) -> Request {
     match event {
         Event::Key(key) if key.kind != KeyEventKind::Release => {
             let is_interrupt = key.modifiers.contains(KeyModifiers::CONTROL);
             if is_interrupt && key.code == KeyCode::Char('c') {
-                return Wish::Leave;
+                return Request::Leave;
             }
             return fleet.press(key.code);
         }
@@ -81,5 +81,5 @@ fn answer(fleet: &mut Fleet, event: &Event) -> Wish {
         | Event::FocusGained
         | Event::FocusLost => {}
     }
-    Wish::Nothing
+    Request::Nothing
 }

@@ -267,11 +267,11 @@ where
             Effect::Suspend => self.suspends = true,
             Effect::Save(form) => {
                 let saved = self.backend.save(&self.app, form);
-                return self.apply(Msg::Told(saved));
+                return self.apply(Msg::Reported(saved));
             }
             Effect::Keep(views) => {
                 if let Err(reason) = self.backend.keep(&views) {
-                    return self.apply(Msg::Told(Err(reason)));
+                    return self.apply(Msg::Reported(Err(reason)));
                 }
             }
             Effect::StopRun { run } => self.backend.stop_run(&run),

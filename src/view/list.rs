@@ -4,7 +4,7 @@
 use super::scene::Scene;
 use super::table::Column;
 use crate::app::App;
-pub use crate::app::list::Told;
+pub use crate::app::list::Loaded;
 use crate::app::list::growth::Growth;
 use crate::app::list::{Heading, Health, List, Rows, Value};
 use crate::model::moment::Moment;
@@ -39,14 +39,14 @@ pub trait Listing: fmt::Debug + Sync + Sized + 'static {
     fn health(row: &Self::Row<'_>) -> Health;
 
     /// Whether its rows are known from an answer. What the console itself keeps is always known.
-    fn told(_app: &App) -> Told {
-        Told::Rows
+    fn loaded(_app: &App) -> Loaded {
+        Loaded::Rows
     }
 
     /// Adds the text that a filter searches.
     fn text(row: &Self::Row<'_>, text: &mut String);
 
-    /// What is only asked for now, because the list is on screen.
+    /// The sources to poll now because this list is on screen.
     fn asks(_app: &App) -> &'static [SourceKind] {
         Self::ASKS
     }
@@ -93,8 +93,8 @@ impl<L: Listing> List for L {
         <L as Listing>::generation(app)
     }
 
-    fn told(&self, app: &App) -> Told {
-        <L as Listing>::told(app)
+    fn loaded(&self, app: &App) -> Loaded {
+        <L as Listing>::loaded(app)
     }
 
     fn asks(&self, app: &App) -> &'static [SourceKind] {

@@ -105,9 +105,10 @@ pub enum Focused {
     No,
 }
 
-impl From<bool> for Focused {
-    fn from(focused: bool) -> Self {
-        if focused { Self::Yes } else { Self::No }
+impl Focused {
+    /// Whether `this` is the one with the focus.
+    pub fn on<T: PartialEq + ?Sized>(this: &T, focus: &T) -> Self {
+        if this == focus { Self::Yes } else { Self::No }
     }
 }
 

@@ -20,7 +20,7 @@ pub mod timeline;
 pub mod vip;
 
 use super::glyphs::Glyph;
-use super::list::{Listing, Told};
+use super::list::{Listing, Loaded};
 use super::modal::detail::Page;
 use super::paint;
 use super::scene::Scene;
@@ -118,7 +118,7 @@ fn titled<L: Listing>(
         scene.app.pane().title,
         table::focus::<L>(scene),
     )];
-    if L::told(scene.app) == Told::Rows {
+    if L::loaded(scene.app) == Loaded::Rows {
         let (shown, choice) = (state.index().len(), &state.choice);
         let is_cut = !choice.filter.is_empty() || choice.faults == Faults::Only;
         let all = is_cut.then(|| L::rows(scene.app, scene.at).len());
@@ -138,15 +138,15 @@ fn titled<L: Listing>(
 }
 
 /// Why the rows of a list are not known; `None` if they are.
-fn untold<L: Listing>(scene: &Scene<'_>) -> Option<(Role, String)> {
-    match L::told(scene.app) {
-        Told::Rows => None,
-        Told::Failed(failure) => Some((Role::Warn, format!("not known: {failure}"))),
-        Told::NotYet => Some((Role::Dim, unasked(scene))),
+fn unanswered<L: Listing>(scene: &Scene<'_>) -> Option<(Role, String)> {
+    match L::loaded(scene.app) {
+        Loaded::Rows => None,
+        Loaded::Failed(failure) => Some((Role::Warn, format!("not known: {failure}"))),
+        Loaded::NotYet => Some((Role::Dim, unasked(scene))),
     }
 }
 
-/// What is said of something without an answer.
+/// The placeholder text for data that has not arrived.
 pub(in crate::view) fn unasked(scene: &Scene<'_>) -> String {
     if scene.app.is_in_past() {
         "not recorded at that moment".to_owned()
@@ -185,7 +185,7 @@ fn draw_listed<L: Listing, T>(
         table::draw::<L>(buf, body, scene);
         return;
     }
-    let (role, words) = untold::<L>(scene).unwrap_or_else(|| {
+    let (role, words) = unanswered::<L>(scene).unwrap_or_else(|| {
         let is_empty = page.last().is_none_or(|page| page.rows.is_empty());
         let words = match page.last().and_then(|page| page.gap(things)) {
             _ if !is_empty => table::none_left(things, &scene.app.state_of(L::ID).choice),

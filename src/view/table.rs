@@ -183,7 +183,7 @@ pub fn around<L: Listing>(app: &App) -> impl Iterator<Item = usize> {
         .copied()
 }
 
-/// What is said of a list of `things` if the operator's choice leaves none of them to show.
+/// The text to show when the operator's filters hide all `things`.
 pub fn none_left(things: &str, choice: &Choice) -> String {
     if choice.filter.is_empty() {
         format!("no {things} with a fault")
@@ -281,7 +281,7 @@ pub fn mark<L: Listing>(buf: &mut Buffer, at: Rect, scene: &Scene<'_>, row: &L::
 
 /// Whether this list receives the keys.
 pub fn focus<L: Listing>(scene: &Scene<'_>) -> Focused {
-    (scene.app.list().id() == L::ID).into()
+    Focused::on(L::ID, scene.app.list().id())
 }
 
 /// The positions of columns with these widths in the first line of `area`.

@@ -34,7 +34,7 @@ pub enum Role {
     Info,
     /// The selected row.
     Selection,
-    /// Frames of what lies above a pane.
+    /// Borders of dialogs on top of a pane.
     Frame,
     /// Titles.
     Title,

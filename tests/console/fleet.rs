@@ -3,7 +3,7 @@
 use crossterm::event::KeyCode;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use rmqtop::app::fleet::{ClusterLine, Fleet, Wish};
+use rmqtop::app::fleet::{ClusterLine, Fleet, Request};
 use rmqtop::clock;
 use rmqtop::findings::Severity;
 use rmqtop::view::fleet::draw;
@@ -65,9 +65,15 @@ fn a_cluster_in_trouble_is_named_on_every_width_and_one_that_was_not_asked_is_no
 #[test]
 fn the_selection_stays_on_the_list_and_enter_opens_it() {
     let mut fleet = fleet();
-    assert_eq!(fleet.press(KeyCode::Up), Wish::Nothing);
-    assert_eq!(fleet.press(KeyCode::Enter), Wish::Open("prod".to_owned()));
+    assert_eq!(fleet.press(KeyCode::Up), Request::Nothing);
+    assert_eq!(
+        fleet.press(KeyCode::Enter),
+        Request::Open("prod".to_owned())
+    );
     fleet.press(KeyCode::PageDown);
-    assert_eq!(fleet.press(KeyCode::Enter), Wish::Open("test".to_owned()));
-    assert_eq!(fleet.press(KeyCode::Char('q')), Wish::Leave);
+    assert_eq!(
+        fleet.press(KeyCode::Enter),
+        Request::Open("test".to_owned())
+    );
+    assert_eq!(fleet.press(KeyCode::Char('q')), Request::Leave);
 }

@@ -3,7 +3,7 @@
 use super::screens::healthy;
 use super::stage::{Stage, cell, shows};
 use rmqtop::app::effect::Effect;
-use rmqtop::model::host::{CanaryReport, Door, Met, NameReport, PortTried};
+use rmqtop::model::host::{CanaryReport, Met, NameReport, PortKind, PortTried};
 use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
 use rmqtop::model::source::cookie::{CookieDigest, CookieReport};
 use rmqtop::model::source::machine::{MachineReport, Space};
@@ -142,7 +142,7 @@ fn the_details_say_how_hosts_find_each_other() {
         found: vec![(Shown::new(name), address.parse().unwrap())],
         ports: vec![PortTried {
             of: Shown::new(&format!("rabbit@{name}")),
-            door: Door::Erlang,
+            door: PortKind::Erlang,
             port: 25672,
             met,
         }],

@@ -113,7 +113,7 @@ fn ctrl_s_offers_the_file_formats() {
     );
     stage.types("csv");
     assert_eq!(stage.press("enter"), [Effect::Save(SavedAs::Csv)]);
-    stage.update(Msg::Told(Ok("saved /tmp/queues.csv".to_owned())));
+    stage.update(Msg::Reported(Ok("saved /tmp/queues.csv".to_owned())));
     assert!(stage.text(120, 40).contains("saved /tmp/queues.csv"));
 }
 

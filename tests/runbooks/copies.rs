@@ -4,7 +4,7 @@
 
 use crate::doubles::{Act, Ran, World, restart};
 use rmqtop::executor::event::{RunEventKind, RunOutcome};
-use rmqtop::executor::journal::copy::{JournalCopy, Told, adopt};
+use rmqtop::executor::journal::copy::{HostRuns, JournalCopy, adopt};
 use rmqtop::executor::journal::{self, Journal};
 use rmqtop::executor::state::StateDir;
 use std::fs;
@@ -21,7 +21,7 @@ fn text(ran: &Ran) -> String {
 /// What a host answers that keeps this copy.
 fn told(ran: &Ran, copy: &str) -> Result<JournalCopy, String> {
     let answer = format!("journal {}\n{copy}\nend\n", ran.id);
-    let mut copies = Told::read(&answer).unwrap().copies;
+    let mut copies = HostRuns::read(&answer).unwrap().copies;
     assert_eq!((copies.len(), &copies[0].0), (1, &ran.id));
     copies.remove(0).1
 }
@@ -99,5 +99,8 @@ async fn what_is_no_journal_of_this_run_is_not_used() {
         let refused = told(&ran, &bad).unwrap_err();
         assert!(refused.contains(why), "{refused}");
     }
-    assert!(Told::read("journal x\n").is_none(), "the answer was cut");
+    assert!(
+        HostRuns::read("journal x\n").is_none(),
+        "the answer was cut"
+    );
 }

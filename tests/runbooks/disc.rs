@@ -8,7 +8,7 @@ use rmqtop::action::Action;
 use rmqtop::model::Model;
 use rmqtop::model::broker::NodeType;
 use rmqtop::model::data::{DataReport, DataState};
-use rmqtop::model::host::Door;
+use rmqtop::model::host::PortKind;
 use rmqtop::model::moment::Moment;
 use rmqtop::model::name::DataPath;
 use rmqtop::model::observation::{Payload, SourceKind};
@@ -237,7 +237,7 @@ fn a_closed_port_keeps_a_node_from_joining() {
     let mut cluster = Cluster::healthy();
     cluster.strangers = vec![2];
     cluster.lives[2] = Life::AppStopped;
-    cluster.cut = vec![(0, 2, Door::Erlang)];
+    cluster.cut = vec![(0, 2, PortKind::Erlang)];
     let model = cluster.model(Moment::ORIGIN);
     let why = "rabbit-node1 gets no answer at port 25672 of rabbit-node3 (Erlang)";
     refused(&join(), &model, why, "reach each other at these ports");
@@ -250,7 +250,7 @@ fn a_closed_port_keeps_a_node_from_joining() {
         check.unwrap().verdict
     };
     assert_eq!(ports(&cluster), Verdict::Passed);
-    cluster.cut = vec![(0, 2, Door::Api)];
+    cluster.cut = vec![(0, 2, PortKind::Api)];
     assert_eq!(ports(&cluster), Verdict::Warning);
 }
 

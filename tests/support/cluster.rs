@@ -9,7 +9,7 @@ mod reports;
 
 use rmqtop::model::Model;
 use rmqtop::model::broker::{MetadataStoreReport, ObjectTotals, QueueFacts, QueueType};
-use rmqtop::model::host::Door;
+use rmqtop::model::host::PortKind;
 use rmqtop::model::inventory::{
     Access, AmqpEntry, BalancerEntry, BlueprintEntry, HostEntry, Inventory, Keepalived,
     ServiceNames, Thresholds,
@@ -112,7 +112,7 @@ pub(crate) struct Cluster {
     /// Hosts that have an Erlang cookie of their own.
     pub(crate) odd_cookies: Vec<usize>,
     /// Pairs of hosts: packets of the first to this port of the second are lost.
-    pub(crate) cut: Vec<(usize, usize, Door)>,
+    pub(crate) cut: Vec<(usize, usize, PortKind)>,
     /// Hosts whose node's data was moved aside, with the new path.
     pub(crate) aside: Vec<(usize, String)>,
     /// The name of the cluster.

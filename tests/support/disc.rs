@@ -3,7 +3,7 @@
 
 use super::{Cluster, Life, address, node};
 use rmqtop::model::data::{DEFAULT_BASE, DataReport, DataState};
-use rmqtop::model::host::{Door, Met, NameReport, PortTried};
+use rmqtop::model::host::{Met, NameReport, PortKind, PortTried};
 use rmqtop::model::name::DataPath;
 use rmqtop::model::source::cookie::{CookieDigest, CookieReport};
 use rmqtop::model::source::machine::MachineReport;
@@ -27,12 +27,12 @@ impl Cluster {
 
     fn ports(&self, index: usize) -> Vec<PortTried> {
         let others = (0..self.lives.len()).filter(|other| *other != index);
-        let port = |other: usize, door: Door| {
+        let port = |other: usize, door: PortKind| {
             let (port, listens) = match door {
-                Door::Epmd => (4369, true),
-                Door::Erlang => (25672, self.lives[other] != Life::Down),
-                Door::Amqp => (5672, self.lives[other] == Life::Running),
-                Door::Api => (15672, self.lives[other] == Life::Running),
+                PortKind::Epmd => (4369, true),
+                PortKind::Erlang => (25672, self.lives[other] != Life::Down),
+                PortKind::Amqp => (5672, self.lives[other] == Life::Running),
+                PortKind::Api => (15672, self.lives[other] == Life::Running),
             };
             let is_lost =
                 self.lives[other] == Life::HostDead || self.cut.contains(&(index, other, door));
@@ -47,7 +47,7 @@ impl Cluster {
                 },
             }
         };
-        let all = others.flat_map(|other| Door::iter().map(move |door| port(other, door)));
+        let all = others.flat_map(|other| PortKind::iter().map(move |door| port(other, door)));
         all.collect()
     }
 

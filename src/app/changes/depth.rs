@@ -54,7 +54,7 @@ pub struct Depth {
 }
 
 impl Depth {
-    /// Only what is shown, without what growth is measured from.
+    /// A copy for display, without the samples used to measure growth.
     pub(in crate::app) fn shown(&self) -> Self {
         Self {
             deepest: self.deepest.clone(),

@@ -179,7 +179,7 @@ impl App {
             Some(finding) => finding.runbook.as_deref(),
             // The worst finding about the thing itself comes first.
             None => subject.and_then(|subject| {
-                // Of a server, that of the node behind it.
+                // For a server, findings about the node behind it count too.
                 let is_about = |it: &&Finding| {
                     let of_it = self.model.node_of(&it.subject);
                     it.subject == *subject || (of_it.is_some() && of_it == node)

@@ -5,7 +5,7 @@ use super::{Row, RunsArgs, cells, print_one, print_rows};
 use crate::cli::output::{Out, announce, failed, say};
 use crate::cli::{Common, select};
 use crate::engine::Engine;
-use crate::engine::copies::{Abroad, Found};
+use crate::engine::copies::{Abroad, HostCopies};
 use crate::executor::journal;
 use crate::executor::record::RunRecord;
 use crate::executor::state::StateDir;
@@ -58,7 +58,7 @@ pub(super) async fn run(
     Ok(0)
 }
 
-fn list(found: &Found, args: &RunsArgs, out: &Out) -> anyhow::Result<()> {
+fn list(found: &HostCopies, args: &RunsArgs, out: &Out) -> anyhow::Result<()> {
     let here: BTreeSet<RunId> = journal::ids(&StateDir::of_user().map_err(failed)?)?
         .into_iter()
         .collect();

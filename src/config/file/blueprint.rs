@@ -136,8 +136,8 @@ impl RawBlueprint {
         })
     }
 
-    /// The password of keepalived's adverts. One that keepalived would cut off is found here, if no command
-    /// has to be run for it.
+    /// The password for keepalived's adverts. A password that keepalived would truncate is rejected
+    /// here, unless it comes from a command.
     fn vrrp_password(&mut self, folder: &Path) -> Result<Option<SecretSource>, Fault> {
         let (env, file) = (
             self.vrrp_password_env.take(),
@@ -158,7 +158,7 @@ impl RawBlueprint {
             command.map(Spanned::into_inner),
         );
         let source = super::password(keys, folder, at, ("vrrp_", "keepalived"))?;
-        // Whoever only watches needs no password, so that it may be missing.
+        // Monitoring does not need the password, so it may be missing.
         let flaw = source.read().ok().as_ref().and_then(vrrp_flaw);
         match flaw {
             Some(flaw) => {

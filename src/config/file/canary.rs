@@ -34,7 +34,7 @@ impl RawCanary {
                 message: message.to_owned(),
             });
         }
-        // Whoever encrypts the login on the VIP does not want it sent in the clear beside it.
+        // If the login uses TLS on the VIP, default to TLS for direct logins too.
         let broker_tls = self.broker_tls.unwrap_or(self.tls_name.is_some());
         let sources = (self.password_env, self.password_file, self.password_command);
         Ok(Canary {

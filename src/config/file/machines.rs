@@ -58,8 +58,8 @@ impl RawServices {
     }
 }
 
-/// The service of a program: the unit that is declared, or else its container. A declared unit with the
-/// name of its container is told apart from it by its ending.
+/// The service of a program: its declared unit, or else its container. If both have the same name,
+/// a suffix distinguishes the unit.
 fn service(
     unit: Option<ServiceName>,
     container: Option<&ServiceName>,

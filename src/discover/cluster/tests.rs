@@ -5,7 +5,7 @@ use super::super::host::{BrokerFacts, HostFacts};
 use super::super::surroundings::Surroundings;
 use super::{Away, join};
 use crate::discover::Target;
-use crate::discover::found::Found;
+use crate::discover::found::Discovered;
 use crate::discover::target::Destination;
 use crate::model::name::NodeName;
 use crate::model::vrrp::{VrrpConfig, VrrpInstance};
@@ -76,7 +76,7 @@ const PROXY: &str = "global\n stats socket /run/h.sock\n\
                      listen web\n bind :80\n server a 10.0.0.9:80\n\
                      listen mq\n bind :5671\n server a 10.0.0.1:5672\n server b mq2:5672\n server c mq3.example.org:5672\n";
 
-fn joined(hosts: &[HostFacts], away: &Away) -> Found {
+fn joined(hosts: &[HostFacts], away: &Away) -> Discovered {
     join(hosts, &broker("rabbit@mq1"), away, Vec::new())
 }
 

@@ -2,7 +2,7 @@
 
 use super::{Choices, into_text, is_taken, standing};
 use crate::config::file;
-use crate::discover::found::{Found, FoundBalancer, FoundHost};
+use crate::discover::found::{Discovered, FoundBalancer, FoundHost};
 use crate::model::name::NodeName;
 use std::path::Path;
 
@@ -24,7 +24,7 @@ fn host(number: u8) -> FoundHost {
     }
 }
 
-fn found() -> Found {
+fn found() -> Discovered {
     let front = FoundHost {
         balancer: Some(FoundBalancer {
             stats: Some("http://10.0.0.1:8100/stats".to_owned()),
@@ -36,12 +36,12 @@ fn found() -> Found {
         sudo: true,
         ..host(1)
     };
-    Found {
+    Discovered {
         port: Some(15672),
         amqp_port: Some(5671),
         vips: vec!["10.0.0.200".parse().unwrap()],
         hosts: vec![front, host(2)],
-        ..Found::default()
+        ..Discovered::default()
     }
 }
 
@@ -133,7 +133,7 @@ fn only_values_that_differ_are_edited() {
     }
     let config = file::parse(Path::new("/etc/x.toml"), &after).unwrap();
     assert_eq!(config.clusters["prod"].inventory.hosts.len(), 3);
-    let without: Found = Found {
+    let without: Discovered = Discovered {
         hosts: vec![host(1)],
         ..found()
     };
@@ -175,7 +175,7 @@ fn an_entry_is_recognised_by_its_nodes_and_not_by_its_name() {
 /// Both listeners may be open; that is no reason to send the password unencrypted.
 #[test]
 fn an_entry_with_tls_keeps_it() {
-    let secure = Found {
+    let secure = Discovered {
         is_https: true,
         port: Some(15671),
         ..found()

@@ -2,14 +2,14 @@
 //! it is, and so do the operator's own choices: how hosts are reached, and which user logs in.
 
 use super::{Choices, EntryError, haproxy, host_lines, names_of};
-use crate::discover::found::{Found, FoundHost};
+use crate::discover::found::{Discovered, FoundHost};
 use std::net::IpAddr;
 use toml_edit::{ArrayOfTables, DocumentMut, InlineTable, Item, Table, Value};
 
 /// Updates the entry of a cluster, and lists what changed.
 pub(super) fn cluster(
     document: &mut DocumentMut,
-    found: &Found,
+    found: &Discovered,
     choices: &Choices,
 ) -> Result<Vec<String>, EntryError> {
     let fault = || EntryError::Form(choices.name.clone());
@@ -30,7 +30,7 @@ pub(super) fn cluster(
 }
 
 /// The addresses and port for clients.
-fn front(cluster: &mut Table, found: &Found, changes: &mut Vec<String>) {
+fn front(cluster: &mut Table, found: &Discovered, changes: &mut Vec<String>) {
     if !found.vips.is_empty() && !holds_all(cluster.get("vip"), found) {
         let vips: Vec<String> = found.vips.iter().map(ToString::to_string).collect();
         let value = match vips.as_slice() {
@@ -51,7 +51,7 @@ fn front(cluster: &mut Table, found: &Found, changes: &mut Vec<String>) {
 }
 
 /// How the management API is reached. Defaults need no key.
-fn management(table: &mut Table, found: &Found, changes: &mut Vec<String>) {
+fn management(table: &mut Table, found: &Discovered, changes: &mut Vec<String>) {
     let Some(port) = found.port else { return };
     // An encrypted connection is never changed to a plain one.
     if table.get("scheme").and_then(Item::as_str) == Some("https") && !found.is_https {
@@ -80,7 +80,7 @@ fn management(table: &mut Table, found: &Found, changes: &mut Vec<String>) {
 
 fn hosts(
     rows: &mut ArrayOfTables,
-    found: &Found,
+    found: &Discovered,
     changes: &mut Vec<String>,
 ) -> Result<(), EntryError> {
     for host in &found.hosts {
@@ -103,7 +103,7 @@ fn hosts(
     Ok(())
 }
 
-fn holds_all(item: Option<&Item>, found: &Found) -> bool {
+fn holds_all(item: Option<&Item>, found: &Discovered) -> bool {
     let words: Vec<&str> = match item.and_then(Item::as_value) {
         Some(Value::String(word)) => vec![word.value()],
         Some(Value::Array(words)) => words.iter().filter_map(Value::as_str).collect(),

@@ -27,7 +27,7 @@ const CLUSTERING: u16 = 25672;
 
 /// A port to which this machine connects.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Door {
+pub(super) struct Opening {
     /// The host, or the VIP.
     pub(super) to: String,
     address: String,
@@ -52,12 +52,12 @@ pub(super) enum Knocked {
 }
 
 /// Every port to which this machine connects, except those of SSH and those reached through it.
-pub(super) fn doors(cluster: &Cluster, model: &Model) -> Vec<Door> {
+pub(super) fn doors(cluster: &Cluster, model: &Model) -> Vec<Opening> {
     let inventory = &cluster.inventory;
     let mut doors = Vec::new();
     let mut add = |to: &str, address: &str, port, what, of| {
         let (to, address) = (to.to_owned(), address.to_owned());
-        doors.push(Door {
+        doors.push(Opening {
             to,
             address,
             port,
@@ -131,7 +131,7 @@ fn place_of(url: &str) -> Option<(String, u16)> {
 }
 
 /// Connects, and leaves at once.
-pub(super) async fn try_door(knock: &dyn Knock, door: Door) -> (Door, Knocked) {
+pub(super) async fn try_door(knock: &dyn Knock, door: Opening) -> (Opening, Knocked) {
     let found = tokio::net::lookup_host((door.address.as_str(), door.port)).await;
     let Some(at) = found.ok().and_then(|mut found| found.next()) else {
         return (door, Knocked::Nameless);
@@ -197,7 +197,7 @@ impl Known<'_> {
         }
     }
 
-    fn at_door(&self, door: &Door, knocked: Knocked) -> Verdict {
+    fn at_door(&self, door: &Opening, knocked: Knocked) -> Verdict {
         match knocked {
             Knocked::Open => (State::There, None),
             Knocked::Refused => unknown(
@@ -210,7 +210,7 @@ impl Known<'_> {
 
     /// A firewall drops packets to some ports; a host that is off answers at none.
     fn silent(&self, to: &str) -> Verdict {
-        let answers = |(door, knocked): &(Door, Knocked)| {
+        let answers = |(door, knocked): &(Opening, Knocked)| {
             door.to == to && matches!(knocked, Knocked::Open | Knocked::Refused)
         };
         let is_alive = |login: &Result<_, RemoteError>| match login {

@@ -1,6 +1,6 @@
-//! Checks what is said of each answer, without a cluster.
+//! Checks how each answer is reported, without a cluster.
 
-use super::openings::{Door, Knocked, doors};
+use super::openings::{Knocked, Opening, doors};
 use super::sudo::{Login, for_family, for_watching};
 use super::{Known, Need, State, merged};
 use crate::clock;
@@ -62,7 +62,7 @@ fn failed(kind: FailureKind) -> Result<Login, RemoteError> {
 fn said<T>(
     model: &Model,
     logins: &Logins,
-    doors: &[(Door, Knocked)],
+    doors: &[(Opening, Knocked)],
     ask: impl Fn(&Known<'_>) -> T,
 ) -> T {
     ask(&Known {

@@ -13,14 +13,14 @@ use std::os::unix::fs::OpenOptionsExt;
 
 /// What a host says of the runs that touched it.
 #[derive(Debug, Default)]
-pub struct Told {
+pub struct HostRuns {
     /// The run that has locked the host now.
     pub holder: Option<Holder>,
     /// Its copies, or why one cannot be used.
     pub copies: Vec<(RunId, Result<JournalCopy, String>)>,
 }
 
-impl Told {
+impl HostRuns {
     /// Reads the answer to `Read::Journals`; `None` if it is not complete.
     pub fn read(text: &str) -> Option<Self> {
         let mut told = Self::default();
@@ -78,7 +78,7 @@ impl JournalCopy {
         &self.events
     }
 
-    /// Whether it tells more than the journal with these `events`.
+    /// Whether this copy is further along than a journal with these `events`.
     pub fn is_past(&self, events: &[RunEvent]) -> bool {
         age(&self.events) > age(events)
     }
@@ -98,7 +98,7 @@ fn age(events: &[RunEvent]) -> (usize, usize) {
     (events.iter().filter(resumed).count(), events.len())
 }
 
-/// Makes `copy` the journal of this machine. An own one that it does not continue stays beside it.
+/// Makes `copy` the local journal. If the old one has diverged, it is kept alongside.
 ///
 /// # Errors
 ///

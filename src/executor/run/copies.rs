@@ -94,7 +94,7 @@ impl Copies {
         self.grown.send_replace(length);
     }
 
-    /// Waits until `host` was told everything so far.
+    /// Waits for the attempt to send `host` all events so far.
     async fn reach(&self, host: &HostName) {
         let upto = *self.grown.borrow();
         if let Some(copy) = self.hosts.get(host) {

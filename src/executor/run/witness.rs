@@ -30,7 +30,7 @@ const LIMIT: Duration = Duration::from_millis(500);
 const SPOKEN_TO: u32 = 10;
 /// How long it may take to start listening to the hosts.
 const BEGIN: Duration = Duration::from_secs(5);
-/// Until a host that was away is asked again.
+/// The delay before retrying an unreachable host.
 const AGAIN: Duration = Duration::from_secs(1);
 
 type News = (Moment, Noticed);
@@ -153,7 +153,7 @@ struct Client {
 impl Client {
     async fn tries(self, clock: fn() -> Moment, tell: UnboundedSender<News>) {
         let knock = |answered| timeout(LIMIT, self.knock.knock(self.at, answered));
-        // Behind TLS no broker speaks first.
+        // On a TLS port the broker's greeting cannot be heard.
         let first = self.knock.knock(self.at, Answered::ByBroker);
         let hears_broker = timeout(BEGIN, first).await == Ok(true);
         let mut pace = interval(PACE);

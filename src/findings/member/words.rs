@@ -8,7 +8,7 @@ use crate::model::host::UnitState;
 use crate::model::inventory::{Access, ServiceNames};
 use crate::model::moment::Moment;
 use crate::model::name::ServiceName;
-use crate::model::node::{Door, Ground, NodeState, NodeView, Service, Silence};
+use crate::model::node::{NodeState, NodeView, Response, Service, Silence, StateRule};
 use crate::model::observation::FailureKind;
 use crate::model::start::StartFault;
 use crate::model::text::Shown;
@@ -30,7 +30,7 @@ pub(super) fn stopped(model: &Model, node: &NodeView<'_>, now: Moment) -> Findin
     let kind = node.known.door_fault.as_ref().map(|failure| failure.kind);
     let is_login = kind.is_some_and(FailureKind::is_of_login);
     // A wrong password affects every member: it is a single fault, and not one of theirs.
-    let finding = if is_login && matches!(node.ground, Ground::Serves | Ground::Undecided) {
+    let finding = if is_login && matches!(node.ground, StateRule::Serves | StateRule::Undecided) {
         finding.follows(Root::new("S1", model.subject()))
     } else {
         finding
@@ -154,16 +154,16 @@ fn starting(node: &NodeView<'_>) -> (Severity, String) {
 fn unknown(node: &NodeView<'_>, host: &str) -> (Severity, String) {
     let name = &node.name;
     let door = door(node, host);
-    if node.ground == Ground::Serves {
+    if node.ground == StateRule::Serves {
         let title = format!("{host} accepts clients, but {door}: what {name} does is not known");
         (Severity::Warning, title)
-    } else if node.ground == Ground::Shunned {
+    } else if node.ground == StateRule::Shunned {
         let title = format!("no load balancer reaches {name}, and {door}");
         (Severity::Critical, title)
-    } else if node.ground == Ground::NothingAnswers {
+    } else if node.ground == StateRule::NothingAnswers {
         let title = format!("no host answers this machine, including {host}");
         (Severity::Unknown, title)
-    } else if node.ground == Ground::Disputed {
+    } else if node.ground == StateRule::Disputed {
         let (up, down) = (&node.known.up, &node.known.down);
         let title = format!(
             "{} {} {name} running, {} {} not",
@@ -183,11 +183,11 @@ fn unknown(node: &NodeView<'_>, host: &str) -> (Severity, String) {
 fn door(node: &NodeView<'_>, host: &str) -> String {
     let kind = node.known.door_fault.as_ref().map(|failure| failure.kind);
     match (node.known.door, kind) {
-        (Door::Refused, _) => format!("nothing listens on the management port of {host}"),
-        (Door::Mute, _) => {
+        (Response::Refused, _) => format!("nothing listens on the management port of {host}"),
+        (Response::Mute, _) => {
             format!("the management API of {host} accepts connections but does not answer")
         }
-        (Door::Silent, _) => format!("the management port of {host} does not answer"),
+        (Response::Silent, _) => format!("the management port of {host} does not answer"),
         (_, Some(FailureKind::Tls)) => format!("TLS to the management API of {host} fails"),
         (_, Some(FailureKind::Unauthorized)) => {
             format!("the management API of {host} refuses the user or the password")
@@ -195,15 +195,15 @@ fn door(node: &NodeView<'_>, host: &str) -> String {
         (_, Some(FailureKind::Forbidden)) => {
             format!("the management API of {host} does not let this user see enough")
         }
-        (Door::Speaks, _) => format!("the management API of {host} gives no usable answer"),
-        (Door::OtherUsers, _) => {
+        (Response::Speaks, _) => format!("the management API of {host} gives no usable answer"),
+        (Response::OtherUsers, _) => {
             format!("the management API of {host} refuses a login that other members accept")
         }
         (_, Some(FailureKind::Secret)) => {
             format!("the management API of {host} cannot be asked without a password")
         }
-        (Door::Unknown, Some(_)) => format!("the management API of {host} cannot be asked"),
-        (Door::Unknown | Door::Open, _) => {
+        (Response::Unknown, Some(_)) => format!("the management API of {host} cannot be asked"),
+        (Response::Unknown | Response::Open, _) => {
             format!("the management API of {host} has not been asked recently")
         }
     }
@@ -389,10 +389,10 @@ fn of_unknown(node: &NodeView<'_>, host: &str) -> Vec<String> {
         _ if node.known.silence == Silence::Everything => {
             "this machine is cut off, or all hosts are down: it is not known which".to_owned()
         }
-        (Door::Refused, _) if node.known.by_host(Service::takes_clients) || !node.known.served_by.is_empty() => {
+        (Response::Refused, _) if node.known.by_host(Service::takes_clients) || !node.known.served_by.is_empty() => {
             "the plugin rabbitmq_management is off there, or listens on another port than `port` in your configuration".to_owned()
         }
-        (Door::Refused, _) => {
+        (Response::Refused, _) => {
             let usual = ServiceNames::default();
             let services = node.host.map_or(&usual, |host| &host.services);
             let status = services.tool("rabbitmqctl status");

@@ -5,7 +5,7 @@
 use super::{Finding, NodeView, Sight};
 use crate::model::Model;
 use crate::model::balancer::ServerStatus;
-use crate::model::node::{Door, NodeState};
+use crate::model::node::{NodeState, Response};
 use crate::model::path::port_of;
 use crate::model::text::Shown;
 use crate::model::words::and;
@@ -161,7 +161,7 @@ fn refused(
     let has_others = model.listeners.contains_key(&node.name);
     let passed = up.iter().filter(|sight| code(sight) == Some("L4OK"));
     let passed: BTreeSet<_> = passed.map(|sight| sight.on).collect();
-    let is_shut = node.draining.is_none() && node.known.door == Door::Refused;
+    let is_shut = node.draining.is_none() && node.known.door == Response::Refused;
     match (model.amqp_ports(&node.name), port_of(sight.server)) {
         (None, _) if has_others => format!("{} has no listener for AMQP", node.name),
         (Some(ports), Some(port)) if !ports.contains(&port) => format!(

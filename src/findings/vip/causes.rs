@@ -250,7 +250,7 @@ fn stays(model: &Model, vip: &VipView, own: &VrrpInstance, now: Moment) -> Optio
     })
 }
 
-/// It accepts no clients, and nobody shows who holds it.
+/// For a VIP that accepts no clients and whose holder is unknown.
 pub(super) fn of_shut(model: &Model) -> String {
     let hosts = and(model.inventory.vrrp_hosts().map(|host| &host.name));
     let mut services = model.inventory.vrrp_hosts().map(|host| &host.services);

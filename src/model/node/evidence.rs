@@ -30,7 +30,7 @@ const AMQP_PORTS: [u16; 2] = [5672, 5671];
 
 /// The state of a node's management API.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Door {
+pub enum Response {
     /// Not asked, or not recently.
     #[default]
     Unknown,
@@ -80,7 +80,7 @@ pub struct Evidence {
     pub down: Vec<String>,
     /// Members disagree, and not only because one was asked before a change and another after it.
     pub disputed: bool,
-    /// Whether every other declared member says of itself that it runs.
+    /// Whether every other declared member reports itself as running.
     pub others_run: bool,
     /// Whether the other members list it; `None` if none can be asked.
     pub listed: Option<bool>,
@@ -99,7 +99,7 @@ pub struct Evidence {
     /// Load balancers on which it is DOWN, if it is DOWN on all of them.
     pub shunned_by: Vec<String>,
     /// The state of its management API.
-    pub door: Door,
+    pub door: Response,
     /// How its management API fails.
     pub door_fault: Option<SourceFailure>,
     /// How long its API has been accepting connections without answering.
@@ -136,11 +136,11 @@ impl Evidence {
         lines.extend(self.host_lines());
         let fault = self.door_fault.as_ref();
         lines.extend(match self.door {
-            Door::OtherUsers => {
+            Response::OtherUsers => {
                 Some("its management API refuses a login that other members accept".to_owned())
             }
-            Door::Unknown | Door::Open => None,
-            Door::Refused | Door::Speaks | Door::Mute | Door::Silent => {
+            Response::Unknown | Response::Open => None,
+            Response::Refused | Response::Speaks | Response::Mute | Response::Silent => {
                 fault.map(ToString::to_string)
             }
         });
@@ -406,8 +406,8 @@ impl Model {
             .and_then(|status| status.mute_since)
             .map(|since| now.since(since));
         seen.door = match (status, failure.map(|failure| failure.kind)) {
-            (None, _) => Door::Unknown,
-            (Some(_), None) => Door::Open,
+            (None, _) => Response::Unknown,
+            (Some(_), None) => Response::Open,
             (Some(_), Some(kind)) => self.door_that(kind, now),
         };
         seen.silence = self.silence(name, now);
@@ -424,17 +424,17 @@ impl Model {
         }
     }
 
-    fn door_that(&self, kind: FailureKind, now: Moment) -> Door {
+    fn door_that(&self, kind: FailureKind, now: Moment) -> Response {
         match kind {
-            FailureKind::Refused => Door::Refused,
-            FailureKind::Mute => Door::Mute,
+            FailureKind::Refused => Response::Refused,
+            FailureKind::Mute => Response::Mute,
             // If no member accepts the login, the password is wrong.
-            FailureKind::Unauthorized if self.views(now).next().is_some() => Door::OtherUsers,
-            FailureKind::Timeout | FailureKind::Unreachable | FailureKind::Lost => Door::Silent,
+            FailureKind::Unauthorized if self.views(now).next().is_some() => Response::OtherUsers,
+            FailureKind::Timeout | FailureKind::Unreachable | FailureKind::Lost => Response::Silent,
             FailureKind::Forward
             | FailureKind::NotConfigured
             | FailureKind::Secret
-            | FailureKind::Local => Door::Unknown,
+            | FailureKind::Local => Response::Unknown,
             FailureKind::HeldUp
             | FailureKind::Unauthorized
             | FailureKind::Forbidden
@@ -444,7 +444,7 @@ impl Model {
             | FailureKind::TooLarge
             | FailureKind::HostKey
             | FailureKind::Login
-            | FailureKind::Tls => Door::Speaks,
+            | FailureKind::Tls => Response::Speaks,
         }
     }
 

@@ -2,13 +2,13 @@
 //! uses only the evidence; `findings` words the state.
 
 use super::NodeState;
-use super::evidence::{Door, Evidence, Silence};
+use super::evidence::{Evidence, Response, Silence};
 use super::service::Service;
 use crate::model::HUNG;
 
 /// The matching row of the table: the basis of the state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Ground {
+pub enum StateRule {
     /// Its own API reports that it runs.
     OwnWord,
     /// Its service keeps crashing and being restarted.
@@ -45,12 +45,12 @@ pub enum Ground {
 
 /// A row: its condition, and the resulting state.
 struct Rule {
-    ground: Ground,
+    ground: StateRule,
     state: NodeState,
     fits: fn(&Evidence) -> bool,
 }
 
-const fn row(ground: Ground, state: NodeState, fits: fn(&Evidence) -> bool) -> Rule {
+const fn row(ground: StateRule, state: NodeState, fits: fn(&Evidence) -> bool) -> Rule {
     Rule {
         ground,
         state,
@@ -60,76 +60,80 @@ const fn row(ground: Ground, state: NodeState, fits: fn(&Evidence) -> bool) -> R
 
 const RULES: [Rule; 20] = [
     // Between two crashes it may answer for a moment.
-    row(Ground::Restarts, NodeState::Restarting, |seen| {
+    row(StateRule::Restarts, NodeState::Restarting, |seen| {
         seen.by_host(Service::is_in_loop)
     }),
-    row(Ground::OwnWord, NodeState::Running, |seen| seen.own_runs),
-    row(Ground::Restarts, NodeState::Restarting, |seen| {
+    row(StateRule::OwnWord, NodeState::Running, |seen| seen.own_runs),
+    row(StateRule::Restarts, NodeState::Restarting, |seen| {
         seen.by_host(Service::restarts)
     }),
-    row(Ground::Boots, NodeState::Starting, |seen| {
+    row(StateRule::Boots, NodeState::Starting, |seen| {
         seen.by_host(Service::boots)
     }),
-    row(Ground::Mute, NodeState::Hung, |seen| {
+    row(StateRule::Mute, NodeState::Hung, |seen| {
         let for_long = seen.mute_for.is_some_and(|mute| mute >= HUNG);
         let is_mute = for_long || (seen.mute_for.is_some() && seen.is_denied());
         is_mute && !seen.by_host(Service::lacks_runtime)
     }),
-    row(Ground::Disputed, NodeState::Unknown, |seen| seen.disputed),
-    row(Ground::AppStopped, NodeState::AppStopped, |seen| {
-        let is_closed = seen.door == Door::Refused || seen.by_host(Service::takes_nobody);
+    row(StateRule::Disputed, NodeState::Unknown, |seen| {
+        seen.disputed
+    }),
+    row(StateRule::AppStopped, NodeState::AppStopped, |seen| {
+        let is_closed = seen.door == Response::Refused || seen.by_host(Service::takes_nobody);
         seen.is_denied() && seen.by_host(Service::has_runtime) && is_closed
     }),
-    row(Ground::NoRuntime, NodeState::Down, |seen| {
+    row(StateRule::NoRuntime, NodeState::Down, |seen| {
         seen.is_denied() && seen.by_host(Service::lacks_runtime)
     }),
-    row(Ground::SilentHost, NodeState::Unreachable, |seen| {
+    row(StateRule::SilentHost, NodeState::Unreachable, |seen| {
         seen.is_denied() && seen.silence == Silence::Host
     }),
     row(
-        Ground::PeersAlone,
+        StateRule::PeersAlone,
         NodeState::NotRunning,
         Evidence::is_denied,
     ),
     // A host that has just fallen silent may be dead before the others notice. One that was never
     // heard from here, but that others see and use, or have seen since, is only unreachable from
     // here.
-    row(Ground::SilentHost, NodeState::Unreachable, |seen| {
+    row(StateRule::SilentHost, NodeState::Unreachable, |seen| {
         let is_used = !seen.up.is_empty() && !seen.served_by.is_empty() && !seen.heard;
         seen.silence == Silence::Host && !is_used && !seen.vouched
     }),
-    row(Ground::Peers, NodeState::Running, |seen| {
+    row(StateRule::Peers, NodeState::Running, |seen| {
         !seen.up.is_empty()
     }),
-    row(Ground::OwnTool, NodeState::Running, |seen| seen.tool_runs),
-    row(Ground::OtherUsers, NodeState::Running, |seen| {
-        seen.door == Door::OtherUsers
+    row(StateRule::OwnTool, NodeState::Running, |seen| {
+        seen.tool_runs
     }),
-    row(Ground::NoRuntime, NodeState::Down, |seen| {
+    row(StateRule::OtherUsers, NodeState::Running, |seen| {
+        seen.door == Response::OtherUsers
+    }),
+    row(StateRule::NoRuntime, NodeState::Down, |seen| {
         // A load balancer notices some checks later.
         let is_late = seen.served_by.is_empty() || seen.by_host(Service::is_dead);
         seen.by_host(Service::lacks_runtime) && is_late
     }),
-    row(Ground::AppStopped, NodeState::AppStopped, |seen| {
-        let is_closed = seen.door == Door::Refused && seen.by_host(Service::takes_nobody);
+    row(StateRule::AppStopped, NodeState::AppStopped, |seen| {
+        let is_closed = seen.door == Response::Refused && seen.by_host(Service::takes_nobody);
         is_closed && seen.by_host(Service::has_runtime) && seen.served_by.is_empty()
     }),
-    row(Ground::Serves, NodeState::Unknown, |seen| {
+    row(StateRule::Serves, NodeState::Unknown, |seen| {
         !seen.served_by.is_empty() || seen.by_host(Service::takes_clients)
     }),
-    row(Ground::NothingAnswers, NodeState::Unknown, |seen| {
+    row(StateRule::NothingAnswers, NodeState::Unknown, |seen| {
         seen.silence == Silence::Everything
     }),
-    row(Ground::Shunned, NodeState::Unknown, |seen| {
+    row(StateRule::Shunned, NodeState::Unknown, |seen| {
         !seen.shunned_by.is_empty()
     }),
-    row(Ground::Undecided, NodeState::Unknown, |_| true),
+    row(StateRule::Undecided, NodeState::Unknown, |_| true),
 ];
 
 /// The first matching row.
-pub(super) fn judge(seen: &Evidence) -> (NodeState, Ground) {
+pub(super) fn judge(seen: &Evidence) -> (NodeState, StateRule) {
     let rule = RULES.iter().find(|rule| (rule.fits)(seen));
-    rule.map_or((NodeState::Unknown, Ground::Undecided), |rule| {
+    rule.map_or((NodeState::Unknown, StateRule::Undecided), |rule| {
         (rule.state, rule.ground)
     })
 }

@@ -85,8 +85,8 @@ impl Service {
         known && !self.has_runtime() && !works
     }
 
-    /// Whether systemd reports that it ended, no Erlang VM is registered, and nothing listens:
-    /// whoever still sees it running has not noticed yet.
+    /// Whether systemd reports that it ended, no Erlang VM is registered, and nothing listens. A
+    /// peer that still reports it as running is out of date.
     pub fn is_dead(&self) -> bool {
         let ended = matches!(self.unit, Some(UnitState::Inactive | UnitState::Failed));
         ended && self.runtime == Some(false) && self.takes_nobody()

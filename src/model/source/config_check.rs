@@ -145,7 +145,7 @@ mod tests {
         assert!(matches!(report.of(Front::Keepalived), Fit::Refused(_)));
     }
 
-    /// Of sixty files in use, few let keepalived end with 0.
+    /// keepalived exited with 0 for only a few of sixty real-world files.
     #[rstest]
     #[case("keepalived 5", Front::Keepalived, true)]
     #[case("keepalived 6", Front::Keepalived, true)]

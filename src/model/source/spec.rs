@@ -68,8 +68,8 @@ pub enum Demand {
     Plans,
     /// Only the runbooks that name it.
     Runbooks,
-    /// Only whoever looks at the pane, or at the details of the one thing, that shows it: it is
-    /// polled meanwhile.
+    /// Needed only by the pane or detail view that shows it, and polled only while that view is
+    /// open.
     Looking,
 }
 

@@ -18,7 +18,7 @@ pub(super) enum Claim {
 }
 
 /// A host with its instance, and the range of its possible priorities.
-struct Standing<'m> {
+struct Contender<'m> {
     host: &'m HostName,
     instance: &'m VrrpInstance,
     low: i32,
@@ -62,7 +62,7 @@ impl Model {
     }
 
     /// The result of comparing two priorities, each of which may only be known as a range.
-    fn rank(&self, own: &Standing<'_>, other: &Standing<'_>, now: Moment) -> Option<Claim> {
+    fn rank(&self, own: &Contender<'_>, other: &Contender<'_>, now: Moment) -> Option<Claim> {
         let better = other.host;
         if other.high <= own.high {
             return None;
@@ -94,9 +94,9 @@ impl Model {
         host: &'m HostName,
         address: IpAddr,
         now: Moment,
-    ) -> Option<Standing<'m>> {
+    ) -> Option<Contender<'m>> {
         let (low, high) = self.current_priorities(host, address, now)?;
-        Some(Standing {
+        Some(Contender {
             host,
             instance: self.instance(host, address, now)?,
             low,
@@ -135,8 +135,8 @@ impl Model {
     }
 }
 
-fn range(standing: &Standing<'_>) -> String {
-    let Standing { low, high, .. } = standing;
+fn range(standing: &Contender<'_>) -> String {
+    let Contender { low, high, .. } = standing;
     if low == high {
         low.to_string()
     } else {

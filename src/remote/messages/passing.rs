@@ -122,7 +122,7 @@ impl<'a> Way<'a> {
         }
     }
 
-    /// Moves up to `most` messages; returns whether there was none.
+    /// Moves up to `most` messages; returns `true` if there were none to take.
     async fn round(
         &mut self,
         connection: &Connection,

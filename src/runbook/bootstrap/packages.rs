@@ -51,7 +51,7 @@ pub(super) fn lacks(asked: Asked<'_>, manner: PackageManner) -> Result<Vec<Lack<
         .collect()
 }
 
-/// The packages that a host should have, and has not.
+/// The required packages that a host lacks.
 fn missing_on(asked: Asked<'_>, host: &HostEntry) -> Result<Vec<Package>, Answer> {
     let (model, now) = (asked.model, asked.now);
     let machine = Model::current(&model.machines, &host.name, SourceKind::Machine, now);
@@ -159,7 +159,7 @@ impl<'a> Lack<'a> {
     }
 }
 
-/// Whether every program is there or comes, and the brokers are of one series.
+/// Whether every program is or will be installed, and all brokers share a release series.
 pub(super) fn answer(lacks: &[Lack<'_>], brokers: &[Broker<'_>]) -> Answer {
     let series: BTreeSet<_> = brokers.iter().map(|it| it.release.series()).collect();
     if series.len() > 1 {

@@ -197,8 +197,8 @@ pub(crate) fn room(model: &Model, row: &QueueRow, more: u64) -> Answer {
     }
 }
 
-/// Whether `count` messages left the one queue, or came to the other. `had` is what both held
-/// before.
+/// Whether `count` messages left `from` or arrived in `to`. `had` holds the earlier message counts
+/// of both queues.
 pub(crate) fn moved(
     model: &Model,
     vhost: &VhostName,

@@ -1,7 +1,7 @@
 //! Owns what becomes of the sessions of a server that gets no new clients, if the operator gave a
 //! deadline: they are counted until they have ended or the time is over, and the rest is shut.
 
-use super::Told;
+use super::ServerCommand;
 use crate::action::Patience;
 use crate::invocation::haproxy::ShutSessions;
 use crate::runbook::prelude::*;
@@ -10,7 +10,7 @@ use crate::runbook::steps::TOLD_DEADLINE;
 
 /// Waits for the sessions of all these servers, and then shuts those that are left, but only of a
 /// server that still gets no new clients.
-pub(super) fn steps(all: &[Told<'_>], wanted: &Shown, shut_after: Patience) -> Vec<Step> {
+pub(super) fn steps(all: &[ServerCommand<'_>], wanted: &Shown, shut_after: Patience) -> Vec<Step> {
     let Some(first) = all.first() else {
         return Vec::new();
     };
@@ -20,7 +20,7 @@ pub(super) fn steps(all: &[Told<'_>], wanted: &Shown, shut_after: Patience) -> V
         .proved_by([Question::sessions_over(rows)])
         .going_on();
     let waits = !shut_after.span().is_zero();
-    let shut = |told: &Told<'_>| {
+    let shut = |told: &ServerCommand<'_>| {
         let (row, set) = (&told.row, &told.set);
         let on = &row.on;
         let change = Change::ShutSessions(ShutSessions {

@@ -139,8 +139,8 @@ fn matches(thing: &str, of: &str, names: impl Iterator<Item = impl ToString>) ->
     Hint::Effect(format!("{number}{of}: {}", some(names)))
 }
 
-/// Other policies of the same priority that match the same queues, until every answer is there: then
-/// the outlook has them.
+/// Other policies of the same priority that match the same queues. Once the form is complete, the
+/// outlook shows them instead.
 pub(super) fn of_priority(typing: Typing<'_>) -> Vec<Hint> {
     let rule = typed(typing);
     let has_definition = Definition::parse(typing.answers.text("definition")).is_ok();

@@ -149,7 +149,7 @@ fn unless_so(answer: Answer, instead: String) -> Answer {
     }
 }
 
-/// Whether clients have another load balancer meanwhile. Where the VIP is, its next host is asked.
+/// Whether clients have another load balancer meanwhile. For a VIP holder, checks its successor.
 fn spared(target: Target<'_>) -> Answer {
     let Target { model, now, .. } = target;
     let mut balancers = declared(target).filter(|(_, program)| *program == Front::Haproxy);
@@ -237,7 +237,7 @@ impl Machine<'_> {
         let runs = runs.map(|program| Question::front_runs(&heir.name, program));
         let before: Vec<Question> = runs.chain([self.target.others_unchanged()]).collect();
         let step = gives_up("vip", from, &heir.name).only_if(before);
-        // The member tells to whom the step belongs.
+        // Naming the member links this step to it.
         let runs = self.target.serves();
         Some(step.proved_by(self.without_vip()).and_until(runs))
     }

@@ -19,8 +19,8 @@ fn json(body: &str) -> ResponseTemplate {
     ResponseTemplate::new(200).set_body_raw(body.to_owned(), "application/json")
 }
 
-/// A slow list does not make other answers old, and hides nothing: everything else is asked again
-/// after it, also what the broker could not answer in time beside it.
+/// A slow list must not leave other answers stale or missing: all other sources are polled again
+/// afterwards, including those that timed out while it was being read.
 #[tokio::test]
 async fn sources_that_waited_for_a_long_list_are_asked_again() {
     let server = MockServer::start().await;

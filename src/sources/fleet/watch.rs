@@ -125,7 +125,7 @@ impl Watch {
         self.steer();
     }
 
-    /// Somebody looks at what only these sources know, and no longer at what others do.
+    /// Sets the on-demand sources that the screen needs, replacing the previous set.
     pub fn look_at(&mut self, kinds: &[SourceKind]) {
         self.shown = kinds.to_vec();
         self.steer();

@@ -59,7 +59,7 @@ impl OneThing for AllOf {
                 }
             }
             Holds::Definitions => {
-                // What was answered is not quoted.
+                // Keep the response body out of the error.
                 let parts = wire::whole(&answer).map_err(|failure| {
                     SourceFailure::new(failure.kind, "the definitions could not be parsed")
                 })?;

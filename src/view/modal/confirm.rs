@@ -114,7 +114,7 @@ fn ask(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, confirm: &Confirm) -> Op
         paint::left(buf, paint::line(area, 0), words);
     }
     for ((number, demand), at) in confirm.demands.iter().enumerate().zip(paint::lines(area)) {
-        let focused = Focused::from(number == confirm.at());
+        let focused = Focused::on(&number, &confirm.at());
         let x = field(buf, at, scene, demand, focused);
         if number == confirm.at() && waits.is_zero() {
             cursor = Some((x.min(area.right().saturating_sub(1)), at.y));

@@ -127,7 +127,7 @@ fn answers(scene: &Scene<'_>, form: &Form, room: usize) -> (Lines, Focus) {
                 focus.column = Some(MARGIN.saturating_add(LABELS).saturating_add(before));
             }
         }
-        let focused = Focused::from(number == at);
+        let focused = Focused::on(&number, &at);
         lines.extend(answer(scene, field, focused, columns));
         lines.extend(place(scene, field, columns).filter(|_| focused == Focused::Yes));
         if let Some(fault) = form.fault_of(field) {
@@ -139,7 +139,7 @@ fn answers(scene: &Scene<'_>, form: &Form, room: usize) -> (Lines, Focus) {
                 Hint::Fact(words) | Hint::Effect(words) if focused == Focused::Yes => {
                     lines.extend(below(scene, Role::Info, words, columns));
                 }
-                // Once every answer is there, the outlook says more.
+                // Once the form is complete, the outlook replaces this hint.
                 Hint::Effect(words) if form.outlook.is_empty() => {
                     lines.extend(below(scene, Role::Dim, words, columns));
                 }

@@ -177,7 +177,7 @@ fn offer_row(scene: &Scene<'_>, offer: &Offer, columns: u16) -> Vec<Span<'static
 }
 
 /// The details of the selected runbook, in full, because the list may cut them.
-fn told(menu: &ActionMenu, room: usize) -> Vec<(Role, String)> {
+fn loaded(menu: &ActionMenu, room: usize) -> Vec<(Role, String)> {
     let Some(offer) = menu.selected() else {
         return Vec::new();
     };

@@ -246,7 +246,7 @@ fn step_lines(
 }
 
 /// What a step has reported so far.
-fn told(step: &Step, record: &StepRecord) -> Vec<(Role, String)> {
+fn loaded(step: &Step, record: &StepRecord) -> Vec<(Role, String)> {
     let mut told = Vec::new();
     if let Some(command) = &record.command {
         told.push((Role::Info, format!("{}: {command}", step.host)));

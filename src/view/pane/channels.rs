@@ -1,7 +1,7 @@
 //! Owns the table of channels: what each one may hold, holds, and moves. They are only asked for
 //! while somebody looks.
 
-use super::super::list::{Listing, Told};
+use super::super::list::{Listing, Loaded};
 use super::super::modal::detail::Page;
 use super::super::scene::Scene;
 use super::super::table::Column;
@@ -82,8 +82,8 @@ impl Listing for Channels {
         Health::of(!row.is_stuck())
     }
 
-    fn told(app: &App) -> Told {
-        Told::by(&app.model.channels)
+    fn loaded(app: &App) -> Loaded {
+        Loaded::by(&app.model.channels)
     }
 
     fn text(row: &ChannelRow, text: &mut String) {

@@ -1,7 +1,7 @@
 //! Owns the table of connections: whose each one is, how it came to its broker, and whether it may
 //! publish. They are only asked for while somebody looks.
 
-use super::super::list::{Listing, Told};
+use super::super::list::{Listing, Loaded};
 use super::super::modal::detail::Page;
 use super::super::scene::Scene;
 use super::super::table::Column;
@@ -81,8 +81,8 @@ impl Listing for Connections {
         Health::of(row.route != Some(Route::Direct) && !row.is_blocked())
     }
 
-    fn told(app: &App) -> Told {
-        Told::by(&app.model.connections)
+    fn loaded(app: &App) -> Loaded {
+        Loaded::by(&app.model.connections)
     }
 
     fn text(row: &ConnectionRow, text: &mut String) {

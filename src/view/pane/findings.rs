@@ -2,7 +2,7 @@
 //! one.
 
 use super::super::glyphs::Glyph;
-use super::super::list::{self, Listing, Told};
+use super::super::list::{self, Listing, Loaded};
 use super::super::paint::{self, Focused};
 use super::super::scene::Scene;
 use super::super::table;
@@ -29,7 +29,7 @@ use std::time::Duration;
 
 /// A finding, and its position among those of the same rule about the same thing.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Found<'a> {
+pub(super) struct FindingRow<'a> {
     finding: &'a Finding,
     nth: usize,
 }
@@ -38,22 +38,22 @@ pub(super) struct Found<'a> {
 pub(super) struct Findings;
 
 impl Listing for Findings {
-    type Row<'a> = Found<'a>;
+    type Row<'a> = FindingRow<'a>;
 
     const ID: &'static str = "findings";
 
-    fn rows(app: &App, _at: Moment) -> Cow<'_, [Found<'_>]> {
+    fn rows(app: &App, _at: Moment) -> Cow<'_, [FindingRow<'_>]> {
         let mut seen: BTreeMap<(&str, &Subject), usize> = BTreeMap::new();
         let found = app.findings.iter().map(|finding| {
             let next = seen.entry((&finding.id, &finding.subject)).or_default();
             let nth = *next;
             *next += 1;
-            Found { finding, nth }
+            FindingRow { finding, nth }
         });
         found.collect()
     }
 
-    fn subject(row: &Found<'_>) -> Subject {
+    fn subject(row: &FindingRow<'_>) -> Subject {
         Subject::Finding {
             id: row.finding.id.clone(),
             about: Box::new(row.finding.subject.clone()),
@@ -61,13 +61,13 @@ impl Listing for Findings {
         }
     }
 
-    fn health(row: &Found<'_>) -> Health {
+    fn health(row: &FindingRow<'_>) -> Health {
         let finding = row.finding;
         let is_known = finding.expected || finding.accepted.is_some();
         Health::of(finding.severity == Severity::Info || is_known)
     }
 
-    fn text(row: &Found<'_>, text: &mut String) {
+    fn text(row: &FindingRow<'_>, text: &mut String) {
         let Finding {
             id, subject, title, ..
         } = row.finding;
@@ -77,11 +77,11 @@ impl Listing for Findings {
 
 /// Draws the list.
 pub fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
-    let focused = Focused::from(scene.app.list().id() == Findings::ID);
+    let focused = crate::view::table::focus::<Findings>(scene);
     let (shown, selected) = list::shown::<Findings>(scene);
     let mut title = vec![paint::title(scene, "Findings", focused)];
     if !shown.is_empty() {
-        let is_root = |found: &&Found<'_>| found.finding.consequence_of.is_none();
+        let is_root = |found: &&FindingRow<'_>| found.finding.consequence_of.is_none();
         let roots = shown.iter().filter(is_root).count();
         title.push(scene.span(Role::Dim, format!(" {roots}")));
     }
@@ -101,7 +101,7 @@ pub fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         .map(|(number, found)| {
             let is_selected = number == selected && focused == Focused::Yes;
             let lines = block(scene, found.finding, width, is_selected);
-            // What follows from it stands directly below.
+            // Its consequences follow without a gap.
             let gap = u16::from(!is_below(number + 1));
             Block { lines, gap }
         })
@@ -181,8 +181,8 @@ fn block(
     lines
 }
 
-/// What stands below the sentence: if it is selected, what clients feel, the evidence and the likeliest
-/// cause, else only that cause.
+/// The lines below the summary: client impact, evidence and likeliest cause if the finding is
+/// selected, otherwise only that cause.
 fn details(finding: &Finding, is_selected: bool) -> Vec<&String> {
     let (evidence, causes) = (&finding.evidence, &finding.causes);
     if let Some(reason) = &finding.accepted {
@@ -283,7 +283,7 @@ fn in_doubt(scene: &Scene<'_>) -> bool {
     let model = &scene.app.model;
     let at = scene.at;
     let has_nodes = model.inventory.nodes().next().is_some();
-    (has_nodes && Told::by(&model.queues) == Told::NotYet)
+    (has_nodes && Loaded::by(&model.queues) == Loaded::NotYet)
         || model
             .nodes(at)
             .iter()

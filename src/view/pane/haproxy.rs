@@ -4,7 +4,7 @@
 mod traffic;
 
 use super::super::glyphs::Glyph;
-use super::super::list::{self, Listing, Told};
+use super::super::list::{self, Listing, Loaded};
 use super::super::paint;
 use super::super::scene::Scene;
 use super::super::table::{first_shown, focus, mark};
@@ -93,13 +93,17 @@ impl Listing for Servers {
         row.health
     }
 
-    fn told(app: &App) -> Told {
+    fn loaded(app: &App) -> Loaded {
         let all = app.model.inventory.balancers();
-        let readings = all.map(|(host, _)| app.model.balancers.get(&host.name).map(Told::by));
-        let told: Vec<Told> = readings.map(|it| it.unwrap_or(Told::NotYet)).collect();
+        let readings = all.map(|(host, _)| app.model.balancers.get(&host.name).map(Loaded::by));
+        let told: Vec<Loaded> = readings.map(|it| it.unwrap_or(Loaded::NotYet)).collect();
         // Each load balancer says for itself why it does not answer.
-        let is_known = told.is_empty() || told.contains(&Told::Rows);
-        if is_known { Told::Rows } else { Told::NotYet }
+        let is_known = told.is_empty() || told.contains(&Loaded::Rows);
+        if is_known {
+            Loaded::Rows
+        } else {
+            Loaded::NotYet
+        }
     }
 
     fn text(row: &Branch, text: &mut String) {

@@ -1,14 +1,14 @@
 //! Owns the logs of all hosts as one list, the latest at its end. They are only read while somebody
 //! looks.
 
-use super::super::list::{Listing, Told};
+use super::super::list::{Listing, Loaded};
 use super::super::modal::detail::Page;
 use super::super::paint;
 use super::super::scene::Scene;
 use super::super::table::{self, Column};
 use super::super::theme::Role;
 use super::super::words;
-use super::{PaneSpec, say, titled, untold};
+use super::{PaneSpec, say, titled, unanswered};
 use crate::app::App;
 use crate::app::command::CommandSpec;
 use crate::app::focus::Pane;
@@ -79,14 +79,14 @@ impl Listing for Logs {
         Health::of(row.entry.level < Level::Warning)
     }
 
-    fn told(app: &App) -> Told {
+    fn loaded(app: &App) -> Loaded {
         let pages = &app.model.logs.pages;
         if pages.is_empty() {
-            Told::NotYet
+            Loaded::NotYet
         } else if pages.values().any(|page| page.last().is_some()) {
-            Told::Rows
+            Loaded::Rows
         } else {
-            Told::Failed("no host could be asked".to_owned())
+            Loaded::Failed("no host could be asked".to_owned())
         }
     }
 
@@ -131,7 +131,7 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         table::draw::<Logs>(buf, body, scene);
         return;
     }
-    let (role, words) = untold::<Logs>(scene).unwrap_or_else(|| {
+    let (role, words) = unanswered::<Logs>(scene).unwrap_or_else(|| {
         let words = if scene.app.model.logs.rows().is_empty() {
             "no entries".to_owned()
         } else {

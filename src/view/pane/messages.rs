@@ -1,7 +1,7 @@
-//! Owns the messages that somebody looked at: what each is, where it died, and its body. They are as old
-//! as the look, and went back to their queue after it.
+//! Owns the messages that `queue-look` fetched: what each is, where it was dead-lettered, and its
+//! body. This is a snapshot: the messages were requeued afterwards.
 
-use super::super::list::{Listing, Told};
+use super::super::list::{Listing, Loaded};
 use super::super::modal::detail::Page;
 use super::super::paint;
 use super::super::scene::Scene;
@@ -23,7 +23,7 @@ use ratatui::layout::Rect;
 use std::borrow::Cow;
 use std::time::Duration;
 
-/// The pane. It has no key of its own: a look leads to it.
+/// The pane. It has no key of its own: `queue-look` opens it.
 pub static PANE: PaneSpec = PaneSpec {
     pane: Pane {
         title: "Messages",
@@ -72,8 +72,8 @@ impl Listing for Messages {
         Health::of(row.deaths.is_empty())
     }
 
-    fn told(app: &App) -> Told {
-        if app.looked.is_some() { Told::Rows } else { Told::NotYet }
+    fn loaded(app: &App) -> Loaded {
+        if app.looked.is_some() { Loaded::Rows } else { Loaded::NotYet }
     }
 
     fn text(row: &Message, text: &mut String) {

@@ -32,7 +32,7 @@ pub(super) fn draw(
     rows: &[Branch],
     selected: usize,
 ) {
-    let focused = Focused::from(scene.app.list().id() == Path::ID);
+    let focused = crate::view::table::focus::<Path>(scene);
     let title = vec![paint::title(scene, "Path", focused)];
     let body = paint::section(buf, area, scene, title, focused);
     let first = first_shown(rows.len(), selected, usize::from(body.height));

@@ -1,13 +1,13 @@
 //! Owns the table of policies: where each applies, on how many queues it is in force, and its
 //! conflicts.
 
-use super::super::list::{Listing, Told};
+use super::super::list::{Listing, Loaded};
 use super::super::paint::{self, Focused};
 use super::super::scene::Scene;
 use super::super::table::{self, Column};
 use super::super::theme::Role;
 use super::super::words;
-use super::{PaneSpec, aged, say, titled, untold};
+use super::{PaneSpec, aged, say, titled, unanswered};
 use crate::app::App;
 use crate::app::command::CommandSpec;
 use crate::app::focus::Pane;
@@ -82,8 +82,8 @@ impl Listing for PolicyList {
         Health::of(row.standing.is_well())
     }
 
-    fn told(app: &App) -> Told {
-        Told::by(&app.model.policies)
+    fn loaded(app: &App) -> Loaded {
+        Loaded::by(&app.model.policies)
     }
 
     fn text(row: &PolicyUse, text: &mut String) {
@@ -173,7 +173,7 @@ fn empty(scene: &Scene<'_>) -> (Role, String) {
         let choice = &app.state_of(PolicyList::ID).choice;
         return (Role::Dim, table::none_left("policies", choice));
     }
-    if let Some(why) = untold::<PolicyList>(scene) {
+    if let Some(why) = unanswered::<PolicyList>(scene) {
         return why;
     }
     match app.model.all_queues(scene.now) {

@@ -3,7 +3,7 @@
 
 mod detail;
 
-use super::super::list::{Listing, Told};
+use super::super::list::{Listing, Loaded};
 use super::super::scene::Scene;
 use super::super::table::{self, Column};
 use super::super::theme::Role;
@@ -81,8 +81,8 @@ impl Listing for Queues {
         Health::of(trouble(row).is_none())
     }
 
-    fn told(app: &App) -> Told {
-        Told::by(&app.model.queues)
+    fn loaded(app: &App) -> Loaded {
+        Loaded::by(&app.model.queues)
     }
 
     fn text(row: &QueueRow, text: &mut String) {

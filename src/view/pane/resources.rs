@@ -1,7 +1,7 @@
 //! Owns the panes of everything that the console only lists: one for each row of the table of
 //! resources, with its columns. They have names and no keys.
 
-use super::super::list::{Listing, Told};
+use super::super::list::{Listing, Loaded};
 use super::super::modal::detail::Page;
 use super::super::scene::Scene;
 use super::super::table::{Align, Column, Width};
@@ -152,8 +152,8 @@ impl<const R: usize> Listing for Of<R> {
         Health::Well
     }
 
-    fn told(app: &App) -> Told {
-        reading::<R>(app).map_or(Told::NotYet, Told::by)
+    fn loaded(app: &App) -> Loaded {
+        reading::<R>(app).map_or(Loaded::NotYet, Loaded::by)
     }
 
     fn text(row: &ResourceRow, text: &mut String) {

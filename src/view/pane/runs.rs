@@ -2,14 +2,14 @@
 //! their journals. Below it are details of the selected one.
 
 use super::super::glyphs::Glyph;
-use super::super::list::{self, Listing, Told};
+use super::super::list::{self, Listing, Loaded};
 use super::super::paint;
 use super::super::scene::Scene;
 use super::super::table::{self, Column};
 use super::super::text;
 use super::super::theme::Role;
 use super::super::words::{self, Mark};
-use super::{PaneSpec, say, titled, untold};
+use super::{PaneSpec, say, titled, unanswered};
 use crate::app::App;
 use crate::app::command::CommandSpec;
 use crate::app::focus::Pane;
@@ -105,12 +105,12 @@ impl Listing for Runs {
         runs::health(row.run)
     }
 
-    fn told(app: &App) -> Told {
+    fn loaded(app: &App) -> Loaded {
         let runs = &app.runs;
         match &runs.fault {
-            Some(fault) => Told::Failed(format!("the journals cannot be read: {fault}")),
-            None if runs.is_read || !runs.is_empty() => Told::Rows,
-            None => Told::NotYet,
+            Some(fault) => Loaded::Failed(format!("the journals cannot be read: {fault}")),
+            None if runs.is_read || !runs.is_empty() => Loaded::Rows,
+            None => Loaded::NotYet,
         }
     }
 
@@ -126,7 +126,7 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         notes.push(scene.span(Role::Dim, format_older(runs.older)));
     }
     let body = titled::<Runs>(buf, area, scene, notes);
-    if let Some((role, words)) = untold::<Runs>(scene) {
+    if let Some((role, words)) = unanswered::<Runs>(scene) {
         say(buf, body, scene, role, &words);
         return;
     }
@@ -221,7 +221,7 @@ fn id(row: &RunRow<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
 }
 
 /// The details of the selected run, and what can be done with it.
-fn told(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, row: RunRow<'_>) {
+fn loaded(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, row: RunRow<'_>) {
     let room = usize::from(area.width.saturating_sub(4));
     let (role, words) = match row.run {
         Err(error) => (Role::Unknown, error.clone()),

@@ -5,7 +5,7 @@ use crate::blueprint::haproxy::{Check, Member, Page, Proxy};
 use crate::blueprint::{Edit, changes};
 use proptest::prelude::*;
 
-/// The article's, with lines of somebody else.
+/// The configuration from the article, plus lines that rmqtop did not write.
 const ARTICLE: &str = "\
 global
     stats socket /run/haproxy/admin.sock level admin

@@ -5,7 +5,7 @@ use crate::blueprint::keepalived::{Check, Instance};
 use crate::blueprint::{Edit, changes};
 use proptest::prelude::*;
 
-/// The article's, as it leaves the host, with lines of somebody else.
+/// The article's configuration as the host sends it, plus lines that rmqtop did not write.
 const ARTICLE: &str = "\
 global_defs {
     router_id

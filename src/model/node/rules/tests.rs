@@ -1,8 +1,8 @@
 //! Checks the table row by row: the evidence, and the resulting state and basis.
 
-use super::super::evidence::{Door, Evidence, Silence};
+use super::super::evidence::{Evidence, Response, Silence};
 use super::super::service::Service;
-use super::{Ground, NodeState, judge};
+use super::{NodeState, StateRule, judge};
 use crate::model::host::UnitState::{self, Activating, Active, Failed, Inactive};
 use rstest::rstest;
 use std::time::Duration;
@@ -32,19 +32,19 @@ impl Seen {
         self.up().denied()
     }
 
-    fn door(mut self, door: Door) -> Self {
+    fn door(mut self, door: Response) -> Self {
         self.0.door = door;
         self
     }
 
     fn mute(mut self, seconds: u64) -> Self {
         self.0.mute_for = Some(Duration::from_secs(seconds));
-        self.door(Door::Mute)
+        self.door(Response::Mute)
     }
 
     fn silent(mut self, silence: Silence) -> Self {
         self.0.silence = silence;
-        self.door(Door::Silent)
+        self.door(Response::Silent)
     }
 
     fn heard(mut self) -> Self {
@@ -108,83 +108,87 @@ fn nothing() -> Seen {
 }
 
 fn refused() -> Seen {
-    nothing().door(Door::Refused)
+    nothing().door(Response::Refused)
 }
 
 #[rstest]
-#[case::its_own_word_stands_above_others(nothing().own().denied(), NodeState::Running, Ground::OwnWord)]
+#[case::its_own_word_stands_above_others(nothing().own().denied(), NodeState::Running, StateRule::OwnWord)]
 #[case::an_answer_between_two_ends_of_a_loop(
-    nothing().own().host(Active, [true, true]).looped(), NodeState::Restarting, Ground::Restarts)]
+    nothing().own().host(Active, [true, true]).looped(), NodeState::Restarting, StateRule::Restarts)]
 #[case::restarted_once_and_well_since(
-    nothing().own().host(Active, [true, true]).restarted(1), NodeState::Running, Ground::OwnWord)]
+    nothing().own().host(Active, [true, true]).restarted(1), NodeState::Running, StateRule::OwnWord)]
 #[case::activating_after_an_end(
-    nothing().up().host(Activating, [true, false]).restarted(1), NodeState::Restarting, Ground::Restarts)]
+    nothing().up().host(Activating, [true, false]).restarted(1), NodeState::Restarting, StateRule::Restarts)]
 #[case::a_loop_of_one_that_is_not_listed(
-    refused().host(Activating, [false, false]).restarted(9), NodeState::Restarting, Ground::Restarts)]
-#[case::boots(refused().denied().host(Activating, [true, false]), NodeState::Starting, Ground::Boots)]
+    refused().host(Activating, [false, false]).restarted(9), NodeState::Restarting, StateRule::Restarts)]
+#[case::boots(refused().denied().host(Activating, [true, false]), NodeState::Starting, StateRule::Boots)]
 #[case::boots_and_nobody_can_be_asked(
-    refused().host(Activating, [true, false]), NodeState::Starting, Ground::Boots)]
+    refused().host(Activating, [true, false]), NodeState::Starting, StateRule::Boots)]
 #[case::a_container_does_not_tell_when_it_is_ready(
-    refused().denied().host(Active, [true, false]).contained(20), NodeState::Starting, Ground::Boots)]
+    refused().denied().host(Active, [true, false]).contained(20), NodeState::Starting, StateRule::Boots)]
 #[case::a_container_with_a_stopped_app(
     refused().denied().host(Active, [true, false]).contained(90),
-    NodeState::AppStopped, Ground::AppStopped)]
-#[case::mute_although_others_see_it(nothing().up().mute(10), NodeState::Hung, Ground::Mute)]
+    NodeState::AppStopped, StateRule::AppStopped)]
+#[case::mute_although_others_see_it(nothing().up().mute(10), NodeState::Hung, StateRule::Mute)]
 #[case::mute_with_its_process(
-    nothing().mute(10).host(Active, [true, true]), NodeState::Hung, Ground::Mute)]
+    nothing().mute(10).host(Active, [true, true]), NodeState::Hung, StateRule::Mute)]
 #[case::something_else_is_mute_there(
-    nothing().denied().mute(10).host(Inactive, [false, false]), NodeState::Down, Ground::NoRuntime)]
-#[case::slow_for_a_moment(nothing().up().mute(4), NodeState::Running, Ground::Peers)]
-#[case::mute_at_one_look_and_denied(nothing().denied().mute(4), NodeState::Hung, Ground::Mute)]
-#[case::its_peers_disagree(nothing().disputed(), NodeState::Unknown, Ground::Disputed)]
+    nothing().denied().mute(10).host(Inactive, [false, false]), NodeState::Down, StateRule::NoRuntime)]
+#[case::slow_for_a_moment(nothing().up().mute(4), NodeState::Running, StateRule::Peers)]
+#[case::mute_at_one_look_and_denied(nothing().denied().mute(4), NodeState::Hung, StateRule::Mute)]
+#[case::its_peers_disagree(nothing().disputed(), NodeState::Unknown, StateRule::Disputed)]
 #[case::app_stopped(
-    refused().denied().host(Active, [true, false]), NodeState::AppStopped, Ground::AppStopped)]
+    refused().denied().host(Active, [true, false]), NodeState::AppStopped, StateRule::AppStopped)]
 #[case::app_stopped_behind_a_filtered_port(
-    nothing().denied().door(Door::Silent).host(Active, [true, false]),
-    NodeState::AppStopped, Ground::AppStopped)]
+    nothing().denied().door(Response::Silent).host(Active, [true, false]),
+    NodeState::AppStopped, StateRule::AppStopped)]
 #[case::denied_but_it_speaks(
-    nothing().denied().door(Door::Speaks).host(Active, [true, true]),
-    NodeState::NotRunning, Ground::PeersAlone)]
-#[case::stopped(refused().denied().host(Inactive, [false, false]), NodeState::Down, Ground::NoRuntime)]
-#[case::failed(refused().denied().host(Failed, [false, false]), NodeState::Down, Ground::NoRuntime)]
+    nothing().denied().door(Response::Speaks).host(Active, [true, true]),
+    NodeState::NotRunning, StateRule::PeersAlone)]
+#[case::stopped(refused().denied().host(Inactive, [false, false]), NodeState::Down, StateRule::NoRuntime)]
+#[case::failed(refused().denied().host(Failed, [false, false]), NodeState::Down, StateRule::NoRuntime)]
 #[case::only_the_way_from_here(
-    nothing().vouched().silent(Silence::Host).heard(), NodeState::Running, Ground::Peers)]
-#[case::dead_host(nothing().denied().silent(Silence::Host), NodeState::Unreachable, Ground::SilentHost)]
-#[case::no_ssh(refused().denied(), NodeState::NotRunning, Ground::PeersAlone)]
+    nothing().vouched().silent(Silence::Host).heard(), NodeState::Running, StateRule::Peers)]
+#[case::dead_host(nothing().denied().silent(Silence::Host), NodeState::Unreachable, StateRule::SilentHost)]
+#[case::no_ssh(refused().denied(), NodeState::NotRunning, StateRule::PeersAlone)]
 #[case::no_ssh_and_a_check_that_still_passed(
-    refused().denied().served(), NodeState::NotRunning, Ground::PeersAlone)]
+    refused().denied().served(), NodeState::NotRunning, StateRule::PeersAlone)]
 #[case::gone_silent_before_others_noticed(
-    nothing().up().silent(Silence::Host).served().heard(), NodeState::Unreachable, Ground::SilentHost)]
+    nothing().up().silent(Silence::Host).served().heard(), NodeState::Unreachable, StateRule::SilentHost)]
 #[case::cut_off_from_here_only(
-    nothing().up().silent(Silence::Host).served(), NodeState::Running, Ground::Peers)]
-#[case::its_plugin_is_off(refused().up(), NodeState::Running, Ground::Peers)]
-#[case::the_tool_knows(refused().tool(), NodeState::Running, Ground::OwnTool)]
-#[case::the_tool_may_be_older_than_a_peer(refused().tool().denied(), NodeState::NotRunning, Ground::PeersAlone)]
+    nothing().up().silent(Silence::Host).served(), NodeState::Running, StateRule::Peers)]
+#[case::its_plugin_is_off(refused().up(), NodeState::Running, StateRule::Peers)]
+#[case::the_tool_knows(refused().tool(), NodeState::Running, StateRule::OwnTool)]
+#[case::the_tool_may_be_older_than_a_peer(refused().tool().denied(), NodeState::NotRunning, StateRule::PeersAlone)]
 #[case::it_has_users_of_its_own(
-    nothing().door(Door::OtherUsers), NodeState::Running, Ground::OtherUsers)]
+    nothing().door(Response::OtherUsers), NodeState::Running, StateRule::OtherUsers)]
 #[case::stopped_and_nobody_can_be_asked(
-    refused().shunned().host(Inactive, [false, false]), NodeState::Down, Ground::NoRuntime)]
+    refused().shunned().host(Inactive, [false, false]), NodeState::Down, StateRule::NoRuntime)]
 #[case::stopped_just_now_and_a_check_that_passed_before(
-    refused().served().host(Inactive, [false, false]), NodeState::Down, Ground::NoRuntime)]
+    refused().served().host(Inactive, [false, false]), NodeState::Down, StateRule::NoRuntime)]
 #[case::epmd_forgot_it_and_clients_are_served(
-    refused().served().host(Active, [false, true]), NodeState::Unknown, Ground::Serves)]
+    refused().served().host(Active, [false, true]), NodeState::Unknown, StateRule::Serves)]
 #[case::app_stopped_and_nobody_can_be_asked(
-    refused().shunned().host(Active, [true, false]), NodeState::AppStopped, Ground::AppStopped)]
+    refused().shunned().host(Active, [true, false]), NodeState::AppStopped, StateRule::AppStopped)]
 #[case::plugin_off_everywhere(
-    refused().served().host(Active, [true, true]), NodeState::Unknown, Ground::Serves)]
+    refused().served().host(Active, [true, true]), NodeState::Unknown, StateRule::Serves)]
 #[case::plugin_off_everywhere_without_balancers(
-    refused().host(Active, [true, true]), NodeState::Unknown, Ground::Serves)]
-#[case::plugin_off_everywhere_without_ssh(refused().served(), NodeState::Unknown, Ground::Serves)]
-#[case::no_load_balancer_reaches_it(refused().shunned(), NodeState::Unknown, Ground::Shunned)]
-#[case::a_port_that_is_refused_says_nothing_more(refused(), NodeState::Unknown, Ground::Undecided)]
-#[case::tls_fails(nothing().door(Door::Speaks), NodeState::Unknown, Ground::Undecided)]
+    refused().host(Active, [true, true]), NodeState::Unknown, StateRule::Serves)]
+#[case::plugin_off_everywhere_without_ssh(refused().served(), NodeState::Unknown, StateRule::Serves)]
+#[case::no_load_balancer_reaches_it(refused().shunned(), NodeState::Unknown, StateRule::Shunned)]
+#[case::a_port_that_is_refused_says_nothing_more(
+    refused(),
+    NodeState::Unknown,
+    StateRule::Undecided
+)]
+#[case::tls_fails(nothing().door(Response::Speaks), NodeState::Unknown, StateRule::Undecided)]
 #[case::nothing_answers_from_here(
-    nothing().silent(Silence::Everything), NodeState::Unknown, Ground::NothingAnswers)]
-#[case::nothing_is_known(nothing(), NodeState::Unknown, Ground::Undecided)]
+    nothing().silent(Silence::Everything), NodeState::Unknown, StateRule::NothingAnswers)]
+#[case::nothing_is_known(nothing(), NodeState::Unknown, StateRule::Undecided)]
 fn the_first_matching_row_decides(
     #[case] seen: Seen,
     #[case] state: NodeState,
-    #[case] ground: Ground,
+    #[case] ground: StateRule,
 ) {
     assert_eq!(judge(&seen.0), (state, ground));
 }

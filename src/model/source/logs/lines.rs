@@ -251,7 +251,7 @@ struct JournalEntry {
     about: Option<String>,
 }
 
-/// A message; if it is no text, its bytes.
+/// A message: text, or raw bytes if it is not valid text.
 #[derive(Debug, Default, Deserialize)]
 #[serde(untagged)]
 enum Message {

@@ -12,7 +12,7 @@ use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::UnixListener;
 
-/// Nothing on this machine is there.
+/// An address that does not belong to this machine.
 const URL: &str = "http://192.0.2.1:8100/stats";
 
 async fn get(tunnel: Tunnel) -> Result<Answer, SourceFailure> {

@@ -185,7 +185,7 @@ mod tests {
         }
     }
 
-    /// What is asked where there are very many.
+    /// The form of the list that is requested when there are very many connections.
     #[test]
     fn without_statistics_the_name_gives_both_ends() {
         let body = r#"[{"name":"10.0.0.1:41000 -> 10.0.0.2:5672","user":"shop","node":"rabbit@a"},

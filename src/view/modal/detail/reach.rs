@@ -2,7 +2,7 @@
 //! a line for each direction, a column for the name and for each port.
 
 use super::Page;
-use crate::model::host::{Door, Found, Met, NameReport};
+use crate::model::host::{Found, Met, NameReport, PortKind};
 use crate::model::inventory::HostEntry;
 use crate::model::name::{HostName, NodeName};
 use crate::model::observation::SourceKind;
@@ -39,7 +39,7 @@ impl Page<'_> {
             );
             return self.say(Role::Unknown, &why);
         }
-        let titles = std::iter::once("name").chain(Door::iter().map(Door::word));
+        let titles = std::iter::once("name").chain(PortKind::iter().map(PortKind::word));
         let titles = titles.map(|word| cell(self.scene.span(Role::Dim, word)));
         let lead = self.scene.span(Role::Dim, format!("{:1$}", "", NAME + 7));
         let line = std::iter::once(lead).chain(titles).collect();
@@ -67,7 +67,7 @@ impl Page<'_> {
     ) -> Vec<Span<'static>> {
         let scene = &self.scene;
         let Some(report) = report else {
-            let unknown = Door::iter().map(|_| cell(scene.figure(None)));
+            let unknown = PortKind::iter().map(|_| cell(scene.figure(None)));
             return std::iter::once(cell(scene.figure(None)))
                 .chain(unknown)
                 .collect();
@@ -77,7 +77,7 @@ impl Page<'_> {
             Found::Elsewhere(_) => scene.span(Role::Warn, "other IP"),
             Found::Nowhere => scene.span(Role::Crit, "not found"),
         };
-        let port = |door: Door| {
+        let port = |door: PortKind| {
             let tried = report.ports_of(node).find(|tried| tried.door == door);
             cell(match tried.map(|tried| (tried.met, tried.port)) {
                 None => scene.figure(None),
@@ -88,7 +88,7 @@ impl Page<'_> {
             })
         };
         std::iter::once(cell(name))
-            .chain(Door::iter().map(port))
+            .chain(PortKind::iter().map(port))
             .collect()
     }
 

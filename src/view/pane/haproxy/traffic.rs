@@ -9,7 +9,7 @@ use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;
-use crate::view::list::{Listing, Told};
+use crate::view::list::{Listing, Loaded};
 use crate::view::paint;
 use crate::view::scene::Scene;
 use crate::view::table::{self, Column};
@@ -137,9 +137,9 @@ impl Listing for Traffic {
         Health::of(row.takes_clients && row.queued.is_none_or(|queued| queued == 0))
     }
 
-    fn told(app: &App) -> Told {
-        let mut all = app.model.balancers.values().map(Told::by);
-        all.clone().find(|it| *it == Told::Rows).or_else(|| all.next()).unwrap_or(Told::NotYet)
+    fn loaded(app: &App) -> Loaded {
+        let mut all = app.model.balancers.values().map(Loaded::by);
+        all.clone().find(|it| *it == Loaded::Rows).or_else(|| all.next()).unwrap_or(Loaded::NotYet)
     }
 
     fn text(row: &Row<'_>, text: &mut String) {
@@ -148,7 +148,7 @@ impl Listing for Traffic {
 }
 
 pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
-    if area.height < 3 || Traffic::told(scene.app) != Told::Rows {
+    if area.height < 3 || Traffic::loaded(scene.app) != Loaded::Rows {
         return;
     }
     let focus = table::focus::<Traffic>(scene);

@@ -1,5 +1,5 @@
-//! Owns the charts of the last minutes: message rates, and what lies in the queues. Gaps are times
-//! without an answer.
+//! Owns the charts of the last few minutes: message rates and queue depth. Gaps are periods without
+//! an answer.
 
 use super::super::super::glyphs::Charset;
 use super::super::super::paint::{self, Focused};

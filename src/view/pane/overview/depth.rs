@@ -1,7 +1,7 @@
 //! Owns the deepest queues of the Overview, and those that grow fastest.
 
 use super::super::super::glyphs::Glyph;
-use super::super::super::list::Told;
+use super::super::super::list::Loaded;
 use super::super::super::paint::{self, Focused};
 use super::super::super::scene::Scene;
 use super::super::super::text;
@@ -50,7 +50,7 @@ fn ranking(
         let model = &scene.app.model;
         let is_known = model.all_queues(scene.at).is_ok();
         let words = match (is_known, scene.app.changes.depth.is_counted) {
-            _ if Told::by(&model.queues) == Told::NotYet => unasked(scene),
+            _ if Loaded::by(&model.queues) == Loaded::NotYet => unasked(scene),
             (true, true) => none.to_owned(),
             (true, false) => "very many: sort by READY to count them".to_owned(),
             (false, _) => "not all queues are known".to_owned(),

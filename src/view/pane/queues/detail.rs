@@ -1,5 +1,5 @@
-//! Owns what `enter` shows for a queue: its row in the list, and what is only asked about this one
-//! queue while it is looked at.
+//! Owns what `enter` shows for a queue: its row in the list, and the details that are polled only
+//! while this view is open.
 
 use super::super::super::modal::detail::Page;
 use super::super::super::theme::Role;
