@@ -12,6 +12,7 @@ mod user;
 use super::contained;
 use super::prelude::*;
 use crate::action::PackageManner;
+use crate::model::source::machine::CLOCK_SLACK;
 use broker::Broker;
 
 pub(super) static BOOTSTRAP: RunbookSpec = RunbookSpec {
@@ -84,6 +85,7 @@ pub(super) fn plan(asked: Asked<'_>, manner: PackageManner) -> Result<Plan, Refu
         .collect();
     checks.found(&BLANK, broker::blank(&new, first));
     checks.found(&PORTS, broker::met(asked, &brokers));
+    checks.found(&CLOCKS, clocks(asked));
     checks.verdict()?;
 
     let mut steps: Vec<Step> = lacks.iter().map(packages::Lack::step).collect();
@@ -108,4 +110,24 @@ pub(super) fn plan(asked: Asked<'_>, manner: PackageManner) -> Result<Plan, Refu
     }
     fronts::add(asked, &all, &mut checks, &mut steps, &mut effects)?;
     checks.plan(asked, effects, steps)
+}
+
+/// Compares the hosts with each other: the clock of this machine may be the wrong one.
+fn clocks(asked: Asked<'_>) -> Answer {
+    let mut clocks = Vec::new();
+    for host in asked.model.inventory.hosts.iter().map(|host| &host.name) {
+        match asked.model.clock_ahead(host, asked.now) {
+            Some(ahead) => clocks.push((ahead, host)),
+            None => return unknown(format!("the clock of {host} could not be read")),
+        }
+    }
+    match (clocks.iter().min(), clocks.iter().max()) {
+        (Some((least, late)), Some((most, early))) if most.abs_diff(*least) > CLOCK_SLACK => {
+            no(format!(
+                "{early} is {} s ahead of {late}: logs and rates will not line up; set up NTP",
+                most - least
+            ))
+        }
+        _ => yes(format!("they differ by at most {CLOCK_SLACK} s")),
+    }
 }

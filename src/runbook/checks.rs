@@ -196,6 +196,7 @@ checks! {
     FLAGS_ENABLED "P76" Warns "every stable feature flag is enabled" => by_runbook;
     KEPT_BY_UPGRADE "P77" Warns "the newer release still has what is in use" => by_runbook;
     SIDES_MEET "P74" Forbids "the sides of the partition reach each other again" => by_runbook;
+    CLOCKS "P85" Warns "the clocks of the hosts agree" => by_runbook;
     LIMIT_SAFE "P68" Forbids "the new limit ends the alarm and leaves a reserve" => by_runbook;
 }
 

@@ -319,7 +319,7 @@ impl Servers {
         let used = (!names.is_empty()).then(|| {
             format!(
                 "HAProxy on {} no longer sends clients to {node}: its server stays in MAINT until it \
-                has joined again",
+                has joined again or HAProxy reloads; lb-deploy disables it in haproxy.cfg too",
                 and(names)
             )
         });

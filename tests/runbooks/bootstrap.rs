@@ -13,7 +13,7 @@ use rmqtop::model::shutdown::NodeFiles;
 use rmqtop::model::source::packages::{Manager, Package, PackageReport};
 use rmqtop::model::text::Shown;
 use rmqtop::runbook;
-use rmqtop::runbook::plan::{Plan, Refusal};
+use rmqtop::runbook::plan::{Plan, Refusal, Verdict};
 use rstest::rstest;
 use std::time::Duration;
 
@@ -149,4 +149,19 @@ fn new_queues_have_copies_as_the_release_allows(
             assert!(plan.blast_radius.iter().any(|line| line.starts_with(why)));
         }
     }
+}
+
+#[rstest]
+#[case::ours_is_wrong([600, 601, 600], Verdict::Passed)]
+#[case::one_is_ahead([0, 90, 0], Verdict::Warning)]
+fn the_clocks_of_the_hosts_are_compared(#[case] ahead: [u64; 3], #[case] verdict: Verdict) {
+    let mut model = blank("4.3.6");
+    for (reading, ahead) in model.machines.values_mut().zip(ahead) {
+        let mut report = reading.last().unwrap().clone();
+        report.clock = Some(Moment::ORIGIN.later(Duration::from_secs(ahead)).wall);
+        reading.succeed(report, Moment::ORIGIN);
+    }
+    let plan = plan(&model, PackageManner::Present).unwrap();
+    let check = plan.preflight.iter().find(|check| check.id == "P85");
+    assert_eq!(check.unwrap().verdict, verdict);
 }
