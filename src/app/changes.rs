@@ -355,6 +355,7 @@ impl Changes {
         let entries = self.entries.iter().filter(|entry| entry.at <= at);
         let states = self.states.iter().filter(|(_, since)| **since <= at);
         Self {
+            explained: self.explained,
             last: Differences::default(),
             entries: entries.cloned().collect(),
             count: self.count,

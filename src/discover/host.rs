@@ -16,7 +16,7 @@ use crate::remote::outcome::{Output, RemoteError};
 use crate::remote::{Observe, ssh};
 use crate::sources::keepalived::Keepalived;
 use crate::sources::names;
-use crate::sources::{Reach, status};
+use crate::sources::{HostAccess, status};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -169,7 +169,7 @@ impl HostFacts {
         let Ok(host) = HostName::parse(&self.who.name) else {
             return;
         };
-        let reach = Reach {
+        let reach = HostAccess {
             host,
             link: Some(Arc::clone(link)),
         };

@@ -28,7 +28,7 @@ const KNOWN_AS: usize = 26;
 pub fn actions(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, menu: &ActionMenu) -> Drawn {
     let columns = width(body, 104);
     let room = usize::from(columns.saturating_sub(6));
-    let told = told(menu, room);
+    let told = description(menu, room);
     let bottom = u16::try_from(told.len()).unwrap_or(1).max(1) + 2;
     let rows = menu.rows();
     // As high as the complete menu, so that typing does not move it.
@@ -177,7 +177,7 @@ fn offer_row(scene: &Scene<'_>, offer: &Offer, columns: u16) -> Vec<Span<'static
 }
 
 /// The details of the selected runbook, in full, because the list may cut them.
-fn loaded(menu: &ActionMenu, room: usize) -> Vec<(Role, String)> {
+fn description(menu: &ActionMenu, room: usize) -> Vec<(Role, String)> {
     let Some(offer) = menu.selected() else {
         return Vec::new();
     };

@@ -237,7 +237,7 @@ fn step_lines(
         first.push(scene.span(role, words));
     }
     let mut lines = vec![first];
-    for (role, words) in told(step, record) {
+    for (role, words) in description(step, record) {
         for line in text::wrap(&words, room.saturating_sub(5)) {
             lines.push(vec![Span::raw("     "), scene.span_raw(role, line)]);
         }
@@ -246,7 +246,7 @@ fn step_lines(
 }
 
 /// What a step has reported so far.
-fn loaded(step: &Step, record: &StepRecord) -> Vec<(Role, String)> {
+fn description(step: &Step, record: &StepRecord) -> Vec<(Role, String)> {
     let mut told = Vec::new();
     if let Some(command) = &record.command {
         told.push((Role::Info, format!("{}: {command}", step.host)));

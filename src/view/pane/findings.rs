@@ -77,7 +77,7 @@ impl Listing for Findings {
 
 /// Draws the list.
 pub fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
-    let focused = crate::view::table::focus::<Findings>(scene);
+    let focused = table::focus::<Findings>(scene);
     let (shown, selected) = list::shown::<Findings>(scene);
     let mut title = vec![paint::title(scene, "Findings", focused)];
     if !shown.is_empty() {

@@ -7,7 +7,7 @@ pub(super) mod tree;
 
 use super::super::glyphs::Glyph;
 use super::super::list::Listing;
-use super::super::paint::{self, Focused};
+use super::super::paint;
 use super::super::scene::Scene;
 use super::super::table::first_shown;
 use super::super::text;

@@ -144,7 +144,7 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     paint::rule(buf, lower, scene, Role::Faint);
     let (rows, selected) = list::shown::<Runs>(scene);
     if let Some(row) = rows.get(selected) {
-        told(buf, paint::below(lower, 1), scene, *row);
+        summary(buf, paint::below(lower, 1), scene, *row);
     }
 }
 
@@ -221,7 +221,7 @@ fn id(row: &RunRow<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
 }
 
 /// The details of the selected run, and what can be done with it.
-fn loaded(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, row: RunRow<'_>) {
+fn summary(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, row: RunRow<'_>) {
     let room = usize::from(area.width.saturating_sub(4));
     let (role, words) = match row.run {
         Err(error) => (Role::Unknown, error.clone()),
