@@ -65,7 +65,12 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         return Vec::new();
     };
     let mut groups: BTreeMap<(Trouble, Vec<&NodeName>), Vec<&QueueRow>> = BTreeMap::new();
-    for row in &page.rows {
+    let suspects = if model.queues_are_well {
+        &[]
+    } else {
+        page.rows.as_slice()
+    };
+    for row in suspects {
         if let Some(trouble) = trouble(row) {
             groups.entry((trouble, absent(row))).or_default().push(row);
         }

@@ -161,6 +161,8 @@ pub struct Readings {
     pub alarm_check: Reading<Vec<Alarm>>,
     /// The queues.
     pub queues: Reading<QueuePage>,
+    /// Whether no listed queue is in trouble. Findings are made many times for each list.
+    pub queues_are_well: bool,
     /// Queues whose last consumer left while rmqtop was watching.
     pub deserted: DesertedQueues,
     /// Whether there are too many queues for their list to say how many messages each has.

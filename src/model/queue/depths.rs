@@ -2,7 +2,7 @@
 //! broker seconds. Those of a sweep stay in the list until the next sweep; those of the queues on screen
 //! are newer, and are kept apart so that the order of the rows stands still.
 
-use super::deserted;
+use super::{deserted, trouble};
 use crate::model::broker::{QueueFigures, QueuePage, QueueRow};
 use crate::model::freshness_limit;
 use crate::model::moment::Moment;
@@ -40,6 +40,7 @@ impl Readings {
             if let Some(before) = self.queues.last() {
                 deserted::note(&mut self.deserted, before, page, seen.at);
             }
+            self.queues_are_well = page.rows.iter().all(|row| trouble(row).is_none());
             self.counts_apart = page.exist.max(page.total) > Some(FEW) && !page.is_counted();
             if let Some(before) = self.queues.last().filter(|_| self.counts_apart) {
                 page.count_like(before, QueueRow::count_like);
