@@ -370,6 +370,14 @@ impl App {
     /// When the screen must be drawn again even if nothing happens: at the next second of the
     /// clock, or when a confirmation starts to accept keys.
     pub fn wake_after(&self, now: Moment) -> Duration {
+        let stands_still = !self.is_in_past()
+            && self.modals.is_empty()
+            && self.notice(now).is_none()
+            && self.under_way().is_none();
+        if let Some(since) = self.frozen.filter(|_| stands_still) {
+            // A paused screen counts only minutes.
+            return Duration::from_secs(60 - now.since(since).as_secs() % 60);
+        }
         let nanos = u64::try_from(now.wall.subsec_nanosecond()).unwrap_or(0);
         let second = Duration::from_secs(1).saturating_sub(Duration::from_nanos(nanos));
         match self.modals.last() {

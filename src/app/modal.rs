@@ -123,6 +123,7 @@ impl App {
             Modal::Help(_) | Modal::Detail(..) | Modal::Run(..) | Modal::Refused(..)
         );
         match (command, top) {
+            (Command::Plan, Modal::Form(_) | Modal::Actions(_)) if press.typed.is_none() => {}
             _ if !is_read => return None,
             // What is typed after a confirmation must not hide or freeze the run.
             (Command::Pane(_) | Command::Pause | Command::PollNow, Modal::Run(..))
@@ -133,6 +134,7 @@ impl App {
             (Command::Pane(_), _) => self.close_all(),
             (
                 Command::Palette
+                | Command::Plan
                 | Command::Help
                 | Command::Save
                 | Command::Pause

@@ -197,7 +197,7 @@ where
                     watching = count > 0;
                     ((count > 0).then_some(Msg::Observed(seen)), Urgency::Soon)
                 }
-                () = &mut timer => (Some(Msg::Ticked), Urgency::Now),
+                () = &mut timer => (Some(Msg::Ticked), Urgency::Soon),
             };
             if !is_intact() {
                 bail!("a part of the program failed; the terminal was given back");

@@ -173,8 +173,10 @@ fn session(scene: &Scene<'_>) -> Vec<Vec<Span<'static>>> {
         let words = if scene.app.is_in_past() {
             let then = since.wall.to_zoned(scene.app.setup.zone.clone());
             format!(" {age} AGO · {} ", then.strftime("%H:%M:%S"))
+        } else if scene.now.since(since).as_secs() < 60 {
+            " PAUSED <1m ".to_owned()
         } else {
-            format!(" PAUSED {age} ")
+            format!(" PAUSED {} ", format::short_age(scene.now.since(since)))
         };
         parts.push(vec![Span::styled(words, style)]);
     }
@@ -287,6 +289,8 @@ fn clock(scene: &Scene<'_>) -> Vec<Span<'static>> {
     let age = youngest.map(|at| scene.now.since(at));
     let (role, words) = match age {
         None => (Role::Unknown, "no data".to_owned()),
+        // The sign of the pause says how old everything is.
+        Some(_) if scene.app.frozen.is_some() => (Role::Dim, "   ".to_owned()),
         Some(age) if age.as_secs() > 15 => {
             (Role::Warn, format!("data {} old", format::short_age(age)))
         }

@@ -397,6 +397,10 @@ fn a_pause_freezes_the_screen_and_its_time() {
     stage.update(Msg::Ticked);
     let after = stage.text(120, 40);
     assert!(after.contains("PAUSED 1m"), "{after}");
+    assert!(
+        stage.app.wake_after(stage.now) > Duration::from_secs(1),
+        "it counts only minutes"
+    );
     let body = |text: &str| text.lines().skip(3).map(str::to_owned).collect::<Vec<_>>();
     assert_eq!(body(&before), body(&after), "nothing moves under the eye");
     assert!(

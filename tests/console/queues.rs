@@ -361,3 +361,15 @@ fn the_sorted_column_is_never_dropped() {
     stage.press("shift-a");
     assert!(stage.text(80, 24).contains("CAPACITY"));
 }
+
+#[test]
+fn a_queue_is_not_called_running_after_its_leader_has_stopped() {
+    let mut scene = Scene::healthy("4.0.5");
+    scene.sees(0, Payload::Queues(page())).app_stopped(2);
+    let mut stage = Stage::on(&scene);
+    stage.press("3");
+    shows(
+        &stage.text(120, 40),
+        &[&["mail", "outdated"], &["new", "running"]],
+    );
+}

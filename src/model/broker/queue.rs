@@ -81,7 +81,7 @@ pub struct QueueFigures {
     /// The share of the time, from 0 to 1, in which a consumer could take a message at once;
     /// `None` without consumers.
     pub capacity: Option<f64>,
-    /// The bytes of all message bodies.
+    /// The bytes of all messages, as the broker counts them.
     pub bytes: Option<u64>,
     /// Messages per second from publishers.
     pub published: Option<f64>,

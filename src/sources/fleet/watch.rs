@@ -167,10 +167,13 @@ impl Watch {
         }
     }
 
-    /// The other sources that ask the same host.
+    /// The other sources that ask the same host; for a node also the list of queues, which may otherwise
+    /// be a minute behind.
     fn neighbours(&self, own: &SourceId) -> Neighbours {
-        let is_one =
-            |call: &&Call| call.id.host == own.host && call.id != *own && call.is_always_asked();
+        let is_one = |call: &&Call| {
+            let follows = (own.kind, call.id.kind) == (SourceKind::Management, SourceKind::Queues);
+            follows || (call.id.host == own.host && call.id != *own && call.is_always_asked())
+        };
         let calls = self.calls.iter().filter(is_one);
         Neighbours(calls.map(|call| Arc::clone(&call.now)).collect())
     }

@@ -10,7 +10,7 @@ use crate::model::name::{HostName, QueueName, VhostName};
 use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceKind};
 use crate::model::queue::report::SAMPLE;
 use crate::model::subject::Subject;
-use futures_util::future::join_all;
+use futures_util::future::try_join_all;
 
 /// How many figures of its history are asked for: ten minutes.
 const SAMPLES: u64 = 20;
@@ -85,8 +85,9 @@ impl OneThing for SomeQueues {
         let paths: Vec<String> = self.0.iter().map(path).collect();
         let mut page = QueuePage::default();
         for some in paths.chunks(AT_ONCE) {
-            for answer in join_all(some.iter().map(|path| api.get(host, path))).await {
-                match expect_ok(answer?) {
+            let asked = try_join_all(some.iter().map(|path| api.get(host, path)));
+            for answer in api.unless_held_up(host, asked).await? {
+                match expect_ok(answer) {
                     // It was deleted after it was listed.
                     Err(failure) if failure.kind == FailureKind::Absent => {}
                     answer => page.rows.extend(rows::queue_row(&answer?).ok()),

@@ -227,6 +227,14 @@ fn online(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
 }
 
 fn state(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
+    let leader = row
+        .leader
+        .as_ref()
+        .and_then(|node| scene.app.model.presence.get(node));
+    if trouble(row).is_none() && leader.is_some_and(|(runs, _)| !runs) {
+        // The row is from before its leader stopped.
+        return vec![scene.span(Role::Unknown, "outdated")];
+    }
     let role = match trouble(row) {
         None | Some(Trouble::Thin) => Role::Dim,
         Some(_) => Role::Crit,

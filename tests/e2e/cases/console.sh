@@ -20,7 +20,7 @@ case_the_deepest_of_very_many_queues_is_found() {
     eventually 60 "Prometheus counts" on_screen 'all counted .* by Prometheus'
     press / 'ready:>6' Enter
     eventually 60 "one queue is that deep" on_screen 'Queues 1 of 2011'
-    eventually 20 "it has its figures" on_screen 'zz .*3/3 online +7 +0 +7 B'
+    eventually 20 "it has its figures" on_screen 'zz .*3/3 online +7 +0 +[1-9][0-9]* B'
     without_prometheus rabbit-node3
     press r
     eventually 60 "one node without the plugin is enough for the API to count" on_screen 'by the API'
