@@ -273,12 +273,13 @@ fn found(scene: &Scene<'_>) -> Vec<Span<'static>> {
 /// The wall clock and the age of the newest answer.
 fn clock(scene: &Scene<'_>) -> Vec<Span<'static>> {
     let zone = scene.app.setup.zone.clone();
-    let wall = scene
-        .now
-        .wall
-        .to_zoned(zone)
-        .strftime("%H:%M:%S")
-        .to_string();
+    // On a paused screen the clock stands still too.
+    let shown = if scene.app.is_in_past() {
+        scene.now
+    } else {
+        scene.at
+    };
+    let wall = shown.wall.to_zoned(zone).strftime("%H:%M:%S").to_string();
     let youngest = scene
         .app
         .model

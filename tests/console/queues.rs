@@ -158,7 +158,7 @@ fn the_details_say_who_consumes_and_where_each_setting_comes_from() {
     );
     let mut stage = Stage::on(&scene);
     stage.press("3 enter");
-    let expected: [&[&str]; 8] = [
+    let expected: [&[&str]; 9] = [
         // The list is older, and says 7.
         &["ready", "9"],
         &["In the last 30s"],

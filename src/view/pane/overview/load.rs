@@ -14,10 +14,7 @@ use ratatui::text::Span;
 /// With the title.
 pub(super) fn height(scene: &Scene<'_>) -> u16 {
     let members = scene.app.model.members().len();
-    let balancers = scene.app.model.inventory.balancers().take(1).count();
-    u16::try_from(members + balancers)
-        .unwrap_or(u16::MAX)
-        .saturating_add(1)
+    u16::try_from(members).unwrap_or(u16::MAX).saturating_add(1)
 }
 
 /// Draws a row for each member.
@@ -45,17 +42,14 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         let short = scene.span_raw(Role::Text, scene.short(&node.name));
         paint::fitted(buf, lead, scene, vec![short]);
         let gauges = gauges(node, clients(node), most);
-        for (index, gauge) in (0u16..).zip(gauges) {
-            let place = Rect {
-                x: lead.right() + 2 + index * group,
-                width: group.saturating_sub(2),
-                ..at
-            };
+        let mut x = lead.right() + 2;
+        // Where room is short, the bar of the clients goes first: they have no limit.
+        for (gauge, least) in gauges.into_iter().zip([18, 22, 0]) {
+            let width = group.saturating_sub(2).max(least);
+            let place = Rect { x, width, ..at }.intersection(at);
+            x += width + 2;
             put(buf, place, scene, gauge);
         }
-    }
-    if let Some(at) = paint::lines(body).nth(nodes.len()) {
-        paint::fitted(buf, at, scene, through(scene));
     }
 }
 
@@ -68,26 +62,6 @@ fn skew(scene: &Scene<'_>) -> Option<Span<'static>> {
         scene.short(node)
     );
     Some(scene.span(Role::Warn, words))
-}
-
-/// How many clients each load balancer passes on.
-fn through(scene: &Scene<'_>) -> Vec<Span<'static>> {
-    let model = &scene.app.model;
-    let mut spans = Vec::new();
-    for (host, _) in model.inventory.balancers() {
-        let sessions = model.balancer(&host.name, scene.at).and_then(|report| {
-            let backends = model.broker_backends(host, report);
-            backends.iter().map(|backend| backend.sessions).sum()
-        });
-        let lead = if spans.is_empty() {
-            "  clients by HAProxy:"
-        } else {
-            ","
-        };
-        spans.push(scene.span(Role::Dim, format!("{lead} {} ", host.name)));
-        spans.extend(scene.count(sessions));
-    }
-    spans
 }
 
 /// The bars of a member; `most` is the greatest number of clients that any has.
@@ -142,7 +116,7 @@ fn put(buf: &mut Buffer, at: Rect, scene: &Scene<'_>, gauge: Gauge) {
     let width = paint::spans_width(std::slice::from_ref(&figure)).max(format::COUNT_WIDTH);
     paint::right(buf, at, vec![figure]);
     let room = at.right().saturating_sub(x + width + 1);
-    let Some(share) = gauge.share.filter(|_| room >= 4) else {
+    let Some(share) = gauge.share.filter(|_| room >= 3) else {
         return;
     };
     let is_limited = gauge.label != "clients";
