@@ -130,7 +130,7 @@ fn the_details_show_what_lint_says() {
     assert_eq!(stage.press("enter"), [Effect::LookAt(looks)]);
     let rows: &[&[&str]] = &[&["Lints"], &["LN35 haproxy does not start with the host"]];
     shows(&stage.text(120, 70), rows);
-    let looks = vec![SourceKind::Machine];
+    let looks = vec![SourceKind::Machine, SourceKind::Cookie];
     assert_eq!(stage.press("esc"), [Effect::LookAt(looks)]);
 }
 

@@ -94,11 +94,10 @@ type Draw = fn(&mut Buffer, Rect, &Scene<'_>);
 fn below_path(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let gap = 1;
     let members = load::height(scene);
-    // The last section needs no gap.
-    let mut room = area.height + gap;
+    let mut room = area.height;
     let mut take = |height: u16| {
-        let fits = height + gap <= room;
-        room -= if fits { height + gap } else { 0 };
+        let fits = height <= room;
+        room -= if fits { (height + gap).min(room) } else { 0 };
         fits
     };
     let has_messages = take(MESSAGES);
@@ -106,7 +105,7 @@ fn below_path(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let has_charts = take(CHARTS.0);
     let has_queues = take(depth::HEIGHT);
     // What clients open and close is part of the messages, if there is room.
-    let messages_height = MESSAGES + if take(CHURN - gap) { CHURN } else { 0 };
+    let messages_height = MESSAGES + if take(CHURN) { CHURN } else { 0 };
     let charts = (CHARTS.0 + room).min(CHARTS.1);
     let sections: [(bool, u16, Draw); 4] = [
         (has_messages, messages_height, messages),
