@@ -37,6 +37,8 @@ use tokio::time::{Instant, sleep};
 const MAY_PASS_FOR: Duration = Duration::from_secs(6);
 /// A host that was just set up may still start its broker.
 const MAY_BOOT_FOR: Duration = Duration::from_secs(40);
+/// No other answer gets too old for a plan in this time.
+const QUICK_SWEEP: Duration = Duration::from_secs(2);
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// One cluster, with the links to its hosts and everything else that its runs need.
@@ -111,16 +113,14 @@ impl Engine {
         }
     }
 
-    async fn plan_once(&self, action: &Action) -> Result<Plan, Refusal> {
+    /// Asks everything on which a plan of `action` rests.
+    async fn survey_for(&self, action: &Action) -> Model {
         let members = |kind| kind == SourceKind::Management && runbook::asks_by_members(action);
         let known = self.survey(members).await;
         let asks = runbook::also_asks(action, &known, crate::clock::now());
         // Slow questions come first: other answers would be old by the time they are finished.
         let mut model = self.survey(|kind| asks.contains(&kind)).await;
         let others = |kind: SourceKind| {
-            if kind == SourceKind::Depths {
-                return runbook::counts_messages(action);
-            }
             kind.spec().scope != Scope::Client
                 && matches!(kind.spec().demand, Demand::Always | Demand::Plans)
                 && !asks.contains(&kind)
@@ -133,6 +133,24 @@ impl Engine {
             .await;
         if asks.contains(&SourceKind::NodeFiles) {
             model.remembered = self.remembered();
+        }
+        model
+    }
+
+    /// Adds the messages of very many queues. If that takes long, everything else is asked again.
+    async fn sweep(&self, action: &Action, model: &mut Model) {
+        for counted in self.observe(|kind| kind == SourceKind::Depths).await {
+            if counted.took > QUICK_SWEEP {
+                *model = self.survey_for(action).await;
+            }
+            model.apply(counted);
+        }
+    }
+
+    async fn plan_once(&self, action: &Action) -> Result<Plan, Refusal> {
+        let mut model = self.survey_for(action).await;
+        if model.counts_apart && runbook::counts_messages(action) {
+            self.sweep(action, &mut model).await;
         }
         if matches!(action, Action::Join { .. } | Action::Rejoin { .. }) {
             model.taken_out = self.remembers(taken_out);

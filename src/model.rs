@@ -192,6 +192,10 @@ impl Model {
     /// Takes the lists of queues and clients from an earlier copy.
     pub fn take_lists(&mut self, earlier: &Self) {
         self.queues = earlier.queues.clone();
+        self.queues_are_well = earlier.queues_are_well;
+        self.counts_apart = earlier.counts_apart;
+        self.depths = earlier.depths.clone();
+        self.statistics = earlier.statistics.clone();
         self.connections = earlier.connections.clone();
         self.channels = earlier.channels.clone();
     }

@@ -93,15 +93,8 @@ impl App {
     /// Polls what is only asked about the thing whose details or list are on screen, even below a
     /// menu; `None` if that is polled already.
     fn look_into_details(&mut self) -> Option<Effect> {
-        let details = self.modals.iter().rev().find_map(|modal| {
-            if let Modal::Detail(subject, _) = modal {
-                Some(subject)
-            } else {
-                None
-            }
-        });
-        let is_asked = |thing: &&Subject| SourceKind::iter().any(|kind| kind.is_about(thing));
-        let thing = details.filter(is_asked).cloned();
+        let is_asked = |thing: &Subject| SourceKind::iter().any(|kind| kind.is_about(thing));
+        let thing = self.opened().filter(is_asked);
         let thing = thing.or_else(|| self.pane().list.about(self));
         if thing == self.asked.thing {
             return None;

@@ -93,7 +93,7 @@ impl App {
             if self
                 .runs
                 .get(id)
-                .is_some_and(|run| run.has_sent() && run.record.plan.undo.is_some())
+                .is_some_and(|run| run.way_back().is_some())
             {
                 self.say(
                     Tone::Plain,

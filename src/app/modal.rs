@@ -146,6 +146,11 @@ impl App {
         Some(self.command(command, now))
     }
 
+    /// The run or the thing whose details are open, even below a menu.
+    pub(super) fn opened(&self) -> Option<Subject> {
+        self.modals.iter().rev().find_map(subject_of)
+    }
+
     /// Closes everything above the pane; nothing that was typed is lost.
     fn close_all(&mut self) {
         for modal in self.modals.drain(..) {
@@ -234,7 +239,22 @@ impl App {
     /// Runs what the palette found.
     fn found(&mut self, entry: Entry, now: Moment) -> Vec<Effect> {
         self.remember(entry.clone());
-        if !matches!(entry, Entry::Command(spec) if matches!(spec.command, Command::SaveAs(_))) {
+        let acts = matches!(entry, Entry::Runbook(_))
+            || matches!(entry, Entry::Command(spec) if spec.command == Command::Actions);
+        if acts && let Some(Modal::Detail(thing, _)) = self.modals.last() {
+            if self.selected(now).as_ref() != Some(thing) {
+                self.say(
+                    Tone::Refused,
+                    format!("{thing} is no longer selected; esc shows the list"),
+                    now,
+                );
+                return Vec::new();
+            }
+            // This is about the thing whose details are open, not about what is marked.
+            self.list_state_mut().marked.clear();
+        }
+        if !matches!(entry, Entry::Command(spec) if matches!(spec.command, Command::SaveAs(_) | Command::Undo))
+        {
             self.close_all();
         }
         match entry {

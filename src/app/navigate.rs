@@ -240,16 +240,14 @@ impl App {
         self.under_way().or_else(|| self.runs.latest())
     }
 
-    /// What undoes the selected run, or else the last one.
+    /// What undoes the open or selected run, or else the last one.
     pub(super) fn way_back(&self, now: Moment) -> Option<Action> {
-        let run = match self.selected(now) {
+        let run = match self.opened().or_else(|| self.selected(now)) {
             Some(Subject::Run(id)) => self.runs.get(&id),
             _ => self.run_in_focus(),
         };
-        let plan = &run.filter(|run| run.has_sent())?.record.plan;
-        plan.undo
-            .as_deref()
-            .filter(|_| plan.cluster == self.setup.cluster)
+        run.filter(|run| run.record.plan.cluster == self.setup.cluster)?
+            .way_back()
             .cloned()
     }
 

@@ -1,6 +1,7 @@
 //! Owns a run as the console shows it: the executor's record, and what only the console knows:
 //! which process continues it, whether it was asked to stop, and how long it takes.
 
+use crate::action::Action;
 use crate::executor::event::{RunEvent, RunEventKind, RunOutcome};
 use crate::executor::record::{RunRecord, StepRecord, Writer};
 use crate::model::moment::Moment;
@@ -34,6 +35,12 @@ pub enum StopAsked {
 }
 
 impl Run {
+    /// What undoes it, if it is done and has changed something.
+    pub(super) fn way_back(&self) -> Option<&Action> {
+        let has_changed = self.has_sent() && self.ended() == Some(&RunOutcome::Done);
+        self.record.plan.undo.as_deref().filter(|_| has_changed)
+    }
+
     /// A run that was just confirmed here.
     pub fn new(record: RunRecord, now: Moment) -> Self {
         Self {

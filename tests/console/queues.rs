@@ -373,3 +373,13 @@ fn a_queue_is_not_called_running_after_its_leader_has_stopped() {
         &[&["mail", "outdated"], &["new", "running"]],
     );
 }
+
+#[test]
+fn a_runbook_from_the_palette_above_details_is_for_that_queue_and_not_for_the_marked_ones() {
+    let mut stage = pane();
+    stage.press("space j space j enter");
+    stage.types(":queue-purge");
+    let asked = stage.press("enter enter");
+    let is_it = |it: &Effect| matches!(it, Effect::Survey { action, .. } if action.to_string() == "queue-purge orders");
+    assert!(asked.iter().any(is_it), "{asked:?}");
+}

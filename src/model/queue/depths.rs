@@ -69,9 +69,7 @@ impl Readings {
 
     /// Adds every figure of all queues to their list.
     pub(in crate::model) fn keep_statistics(&mut self, seen: Observation) {
-        if let Ok(Payload::Statistics(counted)) = &seen.outcome
-            && counted.is_counted()
-        {
+        if let Ok(Payload::Statistics(counted)) = &seen.outcome {
             self.queues
                 .amend(|page| page.count_like(counted, QueueRow::count_like));
             self.depths.succeed(SweptBy::Api, seen.at);
@@ -87,7 +85,11 @@ impl Readings {
             .on_screen
             .current(now, freshness_limit(SourceKind::OnScreen));
         let mut rows = page.filter(|_| self.counts_apart)?.rows.iter();
-        rows.find(|row| is_same(row, listed) && row.is_counted())
+        let seen = rows.find(|row| is_same(row, listed) && row.is_counted())?;
+        // A newer list may know of a fault, or of its end.
+        let is_overtaken = self.queues.seen_at() > self.on_screen.seen_at()
+            && (trouble(seen), &seen.leader) != (trouble(listed), &listed.leader);
+        (!is_overtaken).then_some(seen)
     }
 }
 

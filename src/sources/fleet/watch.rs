@@ -10,12 +10,12 @@ use crate::sources::poller::{Control, Neighbours, Pace};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Notify, mpsc, watch};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 /// What scrolls past faster than this is never asked about.
-const SETTLED: Duration = Duration::from_millis(80);
+const SETTLED: Duration = Duration::from_millis(500);
 
 /// The running pollers of a fleet. Dropping it ends them.
 #[derive(Debug)]
@@ -26,6 +26,8 @@ pub struct Watch {
     pace: Pace,
     /// The sources that are only asked while somebody looks, and are on screen now.
     shown: Vec<SourceKind>,
+    /// When somebody last turned to another thing.
+    turned_at: Option<Instant>,
     end: CancellationToken,
     tasks: TaskTracker,
 }
@@ -81,6 +83,7 @@ impl Fleet {
             calls: calls.collect(),
             pace: Pace::Running,
             shown: Vec::new(),
+            turned_at: None,
             end,
             tasks: TaskTracker::new(),
         };
@@ -136,11 +139,14 @@ impl Watch {
         for call in self.calls.extract_if(.., |call| call.id.about.is_some()) {
             call.end.cancel();
         }
+        let before = self.turned_at.replace(Instant::now());
+        let scrolls = before.is_some_and(|at| at.elapsed() < SETTLED);
+        let wait = if scrolls { SETTLED } else { Duration::ZERO };
         for source in thing.map_or_else(Vec::new, |thing| self.fleet.about(thing)) {
             let call = Call::new(source.id(), self.end.child_token());
             let control = call.control(&self.out, Neighbours::default());
             let settled = async move {
-                sleep(SETTLED).await;
+                sleep(wait).await;
                 source.watch(control).await;
             };
             self.tasks

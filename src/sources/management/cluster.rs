@@ -228,8 +228,8 @@ impl ClusterView {
             Ok(_) if self.kind == SourceKind::Statistics => {
                 lists::statistics(api, &host).await.map(Payload::Statistics)
             }
-            Ok(count) if self.kind == SourceKind::Depths => {
-                lists::depths(api, &host, count).await.map(Payload::Depths)
+            Ok(_) if self.kind == SourceKind::Depths => {
+                lists::depths(api, &host).await.map(Payload::Depths)
             }
             Ok(count) if is_of_queues => {
                 let queues = lists::queues(api, &host, count).await;

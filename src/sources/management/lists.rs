@@ -79,21 +79,19 @@ pub(super) async fn queues(
 }
 
 /// How many messages each queue has, by the cheapest way that works.
-pub(super) async fn depths(
-    api: &Api,
-    host: &HostName,
-    count: Count,
-) -> Result<Sweep, SourceFailure> {
-    let mut page = QueuePage::default();
-    // A list of few queues has these figures already.
-    let by = if count.is_some_and(|count| count <= FEW) {
-        SweptBy::Api
-    } else if let Some(rows) = prometheus::depths(api, host).await {
-        page.rows = rows;
-        SweptBy::Prometheus
-    } else {
-        page = read(api, host, DEPTHS, SourceKind::Depths.spec().limit).await?;
-        SweptBy::Api
+pub(super) async fn depths(api: &Api, host: &HostName) -> Result<Sweep, SourceFailure> {
+    let (by, page) = match prometheus::depths(api, host).await {
+        Some(rows) => (
+            SweptBy::Prometheus,
+            QueuePage {
+                rows,
+                ..QueuePage::default()
+            },
+        ),
+        None => (
+            SweptBy::Api,
+            read(api, host, DEPTHS, SourceKind::Depths.spec().limit).await?,
+        ),
     };
     Ok(Sweep { by, page })
 }
@@ -101,7 +99,12 @@ pub(super) async fn depths(
 /// Every figure of every queue, however many there are: the most expensive question of all.
 pub(super) async fn statistics(api: &Api, host: &HostName) -> Result<QueuePage, SourceFailure> {
     let limit = SourceKind::Statistics.spec().limit;
-    read(api, host, &format!("queues?columns={ROW}"), limit).await
+    let page = read(api, host, &format!("queues?columns={ROW}"), limit).await?;
+    if !page.is_counted() {
+        let text = "the broker keeps no statistics; sort or filter by ready or unacked instead";
+        return Err(SourceFailure::new(FailureKind::Absent, text));
+    }
+    Ok(page)
 }
 
 /// The queues of a vhost, with their messages but without statistics. `vhost` is encoded.

@@ -139,6 +139,10 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         traffic::draw(buf, paint::below(body, height + 1), scene);
         return;
     }
+    if focus::<traffic::Traffic>(scene) == paint::Focused::Yes {
+        // One below the other, the load balancers may leave it no room.
+        return traffic::draw(buf, body, scene);
+    }
     let plan = Plan {
         lead,
         group: body.width.saturating_sub(lead).min(GROUP.0 + 4),

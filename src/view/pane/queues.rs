@@ -231,7 +231,8 @@ fn state(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
         .leader
         .as_ref()
         .and_then(|node| scene.app.model.presence.get(node));
-    if trouble(row).is_none() && leader.is_some_and(|(runs, _)| !runs) {
+    let listed_at = scene.app.model.queues.seen_at();
+    if trouble(row).is_none() && leader.is_some_and(|(runs, since)| !runs && *since >= listed_at) {
         // The row is from before its leader stopped.
         return vec![scene.span(Role::Unknown, "outdated")];
     }

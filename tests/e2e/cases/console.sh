@@ -11,6 +11,8 @@ case_the_deepest_of_very_many_queues_is_found() {
     put_numbers "$odd" 7
     expect "without Prometheus, the API counts" lists queues \
         '(.[0].queue | startswith("zz")) and (map(.ready) | .[0] == 7 and add == 7 and length == 2011)' --sort ready
+    rmqtop plan policy-set short --pattern '^zz' --definition '{"max-length":2}'
+    expect "a plan counts what would be lost" says '5 messages'
     each with_prometheus -- "${LAB_HOSTS[@]}"
     eventually 30 "every node names its plugin" all_export
     open_console monitor
