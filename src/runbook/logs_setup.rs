@@ -65,13 +65,14 @@ fn logs_of(model: &Model, host: &HostEntry) -> Vec<Log> {
 
 pub(super) fn plan(asked: Asked<'_>, hosts: &[HostName]) -> Result<Plan, Refusal> {
     let hosts = meant(asked, fronts(asked.model), hosts, "HAProxy or keepalived")?;
-    let (mut evidence, mut steps) = (Vec::new(), Vec::new());
+    let (mut evidence, mut steps, mut back) = (Vec::new(), Vec::new(), Vec::new());
     for host in hosts {
         asked.reached(host)?;
         let wanted = wanted(asked, host, &mut evidence)?;
-        let before = steps.len();
-        steps.extend(on_host(asked, host, &wanted, before));
+        back.push(on_host(asked, host, &wanted, &mut steps));
     }
+    // A failure only runs the undoing steps that follow it. The last host is undone first.
+    steps.extend(back.into_iter().rev().flatten());
     let mut checks = Checks::new(asked.action);
     checks.found(&FILE_PLACE, yes("each rule has a file of its own"));
     let is_so = if steps.is_empty() {
@@ -160,13 +161,18 @@ fn is_unread(file: &Content) -> bool {
     file.is_there && !file.is_read
 }
 
-/// The files are written, and rsyslog reads its own. If anything fails, both are as before.
-fn on_host(asked: Asked<'_>, host: &HostEntry, wanted: &Wanted<'_>, before: usize) -> Vec<Step> {
+/// Adds the steps that write the files and restart rsyslog, and returns the steps that undo them.
+fn on_host(
+    asked: Asked<'_>,
+    host: &HostEntry,
+    wanted: &Wanted<'_>,
+    steps: &mut Vec<Step>,
+) -> Vec<Step> {
     let (on, stamp) = (&host.name, Stamp::new(asked.now.wall));
-    let (mut steps, mut back) = (Vec::new(), Vec::new());
+    let mut back = Vec::new();
     for (kind, file, edit) in wanted {
         let old = restore(on, *kind, &file.path, &stamp, &file.digest);
-        back.push(old.taking_back(before + steps.len()));
+        back.push(old.taking_back(steps.len()));
         steps.push(deploy::write(on, *kind, file, edit, &stamp));
     }
     let kind = ConfigKind::Rsyslog;
@@ -179,9 +185,8 @@ fn on_host(asked: Asked<'_>, host: &HostEntry, wanted: &Wanted<'_>, before: usiz
                 .sends(Change::Service { name, verb })
                 .done_when([Question::file_read(on, kind)])
         };
-        back.push(restart("back-rsyslog").taking_back(before + steps.len()));
+        back.push(restart("back-rsyslog").taking_back(steps.len()));
         steps.push(restart("load-rsyslog"));
     }
-    steps.extend(back);
-    steps
+    back
 }

@@ -449,6 +449,10 @@ async fn connections_are_closed_one_by_one_or_those_of_a_user() {
 async fn haproxy_and_keepalived_get_log_files() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
     let setup = Action::LogsSetup { hosts: Vec::new() };
+    // A failure on the second host must undo the first one too: only later steps can do that.
+    let steps = demo.engine().plan(&setup).await.unwrap().steps;
+    let undoes: Vec<bool> = steps.iter().map(|it| it.takes_back.is_some()).collect();
+    assert_eq!(undoes, [[false; 6], [true; 6]].concat());
     let sent = done(&demo, setup.clone()).await;
     let restarts = sent
         .iter()
