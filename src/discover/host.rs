@@ -306,7 +306,7 @@ fn users(text: &str) -> Option<Vec<(String, Vec<String>)>> {
 
 /// Addresses that others can reach; a host often resolves its own name to a loopback address.
 fn addresses(output: &Output) -> BTreeMap<String, IpAddr> {
-    let report = names::parse(output).unwrap_or_default();
+    let report = names::report(&output.stdout);
     let found = report
         .found
         .iter()
@@ -333,8 +333,21 @@ fn files(text: &str) -> (String, Vec<String>) {
 
 #[cfg(test)]
 mod tests {
-    use super::{Said, files, first_json, users};
+    use super::{Output, Said, addresses, files, first_json, users};
     use serde_json::Value;
+
+    /// `getent` exits with 2 if one name has no address, and still prints the others.
+    #[test]
+    fn members_get_the_addresses_that_getent_prints() {
+        let output = Output {
+            code: Some(2),
+            stdout: "127.0.1.1       mq1.example mq1\n192.168.0.15    mq3.example mq3\n".to_owned(),
+            stderr: String::new(),
+        };
+        let address = "192.168.0.15".parse().unwrap();
+        let expected = ["mq3", "mq3.example"].map(|name| (name.to_owned(), address));
+        assert_eq!(addresses(&output), expected.into());
+    }
 
     #[test]
     fn text_around_json_is_ignored() {

@@ -30,16 +30,21 @@ impl AskOne for NamesOnHost {
     }
 }
 
-/// Parses lines of an address and its names, and those of the ports. A name that cannot be resolved
-/// has no line.
-pub(crate) fn parse(output: &Output) -> Result<NameReport, SourceFailure> {
+/// Parses the output of `Read::Peers`, which must be complete.
+fn parse(output: &Output) -> Result<NameReport, SourceFailure> {
     if output.code != Some(0) || !output.stdout.ends_with("end\n") {
         let words = output.stderr.lines().next().unwrap_or("no reason given");
         let text = format!("getent hosts: {words}");
         return Err(SourceFailure::new(FailureKind::Server, text));
     }
+    Ok(report(&output.stdout))
+}
+
+/// Parses the lines of `getent hosts`, and those of the ports. A name that cannot be resolved has no
+/// line.
+pub(crate) fn report(text: &str) -> NameReport {
     let mut report = NameReport::default();
-    for line in output.stdout.lines() {
+    for line in text.lines() {
         let words: Vec<&str> = line.split_whitespace().collect();
         if let ["port", of, door, port, met] = words.as_slice() {
             report.ports.extend(tried(of, door, port, met));
@@ -55,7 +60,7 @@ pub(crate) fn parse(output: &Output) -> Result<NameReport, SourceFailure> {
         .ports
         .sort_by(|a, b| (a.of.raw(), a.door).cmp(&(b.of.raw(), b.door)));
     report.found.sort_by(|a, b| a.0.raw().cmp(b.0.raw()));
-    Ok(report)
+    report
 }
 
 fn tried(of: &str, door: &str, port: &str, met: &str) -> Option<PortTried> {
