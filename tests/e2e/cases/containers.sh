@@ -6,6 +6,7 @@ only_on 4.3 programs_in_containers_are_found_watched_and_changed
 
 case_programs_in_containers_are_found_watched_and_changed() {
     local SECOND=rabbit@rabbit-node2
+    use_up_lab
     "$LAB" contain rabbit-node2
     RMQTOP_PASSWORD=$(< "$LAB_STATE/password")
     export RMQTOP_PASSWORD
@@ -36,6 +37,4 @@ case_programs_in_containers_are_found_watched_and_changed() {
     expect_code 0
     expect "three running members" all_nodes_run rabbit-node1
     eventually 20 "check ends with 0" check_ends_with 0
-    # The other cases need services.
-    "$LAB" up "$RELEASE"
 }

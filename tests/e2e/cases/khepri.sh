@@ -10,6 +10,8 @@ enable_khepri() {
 case_a_cluster_of_4_0_lives_on_khepri() {
     local node
     [[ $RELEASE == 4.0 ]] || return 0
+    # There is no way back from Khepri.
+    use_up_lab
     declare_queue orders quorum
     eventually 20 "orders has three replicas" queue_on_three_nodes orders
     publish orders
@@ -60,8 +62,6 @@ case_a_cluster_of_4_0_lives_on_khepri() {
     for node in node2 node3; do
         expect_same "members as $node knows them" 'node2 node3 / node2 node3' "$(members_of "$node")"
     done
-    # There is no way back from Khepri.
-    "$LAB" up "$RELEASE" > /dev/null
 }
 
 kept_messages() { [[ $(messages orders) == 3 ]]; }

@@ -5,15 +5,16 @@
 only_on 4.0 a_cluster_with_long_names_is_found_and_changed
 
 case_a_cluster_with_long_names_is_found_and_changed() {
-    # The runbooks of this file act on that name.
     local THIRD=rabbit@rabbit-node3.$LAB_DOMAIN
     "$LAB" up "$RELEASE" --long-names
+    use_up_lab
     RMQTOP_PASSWORD=$(< "$LAB_STATE/password")
     export RMQTOP_PASSWORD
     : > "$CASE_DIR/config.toml"
     find_cluster --cluster lab "root@${LAB_ADDRESS[rabbit-node1]}"
     expect_code 0
     expect "the long name" grep -qF "$THIRD" "$CASE_DIR/config.toml"
+    expect "its address" grep -qxF "address = \"${LAB_ADDRESS[rabbit-node3]}\"" "$CASE_DIR/config.toml"
     expect "nothing is wrong" check_ends_with 0
     destroy leave "$THIRD"
     expect_code 0
@@ -24,6 +25,4 @@ case_a_cluster_with_long_names_is_found_and_changed() {
     expect_code 0
     expect "three running members" all_nodes_run rabbit-node1
     eventually 20 "check ends with 0" check_ends_with 0
-    # The other cases use short names.
-    "$LAB" up "$RELEASE"
 }

@@ -8,8 +8,8 @@ only_on 3.10 a_cluster_is_renamed a_kicked_out_node_is_wiped_and_joins
 
 THIRD=rabbit@rabbit-node3
 
-destroy() { # runbook argument...
-    rmqtop run "$@" --execute --confirm "$THIRD" --confirm lab
+destroy() { # runbook node argument...
+    rmqtop run "$@" --execute --confirm "$2" --confirm lab
 }
 
 # Members and their types, as a node's own rabbitmqctl reports them.
@@ -110,6 +110,8 @@ is_a_copy() { # file
 }
 
 case_a_member_is_kicked_out_and_rejoins() {
+    # A deleted stream leaves a coordinator, whose quorum counts every member for good.
+    use_up_lab
     # For a moment its row does not show who has a replica.
     declare_queue fresh stream
     rmqtop plan leave "$THIRD"
@@ -144,9 +146,6 @@ case_a_member_is_kicked_out_and_rejoins() {
     rmqtop run quorum-grow "$THIRD" --execute
     expect_code 0
     expect_same "replicas of orders" "node1 node2 node3" "$(replicas orders)"
-    # A deleted stream leaves a coordinator, whose quorum counts every member for good: the next
-    # case starts with a new cluster.
-    "$LAB" up "$RELEASE" > /dev/null
 }
 
 case_a_member_turns_to_ram_and_back() {

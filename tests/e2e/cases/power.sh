@@ -52,6 +52,8 @@ case_a_whole_cluster_is_stopped_here_and_started_elsewhere() {
 }
 
 case_the_member_that_stopped_last_is_lost() {
+    # A lost member that comes back does not belong to the cluster.
+    use_up_lab
     declare_queue safe quorum
     stop_all
     "$LAB" kill rabbit-node1
@@ -77,9 +79,6 @@ case_the_member_that_stopped_last_is_lost() {
     rmqtop run recover-lost-node --execute --confirm lab
     expect_code 0
     expect_not "commands that a second recovery sends" grep -q ' \$ ' "$out"
-    # A lost member that comes back does not belong to the cluster: the next case starts with a new
-    # one.
-    "$LAB" up "$RELEASE" > /dev/null
 }
 
 # Only one start in ten minutes, where the unit of 4.3 allows five.

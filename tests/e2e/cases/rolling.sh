@@ -43,6 +43,8 @@ stopping() { # id of a step, by the run in the background
 }
 
 declare_load() {
+    # A deleted stream leaves a coordinator, whose quorum counts every member for good.
+    use_up_lab
     local queue
     for queue in orders invoices; do
         expect "a queue" declare_queue "$queue" quorum
@@ -104,8 +106,6 @@ case_every_member_is_restarted_while_a_client_publishes() {
         "messages published again because nothing was said of them for 10 s: $(noted never_confirmed)," \
         "longest without a confirmation: $(inside "$PUBLISHER" sed -n 's/^longest //p' "$NOTES") ms"
     eventually 60 "check ends with 0" check_ends_with 0
-    # A stream leaves a coordinator, whose quorum counts every member for good.
-    "$LAB" up "$RELEASE" > /dev/null
 }
 
 boot_of() { inside "$(host "$1")" cat /proc/sys/kernel/random/boot_id; }
@@ -143,6 +143,4 @@ case_hosts_reboot_while_a_client_publishes() {
     done
     eventually 30 "rabbit-node1 holds the VIP again" holder_is node1
     eventually 60 "check ends with 0" check_ends_with 0
-    # As above: a stream leaves a coordinator.
-    "$LAB" up "$RELEASE" > /dev/null
 }

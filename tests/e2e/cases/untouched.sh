@@ -35,6 +35,7 @@ twelve_clients() { status_shows '.broker.totals.connections == 12'; }
 case_hosts_with_nothing_but_packages_become_a_cluster() {
     local id host
     "$LAB" up "$RELEASE" --blank > "$CASE_DIR/up.log" 2>&1
+    use_up_lab
     for host in "${LAB_HOSTS[@]}"; do eventually 90 "the broker of $host runs" app_runs "$host"; done
     # Its hosts file does not have the addresses of the others.
     host=$(host_root rabbit-node3)/etc/hosts
@@ -68,6 +69,4 @@ case_hosts_with_nothing_but_packages_become_a_cluster() {
     "$LAB" kill rabbit-node1
     eventually 15 "rabbit-node2 holds the VIP" holds_vip rabbit-node2
     eventually 90 "12 clients are connected again" twelve_clients
-    # The next case needs the cluster of the lab.
-    "$LAB" up "$RELEASE" > "$CASE_DIR/up.log" 2>&1
 }

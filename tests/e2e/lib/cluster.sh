@@ -135,6 +135,12 @@ no_quorum_at_stake() { # host
     api "$1" health/checks/node-is-quorum-critical
 }
 
+# Says that no repair can undo what the case does from here on. Whether it passes or fails, the next
+# case gets a new lab.
+use_up_lab() { touch "$LAB_STATE/used-up"; }
+
+is_used_up() { [[ -e $LAB_STATE/used-up ]]; }
+
 # Whatever happened to the cluster, when this returns three nodes run, both load balancers have
 # three servers, and rabbit-node1 holds the VIP.
 make_whole() {
