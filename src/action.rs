@@ -404,6 +404,14 @@ impl Action {
         }
     }
 
+    /// The earlier run whose files it puts back.
+    pub fn undoes(&self) -> Option<&RunId> {
+        let (Self::LbDeploy { undo, .. } | Self::VipDeploy { undo, .. }) = self else {
+            return None;
+        };
+        undo.as_ref()
+    }
+
     /// Whether it reboots hosts.
     pub fn reboots(&self) -> bool {
         matches!(

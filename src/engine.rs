@@ -13,18 +13,18 @@ use crate::config::Cluster;
 use crate::executor::Links;
 use crate::executor::journal::{self, JournalError};
 use crate::executor::record::{Review, RunRecord};
-use crate::executor::remembered::{Servers, drained, last_stop, replaced, taken_out};
+use crate::executor::remembered::{drained, last_stop, replaced, taken_out};
 use crate::executor::resume;
 use crate::executor::state::{StateDir, StatePlace};
 use crate::model::Model;
 use crate::model::name::RunId;
 use crate::model::observation::{Observation, SourceKind};
-use crate::model::shutdown::StopRecord;
 use crate::model::source::{Demand, Scope};
 use crate::model::subject::Subject;
 use crate::remote::knock::{Knock, OverNetwork};
 use crate::runbook;
 use crate::runbook::plan::{Plan, Refusal};
+use crate::runbook::spec::Ask;
 use crate::sources::Fleet;
 use futures_util::future::join_all;
 use run::OwnRuns;
@@ -33,10 +33,6 @@ use std::time::Duration;
 use strum::IntoEnumIterator;
 use tokio::time::{Instant, sleep};
 
-/// A member that just started, or a new queue, is reported within five seconds.
-const MAY_PASS_FOR: Duration = Duration::from_secs(6);
-/// A host that was just set up may still start its broker.
-const MAY_BOOT_FOR: Duration = Duration::from_secs(40);
 /// No other answer gets too old for a plan in this time.
 const QUICK_SWEEP: Duration = Duration::from_secs(2);
 const PAUSE: Duration = Duration::from_millis(500);
@@ -95,11 +91,7 @@ impl Engine {
     /// Plans from fresh observations. If a refusal may resolve itself, it looks again for a while.
     pub async fn plan(&self, action: &Action) -> Result<Plan, Refusal> {
         let begun = Instant::now();
-        let patience = if matches!(action, Action::Bootstrap { .. }) {
-            MAY_BOOT_FOR
-        } else {
-            MAY_PASS_FOR
-        };
+        let patience = action.spec().patience;
         let mut is_first = true;
         loop {
             match self.plan_once(action).await {
@@ -129,12 +121,30 @@ impl Engine {
         for observation in self.observe(others).await {
             model.apply(observation);
         }
-        self.look_into(&runbook::looks_into(action), &mut model)
+        self.look_into(&(action.spec().looks_into)(action), &mut model)
             .await;
-        if asks.contains(&SourceKind::NodeFiles) {
-            model.remembered = self.remembered();
-        }
         model
+    }
+
+    /// Adds what a plan of `action` must know of earlier runs. Without a journal on this machine,
+    /// only the hosts are asked.
+    fn recall(&self, action: &Action, model: &mut Model) {
+        let (asks, name) = (action.spec().asks, &self.cluster.name);
+        let journals = |ask| asks.contains(&ask).then(|| self.state.open().ok())?;
+        if let Some(state) = journals(Ask::Of(SourceKind::NodeFiles)) {
+            model.remembered = last_stop(&state, name).unwrap_or_default();
+        }
+        if let Some(state) = journals(Ask::TakenOut) {
+            model.taken_out = taken_out(&state, name).unwrap_or_default();
+        }
+        if let Some(state) = journals(Ask::Drained) {
+            model.drained = drained(&state, name).unwrap_or_default();
+        }
+        if let Some(run) = action.undoes()
+            && let Ok(state) = self.state.open()
+        {
+            model.replaced = replaced(&state, run).unwrap_or_default();
+        }
     }
 
     /// Adds the messages of very many queues. If that takes long, everything else is asked again.
@@ -152,30 +162,7 @@ impl Engine {
         if model.counts_apart && runbook::counts_messages(action) {
             self.sweep(action, &mut model).await;
         }
-        if matches!(action, Action::Join { .. } | Action::Rejoin { .. }) {
-            model.taken_out = self.remembers(taken_out);
-        }
-        if matches!(
-            action,
-            Action::StartApp { .. }
-                | Action::StartNode { .. }
-                | Action::RestartApp { .. }
-                | Action::RestartNode { .. }
-                | Action::Revive { .. }
-        ) {
-            model.drained = self.remembers(drained);
-        }
-        if let Action::LbDeploy {
-            undo: Some(run), ..
-        }
-        | Action::VipDeploy {
-            undo: Some(run), ..
-        } = action
-        {
-            let state = self.state.open().ok();
-            let replaced = state.and_then(|state| replaced(&state, run).ok());
-            model.replaced = replaced.unwrap_or_default();
-        }
+        self.recall(action, &mut model);
         let mut plan = runbook::plan(action, &model, crate::clock::now())?;
         let sockets = self.try_sockets(&plan).await;
         if !sockets.deaf.is_empty() {
@@ -187,19 +174,6 @@ impl Engine {
         self.check_clients(&mut plan).await?;
         sockets.note(&mut plan);
         Ok(plan)
-    }
-
-    /// The last stop in the journal of this machine; without one only the hosts are asked.
-    fn remembered(&self) -> Option<StopRecord> {
-        let state = self.state.open().ok()?;
-        last_stop(&state, &self.cluster.name).ok()?
-    }
-
-    /// What the journal of this machine says of servers; without one, nothing.
-    fn remembers(&self, of: fn(&StateDir, &str) -> Result<Servers, JournalError>) -> Servers {
-        let state = self.state.open().ok();
-        let servers = state.and_then(|state| of(&state, &self.cluster.name).ok());
-        servers.unwrap_or_default()
     }
 
     /// The remaining steps of `run`, from fresh observations of the cluster. Nothing is sent.

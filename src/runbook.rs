@@ -2,7 +2,7 @@
 //! versions, hazards and the blast radius; does no I/O and reads no clock.
 //!
 //! A new runbook is its `Action`, a file of its own with its row (`RunbookSpec`) and its planner,
-//! and the line of each below, in `Runbook::spec` and `plan`: copy `rename_cluster`.
+//! and its line in the table below: copy `rename_cluster`.
 
 mod alarm_relief;
 mod amqp;
@@ -50,6 +50,7 @@ mod upgrade_advice;
 mod vip_deploy;
 mod vip_drill;
 mod vip_move;
+pub mod way_back;
 mod wipe;
 pub(crate) mod written;
 
@@ -58,65 +59,92 @@ use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::node::NodeState;
 use crate::model::observation::SourceKind;
-use crate::model::resource::Resource;
-use crate::model::subject::Subject;
 use plan::{Plan, Refusal};
 use spec::{Ask, RunbookSpec};
-use std::collections::BTreeSet;
 use target::Asked;
 
-impl Runbook {
-    /// Its row. This is the one list of runbooks.
-    pub fn spec(self) -> &'static RunbookSpec {
-        match self {
-            Self::RestartApp => &node::RESTART_APP,
-            Self::StopApp => &node::STOP_APP,
-            Self::StartApp => &node::START_APP,
-            Self::Join => &membership::JOIN,
-            Self::Rejoin => &membership::REJOIN,
-            Self::Leave => &leave::LEAVE,
-            Self::Forget => &leave::FORGET,
-            Self::ForgetOffline => &power::FORGET_OFFLINE,
-            Self::NodeType => &node_type::NODE_TYPE,
-            Self::Wipe => &wipe::WIPE,
-            Self::StartNode => &node::START_NODE,
-            Self::StopNode => &node::STOP_NODE,
-            Self::RestartNode => &node::RESTART_NODE,
-            Self::Drain => &node::DRAIN,
-            Self::Revive => &node::REVIVE,
-            Self::AlarmRelief => &alarm_relief::ALARM_RELIEF,
-            Self::QuorumGrow => &replicas::GROW,
-            Self::QuorumShrink => &replicas::SHRINK,
-            Self::QueueLook => &queue_look::LOOK,
-            Self::QueueReplay => &queue_replay::REPLAY,
-            Self::QueueMove => &queue_move::MOVE,
-            Self::QueuePurge => &queue::PURGE,
-            Self::QueueDelete => &queue::DELETE,
-            Self::ConnectionClose => &connection_close::CLOSE,
-            Self::PolicySet => &policy::SET,
-            Self::PolicyClear => &policy::CLEAR,
-            Self::MirrorMajority => &mirror::MAJORITY,
-            Self::MirrorSync => &mirror::SYNC,
-            Self::LbServer => &lb_server::LB_SERVER,
-            Self::LbDeploy => &lb_deploy::LB_DEPLOY,
-            Self::ClientsRebalance => &clients_rebalance::REBALANCE,
-            Self::VipDeploy => &vip_deploy::VIP_DEPLOY,
-            Self::VipMove => &vip_move::VIP_MOVE,
-            Self::VipDrill => &vip_drill::VIP_DRILL,
-            Self::LogsSetup => &logs_setup::LOGS_SETUP,
-            Self::Service => &service::SERVICE,
-            Self::RollingRestart => &rolling_restart::ROLLING_RESTART,
-            Self::StopCluster => &power::STOP_CLUSTER,
-            Self::StartCluster => &power::START_CLUSTER,
-            Self::RenameCluster => &rename_cluster::RENAME_CLUSTER,
-            Self::Rebalance => &replicas::REBALANCE,
-            Self::RecoverLostNode => &power::RECOVER_LOST_NODE,
-            Self::RecoverPartition => &recover_partition::RECOVER_PARTITION,
-            Self::UpgradeAdvice => &upgrade_advice::UPGRADE_ADVICE,
-            Self::CookieAlign => &cookie_align::COOKIE_ALIGN,
-            Self::Bootstrap => &bootstrap::BOOTSTRAP,
+/// Makes `Runbook::spec` and `planner` from lines of `Action { fields }: its row, its planner;`.
+macro_rules! runbooks {
+    ($asked:ident; $($name:ident $({ $($field:ident),* })?: $spec:path, $planner:expr;)*) => {
+        impl Runbook {
+            /// Its row.
+            pub fn spec(self) -> &'static RunbookSpec {
+                match self { $(Self::$name => &$spec,)* }
+            }
         }
-    }
+
+        fn planner($asked: Asked<'_>) -> Result<Plan, Refusal> {
+            match $asked.action { $(Action::$name $({ $($field),* })? => $planner,)* }
+        }
+    };
+}
+
+// Every runbook; the place to add one.
+runbooks! { asked;
+    RestartApp { node }: node::RESTART_APP, node::restart_app(asked.at(node)?);
+    StopApp { node }: node::STOP_APP, node::stop_app(asked.at(node)?);
+    StartApp { node }: node::START_APP, node::start_app(asked.at(node)?);
+    Join { node, to, kind }: membership::JOIN,
+        membership::join(asked.joining(node, to.as_ref())?, *kind);
+    Rejoin { node, to }: membership::REJOIN, membership::rejoin(asked.joining(node, to.as_ref())?);
+    Leave { node }: leave::LEAVE, leave::leave(asked.through(node, None)?);
+    Forget { node, via }: leave::FORGET, leave::forget(asked.through(node, via.as_ref())?);
+    ForgetOffline { node, on }: power::FORGET_OFFLINE, power::forget_offline(asked, node, on);
+    NodeType { node, kind }: node_type::NODE_TYPE,
+        node_type::plan(asked.through(node, None)?, *kind);
+    Wipe { node }: wipe::WIPE, wipe::plan(asked.through(node, None)?);
+    StartNode { node }: node::START_NODE, node::start_node(asked.at(node)?);
+    StopNode { node, manner }: node::STOP_NODE, node::stop_node(asked.at(node)?, *manner);
+    RestartNode { node }: node::RESTART_NODE, node::restart_node(asked.at(node)?);
+    Drain { node }: node::DRAIN, node::drain(asked.at(node)?);
+    Revive { node }: node::REVIVE, node::revive(asked.at(node)?);
+    AlarmRelief { node, limit }: alarm_relief::ALARM_RELIEF,
+        alarm_relief::plan(asked.at(node)?, *limit);
+    QuorumGrow { node }: replicas::GROW, replicas::grow(asked.through(node, None)?);
+    QuorumShrink { node }: replicas::SHRINK, replicas::shrink(asked.through(node, None)?);
+    QueueMove { vhost, queue, to, limit }: queue_move::MOVE,
+        queue_move::plan(asked.anywhere()?, vhost, queue, to, *limit);
+    QueueLook { vhost, queue, limit, from }: queue_look::LOOK,
+        queue_look::plan(asked.anywhere()?, vhost, queue, *limit, *from);
+    QueueReplay { vhost, queue, into, limit }: queue_replay::REPLAY,
+        queue_replay::plan(asked.anywhere()?, vhost, queue, *into, *limit);
+    QueuePurge { vhost, queues }: queue::PURGE, queue::purge(asked.anywhere()?, vhost, queues);
+    QueueDelete { vhost, queues, only }: queue::DELETE,
+        queue::delete(asked.anywhere()?, vhost, queues, only);
+    ConnectionClose { connections, user, reason }: connection_close::CLOSE,
+        connection_close::plan(asked.anywhere()?, connections, user.as_ref(), reason);
+    PolicySet { rule }: policy::SET, policy::set(asked.anywhere()?, rule);
+    PolicyClear { vhost, name }: policy::CLEAR, policy::clear(asked.anywhere()?, vhost, name);
+    MirrorMajority { vhost, pattern }: mirror::MAJORITY,
+        mirror::majority(asked.anywhere()?, vhost, pattern);
+    MirrorSync { vhost, queue }: mirror::SYNC, mirror::sync(asked.anywhere()?, vhost, queue);
+    LbServer { server, to, shut_after }: lb_server::LB_SERVER,
+        lb_server::plan(asked, server, *to, *shut_after);
+    LbDeploy { hosts, adopt, undo }: lb_deploy::LB_DEPLOY,
+        lb_deploy::plan(asked, hosts, adopt.as_ref(), undo.as_ref());
+    ClientsRebalance { at_once }: clients_rebalance::REBALANCE,
+        clients_rebalance::plan(asked, *at_once);
+    VipDeploy { hosts, adopt, undo }: vip_deploy::VIP_DEPLOY,
+        vip_deploy::plan(asked, hosts, adopt.as_ref(), undo.as_ref());
+    VipMove { to }: vip_move::VIP_MOVE, vip_move::plan(asked, to.as_ref());
+    VipDrill { mode }: vip_drill::VIP_DRILL, vip_drill::plan(asked, *mode);
+    LogsSetup { hosts }: logs_setup::LOGS_SETUP, logs_setup::plan(asked, hosts);
+    Service { host, program, order }: service::SERVICE,
+        service::plan(asked, host, *program, *order);
+    RollingRestart { only, manner }: rolling_restart::ROLLING_RESTART,
+        rolling_restart::plan(asked, only, *manner);
+    StopCluster: power::STOP_CLUSTER, power::stop(asked);
+    StartCluster: power::START_CLUSTER, power::start(asked);
+    RenameCluster { name }: rename_cluster::RENAME_CLUSTER,
+        rename_cluster::plan(asked.anywhere()?, name);
+    Rebalance: replicas::REBALANCE, replicas::rebalance(asked.anywhere()?);
+    RecoverLostNode: power::RECOVER_LOST_NODE, power::recover_lost(asked);
+    RecoverPartition { trust }: recover_partition::RECOVER_PARTITION,
+        recover_partition::plan(asked.at(trust)?);
+    UpgradeAdvice { to }: upgrade_advice::UPGRADE_ADVICE,
+        upgrade_advice::plan(asked.anywhere()?, *to);
+    CookieAlign { nodes }: cookie_align::COOKIE_ALIGN, cookie_align::plan(asked, nodes);
+    Bootstrap { packages }: bootstrap::BOOTSTRAP, bootstrap::plan(asked, *packages);
 }
 
 impl Action {
@@ -137,100 +165,10 @@ impl Action {
 ///
 /// A refusal with every check that was made, where the action would hurt, or where too little is
 /// known to rule that out.
-#[expect(
-    clippy::too_many_lines,
-    reason = "a table: the planner of each runbook"
-)]
 pub fn plan(action: &Action, model: &Model, now: Moment) -> Result<Plan, Refusal> {
     let asked = Asked { action, model, now };
     contained::allows(asked)?;
-    match action {
-        Action::RestartApp { node } => node::restart_app(asked.at(node)?),
-        Action::StopApp { node } => node::stop_app(asked.at(node)?),
-        Action::StartApp { node } => node::start_app(asked.at(node)?),
-        Action::Join { node, to, kind } => {
-            membership::join(asked.joining(node, to.as_ref())?, *kind)
-        }
-        Action::Rejoin { node, to } => membership::rejoin(asked.joining(node, to.as_ref())?),
-        Action::Leave { node } => leave::leave(asked.through(node, None)?),
-        Action::Forget { node, via } => leave::forget(asked.through(node, via.as_ref())?),
-        Action::ForgetOffline { node, on } => power::forget_offline(asked, node, on),
-        Action::NodeType { node, kind } => node_type::plan(asked.through(node, None)?, *kind),
-        Action::Wipe { node } => wipe::plan(asked.through(node, None)?),
-        Action::StartNode { node } => node::start_node(asked.at(node)?),
-        Action::StopNode { node, manner } => node::stop_node(asked.at(node)?, *manner),
-        Action::RestartNode { node } => node::restart_node(asked.at(node)?),
-        Action::Drain { node } => node::drain(asked.at(node)?),
-        Action::Revive { node } => node::revive(asked.at(node)?),
-        Action::AlarmRelief { node, limit } => alarm_relief::plan(asked.at(node)?, *limit),
-        Action::QuorumGrow { node } => replicas::grow(asked.through(node, None)?),
-        Action::QuorumShrink { node } => replicas::shrink(asked.through(node, None)?),
-        Action::QueueMove {
-            vhost,
-            queue,
-            to,
-            limit,
-        } => queue_move::plan(asked.anywhere()?, vhost, queue, to, *limit),
-        Action::QueueLook {
-            vhost,
-            queue,
-            limit,
-            from,
-        } => queue_look::plan(asked.anywhere()?, vhost, queue, *limit, *from),
-        Action::QueueReplay {
-            vhost,
-            queue,
-            into,
-            limit,
-        } => queue_replay::plan(asked.anywhere()?, vhost, queue, *into, *limit),
-        Action::QueuePurge { vhost, queues } => queue::purge(asked.anywhere()?, vhost, queues),
-        Action::QueueDelete {
-            vhost,
-            queues,
-            only,
-        } => queue::delete(asked.anywhere()?, vhost, queues, only),
-        Action::ConnectionClose {
-            connections,
-            user,
-            reason,
-        } => connection_close::plan(asked.anywhere()?, connections, user.as_ref(), reason),
-        Action::PolicySet { rule } => policy::set(asked.anywhere()?, rule),
-        Action::PolicyClear { vhost, name } => policy::clear(asked.anywhere()?, vhost, name),
-        Action::MirrorMajority { vhost, pattern } => {
-            mirror::majority(asked.anywhere()?, vhost, pattern)
-        }
-        Action::MirrorSync { vhost, queue } => mirror::sync(asked.anywhere()?, vhost, queue),
-        Action::LbServer {
-            server,
-            to,
-            shut_after,
-        } => lb_server::plan(asked, server, *to, *shut_after),
-        Action::LbDeploy { hosts, adopt, undo } => {
-            lb_deploy::plan(asked, hosts, adopt.as_ref(), undo.as_ref())
-        }
-        Action::ClientsRebalance { at_once } => clients_rebalance::plan(asked, *at_once),
-        Action::VipDeploy { hosts, adopt, undo } => {
-            vip_deploy::plan(asked, hosts, adopt.as_ref(), undo.as_ref())
-        }
-        Action::VipMove { to } => vip_move::plan(asked, to.as_ref()),
-        Action::VipDrill { mode } => vip_drill::plan(asked, *mode),
-        Action::LogsSetup { hosts } => logs_setup::plan(asked, hosts),
-        Action::Service {
-            host,
-            program,
-            order,
-        } => service::plan(asked, host, *program, *order),
-        Action::RollingRestart { only, manner } => rolling_restart::plan(asked, only, *manner),
-        Action::StopCluster => power::stop(asked),
-        Action::StartCluster => power::start(asked),
-        Action::RenameCluster { name } => rename_cluster::plan(asked.anywhere()?, name),
-        Action::Rebalance => replicas::rebalance(asked.anywhere()?),
-        Action::RecoverLostNode => power::recover_lost(asked),
-        Action::RecoverPartition { trust } => recover_partition::plan(asked.at(trust)?),
-        Action::UpgradeAdvice { to } => upgrade_advice::plan(asked.anywhere()?, *to),
-        Action::CookieAlign { nodes } => cookie_align::plan(asked, nodes),
-        Action::Bootstrap { packages } => bootstrap::plan(asked, *packages),
-    }
+    planner(asked)
 }
 
 /// Why `action` cannot start with its node in this state, or on this cluster. An unknown state
@@ -258,28 +196,6 @@ pub fn forbids(action: &Action, model: &Model, now: Moment) -> Option<String> {
     (!fits).then(|| format!("it must be {}", words.join(" or ")))
 }
 
-/// How to undo by hand what a run of `plan` began, if the last of the first `begun` steps failed
-/// and the commands of those in `sent` were sent. The text continues a sentence. `None` if the
-/// remaining steps are the only way.
-pub fn way_back(plan: &Plan, begun: usize, sent: &BTreeSet<usize>) -> Option<String> {
-    let spares = matches!(
-        plan.action,
-        Action::RollingRestart { .. }
-            | Action::Leave { .. }
-            | Action::Forget { .. }
-            | Action::StopApp { .. }
-            | Action::RestartApp { .. }
-            | Action::StopNode { .. }
-            | Action::RestartNode { .. }
-            | Action::Drain { .. }
-            | Action::NodeType { .. }
-            | Action::RecoverPartition { .. }
-    );
-    spares
-        .then(|| rolling_restart::way_back(plan, begun, sent))
-        .flatten()
-}
-
 /// Whether the questions for a plan of `action` depend on the members, which are then asked first:
 /// their release, and whether the one to change has closed its own API.
 pub fn asks_by_members(action: &Action) -> bool {
@@ -294,32 +210,8 @@ pub fn reads_queues(action: &Action) -> bool {
 
 /// Whether a plan of `action` says how many messages are lost, however many queues there are.
 pub fn counts_messages(action: &Action) -> bool {
-    let may_lose = action.tier() == Tier::Destroy || matches!(action, Action::PolicySet { .. });
-    may_lose && reads_queues(action)
-}
-
-/// The single things about which a plan of `action` asks.
-pub fn looks_into(action: &Action) -> Vec<Subject> {
-    let (vhost, queues) = if let Action::QueueMove {
-        vhost, queue, to, ..
-    } = action
-    {
-        (vhost, vec![queue, to])
-    } else if let Action::QueueLook { vhost, queue, .. }
-    | Action::QueueReplay { vhost, queue, .. } = action
-    {
-        (vhost, vec![queue])
-    } else if let Action::QueuePurge { vhost, queues } | Action::QueueDelete { vhost, queues, .. } =
-        action
-    {
-        (vhost, queues.iter().collect())
-    } else if let Action::UpgradeAdvice { .. } = action {
-        return vec![Subject::Resources(Resource::Flags)];
-    } else {
-        return Vec::new();
-    };
-    let queue = |name| Subject::queue(vhost, name);
-    queues.into_iter().map(queue).collect()
+    let destroys = action.tier() == Tier::Destroy && reads_queues(action);
+    destroys || action.spec().asks.contains(&Ask::Messages)
 }
 
 /// What a plan of `action` must ask in addition to what is polled, on the cluster that `known` has
@@ -335,7 +227,7 @@ pub fn also_asks(action: &Action, known: &Model, now: Moment) -> Vec<SourceKind>
     };
     let source = |ask: &Ask| match ask {
         Ask::Of(kind) => Some(*kind),
-        Ask::Queues => None,
+        Ask::Queues | Ask::Messages | Ask::TakenOut | Ask::Drained => None,
         Ask::Maintenance => (!api_tells).then_some(SourceKind::NodeStatus),
         Ask::ClosedApi => {
             let is_open_question = !api_tells && has_closed_api() == Some(true);
@@ -349,6 +241,7 @@ pub fn also_asks(action: &Action, known: &Model, now: Moment) -> Vec<SourceKind>
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::collections::BTreeSet;
     use strum::IntoEnumIterator;
 
     #[test]

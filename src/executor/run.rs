@@ -369,7 +369,7 @@ impl Run<'_> {
             left.push(format!("and {more} more"));
         }
         let sent: BTreeSet<usize> = (0..begun).filter(|step| self.was_sent(*step)).collect();
-        let back = runbook::way_back(self.plan, begun, &sent).unwrap_or_default();
+        let back = runbook::way_back::by_hand(self.plan, begun, &sent).unwrap_or_default();
         format!("; still to do, or to check: {}{back}", left.join(", "))
     }
 

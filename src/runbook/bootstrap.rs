@@ -51,6 +51,8 @@ pub(super) static BOOTSTRAP: RunbookSpec = RunbookSpec {
         why: contained::FILES,
         instead: "configure the containers where they are defined; then join adds each node",
     }),
+    // A host that was just set up may still be starting its broker.
+    patience: Duration::from_secs(40),
     ..USUAL
 };
 

@@ -15,6 +15,7 @@ pub(super) static LEAVE: RunbookSpec = RunbookSpec {
     forbids: is_no_member,
     takes_down: Down::InHand,
     asks: &[Ask::Queues, Ask::ClosedApi],
+    takes_out: true,
     ..USUAL
 };
 
@@ -37,6 +38,7 @@ pub(super) static FORGET: RunbookSpec = RunbookSpec {
     forbids: is_no_member,
     takes_down: Down::InHand,
     asks: &[Ask::Queues, Ask::ClosedApi],
+    takes_out: true,
     ..USUAL
 };
 

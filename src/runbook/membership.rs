@@ -51,6 +51,7 @@ pub(super) static JOIN: RunbookSpec = RunbookSpec {
         Ask::Of(SourceKind::NodeStatus),
         Ask::Of(SourceKind::Names),
         Ask::Of(SourceKind::Cookie),
+        Ask::TakenOut,
     ],
     ..USUAL
 };
@@ -79,6 +80,7 @@ pub(super) static REJOIN: RunbookSpec = RunbookSpec {
         Ask::Of(SourceKind::Names),
         Ask::Of(SourceKind::Cookie),
         Ask::Of(SourceKind::Data),
+        Ask::TakenOut,
     ],
     ..USUAL
 };

@@ -13,7 +13,8 @@ pub(super) static RESTART_APP: RunbookSpec = RunbookSpec {
     words: "stop and start the RabbitMQ application",
     tier: |_| Tier::Disrupt,
     begins: &[NodeState::Running, NodeState::AppStopped],
-    asks: &[Ask::Queues, Ask::ClosedApi],
+    asks: &[Ask::Queues, Ask::ClosedApi, Ask::Drained],
+    takes_out: true,
     ..USUAL
 };
 
@@ -25,6 +26,7 @@ pub(super) static STOP_APP: RunbookSpec = RunbookSpec {
     tier: |_| Tier::Disrupt,
     begins: &[NodeState::Running],
     asks: &[Ask::Queues, Ask::ClosedApi],
+    takes_out: true,
     ..USUAL
 };
 
@@ -35,6 +37,7 @@ pub(super) static START_APP: RunbookSpec = RunbookSpec {
     words: "start the RabbitMQ application",
     tier: |_| Tier::Change,
     begins: &[NodeState::AppStopped],
+    asks: &[Ask::Drained],
     ..USUAL
 };
 
@@ -48,7 +51,7 @@ pub(super) static START_NODE: RunbookSpec = RunbookSpec {
     tier: |_| Tier::Change,
     begins: &[NodeState::Down],
     takes_down: Down::InHand,
-    asks: &[Ask::Of(SourceKind::Data)],
+    asks: &[Ask::Of(SourceKind::Data), Ask::Drained],
     ..USUAL
 };
 
@@ -86,6 +89,7 @@ pub(super) static STOP_NODE: RunbookSpec = RunbookSpec {
     ],
     takes_down: Down::InHand,
     asks: &[Ask::Queues, Ask::ClosedApi],
+    takes_out: true,
     ..USUAL
 };
 
@@ -97,7 +101,13 @@ pub(super) static RESTART_NODE: RunbookSpec = RunbookSpec {
     tier: |_| Tier::Disrupt,
     begins: &[NodeState::Running, NodeState::AppStopped, NodeState::Down],
     takes_down: Down::InHand,
-    asks: &[Ask::Queues, Ask::ClosedApi, Ask::Of(SourceKind::Data)],
+    asks: &[
+        Ask::Queues,
+        Ask::ClosedApi,
+        Ask::Of(SourceKind::Data),
+        Ask::Drained,
+    ],
+    takes_out: true,
     ..USUAL
 };
 
@@ -109,6 +119,7 @@ pub(super) static DRAIN: RunbookSpec = RunbookSpec {
     tier: |_| Tier::Disrupt,
     begins: &[NodeState::Running],
     asks: &[Ask::Queues, Ask::Maintenance],
+    takes_out: true,
     ..USUAL
 };
 
@@ -119,7 +130,7 @@ pub(super) static REVIVE: RunbookSpec = RunbookSpec {
     words: "end maintenance mode",
     tier: |_| Tier::Change,
     begins: &[NodeState::Running],
-    asks: &[Ask::Maintenance],
+    asks: &[Ask::Maintenance, Ask::Drained],
     ..USUAL
 };
 

@@ -29,6 +29,7 @@ pub(super) static NODE_TYPE: RunbookSpec = RunbookSpec {
     forbids: lacks_ram,
     takes_down: Down::InHand,
     asks: &[Ask::Queues, Ask::ClosedApi],
+    takes_out: true,
     ..USUAL
 };
 

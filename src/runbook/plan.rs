@@ -59,7 +59,7 @@ pub struct Drill {
 impl Plan {
     /// Whether people must carry it out themselves, because rmqtop has nothing to run.
     pub fn is_advice(&self) -> bool {
-        matches!(self.action, Action::UpgradeAdvice { .. })
+        self.action.spec().is_advice
     }
 
     /// Copies the definitions of these nodes before anything is sent.

@@ -84,7 +84,7 @@ pub(super) static SET: RunbookSpec = RunbookSpec {
     }),
     tier: |_| Tier::Change,
     foretells: typing::foretells,
-    asks: &[Ask::Queues, Ask::Of(SourceKind::User)],
+    asks: &[Ask::Queues, Ask::Of(SourceKind::User), Ask::Messages],
     ..USUAL
 };
 

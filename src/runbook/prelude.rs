@@ -22,6 +22,7 @@ pub(super) use crate::model::moment::Moment;
 pub(super) use crate::model::name::{HostName, NodeName, QueueName, VhostName};
 pub(super) use crate::model::node::{NodeState, NodeView};
 pub(super) use crate::model::observation::SourceKind;
+pub(super) use crate::model::subject::Subject;
 pub(super) use crate::model::text::Shown;
 pub(super) use crate::model::words::{and, count, some};
 pub(super) use crate::model::{Model, freshness_limit};

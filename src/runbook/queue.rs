@@ -25,6 +25,7 @@ pub(super) static PURGE: RunbookSpec = RunbookSpec {
     }),
     tier: |_| Tier::Destroy,
     forbids: |asked| no_member_runs(asked).or_else(|| is_stream(asked)),
+    looks_into: looked_up,
     ..USUAL
 };
 
@@ -75,8 +76,31 @@ pub(super) static DELETE: RunbookSpec = RunbookSpec {
     }),
     tier: |_| Tier::Destroy,
     forbids: no_member_runs,
+    looks_into: looked_up,
     ..USUAL
 };
+
+/// The queues that an action names.
+pub(super) fn looked_up(action: &Action) -> Vec<Subject> {
+    let (vhost, queues) = if let Action::QueueMove {
+        vhost, queue, to, ..
+    } = action
+    {
+        (vhost, vec![queue, to])
+    } else if let Action::QueueLook { vhost, queue, .. }
+    | Action::QueueReplay { vhost, queue, .. } = action
+    {
+        (vhost, vec![queue])
+    } else if let Action::QueuePurge { vhost, queues } | Action::QueueDelete { vhost, queues, .. } =
+        action
+    {
+        (vhost, queues.iter().collect())
+    } else {
+        return Vec::new();
+    };
+    let queue = |name| Subject::queue(vhost, name);
+    queues.into_iter().map(queue).collect()
+}
 
 /// The queues that are acted on: those that are marked.
 const QUEUES: Arg = Arg {

@@ -8,7 +8,6 @@ use super::queue::QUEUE;
 use crate::invocation::messages::{MessageCall, MessageLook};
 use crate::model::broker::Version;
 use crate::model::message::Start;
-use crate::model::subject::Subject;
 
 pub(super) static LOOK: RunbookSpec = RunbookSpec {
     name: "queue-look",
@@ -39,6 +38,7 @@ pub(super) static LOOK: RunbookSpec = RunbookSpec {
     ],
     tier: |_| Tier::Change,
     forbids: no_member_runs,
+    looks_into: super::queue::looked_up,
     ..USUAL
 };
 

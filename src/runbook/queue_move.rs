@@ -29,6 +29,7 @@ pub(super) static MOVE: RunbookSpec = RunbookSpec {
     ],
     tier: |_| Tier::Disrupt,
     forbids: no_member_runs,
+    looks_into: super::queue::looked_up,
     ..USUAL
 };
 

@@ -37,6 +37,7 @@ pub(super) static REPLAY: RunbookSpec = RunbookSpec {
     ],
     tier: |_| Tier::Disrupt,
     forbids: no_member_runs,
+    looks_into: super::queue::looked_up,
     ..USUAL
 };
 

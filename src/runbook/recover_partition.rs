@@ -33,6 +33,7 @@ pub(super) static RECOVER_PARTITION: RunbookSpec = RunbookSpec {
         };
         asked.model.partitions(asked.now).is_empty().then(none)
     },
+    takes_out: true,
     ..USUAL
 };
 

@@ -1,5 +1,5 @@
 //! Owns the definition of a runbook: one row with everything that holds for each of its runs. The
-//! row is in the runbook's own file, and `runbook::Runbook::spec` lists it.
+//! row is in the runbook's own file, and the table in `runbook` lists it.
 
 use super::arg::{Answers, Arg, Fault, NODE, Place, Takes};
 use super::contained::Outside;
@@ -10,11 +10,13 @@ use crate::action::{Action, Tier};
 use crate::invocation::quoted;
 use crate::model::node::NodeState;
 use crate::model::observation::SourceKind;
+use crate::model::subject::Subject;
 use crate::model::text::Shown;
 use serde_json::{Map, Value};
 use std::fmt;
+use std::time::Duration;
 
-/// One runbook. `runbook::plan` names its planner.
+/// One runbook. The table in `runbook` names its planner.
 #[derive(Debug)]
 pub struct RunbookSpec {
     /// Its name on the command line, in menus and in journals.
@@ -39,10 +41,18 @@ pub struct RunbookSpec {
     pub forbids: fn(Asked<'_>) -> Option<String>,
     /// Which members a run of it takes down, so that they raise no alarm meanwhile.
     pub takes_down: Down,
+    /// Whether it takes a member out of service. A failed run then says how to put it back.
+    pub takes_out: bool,
+    /// Whether its plan is only advice, which people carry out themselves.
+    pub is_advice: bool,
     /// What a run of it would change, as far as polled data shows: said while its form is filled in.
     pub foretells: fn(Asked<'_>) -> Vec<Hint>,
     /// What its plan asks in addition to what is polled.
     pub asks: &'static [Ask],
+    /// The single things that its plan looks up.
+    pub looks_into: fn(&Action) -> Vec<Subject>,
+    /// How long planning is repeated while its refusal may resolve itself.
+    pub patience: Duration,
     /// What it does that cannot be done to a program in a container.
     pub outside: Option<Outside>,
 }
@@ -72,8 +82,13 @@ pub(super) const USUAL: RunbookSpec = RunbookSpec {
     ],
     forbids: |_| None,
     takes_down: Down::Nothing,
+    takes_out: false,
+    is_advice: false,
     foretells: |_| Vec::new(),
     asks: &[],
+    looks_into: |_| Vec::new(),
+    // A member that just started, or a new queue, is reported within five seconds.
+    patience: Duration::from_secs(6),
     outside: None,
 };
 
@@ -237,6 +252,13 @@ pub enum Ask {
     Of(SourceKind),
     /// All queues, which costs the broker more than all other questions together.
     Queues,
+    /// How many messages the queues hold, however many there are. A runbook that destroys data and
+    /// lists the queues always counts them.
+    Messages,
+    /// The servers that earlier runs took out for good, according to the journal of this machine.
+    TakenOut,
+    /// The servers that earlier runs left drained, according to that journal.
+    Drained,
     /// Which members are in maintenance mode, if the management API does not report it.
     Maintenance,
     /// The same, but only if the member to change runs and has closed its API: then it cannot

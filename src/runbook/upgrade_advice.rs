@@ -8,7 +8,6 @@ use crate::model::policy::PolicyRule;
 use crate::model::policy::keys::KEYS;
 use crate::model::resource::{Resource, stable_flags};
 use crate::model::series::{NEWEST, Series, UPGRADES, Upgrade, way};
-use crate::model::subject::Subject;
 
 pub(super) static UPGRADE_ADVICE: RunbookSpec = RunbookSpec {
     name: "upgrade-advice",
@@ -34,6 +33,8 @@ pub(super) static UPGRADE_ADVICE: RunbookSpec = RunbookSpec {
         Ask::Of(SourceKind::OperatorPolicies),
         Ask::Maintenance,
     ],
+    is_advice: true,
+    looks_into: |_| vec![Subject::Resources(Resource::Flags)],
     ..USUAL
 };
 

@@ -118,7 +118,7 @@ fn moving(action: &Action, arguments: &str) -> Result<Plan, Refusal> {
     let now = Moment::ORIGIN;
     let cluster = with_queues();
     let mut model = cluster.model(now);
-    for thing in runbook::looks_into(action) {
+    for thing in (action.spec().looks_into)(action) {
         let mut seen = cluster.look_into(&thing, now);
         if let Ok(Payload::Queue(report)) = &mut seen.outcome {
             report.arguments = serde_json::from_str(arguments).unwrap();

@@ -5,7 +5,6 @@ use crate::model::policy::DEFAULT_VHOST;
 use crate::model::queue::{NoQueue, absent, trouble};
 use crate::model::reading::Reading;
 use crate::model::resource::{Cell, Resource, ResourceRow};
-use crate::model::subject::Subject;
 use crate::runbook::prelude::*;
 
 /// The row of a queue; otherwise the reason why it is not known.

@@ -7,7 +7,6 @@ use crate::model::policy::effect::{Policies, Ready, preview};
 use crate::model::policy::pattern::{Pattern, lone_dots};
 use crate::model::policy::{ApplyTo, Definition, PolicyName, PolicyRule, keys};
 use crate::model::resource::{Cell, Resource};
-use crate::model::subject::Subject;
 use crate::runbook::hint::{Completion, Hint, Typing};
 use crate::runbook::prelude::*;
 use serde_json::Value;

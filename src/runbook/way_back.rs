@@ -1,0 +1,91 @@
+//! Owns what a failed run tells the operator about a member that it took out of service: the commands
+//! that put it back. Only words; it sends nothing.
+
+use super::prelude::*;
+use crate::invocation::UpgradeVerb;
+use crate::invocation::haproxy::ServerState;
+
+/// The commands that put the current member back into service, if the last of the first `begun` steps
+/// failed and the commands of those in `sent` were sent. The text continues a sentence.
+///
+/// `None` if the run can only be completed, because the member's service was stopped or its membership
+/// changed, or if there is no current member.
+pub fn by_hand(plan: &Plan, begun: usize, sent: &BTreeSet<usize>) -> Option<String> {
+    if !plan.action.spec().takes_out {
+        return None;
+    }
+    let begun = plan.steps.get(..begun)?;
+    let member = member_of(begun.last()?)?;
+    let own = |(_, step): &(usize, &Step)| member_of(step) == Some(member);
+    let mut back = Vec::new();
+    for (index, step) in begun.iter().enumerate().filter(own) {
+        match undo(step) {
+            // Somebody else did it.
+            Undo::With(_) if !sent.contains(&index) => {}
+            // Clients come last.
+            Undo::With(change) if matches!(*change, Change::Haproxy(_)) => {
+                back.push((&step.host, change));
+            }
+            Undo::With(change) => back.insert(0, (&step.host, change)),
+            Undo::Never => return None,
+            Undo::Nothing => {}
+        }
+    }
+    let lines = back.iter();
+    let lines = lines.map(|(host, change)| format!("`{}` on {host}", change.argv()));
+    let lines: Vec<String> = lines.collect();
+    (!lines.is_empty()).then(|| {
+        format!(
+            "; to put {member} back into service, while its Erlang VM is up: {}",
+            lines.join(", ")
+        )
+    })
+}
+
+/// The member to which a step belongs; `None` for a step about the whole cluster.
+fn member_of(step: &Step) -> Option<&NodeName> {
+    step.after.iter().flat_map(Question::subjects).next()
+}
+
+/// How a change can be undone.
+enum Undo {
+    With(Box<Change>),
+    /// Nothing needs to be undone.
+    Nothing,
+    /// It cannot be undone; the run must be completed.
+    Never,
+}
+
+fn undo(step: &Step) -> Undo {
+    let Some(mut change) = step.change.clone() else {
+        return Undo::Nothing;
+    };
+    let moves_vip = |question: &Question| matches!(question, Question::VipTaken { .. });
+    let moves_vip = step.after.iter().any(moves_vip);
+    match &mut change {
+        Change::Service { verb, .. } if *verb == ServiceVerb::Stop && moves_vip => {
+            *verb = ServiceVerb::Start;
+        }
+        Change::Haproxy(set) if set.state != ServerState::Ready => set.state = ServerState::Ready,
+        Change::Upgrade { verb, .. } => *verb = UpgradeVerb::Revive,
+        Change::Ctl { verb, .. } if *verb == CtlVerb::StopApp => *verb = CtlVerb::StartApp,
+        Change::Service { verb, .. } if *verb != ServiceVerb::Start => return Undo::Nothing,
+        Change::Haproxy(_)
+        | Change::ShutSessions(_)
+        | Change::File { .. }
+        | Change::Drill { .. }
+        | Change::Queues { .. }
+        | Change::Api { .. }
+        | Change::Messages { .. }
+        | Change::Cookie { .. } => return Undo::Nothing,
+        Change::Ctl { .. }
+        | Change::Service { .. }
+        | Change::EnableApi { .. }
+        | Change::MakeUser { .. }
+        | Change::ForceStandalone { .. }
+        | Change::SetAside { .. }
+        | Change::Install { .. }
+        | Change::Reboot => return Undo::Never,
+    }
+    Undo::With(Box::new(change))
+}
