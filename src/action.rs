@@ -16,6 +16,7 @@ use crate::model::name::{
 use crate::model::policy::{PolicyName, PolicyRule};
 use crate::model::queue::Condition;
 use crate::model::series::Series;
+use crate::model::start::StartFault;
 use crate::model::text::Shown;
 use crate::model::vip::takeover::Failing;
 use serde::{Deserialize, Serialize};
@@ -26,7 +27,7 @@ use serde::{Deserialize, Serialize};
 #[strum_discriminants(
     name(Runbook),
     doc = "An action without its arguments.",
-    derive(strum::EnumIter, strum::IntoStaticStr),
+    derive(strum::Display, strum::EnumIter, strum::IntoStaticStr),
     strum(serialize_all = "kebab-case")
 )]
 pub enum Action {
@@ -322,6 +323,19 @@ pub enum Action {
         /// What happens to it.
         order: ServiceOrder,
     },
+}
+
+impl Runbook {
+    /// The one that fixes a start that failed in this way.
+    pub fn fixing(fault: StartFault) -> Option<Self> {
+        let known = [
+            (StartFault::Forgotten, Self::Rejoin),
+            (StartFault::Cookie, Self::CookieAlign),
+        ];
+        known
+            .into_iter()
+            .find_map(|(it, runbook)| (it == fault).then_some(runbook))
+    }
 }
 
 /// How much harm an action can do; decides what must be typed to confirm it.

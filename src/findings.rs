@@ -16,6 +16,7 @@ mod partition;
 mod placed;
 mod queue;
 mod release;
+mod remedy;
 pub mod seen;
 mod server;
 mod source;
@@ -24,6 +25,9 @@ mod unread;
 mod vip;
 pub mod what_if;
 
+pub use remedy::Remedy;
+
+use crate::action::Runbook;
 use crate::model::Model;
 use crate::model::front::Front;
 use crate::model::inventory::{Access, HostEntry};
@@ -68,9 +72,8 @@ pub struct Finding {
     pub evidence: Vec<String>,
     /// Likely causes, the likeliest first.
     pub causes: Vec<String>,
-    /// The runbook that answers it: `start-app`, `stop-node --kill`; with all its arguments where it
-    /// acts on something else than the subject: `service lb2 keepalived start`.
-    pub runbook: Option<String>,
+    /// The runbook that answers it.
+    pub runbook: Option<Remedy>,
     /// When it was first seen, as far as is remembered.
     pub first_seen: Option<Timestamp>,
     /// Why the operator accepts it; such findings do not count.
@@ -256,9 +259,14 @@ impl Finding {
         self
     }
 
-    fn answered_by(mut self, runbook: &str) -> Self {
-        self.runbook = Some(runbook.to_owned());
+    fn answered_by(mut self, remedy: impl Into<Remedy>) -> Self {
+        self.runbook = Some(remedy.into());
         self
+    }
+
+    /// Offers a runbook with all its arguments.
+    fn answered_with(self, runbook: Runbook, arguments: String) -> Self {
+        self.answered_by(Remedy::from(runbook).with(arguments))
     }
 
     /// Offers the start of a program on `host`, or says how a person starts it where no command
@@ -266,7 +274,10 @@ impl Finding {
     fn offers_start(self, host: &HostEntry, program: Front) -> Self {
         let name = &host.name;
         if host.access != Access::None {
-            return self.answered_by(&format!("service {name} {} start", <&str>::from(program)));
+            return self.answered_with(
+                Runbook::Service,
+                format!("{name} {} start", <&str>::from(program)),
+            );
         }
         let start = host.services.ordering(host.services.of(program), "start");
         self.causes([format!("next: {start} on {name}")])
@@ -274,17 +285,6 @@ impl Finding {
 
     /// The runbook that answers it, as it is typed after `plan` or `run`.
     pub fn command(&self) -> Option<String> {
-        let runbook = self.runbook.as_ref()?;
-        let second = runbook.split(' ').nth(1);
-        // It names what it acts on, which is not always what the finding is about.
-        let is_whole = second.is_some_and(|word| !word.starts_with('-'));
-        // These are for every VIP, wherever the fault is.
-        let is_of_cluster =
-            matches!(self.subject, Subject::Cluster(_)) || runbook.starts_with("vip-");
-        Some(if is_whole || is_of_cluster {
-            runbook.clone()
-        } else {
-            format!("{runbook} {}", self.subject.name())
-        })
+        Some(self.runbook.as_ref()?.command(&self.subject))
     }
 }

@@ -29,11 +29,39 @@
 //!                             remote
 //! ```
 //!
-//! `tests/architecture.rs` reads the `use` lines and fails where an arrow runs the wrong way.
-//!
 //! Both ends of the drawing meet in `remote`: `sources` reads hosts through it, and `executor` proves each
-//! step with `sources`. What they send is typed in `invocation`. Below everything lie `config`, the parsers
-//! of `syntax`, `clock` and `system`.
+//! step with `sources`. What they send is typed in `invocation`. `tui` reaches the engine only through
+//! its trait `Backend`, which `cli` implements.
+//!
+//! The drawing shows how data flows. The imports all point downwards in this list, which
+//! `tests/architecture.rs` compares with the code:
+//!
+//! ```text
+//! room        uses
+//! cli         tui view app engine executor sim discover sources remote guard runbook timeline lint findings action invocation config clock system model
+//! tui         view app executor guard runbook action clock model
+//! view        app executor guard runbook timeline lint findings action model
+//! app         executor guard runbook timeline lint findings action model
+//! engine      executor sources remote guard runbook action invocation config clock system model
+//! executor    sources remote guard runbook action invocation model
+//! sim         remote guard invocation config model
+//! discover    sources remote invocation config syntax model
+//! sources     remote invocation config clock syntax model
+//! remote      guard invocation config clock model
+//! guard       runbook action config
+//! runbook     blueprint action invocation model
+//! blueprint   syntax
+//! timeline    findings model
+//! lint        findings syntax model
+//! findings    action model
+//! action      invocation model
+//! invocation  model
+//! config      model
+//! clock       model
+//! syntax
+//! system
+//! model
+//! ```
 //!
 //! `blueprint` says what the configuration of a load balancer should be; runbooks put it there.
 //!
@@ -48,7 +76,7 @@
 //! - A new **pane** is a file in `view/pane/` and its line in `view::pane::PANES`; `channels.rs` is
 //!   the one to copy. A new kind of thing in its list is a variant of `Subject`.
 //! - A new **runbook** is a file in `runbook/` with its row and its planner (copy
-//!   `runbook/rename_cluster.rs`), a variant of `action::Action`, and two lines in `runbook.rs`.
+//!   `runbook/rename_cluster.rs`), a variant of `action::Action`, and its line in `runbook.rs`.
 //! - A new **scenario** of `rmqtop demo` is a variant of `sim::scenario::Scenario` with its
 //!   events. It answers `sources` and `remote` like a real cluster, so that nothing above them can
 //!   tell the difference.

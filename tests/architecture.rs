@@ -7,6 +7,7 @@
     reason = "a test fails by panicking"
 )]
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -59,7 +60,7 @@ const ROOMS: &[Room] = &[
     },
     Room {
         name: "findings",
-        rooms: &["model"],
+        rooms: &["model", "action::Runbook"],
         outside: &[],
     },
     Room {
@@ -364,6 +365,49 @@ fn every_dependency_points_the_right_way() {
         }
     }
     assert!(faults.is_empty(), "{}", faults.join("\n"));
+}
+
+/// The list in `lib.rs` names exactly the rooms that each room uses, and those all stand below it.
+#[test]
+fn the_documentation_lists_the_real_imports() {
+    let all = sources();
+    let text = |name: &str| {
+        &all.iter()
+            .find(|(path, _)| path == Path::new(name))
+            .unwrap()
+            .1
+    };
+    let (_, list) = text("lib.rs").split_once("```text\n//! room ").unwrap();
+    let (list, _) = list.split_once("//! ```").unwrap();
+    let mut below = BTreeSet::new();
+    for line in list.lines().skip(1).collect::<Vec<_>>().into_iter().rev() {
+        let mut words = line.split_whitespace().skip(1).map(str::to_owned);
+        let room = words.next().unwrap();
+        let listed: BTreeSet<String> = words.collect();
+        let files = all.iter().filter(|(path, _)| room_of(path) == room);
+        let paths = files.flat_map(|(_, text)| crate_paths(&code(text)));
+        let used = paths.map(|path| path.split("::").next().unwrap().to_owned());
+        let used: BTreeSet<String> = used.filter(|it| *it != room).collect();
+        assert_eq!(listed, used, "{room}");
+        assert!(used.is_subset(&below), "{room} uses a room above it");
+        below.insert(room);
+    }
+    let known = ROOMS.iter().map(|room| room.name.to_owned());
+    assert_eq!(below, known.collect());
+}
+
+/// A pane is public, so the compiler does not notice one that nobody lists.
+#[test]
+fn every_pane_is_in_the_table() {
+    let all = sources();
+    let (_, table) = all
+        .iter()
+        .find(|(path, _)| path == Path::new("view/pane.rs"))
+        .unwrap();
+    for (path, _) in all.iter().filter(|(_, text)| text.contains("static PANE:")) {
+        let line = format!("&{}::PANE,", path.file_stem().unwrap().display());
+        assert!(table.contains(&line), "`PANES` lacks {line}");
+    }
 }
 
 /// The core of the simulator gets the time as an argument and does no I/O, or a run could not be

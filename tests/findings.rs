@@ -54,7 +54,9 @@ mod vip;
 #[path = "findings/watch.rs"]
 mod watch;
 
+use clap::Parser;
 use cluster::{VIP, host, node};
+use rmqtop::cli::Cli;
 use rmqtop::findings::{self, Finding, Severity};
 use rmqtop::model::host::{ServiceReport, UnitState};
 use rmqtop::model::node::NodeState;
@@ -72,8 +74,15 @@ fn healthy() -> Scene {
     Scene::healthy(VERSION)
 }
 
+/// The findings of a scene. The command line must understand every runbook that they offer.
 fn found(cluster: &Scene) -> Vec<Finding> {
-    findings::all(&cluster.model, cluster.now)
+    let all = findings::all(&cluster.model, cluster.now);
+    for command in all.iter().filter_map(Finding::command) {
+        let words = ["rmqtop", "plan"].into_iter().chain(command.split(' '));
+        let parsed = Cli::try_parse_from(words);
+        assert!(parsed.is_ok(), "{command}: {parsed:?}");
+    }
+    all
 }
 
 fn ids(cluster: &Scene) -> Vec<(String, Severity, String)> {
@@ -119,7 +128,14 @@ fn a_stopped_app_is_the_cause_and_the_servers_are_its_consequence() {
         ]
     );
     let found = found(&cluster);
-    assert_eq!(found[0].runbook.as_deref(), Some("start-app"));
+    assert_eq!(
+        found[0]
+            .runbook
+            .as_ref()
+            .map(ToString::to_string)
+            .as_deref(),
+        Some("start-app")
+    );
     assert_eq!(found[0].consequences, ["S1", "S2"]);
     let root = found[2].consequence_of.as_ref().unwrap();
     assert_eq!(

@@ -12,7 +12,6 @@ use rmqtop::app::command::{COMMANDS, Group};
 use rmqtop::cli::Cli;
 use rmqtop::findings::{CHECKS, explanations};
 use rmqtop::lint;
-use rmqtop::runbook::arg::{Arg, Takes};
 use rmqtop::runbook::checks;
 use rmqtop::view::pane::PANES;
 use std::collections::BTreeSet;
@@ -142,47 +141,6 @@ fn every_finding_is_explained_and_no_id_is_used_twice() {
     let ids: Vec<&str> = findings.chain(defects).chain(checks).collect();
     let distinct: BTreeSet<&&str> = ids.iter().collect();
     assert_eq!(ids.len(), distinct.len(), "{ids:?}");
-}
-
-/// The functions called `answer` name the runbooks that answer findings.
-#[test]
-fn every_finding_is_answered_by_an_existing_runbook() {
-    let mut text = String::new();
-    sources(Path::new("src/findings"), &mut text);
-    sources(Path::new("src/model"), &mut text);
-    let functions = text.split("fn answer(").skip(1);
-    let bodies = functions.map(|rest| rest.split("\n    }\n").next().unwrap());
-    let called = text
-        .split("answered_by(")
-        .chain(text.split("answered("))
-        .skip(1);
-    let lines = called.map(|rest| rest.split(')').next().unwrap());
-    let answers: BTreeSet<&str> = bodies
-        .chain(lines)
-        .flat_map(|text| text.split('"').skip(1).step_by(2))
-        .collect();
-    assert!(answers.len() > 5, "{answers:?}");
-    for answer in answers {
-        let mut words = answer.split(' ');
-        let name = words.next();
-        let spec = Runbook::iter()
-            .map(Runbook::spec)
-            .find(|it| Some(it.name) == name);
-        let args = spec
-            .unwrap_or_else(|| panic!("`{answer}` is no runbook"))
-            .args;
-        // A part that is made from the finding can be anything.
-        for word in words.filter(|word| !word.starts_with('{')) {
-            let option = word.strip_prefix("--");
-            let has = |arg: &Arg| match arg.takes {
-                _ if option.is_some() => option == Some(arg.key),
-                Takes::OneOf(choices) => choices.iter().any(|(choice, _)| *choice == word),
-                Takes::Text(check) => check(word).is_ok(),
-                Takes::Node | Takes::Pattern | Takes::Number(..) | Takes::Flag { .. } => false,
-            };
-            assert!(args.iter().any(has), "{answer}");
-        }
-    }
 }
 
 /// Commands of the README that are not run here, and why.

@@ -2,6 +2,7 @@
 //! that raised it (RabbitMQ documentation, alarms).
 
 use super::{Check, Explanation, Finding, Severity};
+use crate::action::Runbook;
 use crate::model::Model;
 use crate::model::alarm::{Alarm, Resource};
 use crate::model::format::bytes;
@@ -56,7 +57,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         .evidence(figures(model, alarm, now))
         .causes(odd_limit(model, alarm, now).or_else(|| next.map(str::to_owned)));
         match model.relief(alarm, now) {
-            Some(limit) => finding.answered_by(&format!("alarm-relief {node} {limit}")),
+            Some(limit) => finding.answered_with(Runbook::AlarmRelief, format!("{node} {limit}")),
             None => finding,
         }
     };

@@ -3,7 +3,8 @@
 
 mod cause;
 
-use super::{Check, Explanation, Finding, Root, Severity};
+use super::{Check, Explanation, Finding, Remedy, Root, Severity};
+use crate::action::Runbook;
 use crate::model::Model;
 use crate::model::balancer::{Backend, BalancerReport, Entrance, Frontend, Left};
 use crate::model::front::{BalancerState, Front};
@@ -184,7 +185,7 @@ fn explained(
                 let restart = host.services.ordering(service, "restart");
                 return finding.causes([format!("next: {restart} on {name}")]);
             }
-            finding.answered_by(&format!("service {name} haproxy restart"))
+            finding.answered_with(Runbook::Service, format!("{name} haproxy restart"))
         }
         Some(unit) if unit.is_up() => finding.evidence([format!(
             "cause not known; next: check whether HAProxy on {name} is stopping, or listens \
@@ -227,7 +228,7 @@ fn no_backend(host: &HostEntry, report: &BalancerReport) -> Option<Finding> {
         Finding::new("H2", severity, Subject::Balancer(name.clone()), title).evidence([known]);
     let names: Vec<&str> = others.map(|backend| backend.name.as_str()).collect();
     if report.backends.is_empty() && host.access != Access::None {
-        return Some(finding.answered_by("lb-deploy"));
+        return Some(finding.answered_by(Remedy::for_subject(Runbook::LbDeploy)));
     }
     Some(match (declared, names.as_slice()) {
         (Some(_), [_, ..]) => finding.causes([format!(
@@ -375,7 +376,7 @@ fn relieved(
     match other.filter(|_| is_open) {
         Some(other) => finding
             .evidence([format!("HAProxy on {other} has servers")])
-            .answered_by(&format!("vip-move --to {other}")),
+            .answered_with(Runbook::VipMove, format!("--to {other}")),
         None => finding,
     }
 }

@@ -2,6 +2,7 @@
 //! those that moved stay where they are) and D14 (some connect past the load balancers).
 
 use super::{Check, Explanation, Finding, Severity};
+use crate::action::Runbook;
 use crate::model::Model;
 use crate::model::client::{ConnectionRow, Route};
 use crate::model::moment::Moment;
@@ -60,7 +61,7 @@ fn uneven(model: &Model, now: Moment) -> Option<Finding> {
                      stay where they are";
         let finding = Finding::new("D13", Severity::Info, model.subject(), title);
         let finding = finding.evidence([format!("connections: {}", shares.words())]);
-        Some(finding.causes([cause]).answered_by("clients-rebalance"))
+        Some(finding.causes([cause]).answered_by(Runbook::ClientsRebalance))
     })
 }
 

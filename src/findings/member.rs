@@ -4,7 +4,8 @@
 
 mod words;
 
-use super::{Check, Explanation, Finding, Severity};
+use super::{Check, Explanation, Finding, Remedy, Severity};
+use crate::action::Runbook;
 use crate::model::Model;
 use crate::model::broker::{MetadataStore, QueueType};
 use crate::model::moment::Moment;
@@ -99,7 +100,13 @@ fn maintenance(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Findin
         let finding = Finding::new("N2", Severity::Warning, node.subject(), title)
             .evidence(left_behind(model, node))
             .causes(["somebody put it into maintenance mode; a restart ends that too"]);
-        words::answered(model, node, now, finding, "revive")
+        words::answered(
+            model,
+            node,
+            now,
+            finding,
+            Remedy::for_subject(Runbook::Revive),
+        )
     })
 }
 
@@ -134,15 +141,21 @@ fn stranger(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> 
     let (cause, runbook) = if believes {
         let cause = "the other members have forgotten it, but it still counts itself as one of \
             them";
-        (cause, "rejoin")
+        (cause, Runbook::Rejoin)
     } else {
         let cause = "it left, was reset, or never joined: it is not known which";
-        (cause, "join")
+        (cause, Runbook::Join)
     };
     let finding = Finding::new("N4", severity, node.subject(), title)
         .evidence(["the other members do not list it".to_owned()])
         .causes([cause]);
-    Some(words::answered(model, node, now, finding, runbook))
+    Some(words::answered(
+        model,
+        node,
+        now,
+        finding,
+        Remedy::for_subject(runbook),
+    ))
 }
 
 /// The loss of the majority, shown above the findings on single members.
@@ -197,7 +210,7 @@ fn majority(model: &Model, nodes: &[NodeView<'_>], now: Moment) -> Option<Findin
     };
     let is_silent = |node: &&NodeView<'_>| node.state == NodeState::Unreachable;
     Some(if away.iter().filter(is_down).count() == all {
-        finding.answered_by("start-cluster")
+        finding.answered_by(Runbook::StartCluster)
     } else if away.iter().any(is_silent) {
         finding.causes([if away.len() == all {
             "next: bring the silent hosts back; if one is lost for good, recover-lost-node starts \

@@ -2,6 +2,7 @@
 //! only way to detect one from 4.3 on): running members that do not see each other, with the sides.
 
 use super::{Check, Explanation, Finding, Root, Severity};
+use crate::action::Runbook;
 use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
@@ -127,7 +128,7 @@ fn reported(model: &Model, now: Moment) -> Option<Finding> {
              side changed meanwhile is never merged",
         ]);
     Some(match trust {
-        Some(trust) => finding.answered_by(&format!("recover-partition --trust {trust}")),
+        Some(trust) => finding.answered_with(Runbook::RecoverPartition, format!("--trust {trust}")),
         None => finding,
     })
 }

@@ -6,6 +6,7 @@
 mod cause;
 
 use super::{Check, Explanation, Finding, Root, Severity, balancer};
+use crate::action::Runbook;
 use crate::model::Model;
 use crate::model::balancer::{Backend, ServerRow, ServerStatus, Usage};
 use crate::model::format::age;
@@ -360,7 +361,7 @@ fn aside(model: &Model, seen: &Seen<'_>) -> Option<Finding> {
     };
     let may_serve = seen.node.as_ref().is_some_and(serves);
     Some(if may_serve && out.iter().all(is_told) {
-        finding.answered_by(&format!("lb-server {name} ready"))
+        finding.answered_with(Runbook::LbServer, format!("{name} ready"))
     } else {
         finding.evidence(out.iter().filter_map(|sight| way_back(*sight)))
     })

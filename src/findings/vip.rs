@@ -4,6 +4,7 @@
 mod causes;
 
 use super::{Check, Explanation, Finding, Root, Severity};
+use crate::action::Runbook;
 use crate::model::Model;
 use crate::model::front::{BalancerState, Front};
 use crate::model::inventory::HostEntry;
@@ -177,7 +178,7 @@ fn judge(model: &Model, vip: &VipView, now: Moment) -> Option<Finding> {
     .map(|finding| match causes::to_start(model, vip, now) {
         Some(host) if lacks_keepalived(model, vip, now) => {
             if causes::has_no_file(model, host, now) {
-                finding.answered_by("vip-deploy")
+                finding.answered_by(Runbook::VipDeploy)
             } else {
                 finding.offers_start(host, Front::Keepalived)
             }

@@ -101,22 +101,6 @@ impl StartFault {
         }
     }
 
-    /// The runbook that fixes it.
-    pub fn answer(self) -> Option<&'static str> {
-        match self {
-            Self::Forgotten => Some("rejoin"),
-            Self::Cookie => Some("cookie-align"),
-            Self::DiskFull
-            | Self::NameTaken
-            | Self::PortTaken
-            | Self::Release
-            | Self::Config
-            | Self::Tables
-            | Self::Leader
-            | Self::Other => None,
-        }
-    }
-
     /// What a person does about it, if no runbook does.
     pub fn advice(self) -> &'static str {
         match self {

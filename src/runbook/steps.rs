@@ -6,6 +6,7 @@ mod service;
 use super::prelude::*;
 use super::question::MaintenanceWord;
 use super::spare::Order;
+use crate::action::Runbook;
 use crate::invocation::UpgradeVerb;
 use crate::model::balancer::ServerRow;
 use crate::model::start::StartFault;
@@ -317,7 +318,7 @@ impl<'a> Target<'a> {
     fn lets_it_start(self) -> String {
         let node = self.node;
         match self.start_fault() {
-            Some(fault) => match fault.answer() {
+            Some(fault) => match Runbook::fixing(fault) {
                 Some(runbook) => format!("{runbook} {node}"),
                 None => fault.advice().to_owned(),
             },

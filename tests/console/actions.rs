@@ -401,7 +401,7 @@ fn a_menu_begins_at_the_usual_runbook_and_never_at_a_destructive_one() {
     let mut cluster = healthy();
     cluster.app_stopped(2);
     let mut stage = Stage::on(&cluster);
-    stage.app.findings[0].runbook = Some("start-app".to_owned());
+    stage.app.findings[0].runbook = Some(Runbook::StartApp.into());
     stage.press("tab");
     assert_eq!(
         begins(&mut stage),

@@ -303,7 +303,11 @@ async fn a_member_beside_a_load_balancer_is_forgotten_and_rejoins(
     .await;
     let found = findings::all(&look(&demo.engine()).await, clock::now());
     let stopped = found.iter().find(|finding| finding.id == "N1").unwrap();
-    assert_eq!(stopped.runbook.as_deref(), Some("rejoin"), "{stopped:?}");
+    assert_eq!(
+        stopped.runbook.as_ref().map(ToString::to_string).as_deref(),
+        Some("rejoin"),
+        "{stopped:?}"
+    );
     done(&demo, Action::Rejoin { node, to: None }).await;
     all_well(&demo).await;
 }

@@ -66,7 +66,14 @@ fn a_lost_majority_names_a_runbook_only_if_one_can_run() {
     let n5 = |cluster: &Scene| found(cluster).into_iter().find(|f| f.id == "N5").unwrap();
     let mut cluster = Scene::healthy("4.3.6");
     all_down(&mut cluster);
-    assert_eq!(n5(&cluster).runbook.as_deref(), Some("start-cluster"));
+    assert_eq!(
+        n5(&cluster)
+            .runbook
+            .as_ref()
+            .map(ToString::to_string)
+            .as_deref(),
+        Some("start-cluster")
+    );
     // A host that is lost cannot be started.
     cluster.host_silent(2);
     let lost = n5(&cluster);

@@ -120,7 +120,14 @@ fn a_restart_loop_is_reported_with_its_reason_and_its_runbook() {
         found[0].title
     );
     assert!(found[0].causes[0].contains("inconsistent_cluster"));
-    assert_eq!(found[0].runbook.as_deref(), Some("rejoin"));
+    assert_eq!(
+        found[0]
+            .runbook
+            .as_ref()
+            .map(ToString::to_string)
+            .as_deref(),
+        Some("rejoin")
+    );
 }
 
 #[test]
@@ -206,7 +213,10 @@ fn a_member_that_accepts_connections_but_does_not_answer_hangs() {
     cluster.fails(2, SourceKind::Management, FailureKind::Mute);
     assert_eq!(state(&cluster, 2), NodeState::Hung);
     let hung = &found(&cluster)[0];
-    assert_eq!(hung.runbook.as_deref(), Some("stop-node --kill"));
+    assert_eq!(
+        hung.runbook.as_ref().map(ToString::to_string).as_deref(),
+        Some("stop-node --kill")
+    );
 }
 
 /// While members restart one after the other, their peers notice at different times. Each denial is
@@ -266,7 +276,14 @@ fn a_former_member_that_still_gets_clients_is_critical() {
     let findings = found(&cluster);
     assert_eq!(findings[0].id, "N4");
     assert_eq!(findings[0].severity, Severity::Critical);
-    assert_eq!(findings[0].runbook.as_deref(), Some("join"));
+    assert_eq!(
+        findings[0]
+            .runbook
+            .as_ref()
+            .map(ToString::to_string)
+            .as_deref(),
+        Some("join")
+    );
     let seen = cluster.model.node(&node(2), cluster.now);
     assert_eq!((seen.state, seen.member), (NodeState::Running, Some(false)));
 }
@@ -309,7 +326,11 @@ fn a_member_that_accepts_nobody_is_asked_whether_it_is_drained() {
     let found = found(&scene);
     let root = &found[0];
     assert_eq!(
-        (root.id.as_str(), root.severity, root.runbook.as_deref()),
+        (
+            root.id.as_str(),
+            root.severity,
+            root.runbook.as_ref().map(ToString::to_string).as_deref()
+        ),
         ("N2", Severity::Warning, Some("revive"))
     );
     // The peers of newer ones report it, and a stopped app is recognised as such.
@@ -383,7 +404,10 @@ fn rejoin_answers_a_stopped_node_that_the_others_no_longer_list() {
     let found = found(&cluster);
     let down = found.iter().find(|finding| finding.id == "N1").unwrap();
     assert_eq!(down.severity, Severity::Warning);
-    assert_eq!(down.runbook.as_deref(), Some("rejoin"));
+    assert_eq!(
+        down.runbook.as_ref().map(ToString::to_string).as_deref(),
+        Some("rejoin")
+    );
 }
 
 /// A partition that has healed but is still listed does not explain a member that was stopped
@@ -402,7 +426,10 @@ fn an_old_partition_does_not_hide_a_stopped_member() {
     let found = found(&cluster);
     let down = found.iter().find(|finding| finding.id == "N1").unwrap();
     assert_eq!(down.consequence_of, None);
-    assert_eq!(down.runbook.as_deref(), Some("start-node"));
+    assert_eq!(
+        down.runbook.as_ref().map(ToString::to_string).as_deref(),
+        Some("start-node")
+    );
     assert!(found.iter().any(|finding| finding.id == "N3"));
 }
 
@@ -456,6 +483,6 @@ fn a_node_forgotten_while_running_reports_only_on_itself() {
     let all = found(&cluster);
     assert_eq!((all[0].id.as_str(), all.len()), ("N4", 1), "{all:#?}");
     assert_eq!(state(&cluster, 0), NodeState::Running);
-    let answer = all[0].runbook.as_deref().unwrap();
+    let answer = all[0].command().unwrap();
     assert!(answer.contains("rejoin"), "{answer}");
 }

@@ -71,5 +71,8 @@ fn a_load_balancer_without_a_proxy_gets_one() {
     let mut cluster = healthy();
     cluster.sees(0, Payload::Haproxy(BalancerReport::default()));
     let none = finding(&cluster, "H2", "rabbit-node1");
-    assert_eq!(none.runbook.as_deref(), Some("lb-deploy"));
+    assert_eq!(
+        none.runbook.as_ref().map(ToString::to_string).as_deref(),
+        Some("lb-deploy")
+    );
 }

@@ -176,7 +176,7 @@ impl App {
         let mut menu = ActionMenu::new(node.clone(), self.offers(node.as_ref(), now));
         let finding = subject.and_then(|subject| self.finding(subject));
         let answer = match finding {
-            Some(finding) => finding.runbook.as_deref(),
+            Some(finding) => finding.runbook.as_ref(),
             // The worst finding about the thing itself comes first.
             None => subject.and_then(|subject| {
                 // For a server, findings about the node behind it count too.
@@ -185,14 +185,14 @@ impl App {
                     it.subject == *subject || (of_it.is_some() && of_it == node)
                 };
                 let mut about = self.findings.iter().filter(is_about);
-                about.find_map(|finding| finding.runbook.as_deref())
+                about.find_map(|finding| finding.runbook.as_ref())
             }),
         };
         // An address is also selected on the path.
         let is_vip = matches!(subject, Some(Subject::Vip(_)));
         let usual = is_vip.then_some("vip-move");
         if let Some(answer) = answer {
-            menu.select(answer.split(' ').next().unwrap_or(answer));
+            menu.select(answer.runbook.into());
         } else if let Some(finding) = finding {
             menu.unanswered = Some(finding.id.clone());
         } else if let Some(runbook) = usual.or(self.pane().runbook) {

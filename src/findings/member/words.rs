@@ -2,6 +2,8 @@
 //! causes supported by evidence, the next check, and the runbook that can run.
 
 use super::super::{Finding, Root, Severity};
+use crate::action::Runbook;
+use crate::findings::Remedy;
 use crate::model::Model;
 use crate::model::broker::MetadataStore;
 use crate::model::host::UnitState;
@@ -47,7 +49,7 @@ pub(super) fn answered(
     node: &NodeView<'_>,
     now: Moment,
     finding: Finding,
-    runbook: &str,
+    runbook: Remedy,
 ) -> Finding {
     let reached = node.host.filter(|host| host.access != Access::None);
     let fails = node
@@ -416,43 +418,42 @@ fn of_unknown(node: &NodeView<'_>, host: &str) -> Vec<String> {
 }
 
 /// The runbook for a state in which it can start.
-fn answer(node: &NodeView<'_>) -> Option<&'static str> {
+fn answer(node: &NodeView<'_>) -> Option<Remedy> {
     let fault = fault(node).map(|(fault, _)| fault);
-    match node.state {
-        NodeState::Starting | NodeState::Restarting if is_forgotten(node) => {
-            StartFault::Forgotten.answer()
-        }
+    let runbook = match node.state {
+        NodeState::Starting | NodeState::Restarting if is_forgotten(node) => Some(Runbook::Rejoin),
         // The other members would reject its data at every start.
         NodeState::AppStopped | NodeState::Down if node.member == Some(false) => {
-            StartFault::Forgotten.answer()
+            Some(Runbook::Rejoin)
         }
-        NodeState::AppStopped => Some("start-app"),
+        NodeState::AppStopped => Some(Runbook::StartApp),
         NodeState::Down => {
             let service = node.known.service.as_ref();
             let unit = service.and_then(|service| service.unit.as_ref());
             match unit {
                 Some(UnitState::Failed) => {
-                    fault.and_then(StartFault::answer).or(Some("start-node"))
+                    fault.and_then(Runbook::fixing).or(Some(Runbook::StartNode))
                 }
-                Some(UnitState::Inactive) => Some("start-node"),
+                Some(UnitState::Inactive) => Some(Runbook::StartNode),
                 Some(_) | None => None,
             }
         }
         // With a wrong cookie it is stopped first, then given the cookie of the others.
         NodeState::Restarting | NodeState::Starting if fault == Some(StartFault::Cookie) => {
-            Some("stop-node")
+            Some(Runbook::StopNode)
         }
         NodeState::Restarting => match fault {
             Some(fault) if fault.waits() => None,
-            Some(fault) => fault.answer().or(Some("stop-node")),
+            Some(fault) => Runbook::fixing(fault).or(Some(Runbook::StopNode)),
             None if is_first_restart(node) => None,
-            None => Some("stop-node"),
+            None => Some(Runbook::StopNode),
         },
-        NodeState::Starting => fault.and_then(StartFault::answer),
-        NodeState::Hung => Some("stop-node --kill"),
+        NodeState::Starting => fault.and_then(Runbook::fixing),
+        NodeState::Hung => return Some(Remedy::for_subject(Runbook::StopNode).with("--kill")),
         NodeState::Running
         | NodeState::Unreachable
         | NodeState::NotRunning
         | NodeState::Unknown => None,
-    }
+    };
+    runbook.map(Remedy::for_subject)
 }
