@@ -20,6 +20,8 @@ pub struct Proxy {
     pub members: Vec<Member>,
     /// The statistics page to add.
     pub page: Option<Page>,
+    /// The path of the runtime socket to add, unless the file has one.
+    pub socket: Option<String>,
 }
 
 /// HAProxy's statistics over HTTP.
@@ -100,9 +102,16 @@ impl Proxy {
     }
 
     /// The settings, without name, port and servers. `also` holds the parameters to keep from an
-    /// existing `default-server`.
-    pub(super) fn settings(&self, also: &str) -> Vec<String> {
+    /// existing `default-server`; `idle` names the sides, `client` and `server`, that get our timeout.
+    pub(super) fn settings(&self, also: &str, idle: &[&str]) -> Vec<String> {
         let mut text = SETTINGS.to_owned();
+        if !idle.is_empty() {
+            text += "# Longer than two heartbeats; RabbitMQ asks for one every 60 s.\n";
+        }
+        text.extend(
+            idle.iter()
+                .map(|side| format!("timeout {side} {IDLE_MINUTES}m\n")),
+        );
         let every = match &self.check {
             Check::Api { port, path } => {
                 text += API_CHECK;
@@ -128,6 +137,15 @@ impl Proxy {
 pub fn global(socket: Option<&str>) -> Vec<String> {
     let text = GLOBAL.replace("SOCKET", socket.unwrap_or("/var/lib/haproxy/admin.sock"));
     text.lines().map(str::to_owned).collect()
+}
+
+/// A further `global` section with a runtime socket. HAProxy reads any number of them.
+fn socket_lines(path: &str) -> [String; 3] {
+    [
+        "# Over this socket rmqtop drains a server before its member stops.".to_owned(),
+        "global".to_owned(),
+        format!("    stats socket {path} mode 660 level admin"),
+    ]
 }
 
 const GLOBAL: &str = "\
@@ -163,10 +181,12 @@ option tcplog
 # Clients stay connected for days: a new one goes to the member that has the fewest.
 balance leastconn
 timeout connect 5s
-# Longer than two heartbeats; RabbitMQ asks for one every 60 s.
-timeout client 3m
-timeout server 3m
+# A client whose member does not answer is tried on another one, before the checks have noticed.
+option redispatch 1
 ";
+
+/// How long a connection may be silent.
+const IDLE_MINUTES: u64 = 3;
 
 const API_CHECK: &str = "\
 # 503 while a member is in maintenance mode or not ready; needs no login.
@@ -183,4 +203,6 @@ const AMQP_CHECK: &str = "\
 option tcp-check
 tcp-check send-binary 414d515000000901
 tcp-check expect binary 000a000a
+# Otherwise each check of a broker that hangs would wait for the whole interval.
+timeout check 5s
 ";

@@ -9,7 +9,7 @@ use super::service::returning;
 use crate::blueprint::haproxy::place::{Obstacle, edit};
 use crate::blueprint::haproxy::{Check, Member, Page, Proxy, global};
 use crate::blueprint::keepalived;
-use crate::model::name::{HaproxyName, RunId};
+use crate::model::name::{HaproxyName, RunId, SocketPath};
 use crate::model::path::KnownServer;
 use crate::model::source::config_files::{ConfigKind, Content, PASSWORD};
 use crate::model::source::packages::{Package, release};
@@ -119,7 +119,9 @@ pub(super) fn files<'a>(
     let mut files = Files::default();
     for host in hosts {
         let file = super::deploy::file(asked, host, ConfigKind::Haproxy)?;
-        let proxy = proxy(asked, host, coming)?;
+        let mut proxy = proxy(asked, host, coming)?;
+        // A new file has it in its own `global` section.
+        let socket = proxy.socket.take_if(|_| !file.is_there);
         let placed = edit(&file.lines, &proxy, adopt.map(HaproxyName::as_str));
         let mut placed = match placed {
             Ok(placed) => placed,
@@ -130,8 +132,7 @@ pub(super) fn files<'a>(
             Err(why) => return Err(forbidden(asked, obstacle(host, &why))),
         };
         if let Some(edit) = placed.edit.as_mut().filter(|_| !file.is_there) {
-            let socket = host.balancer.as_ref().and_then(|it| it.socket.as_deref());
-            edit.text.splice(0..0, global(socket));
+            edit.text.splice(0..0, global(socket.as_deref()));
         }
         let own = ports(asked, host);
         let mut new = placed.edit.iter().flat_map(|edit| &edit.text);
@@ -230,6 +231,9 @@ fn proxy(asked: Asked<'_>, on: &HostEntry, coming: &[&NodeName]) -> Result<Proxy
         check,
         members: members.collect::<Result<_, _>>()?,
         page: page(on),
+        socket: balancer
+            .and_then(|it| it.socket.clone())
+            .filter(|path| SocketPath::parse(path).is_ok()),
     })
 }
 

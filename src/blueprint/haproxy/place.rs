@@ -1,8 +1,9 @@
 //! Owns the place of our proxy in a haproxy.cfg: between two marks that we own. Lines of the same proxy
 //! below the second mark, and everything else in the file, belong to whoever wrote them.
 
-use super::{Member, Page, Proxy};
+use super::{IDLE_MINUTES, Member, Proxy, socket_lines};
 use crate::blueprint::{Edit, Marks};
+use crate::syntax::haproxy::proxy::{self as in_force, duration};
 use crate::syntax::haproxy::{Line, Section, Word, sections};
 use std::collections::BTreeSet;
 
@@ -74,7 +75,14 @@ pub fn edit(lines: &[String], proxy: &Proxy, adopt: Option<&str>) -> Result<Plac
         let mut others = all.iter().filter(is_other);
         !others.any(|it| shows(it, page.port))
     });
-    let new = render(&text, lines, &old, proxy, &name, page)?;
+    let socket = proxy.socket.as_ref().filter(|path| {
+        let mut others = all.iter().filter(is_other);
+        !others.any(|it| takes_commands(it, path))
+    });
+    let mut part: Vec<String> = socket.into_iter().flat_map(|it| socket_lines(it)).collect();
+    part.extend(page.into_iter().flat_map(|it| Proxy::lines_of(&name, it)));
+    part.extend(render(&text, lines, &old, proxy, &name, &idle(&all, &old))?);
+    let new = Marks::of(&proxy.cluster).around("lb-deploy", part);
     no_double(&all, &old, &new, &name)?;
     let drop = dropped(&old, proxy, &new);
     let edit = Edit::of(lines, drop, new);
@@ -92,6 +100,36 @@ fn shows(section: &Section, port: u16) -> bool {
     let mut settings = section.all("stats");
     let is_page = settings.any(|line| matches!(line.word(1), Some("uri" | "enable")));
     is_page && binds(section).iter().any(|bind| bind.ports.contains(&port))
+}
+
+/// Whether a section has a runtime socket for administrators, or any one that may be at `path`.
+fn takes_commands(section: &Section, path: &str) -> bool {
+    let file = path.rsplit('/').next();
+    let mut sockets = section
+        .all("stats")
+        .filter(|line| line.word(1) == Some("socket"));
+    sockets
+        .any(|line| line.has("admin") || line.word(2).and_then(|it| it.rsplit('/').next()) == file)
+}
+
+/// The sides that get our timeout for silent connections. A longer one of an adopted proxy stays,
+/// because its clients may send no heartbeats. A backend has no say over the client's side.
+fn idle(all: &[Section], old: &Old<'_>) -> Vec<&'static str> {
+    let proxies = in_force::Proxy::all(all);
+    let head = old.section.map(|it| it.head.number);
+    let Some(proxy) = proxies.iter().find(|it| Some(it.own.head.number) == head) else {
+        return vec!["client", "server"];
+    };
+    // Once our part sets a timeout, only a line below it can override that.
+    let is_longer = |side| {
+        let set = proxy
+            .says(&["timeout", side])
+            .and_then(|line| duration(line.word(2)?));
+        set.is_some_and(|set| set.is_zero() || set.as_secs() > IDLE_MINUTES * 60)
+    };
+    let mut sides = vec!["client", "server"];
+    sides.retain(|side| !is_longer(*side) && (*side == "server" || proxy.own.kind() != "backend"));
+    sides
 }
 
 fn find<'a>(
@@ -143,14 +181,14 @@ fn is_behind(member: &Member, line: &Line) -> bool {
     fits && (is_known() || member.hosts.iter().any(|it| it == host))
 }
 
-/// Our part of the proxy, from mark to mark.
+/// Our lines of the proxy. `idle` are the sides that get our timeout.
 fn render(
     text: &str,
     lines: &[String],
     old: &Old<'_>,
     proxy: &Proxy,
     name: &str,
-    page: Option<&Page>,
+    idle: &[&str],
 ) -> Result<Vec<String>, Obstacle> {
     let head = old.section.and_then(|it| lines.get(it.head.number - 1));
     let head = head.cloned().unwrap_or_else(|| format!("listen {name}"));
@@ -176,7 +214,11 @@ fn render(
         let port = proxy.port.ok_or(Obstacle::NoPort)?;
         body.push(proxy.bind(port));
     }
-    body.extend(proxy.settings(&also));
+    body.extend(proxy.settings(&also, idle));
+    if old.section.is_some_and(|it| it.kind() == "backend") {
+        // HAProxy warns that only a frontend logs.
+        body.retain(|line| line != "option tcplog");
+    }
     let servers: Vec<&&Line> = own
         .iter()
         .filter(|line| line.keyword() == "server")
@@ -205,11 +247,7 @@ fn render(
         }));
     }
     let body = body.into_iter().map(|line| format!("    {line}"));
-    let page = page.map(|page| Proxy::lines_of(name, page));
-    let mut part = page.unwrap_or_default();
-    part.push(head);
-    part.extend(body);
-    Ok(Marks::of(&proxy.cluster).around("lb-deploy", part))
+    Ok(std::iter::once(head).chain(body).collect())
 }
 
 /// The parameters of a server that we do not set, as written, each after a blank. `ours` are the

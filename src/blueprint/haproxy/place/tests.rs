@@ -4,6 +4,7 @@ use super::{Obstacle, client_port};
 use crate::blueprint::haproxy::{Check, Member, Page, Proxy};
 use crate::blueprint::{Edit, changes};
 use proptest::prelude::*;
+use rstest::rstest;
 
 /// The configuration from the article, plus lines that rmqtop did not write.
 const ARTICLE: &str = "\
@@ -44,6 +45,7 @@ fn proxy() -> Proxy {
         certificate: None,
         check: Check::Amqp,
         page: None,
+        socket: None,
         members: (1..=3).map(member).collect(),
     }
 }
@@ -175,6 +177,45 @@ fn a_statistics_page_is_added_where_there_is_none() {
     let article = edit(&lines(ARTICLE), &with_page, Some("rabbitmq_cluster"));
     let taken = Obstacle::Taken("monitor".into(), "rabbitmq_cluster".into(), ":8100".into());
     assert_eq!(article, Err(taken));
+}
+
+/// The file after an edit. A second edit must find nothing to do.
+fn deployed(before: &str, proxy: &Proxy, adopt: Option<&str>) -> Vec<String> {
+    let before = lines(before);
+    let after = edited(&before, &edit(&before, proxy, adopt).unwrap().unwrap());
+    assert_eq!(edit(&after, proxy, None), Ok(None), "{after:#?}");
+    after
+}
+
+#[rstest]
+#[case::none("", 1)]
+#[case::for_reading_only("stats socket /run/haproxy/info.sock level user", 1)]
+#[case::by_another_path("stats socket /var/run/haproxy/admin.sock", 0)]
+#[case::for_administrators("stats socket /run/other.sock level admin", 0)]
+fn a_runtime_socket_is_added_where_there_is_none(#[case] theirs: &str, #[case] added: usize) {
+    let socket = Some("/run/haproxy/admin.sock".to_owned());
+    let after = deployed(
+        &format!("global\n {theirs}\n"),
+        &Proxy { socket, ..proxy() },
+        None,
+    );
+    let ours = "    stats socket /run/haproxy/admin.sock mode 660 level admin";
+    assert_eq!(after.iter().filter(|line| *line == ours).count(), added);
+}
+
+#[rstest]
+#[case::shorter("listen mq\n bind :5671\n timeout client 50s", &["client 3m", "server 3m"])]
+#[case::longer("listen mq\n bind :5671\n timeout client 3h", &["server 3m", "client 3h"])]
+#[case::inherited("defaults\n timeout server 3h\nlisten mq\n bind :5671", &["server 3h", "client 3m"])]
+#[case::a_backend("backend mq", &["server 3m"])]
+fn adoption_never_shortens_a_timeout(#[case] head: &str, #[case] expected: &[&str]) {
+    let before = format!("{head}\n server a rabbit-node1:5672\n");
+    let after = deployed(&before, &proxy(), Some("mq"));
+    let set = after
+        .iter()
+        .filter_map(|it| it.trim().strip_prefix("timeout "));
+    let idle = set.filter(|it| it.starts_with("client") || it.starts_with("server"));
+    assert_eq!(idle.collect::<Vec<_>>(), expected);
 }
 
 /// Two clusters share a load balancer: neither touches the other's part.
