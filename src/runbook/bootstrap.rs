@@ -31,7 +31,7 @@ pub(super) static BOOTSTRAP: RunbookSpec = RunbookSpec {
             on: "install what is missing",
         },
         label: "packages",
-        help: "install RabbitMQ, HAProxy and keepalived where they are missing",
+        help: "install RabbitMQ, HAProxy, socat and keepalived where they are missing",
         ..OPTION
     }],
     tier: |_| Tier::Disrupt,

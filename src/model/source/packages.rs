@@ -1,4 +1,4 @@
-//! Owns what the package manager of a host says about the three programs: what is installed, and what it
+//! Owns what the package manager of a host says about the programs that a cluster needs: what is installed, and what it
 //! would install.
 
 use super::{Payload, Script};
@@ -7,10 +7,12 @@ use crate::model::text::Shown;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Prints the manager, and for each package the installed version and the one that it would install.
+/// Prints the manager, and for each package the installed version and the one that it would install. A
+/// later line replaces an earlier one.
 const TEXT: &str = r#"LC_ALL=C
 export LC_ALL
-set -- rabbitmq-server haproxy keepalived
+set -- rabbitmq-server haproxy keepalived socat
+if command -v socat > /dev/null; then echo 'installed socat unpackaged'; fi
 if command -v apt-get > /dev/null; then
     echo 'manager apt'
     apt-cache policy "$@" | awk '
@@ -62,6 +64,8 @@ pub enum Package {
     Haproxy,
     /// keepalived.
     Keepalived,
+    /// It carries commands to the runtime socket of HAProxy.
+    Socat,
 }
 
 /// What installs packages on a host.

@@ -66,10 +66,12 @@ fn missing_on(asked: Asked<'_>, host: &HostEntry) -> Result<Vec<Package>, Answer
         answers.is_some() || files.is_none_or(|files| files.release.is_some())
     };
     let speaks = model.inventory.vrrp_hosts().any(|it| it.name == host.name);
+    let has_socket = host.balancer.as_ref().is_some_and(|it| it.socket.is_some());
     let wanted = [
         (Package::RabbitmqServer, host.node.is_some()),
         (Package::Haproxy, host.balancer.is_some()),
         (Package::Keepalived, speaks),
+        (Package::Socat, has_socket),
     ];
     let lacks = |package: &Package| {
         let is_installed = report.is_some_and(|it| it.installed.contains_key(package));
@@ -77,6 +79,8 @@ fn missing_on(asked: Asked<'_>, host: &HostEntry) -> Result<Vec<Package>, Answer
         let runs_without = match package {
             Package::RabbitmqServer => has_broker(),
             Package::Haproxy | Package::Keepalived => has(machine, *package),
+            // Without a report nothing is known against it.
+            Package::Socat => report.is_none(),
         };
         !is_installed && !runs_without
     };
