@@ -189,7 +189,7 @@ impl Model {
         }
     }
 
-    /// Takes the lists of queues and clients from an earlier copy.
+    /// Takes the lists of queues, clients and other resources from an earlier copy.
     pub fn take_lists(&mut self, earlier: &Self) {
         self.queues = earlier.queues.clone();
         self.queues_are_well = earlier.queues_are_well;
@@ -198,9 +198,10 @@ impl Model {
         self.statistics = earlier.statistics.clone();
         self.connections = earlier.connections.clone();
         self.channels = earlier.channels.clone();
+        self.resources = earlier.resources.clone();
     }
 
-    /// Forgets the lists of queues and clients that have more than `most` rows.
+    /// Forgets those of these lists that have more than `most` rows.
     pub fn drop_lists(&mut self, most: usize) {
         fn short<T>(list: &mut Reading<list::Page<T>>, most: usize) {
             if list.last().is_some_and(|page| page.rows.len() > most) {
@@ -210,6 +211,9 @@ impl Model {
         short(&mut self.queues, most);
         short(&mut self.connections, most);
         short(&mut self.channels, most);
+        for list in self.resources.all_mut() {
+            short(list, most);
+        }
     }
 
     /// Folds one observation in.

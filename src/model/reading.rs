@@ -44,6 +44,11 @@ impl<T, const MOST: usize> OfFew<T, MOST> {
         self.0.get(&Some(thing.clone()))
     }
 
+    /// All readings that are kept.
+    pub(super) fn all_mut(&mut self) -> impl Iterator<Item = &mut Reading<T>> {
+        self.0.values_mut()
+    }
+
     /// The reading to which an answer about `thing` belongs.
     pub(super) fn turn_to(&mut self, thing: Option<Subject>) -> &mut Reading<T> {
         if !self.0.contains_key(&thing) && self.0.len() >= MOST {

@@ -118,3 +118,26 @@ fn what_a_broker_does_not_know_is_named() {
     open(&mut stage, "deprecated");
     assert!(stage.text(120, 40).contains("RabbitMQ 3.13 or later"));
 }
+
+#[test]
+fn long_lists_are_not_kept_for_the_last_half_hour() {
+    let all = Subject::Resources(Resource::Exchanges);
+    for (count, is_kept) in [(3, true), (5000, false)] {
+        let page = ResourcePage {
+            rows: vec![exchange("events", None); count],
+            ..ResourcePage::default()
+        };
+        let mut scene = Scene::healthy("4.3.6");
+        scene.sees_of(&all, SourceKind::Resources, Ok(Payload::Resources(page)));
+        let mut stage = Stage::on(&scene);
+        // The second moment takes its lists from the first.
+        let pause = std::time::Duration::from_secs(10);
+        stage.passes(pause).sees(Vec::new());
+        stage.passes(pause);
+        for _moment in 0..2 {
+            stage.types("{");
+            let kept = stage.app.model.resources.of(&all).unwrap();
+            assert_eq!(kept.last().is_some(), is_kept);
+        }
+    }
+}
