@@ -149,7 +149,7 @@ impl Engine {
 
     async fn plan_once(&self, action: &Action) -> Result<Plan, Refusal> {
         let mut model = self.survey_for(action).await;
-        if model.counts_apart && runbook::counts_messages(action) {
+        if model.needs_sweep() && runbook::counts_messages(action) {
             self.sweep(action, &mut model).await;
         }
         if matches!(action, Action::Join { .. } | Action::Rejoin { .. }) {

@@ -15,7 +15,7 @@ use std::time::Duration;
 const SPAN: Duration = Duration::from_secs(30 * 60);
 /// The time between two moments that are kept.
 const EVERY: Duration = Duration::from_secs(10);
-/// Queues and clients may be many, so their lists are kept less often …
+/// Queues, clients and other resources may be many, so their lists are kept less often …
 const LISTS_EVERY: Duration = Duration::from_secs(60);
 /// … and not at all if they are longer than this.
 const LONGEST_LIST: usize = 3000;
@@ -170,7 +170,7 @@ impl App {
     pub(super) fn catches_up(&mut self, now: Moment) -> bool {
         let Some(at) = self.resumed else { return false };
         let mut polled = self.model.sources.values().filter(|status| {
-            let spec = status.source.kind.spec();
+            let spec = self.model.spec_of(status.source.kind);
             spec.demand == Demand::Always && spec.interval <= CATCHES_UP
         });
         let is_behind = polled.any(|status| status.attempted_at < at);

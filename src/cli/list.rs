@@ -124,7 +124,9 @@ async fn ask(engine: &Engine, app: &App, list: Printed<'_>) -> Vec<Observation> 
     let mut wanted = app.list().asks(app).to_vec();
     if list.from != Some(SourceKind::Queues) {
         wanted.extend(list.from);
-    } else if app.model.counts_apart && !wanted.contains(&SourceKind::Statistics) {
+    } else if !app.model.needs_sweep() {
+        wanted.clear();
+    } else if !wanted.contains(&SourceKind::Statistics) {
         wanted.push(SourceKind::Depths);
         say(
             "rmqtop: with this many queues only messages are counted; --sort consumers asks for every figure",

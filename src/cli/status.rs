@@ -88,7 +88,7 @@ pub async fn look(engine: &Engine) -> Model {
     }
     let now = crate::clock::now();
     let is_bypassed = model.may_be_bypassed(now);
-    let is_uncounted = model.counts_apart && thresholds.queue_messages.is_some();
+    let is_uncounted = model.needs_sweep() && thresholds.queue_messages.is_some();
     let also = |kind| {
         (kind == SourceKind::Connections && is_bypassed)
             || (kind == SourceKind::Depths && is_uncounted)

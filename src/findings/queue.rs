@@ -3,14 +3,15 @@
 //! finding, however many they are.
 
 use super::{Check, Explanation, Finding, Root, Severity};
-use crate::model::Model;
 use crate::model::broker::{QueuePage, QueueRow};
 use crate::model::format::age;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
+use crate::model::observation::SourceKind;
 use crate::model::queue::{Trouble, absent, trouble};
 use crate::model::subject::Subject;
 use crate::model::words::{and, some};
+use crate::model::{Model, freshness_limit};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -83,7 +84,12 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let gap = gap.filter(|_| page.skipped_rows == 0);
     found.extend(gap.map(|gap| unseen(model, &gap)));
     found.extend(deserted(model, page, now));
-    found
+    // A list of very many queues may be minutes old.
+    let usual = freshness_limit(SourceKind::Queues);
+    let old = model.queues.age(now).filter(|old| *old > usual);
+    let listed = old.map(|old| format!("the queues were listed {} ago", age(old)));
+    let dated = found.into_iter().map(|it| it.evidence(listed.clone()));
+    dated.collect()
 }
 
 /// Some queues are meant to fill without a consumer. Those that had one, and grow now, are not.

@@ -136,7 +136,7 @@ fn disks(model: &Model, least: u64, now: Moment) -> Vec<Finding> {
 /// Sources that answered longer ago than allowed.
 fn ages(model: &Model, most: Duration, now: Moment) -> Vec<Finding> {
     let always = model.sources.values().filter(|status| {
-        let spec = status.source.kind.spec();
+        let spec = model.spec_of(status.source.kind);
         // It is asked more rarely than that.
         spec.demand == Demand::Always && spec.interval < most
     });

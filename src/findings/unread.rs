@@ -2,11 +2,11 @@
 //! conclusions from what is missing.
 
 use super::{Check, Explanation, Finding, Severity};
+use crate::model::Model;
 use crate::model::balancer::UnreadLine;
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;
-use crate::model::{Model, freshness_limit};
 
 pub(super) const CHECK: Check = Check {
     look: check,
@@ -47,7 +47,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     }
     let queues = model
         .queues
-        .current(now, freshness_limit(SourceKind::Queues));
+        .current(now, model.spec_of(SourceKind::Queues).fresh);
     if let Some(page) = queues.filter(|page| page.skipped_rows > 0) {
         let of = "the queues".to_owned();
         say(model.subject(), page.skipped_rows, "row", of, Vec::new());

@@ -66,7 +66,7 @@ pub struct StopImpact {
 impl Model {
     /// All queues that are listed, if current, with the reason why some are missing.
     pub fn listed_queues(&self, now: Moment) -> Result<(&QueuePage, Option<String>), String> {
-        let limit = super::freshness_limit(SourceKind::Queues);
+        let limit = self.spec_of(SourceKind::Queues).fresh;
         let Some(page) = self.queues.current(now, limit) else {
             return Err(self.unlisted(now));
         };

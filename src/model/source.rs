@@ -165,7 +165,7 @@ pub struct Readings {
     pub queues_are_well: bool,
     /// Queues whose last consumer left while rmqtop was watching.
     pub deserted: DesertedQueues,
-    /// Whether there are too many queues for their list to say how many messages each has.
+    /// Whether there are too many queues to keep the figures of all of them up to date.
     pub counts_apart: bool,
     /// Where the latest on-demand message count of a very long queue list came from.
     pub depths: Reading<SweptBy>,
@@ -259,7 +259,7 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         ..CLUSTER
     },
     // 100,000 queues are 30 MB.
-    // Long lists are polled rarely, to spare the broker.
+    // Long lists are polled rarely, to spare the broker: see `Readings::spec_of`.
     SourceSpec {
         kind: SourceKind::Queues, cost: Cost::Listing, interval: secs(5), limit: secs(25), fresh: secs(75),
         keep: |known, seen| known.keep_queues(seen),

@@ -30,7 +30,6 @@ use super::theme::Role;
 use crate::app::focus::{Pane, Panes};
 use crate::app::list::Faults;
 use crate::model::format;
-use crate::model::freshness_limit;
 use crate::model::list::Page as Rows;
 use crate::model::observation::SourceKind;
 use crate::model::reading::{Freshness, Reading};
@@ -208,11 +207,21 @@ fn say(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, role: Role, words: &str)
 
 /// Shows the age of a list that is old, or that is so long that it is seldom asked for.
 fn aged<T>(scene: &Scene<'_>, list: &Reading<T>, kind: SourceKind) -> Vec<Span<'static>> {
-    let is_stale = list.freshness(scene.at, freshness_limit(kind)) == Freshness::Stale
-        || list.age(scene.at) > Some(kind.spec().interval * 2);
+    let row = scene.app.model.spec_of(kind);
+    let is_stale = list.freshness(scene.at, row.fresh) == Freshness::Stale
+        || list.age(scene.at) > Some(row.interval * 2);
+    let is_rare = list.age(scene.at) > Some(kind.spec().interval * 2);
     // Long lists of the past are kept less often than the rest.
     let is_other = |age: Duration| scene.app.is_in_past() && age >= Duration::from_secs(6);
-    let age = list.age(scene.at).filter(|age| is_stale || is_other(*age));
+    let age = list
+        .age(scene.at)
+        .filter(|age| is_stale || is_rare || is_other(*age));
+    let is_as_planned = !is_stale && !scene.app.is_in_past();
+    let role = if is_as_planned {
+        Role::Dim
+    } else {
+        Role::Unknown
+    };
     let words = age.map(|age| {
         let age = format::short_age(age);
         if scene.app.is_in_past() {
@@ -222,7 +231,7 @@ fn aged<T>(scene: &Scene<'_>, list: &Reading<T>, kind: SourceKind) -> Vec<Span<'
         }
     });
     words
-        .map(|words| scene.span(Role::Unknown, words))
+        .map(|words| scene.span(role, words))
         .into_iter()
         .collect()
 }

@@ -7,12 +7,19 @@ use crate::model::broker::{QueueFigures, QueuePage, QueueRow};
 use crate::model::freshness_limit;
 use crate::model::moment::Moment;
 use crate::model::observation::{Observation, Payload, SourceKind};
-use crate::model::source::Readings;
+use crate::model::source::{Readings, SourceSpec};
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
+use std::time::Duration;
 
 /// Up to this many queues are listed with their statistics, in a fraction of a second.
 pub const FEW: u64 = 2000;
+
+/// More are listed this often, unless there is a reason. If their list brings figures, as that of
+/// mirrored queues does, these are still fresh when the next one arrives.
+pub const RARELY: Duration = Duration::from_secs(4 * 60);
+/// How long such a list counts as current: longer than the pause after the slowest one.
+const LASTS: Duration = Duration::from_secs(10 * 60);
 
 /// The messages of all queues, counted on purpose.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -34,6 +41,20 @@ pub enum SweptBy {
 }
 
 impl Readings {
+    /// The row of a source as it applies to this cluster: very many queues are listed rarely.
+    pub fn spec_of(&self, kind: SourceKind) -> SourceSpec {
+        let mut row = *kind.spec();
+        if kind == SourceKind::Queues && self.queues.last().is_some_and(QueuePage::is_long) {
+            (row.interval, row.fresh) = (RARELY, LASTS);
+        }
+        row
+    }
+
+    /// Whether the messages of very many queues were never counted.
+    pub fn needs_sweep(&self) -> bool {
+        self.counts_apart && self.depths.last().is_none()
+    }
+
     /// Keeps a list of queues. If it does not count their messages, those counted before stay.
     pub(in crate::model) fn keep_queues(&mut self, mut seen: Observation) {
         if let Ok(Payload::Queues(page)) = &mut seen.outcome {
@@ -41,8 +62,12 @@ impl Readings {
                 deserted::note(&mut self.deserted, before, page, seen.at);
             }
             self.queues_are_well = page.rows.iter().all(|row| trouble(row).is_none());
-            self.counts_apart = page.exist.max(page.total) > Some(FEW) && !page.is_counted();
-            if let Some(before) = self.queues.last().filter(|_| self.counts_apart) {
+            self.counts_apart = page.is_long() && !page.rows.is_empty();
+            if self.counts_apart && page.is_counted() {
+                // Mirrored queues are listed with their statistics, which is as good as a sweep.
+                self.depths.succeed(SweptBy::Api, seen.at);
+                self.statistics.succeed(SweptBy::Api, seen.at);
+            } else if let Some(before) = self.queues.last().filter(|_| self.counts_apart) {
                 page.count_like(before, QueueRow::count_like);
             }
         }
@@ -108,6 +133,11 @@ fn messages_like(row: &mut QueueRow, counted: &QueueRow) {
 }
 
 impl QueuePage {
+    /// Whether the broker goes through very many queues to make this list.
+    pub fn is_long(&self) -> bool {
+        self.exist.max(self.total) > Some(FEW)
+    }
+
     /// Whether the list includes message counts.
     pub fn is_counted(&self) -> bool {
         self.rows.is_empty() || self.rows.iter().any(QueueRow::is_counted)
@@ -216,7 +246,13 @@ mod tests {
         let mut twice = page(&[("c", Some(5)), ("c", Some(99))]);
         twice.rows[1].facts_mut().leader = NodeName::parse("rabbit@former").ok();
         assert_eq!(sees(swept(twice)), (true, vec![None, None, Some(5)]));
-        let fewer = page(&[("b", Some(7))]);
+        let mirrored = page(&[("b", Some(6))]);
+        assert_eq!(sees(Payload::Queues(mirrored)), (true, vec![Some(6)]));
+        let fewer = QueuePage {
+            exist: Some(1),
+            total: Some(1),
+            ..page(&[("b", Some(7))])
+        };
         assert_eq!(sees(Payload::Queues(fewer)), (false, vec![Some(7)]));
     }
 }
