@@ -1,6 +1,7 @@
 //! Owns all sources of a cluster: made from the configuration without any I/O, asked once on
 //! demand, or polled and streamed until stopped.
 
+mod reasons;
 mod secrets;
 mod suspicion;
 mod watch;
@@ -217,7 +218,7 @@ impl Fleet {
         if inventory.nodes().next().is_some() {
             for kind in SourceKind::iter().filter(|kind| kind.is_of_cluster()) {
                 let api = Arc::clone(&api);
-                sources.push(Arc::new(ClusterView { api, kind }));
+                sources.push(Arc::new(ClusterView::new(api, kind)));
             }
         }
         let canaries = Handshake::all(cluster, links).into_iter();

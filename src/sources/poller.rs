@@ -4,7 +4,9 @@
 use super::{Source, seen};
 use crate::model::freshness_limit;
 use crate::model::observation::{FailureKind, Observation, Payload, SourceFailure, SourceKind};
-use crate::model::queue::depths::FEW;
+use crate::model::queue::depths::{FEW, RARELY};
+use crate::model::queue::trouble;
+use crate::model::source::Cost;
 use crate::remote::backoff::{Backoff, roll};
 use futures_util::FutureExt;
 use std::sync::Arc;
@@ -31,6 +33,8 @@ pub(crate) struct Cadence {
     pub(crate) interval: Duration,
     /// From the question to the complete answer.
     pub(crate) limit: Duration,
+    /// The load that the last question caused.
+    pub(crate) cost: Cost,
 }
 
 impl Cadence {
@@ -40,6 +44,7 @@ impl Cadence {
         Self {
             interval: row.interval,
             limit: row.limit,
+            cost: row.cost,
         }
     }
 }
@@ -56,6 +61,8 @@ pub(crate) enum Pace {
 pub(crate) struct Control {
     /// Has it ask at once. Any number of calls before the next poll are one.
     pub(super) now: Arc<Notify>,
+    /// Has it ask as soon as the other side has rested, because the answer has probably changed.
+    pub(super) reason: Arc<Notify>,
     pub(super) pace: watch::Receiver<Pace>,
     pub(super) end: CancellationToken,
     pub(super) out: mpsc::Sender<Observation>,
@@ -105,6 +112,16 @@ impl Control {
             }
         }
     }
+
+    /// Like `wait`, for the pause after a question that started at `begun`; a reason shortens it.
+    async fn rest(&mut self, begun: Instant, pause: Pause) -> bool {
+        let reason = Arc::clone(&self.reason);
+        tokio::select! {
+            goes_on = self.wait(begun + pause.usual) => return goes_on,
+            () = reason.notified() => {}
+        }
+        self.wait(begun + pause.least).await
+    }
 }
 
 /// Asks once, within the source's own limit and this one.
@@ -138,30 +155,68 @@ async fn late<S: Source + ?Sized>(source: &S, limit: Duration) -> SourceFailure 
 }
 
 /// When to ask next, counted from the start of the last question.
-pub(super) fn pause_after(
-    cadence: Cadence,
-    observation: &Observation,
-    failures: u32,
-    roll: f64,
-) -> Duration {
-    match &observation.outcome {
-        Ok(answer) => {
-            // However slow the other side is, an answer must not become stale before the next one.
-            let longest = freshness_limit(observation.source.kind).mul_f64(0.8);
-            let polite = observation
-                .took
-                .saturating_mul(IDLE_SHARE * sharers(answer))
-                .min(longest);
-            polite.max(cadence.interval)
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Pause {
+    /// If there is a reason to ask.
+    least: Duration,
+    /// If there is none.
+    usual: Duration,
+}
+
+fn pause_after(cadence: Cadence, observation: &Observation, failures: u32, roll: f64) -> Pause {
+    let Observation { took, outcome, .. } = observation;
+    let failure = match outcome {
+        Ok(answer) => return pause_after_answer(cadence, answer, *took),
+        Err(failure) => failure.kind,
+    };
+    let backoff = Backoff {
+        base: cadence.interval.min(BACKOFF_CAP),
+        cap: BACKOFF_CAP.max(cadence.interval),
+    };
+    let wait = if failure.is_settled() {
+        SETTLED_INTERVAL
+    } else {
+        backoff.wait(failures, roll)
+    };
+    // A node that waits for a silent member does no work meanwhile.
+    if cadence.cost != Cost::Listing || failure == FailureKind::HeldUp {
+        return Pause {
+            least: Duration::ZERO,
+            usual: wait,
+        };
+    }
+    // A list that failed has cost as much as any other. A change in the cluster may have removed
+    // the cause, but that hope fades with every failure.
+    let times = |factor: u32| took.saturating_mul(factor).max(*took + wait);
+    Pause {
+        least: times(2_u32.saturating_pow(failures).min(IDLE_SHARE)),
+        usual: times(IDLE_SHARE),
+    }
+}
+
+fn pause_after_answer(cadence: Cadence, answer: &Payload, took: Duration) -> Pause {
+    let kind = SourceKind::from(answer);
+    let share = took.saturating_mul(IDLE_SHARE);
+    // However slow the other side is, an answer must not become stale before the next one.
+    let longest = freshness_limit(kind).mul_f64(0.8);
+    let polite = share.saturating_mul(sharers(answer)).min(longest);
+    let usual = polite.max(cadence.interval);
+    // Very many queues are the exception: the broker's share comes first.
+    if let Some(page) = answer.try_as_queues_ref().filter(|page| page.is_long()) {
+        let least = usual.max(share);
+        // Nothing announces that a queue has recovered.
+        let is_well = page.rows.iter().all(|row| trouble(row).is_none());
+        let usual = if is_well { least.max(RARELY) } else { least };
+        Pause { least, usual }
+    } else if matches!(kind, SourceKind::Depths | SourceKind::Statistics) {
+        let usual = usual.max(share);
+        Pause {
+            least: usual,
+            usual,
         }
-        Err(failure) if failure.kind.is_settled() => SETTLED_INTERVAL,
-        Err(_) => {
-            let backoff = Backoff {
-                base: cadence.interval.min(BACKOFF_CAP),
-                cap: BACKOFF_CAP.max(cadence.interval),
-            };
-            backoff.wait(failures, roll)
-        }
+    } else {
+        let least = share.min(usual);
+        Pause { least, usual }
     }
 }
 
@@ -187,6 +242,7 @@ pub(super) async fn poll<S: Source + ?Sized>(source: Arc<S>, mut control: Contro
     loop {
         // Calls until here are one, and this poll answers it.
         let _granted = control.now.notified().now_or_never();
+        let _granted = control.reason.notified().now_or_never();
         let begun = Instant::now();
         let observation = tokio::select! {
             () = control.end.cancelled() => return,
@@ -202,7 +258,7 @@ pub(super) async fn poll<S: Source + ?Sized>(source: Arc<S>, mut control: Contro
         if was_good.replace(is_good).is_some_and(|was| was != is_good) {
             control.neighbours.wake();
         }
-        if !control.report(observation).await || !control.wait(begun + pause).await {
+        if !control.report(observation).await || !control.rest(begun, pause).await {
             return;
         }
     }

@@ -12,6 +12,7 @@ mod clients;
 mod engine;
 mod logs;
 mod recording;
+mod refresh;
 mod rights;
 mod runbooks;
 mod runs;

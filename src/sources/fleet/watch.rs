@@ -1,7 +1,7 @@
 //! Owns the running pollers of a fleet: which of them are asked now, and those about the one thing
 //! whose details are on screen.
 
-use super::{Fleet, suspicion};
+use super::{Fleet, reasons, suspicion};
 use crate::model::observation::{Observation, SourceId, SourceKind};
 use crate::model::source::Demand;
 use crate::model::subject::Subject;
@@ -37,6 +37,7 @@ pub struct Watch {
 struct Call {
     id: SourceId,
     now: Arc<Notify>,
+    reason: Arc<Notify>,
     pace: watch::Sender<Pace>,
     end: CancellationToken,
 }
@@ -44,8 +45,20 @@ struct Call {
 impl Call {
     fn new(id: SourceId, end: CancellationToken) -> Self {
         let (pace, _) = watch::channel(Pace::Running);
-        let now = Arc::default();
-        Self { id, now, pace, end }
+        let (now, reason) = (Arc::default(), Arc::default());
+        Self {
+            id,
+            now,
+            reason,
+            pace,
+            end,
+        }
+    }
+
+    /// How other sources wake it. However often their state changes, a list keeps its pauses.
+    fn bell(&self) -> Arc<Notify> {
+        let is_listing = self.id.kind.is_listing();
+        Arc::clone(if is_listing { &self.reason } else { &self.now })
     }
 
     fn is_always_asked(&self) -> bool {
@@ -55,6 +68,7 @@ impl Call {
     fn control(&self, out: &mpsc::Sender<Observation>, neighbours: Neighbours) -> Control {
         Control {
             now: Arc::clone(&self.now),
+            reason: Arc::clone(&self.reason),
             pace: self.pace.subscribe(),
             end: self.end.clone(),
             out: out.clone(),
@@ -89,8 +103,11 @@ impl Fleet {
         };
         watch.steer();
         let (suspicious, seen) = mpsc::channel(polled.len().max(1));
+        let (telling, told) = mpsc::channel(polled.len().max(1));
         for (source, call) in polled.into_iter().zip(&watch.calls) {
-            let out = if suspicion::feeds(call.id.kind) {
+            let out = if reasons::feeds(call.id.kind) {
+                &telling
+            } else if suspicion::feeds(call.id.kind) {
                 &suspicious
             } else {
                 out
@@ -98,6 +115,15 @@ impl Fleet {
             let control = call.control(out, watch.neighbours(&call.id));
             watch.tasks.spawn(Arc::clone(source).watch(control));
         }
+        let lists = watch
+            .calls
+            .iter()
+            .filter(|call| call.id.kind == SourceKind::Queues);
+        let lists = Neighbours(lists.map(Call::bell).collect());
+        let follow = reasons::follow(told, suspicious, lists);
+        watch
+            .tasks
+            .spawn(watch.end.clone().run_until_cancelled_owned(follow));
         let fleet = Arc::clone(self);
         let follow = suspicion::follow(fleet, seen, out.clone(), watch.end.clone());
         watch.tasks.spawn(follow);
@@ -174,14 +200,14 @@ impl Watch {
     }
 
     /// The other sources that ask the same host; for a node also the list of queues, which may otherwise
-    /// be a minute behind.
+    /// be minutes behind.
     fn neighbours(&self, own: &SourceId) -> Neighbours {
         let is_one = |call: &&Call| {
             let follows = (own.kind, call.id.kind) == (SourceKind::Management, SourceKind::Queues);
             follows || (call.id.host == own.host && call.id != *own && call.is_always_asked())
         };
         let calls = self.calls.iter().filter(is_one);
-        Neighbours(calls.map(|call| Arc::clone(&call.now)).collect())
+        Neighbours(calls.map(Call::bell).collect())
     }
 
     /// Ends all pollers and waits until they have ended.

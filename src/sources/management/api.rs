@@ -41,6 +41,8 @@ pub(crate) struct Api {
     company: Mutex<BTreeMap<HostName, usize>>,
     /// The contents of the last list of queues.
     queues: Mutex<KnownQueues>,
+    /// Whether the last long list had mirrored queues.
+    pub(super) has_mirrors: AtomicBool,
     /// How long a node may take before it gets a smaller question.
     pub(super) patience: Duration,
 }
@@ -100,6 +102,7 @@ impl Api {
             is_shared: AtomicBool::new(false),
             company: Mutex::default(),
             queues: Mutex::default(),
+            has_mirrors: AtomicBool::new(false),
             patience,
         }
     }

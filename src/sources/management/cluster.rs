@@ -7,13 +7,15 @@ use crate::model::name::HostName;
 use crate::model::observation::{
     FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
 };
+use crate::model::source::Cost;
 use crate::model::subject::Subject;
 use crate::sources::client::Answer;
-use crate::sources::{Source, seen};
+use crate::sources::{Cadence, Source, seen};
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
 
@@ -84,9 +86,11 @@ impl Call {
 /// to the next one if it fails.
 #[derive(Debug)]
 pub(crate) struct ClusterView {
-    pub(crate) api: Arc<Api>,
+    api: Arc<Api>,
     /// What is asked.
-    pub(crate) kind: SourceKind,
+    kind: SourceKind,
+    /// Whether the last question got as far as a list: before that, a node has to count its rows.
+    has_listed: AtomicBool,
 }
 
 /// A question about one thing, which any node answers.
@@ -129,6 +133,15 @@ impl<T> Said<T> {
 }
 
 impl ClusterView {
+    /// The question of this kind.
+    pub(crate) fn new(api: Arc<Api>, kind: SourceKind) -> Self {
+        Self {
+            api,
+            kind,
+            has_listed: AtomicBool::new(false),
+        }
+    }
+
     async fn ask(&self, host: &HostName, call: &Call) -> Result<Payload, SourceFailure> {
         let answer = self.api.get(host, call.path).await?;
         (call.read)(&call.accepts(answer)?)
@@ -221,7 +234,10 @@ impl ClusterView {
                 clients::count(&self.api, &host).await
             }
         };
+        self.has_listed.store(false, Ordering::Relaxed);
         let said = self.ask_any(count).await;
+        self.has_listed
+            .store(said.outcome.is_ok(), Ordering::Relaxed);
         let (api, host) = (&self.api, said.host);
         let listed = match said.outcome {
             Err(failure) => Err(failure),
@@ -256,7 +272,7 @@ impl ClusterView {
 impl<T: OneThing> ThingView<T> {
     /// The question about `thing`.
     pub(crate) fn new(api: Arc<Api>, thing: T) -> Self {
-        let cluster = ClusterView { api, kind: T::KIND };
+        let cluster = ClusterView::new(api, T::KIND);
         Self { cluster, thing }
     }
 
@@ -303,6 +319,14 @@ fn ends_the_search<T>(outcome: &Result<T, SourceFailure>) -> bool {
 impl Source for ClusterView {
     fn id(&self) -> SourceId {
         SourceId::new(self.kind, self.api.preferred())
+    }
+
+    fn cadence(&self) -> Cadence {
+        let mut cadence = Cadence::of(self.kind);
+        if !self.has_listed.load(Ordering::Relaxed) {
+            cadence.cost = Cost::Little;
+        }
+        cadence
     }
 
     fn observe(&self) -> BoxFuture<'_, Observation> {

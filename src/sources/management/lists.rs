@@ -12,6 +12,7 @@ use crate::model::queue::depths::{FEW, Sweep, SweptBy};
 use crate::model::text::Shown;
 use crate::sources::client::arriving;
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::task::spawn_blocking;
 
@@ -132,12 +133,18 @@ async fn list(api: &Api, host: &HostName, count: Count) -> Result<QueuePage, Sou
         return Ok(page);
     }
     let limit = SourceKind::Queues.spec().limit;
-    let plain = format!("queues?disable_stats=true&columns={PLAIN}");
-    let page = read(api, host, &plain, limit).await?;
-    if page.rows.iter().any(is_mirrored) {
-        // Only the statistics show mirrors.
-        return read(api, host, &whole, limit).await;
+    if !api.has_mirrors.load(Ordering::Relaxed) {
+        let plain = format!("queues?disable_stats=true&columns={PLAIN}");
+        let page = read(api, host, &plain, limit).await?;
+        if !page.rows.iter().any(is_mirrored) {
+            return Ok(page);
+        }
+        api.has_mirrors.store(true, Ordering::Relaxed);
     }
+    // Only the statistics show mirrors.
+    let page = read(api, host, &whole, limit).await?;
+    let has_mirrors = page.rows.iter().any(is_mirrored);
+    api.has_mirrors.store(has_mirrors, Ordering::Relaxed);
     Ok(page)
 }
 

@@ -109,7 +109,7 @@ impl Bench {
 
     async fn ask(&self, kind: SourceKind) -> Observation {
         let api = Arc::clone(&self.api);
-        ClusterView { api, kind }.observe().await
+        ClusterView::new(api, kind).observe().await
     }
 
     async fn failure(&self) -> SourceFailure {

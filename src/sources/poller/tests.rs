@@ -1,16 +1,20 @@
 //! Proves the actor on virtual time: pace, limit, back-off, calls, pause and end.
 
 use super::{BACKOFF_CAP, Cadence, Control, Neighbours, Pace, pause_after, poll};
+use crate::model::broker::{QueueFacts, QueuePage, QueueRow};
 use crate::model::host::ServiceReport;
 use crate::model::moment::Moment;
-use crate::model::name::HostName;
+use crate::model::name::{HostName, QueueName};
 use crate::model::observation::{
     FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
 };
+use crate::model::source::Cost;
+use crate::model::text::Shown;
 use crate::sources::{Source, seen};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use proptest::prelude::*;
+use rstest::rstest;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -21,6 +25,7 @@ use tokio_util::sync::CancellationToken;
 const CADENCE: Cadence = Cadence {
     interval: Duration::from_secs(5),
     limit: Duration::from_secs(4),
+    cost: Cost::Little,
 };
 
 /// What the source does when it is asked.
@@ -29,11 +34,13 @@ enum Act {
     Answer,
     Fail(FailureKind),
     Hang,
+    /// Lists this many queues, of which the first is in this state, in this many seconds.
+    List(u64, &'static str, u64),
 }
 
 /// Performs its acts in order, then answers.
 #[derive(Debug)]
-struct Scripted(Mutex<VecDeque<Act>>);
+struct Scripted(Mutex<VecDeque<Act>>, Cadence);
 
 fn id() -> SourceId {
     SourceId::new(SourceKind::Services, HostName::parse("h").unwrap())
@@ -45,7 +52,7 @@ impl Source for Scripted {
     }
 
     fn cadence(&self) -> Cadence {
-        CADENCE
+        self.1
     }
 
     fn observe(&self) -> BoxFuture<'_, Observation> {
@@ -56,6 +63,10 @@ impl Source for Scripted {
                 Act::Answer => Ok(Payload::Services(ServiceReport::default())),
                 Act::Fail(kind) => Err(SourceFailure::new(kind, "scripted")),
                 Act::Hang => std::future::pending().await,
+                Act::List(count, state, seconds) => {
+                    tokio::time::advance(Duration::from_secs(seconds)).await;
+                    Ok(list(count, state))
+                }
             };
             seen(id(), begun, outcome)
         }
@@ -63,9 +74,22 @@ impl Source for Scripted {
     }
 }
 
+fn list(count: u64, state: &str) -> Payload {
+    let facts = QueueFacts {
+        state: Some(Shown::new(state)),
+        ..QueueFacts::default()
+    };
+    Payload::Queues(QueuePage {
+        total: Some(count),
+        rows: vec![QueueRow::new(QueueName::new("q"), facts)],
+        ..QueuePage::default()
+    })
+}
+
 struct Bench {
     observations: mpsc::Receiver<Observation>,
     now: Arc<Notify>,
+    reason: Arc<Notify>,
     neighbour: Arc<Notify>,
     pace: watch::Sender<Pace>,
     end: CancellationToken,
@@ -74,21 +98,32 @@ struct Bench {
 }
 
 fn run(acts: impl IntoIterator<Item = Act>) -> Bench {
+    run_at(CADENCE, acts)
+}
+
+fn run_list(acts: impl IntoIterator<Item = Act>) -> Bench {
+    run_at(Cadence::of(SourceKind::Queues), acts)
+}
+
+fn run_at(cadence: Cadence, acts: impl IntoIterator<Item = Act>) -> Bench {
+    let reason = Arc::new(Notify::new());
     let (out, observations) = mpsc::channel(16);
     let (pace, paces) = watch::channel(Pace::Running);
     let (now, neighbour) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
     let end = CancellationToken::new();
     let control = Control {
         now: Arc::clone(&now),
+        reason: Arc::clone(&reason),
         pace: paces,
         end: end.clone(),
         out,
         neighbours: Neighbours(vec![Arc::clone(&neighbour)]),
     };
-    let source = Arc::new(Scripted(Mutex::new(acts.into_iter().collect())));
+    let source = Arc::new(Scripted(Mutex::new(acts.into_iter().collect()), cadence));
     Bench {
         observations,
         now,
+        reason,
         neighbour,
         pace,
         end,
@@ -175,6 +210,53 @@ async fn the_actor_ends_when_told_even_while_it_waits_for_an_answer() {
     assert_eq!(bench.begun.elapsed(), Duration::ZERO);
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_list_that_times_out_takes_a_twentieth_of_the_time() {
+    let mut bench = run_list([Act::Hang; 3]);
+    for expected in [25, 525, 1025] {
+        assert_eq!(bench.next().await, (Some(FailureKind::Timeout), expected));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn reasons_count_for_less_with_every_list_that_fails() {
+    let mut bench = run_list([Act::Hang; 7]);
+    let (_, mut before) = bench.next().await;
+    for pause in [50, 100, 200, 400, 500, 500] {
+        bench.reason.notify_one();
+        let (_, at) = bench.next().await;
+        assert_eq!(at - std::mem::replace(&mut before, at), pause);
+    }
+}
+
+#[rstest]
+#[case::few(Act::List(2000, "running", 0), 5)]
+#[case::many(Act::List(10_000, "running", 0), 240)]
+#[case::very_many(Act::List(100_000, "running", 2), 240)]
+#[case::slow(Act::List(100_000, "running", 20), 400)]
+#[case::in_trouble(Act::List(100_000, "down", 2), 60)]
+#[case::slow_and_in_trouble(Act::List(100_000, "down", 10), 200)]
+#[tokio::test(start_paused = true)]
+async fn very_many_queues_are_listed_rarely_while_they_are_well(
+    #[case] act: Act,
+    #[case] pause: u64,
+) {
+    let mut bench = run_list([act; 2]);
+    let (_, first) = bench.next().await;
+    assert_eq!(bench.next().await, (None, first + pause));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_reason_waits_until_the_broker_has_rested_and_the_operator_does_not() {
+    let mut bench = run_list([Act::List(100_000, "running", 2); 4]);
+    assert_eq!(bench.next().await, (None, 2));
+    bench.reason.notify_one();
+    assert_eq!(bench.next().await, (None, 62));
+    bench.now.notify_one();
+    assert_eq!(bench.next().await, (None, 64));
+    assert_eq!(bench.next().await, (None, 304));
+}
+
 fn observed(kind: Option<FailureKind>, took: Duration) -> Observation {
     Observation {
         source: id(),
@@ -189,7 +271,7 @@ fn observed(kind: Option<FailureKind>, took: Duration) -> Observation {
 
 #[test]
 fn a_slow_source_is_asked_less_often_but_before_its_answer_is_stale() {
-    let pause = |took| pause_after(CADENCE, &observed(None, took), 0, 0.5);
+    let pause = |took| pause_after(CADENCE, &observed(None, took), 0, 0.5).usual;
     assert_eq!(pause(Duration::from_millis(10)), CADENCE.interval);
     assert_eq!(pause(Duration::from_millis(400)), Duration::from_secs(8));
     let limit = crate::model::freshness_limit(SourceKind::Services);
@@ -200,8 +282,8 @@ proptest! {
     #[test]
     fn pauses_after_failures_grow_up_to_the_cap(failures in 1_u32..50, roll in 0.0..1.0_f64) {
         let lost = observed(Some(FailureKind::Lost), Duration::ZERO);
-        let pause = pause_after(CADENCE, &lost, failures, roll);
+        let pause = pause_after(CADENCE, &lost, failures, roll).usual;
         prop_assert!(pause <= BACKOFF_CAP);
-        prop_assert!(pause <= pause_after(CADENCE, &lost, failures + 1, roll));
+        prop_assert!(pause <= pause_after(CADENCE, &lost, failures + 1, roll).usual);
     }
 }

@@ -33,6 +33,7 @@ fn watch_on(script: Script) -> Bench {
     let end = CancellationToken::new();
     let control = Control {
         now: Arc::new(Notify::new()),
+        reason: Arc::default(),
         pace: paces,
         end: end.clone(),
         out,

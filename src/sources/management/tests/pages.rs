@@ -2,11 +2,13 @@
 
 use super::{MockServer, PASSWORD, POLICIES, QUEUES, asked, bench, json};
 use crate::model::broker::{QueuePage, QueueType};
-use crate::model::observation::Payload;
+use crate::model::observation::{Payload, SourceKind};
+use crate::model::source::Cost;
 use crate::sources::Source;
-use crate::sources::management::PolicyCheck;
+use crate::sources::management::{ClusterView, PolicyCheck};
+use std::sync::Arc;
 use wiremock::Mock;
-use wiremock::matchers::{basic_auth, path, query_param, query_param_is_missing};
+use wiremock::matchers::{any, basic_auth, path, query_param, query_param_is_missing};
 
 const COUNT: &str = "/api/overview";
 
@@ -107,10 +109,34 @@ async fn many_queues_with_mirrors_are_listed_with_statistics() {
     let server = counting(3000).await;
     let policy = r#","node":"rabbit@a","effective_policy_definition":{"ha-mode":"all"}"#;
     without_statistics(&server, &rows(3000, policy)).await;
-    let mirror = r#","node":"rabbit@a","slave_nodes":["rabbit@b"]"#;
-    with_statistics(&server, &rows(3000, mirror)).await;
-    let page = listed(&server).await;
-    assert!(page.rows.iter().all(|row| row.members.len() == 2));
+    let mirror = r#","slave_nodes":["rabbit@b"]"#;
+    with_statistics(&server, &rows(3000, &format!("{policy}{mirror}"))).await;
+    let bench = bench(&[&server.uri()]);
+    // Only the first round has to find out that there are mirrors.
+    for requests in [2, 3, 4] {
+        let page = bench.queues().await;
+        assert!(page.rows.iter().all(|row| row.members.len() == 2));
+        let asked = asked(&server).await;
+        assert_eq!(asked.iter().filter(|it| *it == QUEUES).count(), requests);
+    }
+}
+
+/// Nodes that do not even count their queues have done no work, and are soon asked again.
+#[tokio::test]
+async fn a_failure_is_only_costly_if_the_list_was_asked_for() {
+    for (server, cost) in [
+        (counting(3000).await, Cost::Listing),
+        (MockServer::start().await, Cost::Little),
+    ] {
+        Mock::given(any())
+            .respond_with(json(500, "{}"))
+            .mount(&server)
+            .await;
+        let bench = bench(&[&server.uri()]);
+        let source = ClusterView::new(Arc::clone(&bench.api), SourceKind::Queues);
+        assert!(source.observe().await.outcome.is_err());
+        assert_eq!(source.cadence().cost, cost);
+    }
 }
 
 /// A user without permissions on the virtual hosts gets an empty list.

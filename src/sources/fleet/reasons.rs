@@ -1,0 +1,138 @@
+//! Owns the reasons to list very many queues again: their number, the state of a member or the
+//! policies have changed. It reads them from answers that arrive anyway, and asks nothing itself.
+
+use crate::model::broker::{NodeRow, Policy};
+use crate::model::observation::{Observation, Payload, SourceKey, SourceKind};
+use crate::sources::poller::Neighbours;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep_until};
+
+/// The queues follow a change within this time: leaders are elected, and policies applied. The list
+/// made right after the change may show none of that.
+const SETTLES: Duration = Duration::from_secs(60);
+
+/// The kinds of observations that can give a reason.
+pub(super) fn feeds(kind: SourceKind) -> bool {
+    matches!(
+        kind,
+        SourceKind::Management | SourceKind::Policies | SourceKind::OperatorPolicies
+    )
+}
+
+/// The part of an answer on which the list of queues depends.
+#[derive(Debug, PartialEq)]
+enum Basis {
+    /// The number of queues, and the members without their figures.
+    View(Option<u64>, Vec<NodeRow>),
+    Policies(Vec<Policy>),
+}
+
+impl Basis {
+    fn of(answer: &Payload) -> Option<Self> {
+        if let Payload::Policies(policies) | Payload::OperatorPolicies(policies) = answer {
+            return Some(Self::Policies(policies.clone()));
+        }
+        let report = answer.try_as_management_ref()?;
+        let members = report.nodes.iter().map(|row| NodeRow {
+            stats: None,
+            ..row.clone()
+        });
+        Some(Self::View(report.objects.queues, members.collect()))
+    }
+}
+
+/// Passes observations on, and wakes `lists` after a change, and once more when it has settled.
+pub(super) async fn follow(
+    mut seen: mpsc::Receiver<Observation>,
+    out: mpsc::Sender<Observation>,
+    lists: Neighbours,
+) {
+    let mut known: BTreeMap<SourceKey, Basis> = BTreeMap::new();
+    let mut settled_at = None;
+    loop {
+        let observation = tokio::select! {
+            () = sleep_until(settled_at.unwrap_or_else(Instant::now)), if settled_at.is_some() => {
+                settled_at = None;
+                lists.wake();
+                continue;
+            }
+            observation = seen.recv() => match observation {
+                Some(observation) => observation,
+                None => return,
+            },
+        };
+        if let Some(basis) = observation.outcome.as_ref().ok().and_then(Basis::of) {
+            let key = observation.source.key();
+            if known.get(&key).is_some_and(|before| *before != basis) {
+                settled_at = Some(Instant::now() + SETTLES);
+                lists.wake();
+            }
+            known.insert(key, basis);
+        }
+        if out.send(observation).await.is_err() {
+            return;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{SETTLES, follow};
+    use crate::model::broker::{BrokerReport, NodeRow, NodeStats};
+    use crate::model::name::{HostName, NodeName};
+    use crate::model::observation::{Payload, SourceId, SourceKind};
+    use crate::sources::poller::Neighbours;
+    use crate::sources::seen;
+    use futures_util::FutureExt;
+    use std::sync::Arc;
+    use tokio::sync::{Notify, mpsc};
+    use tokio::time::{Instant, timeout};
+
+    fn view(queues: u64, running: Option<bool>, uptime_ms: u64) -> Payload {
+        let mut report = BrokerReport::default();
+        report.objects.queues = Some(queues);
+        report.nodes.push(NodeRow {
+            name: NodeName::parse("rabbit@h").unwrap(),
+            node_type: None,
+            running,
+            being_drained: None,
+            partitions: Vec::new(),
+            stats: Some(NodeStats {
+                uptime_ms: Some(uptime_ms),
+                ..NodeStats::default()
+            }),
+        });
+        Payload::Management(report)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_change_wakes_the_list_at_once_and_again_when_it_has_settled() {
+        let ((tell, told), (out, mut passed)) = (mpsc::channel(1), mpsc::channel(1));
+        let list = Arc::new(Notify::new());
+        tokio::spawn(follow(told, out, Neighbours(vec![Arc::clone(&list)])));
+        for (answer, is_reason) in [
+            (view(3000, Some(true), 1), false),
+            (Payload::Policies(Vec::new()), false),
+            (view(3000, Some(true), 2), false),
+            (view(3001, Some(true), 3), true),
+            (view(3001, Some(false), 4), true),
+        ] {
+            let source = SourceId::new(SourceKind::from(&answer), HostName::parse("h").unwrap());
+            tell.send(seen(source, Instant::now(), Ok(answer)))
+                .await
+                .unwrap();
+            let answer = passed.recv().await.unwrap();
+            assert_eq!(
+                list.notified().now_or_never().is_some(),
+                is_reason,
+                "{answer:?}"
+            );
+        }
+        let changed_at = Instant::now();
+        list.notified().await;
+        assert_eq!(changed_at.elapsed(), SETTLES);
+        assert!(timeout(SETTLES * 60, list.notified()).await.is_err());
+    }
+}

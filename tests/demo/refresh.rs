@@ -1,0 +1,100 @@
+//! What the steady refresh costs among very many queues, and that their list still follows a change.
+
+use crate::begin_with;
+use rmqtop::model::name::{QueueName, VhostName};
+use rmqtop::model::observation::{Payload, SourceKind};
+use rmqtop::model::queue::depths::RARELY;
+use rmqtop::model::source::Demand;
+use rmqtop::model::subject::Subject;
+use rmqtop::sim::scenario::Scenario;
+use rmqtop::sim::world::Release;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use strum::IntoEnumIterator;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::mpsc;
+use tokio::time::timeout;
+
+/// A port in front of `port` that adds the size of all answers to `bytes`.
+async fn metered(port: u16, bytes: Arc<AtomicUsize>) -> u16 {
+    let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
+    let own = listener.local_addr().unwrap().port();
+    tokio::spawn(async move {
+        while let Ok((client, _)) = listener.accept().await {
+            let broker = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
+            let (mut requests, mut to_client) = client.into_split();
+            let (mut answers, mut to_broker) = broker.into_split();
+            tokio::spawn(async move { tokio::io::copy(&mut requests, &mut to_broker).await });
+            let bytes = Arc::clone(&bytes);
+            tokio::spawn(async move {
+                let mut piece = vec![0; 8192];
+                while let Ok(size @ 1..) = answers.read(&mut piece).await {
+                    bytes.fetch_add(size, Ordering::Relaxed);
+                    to_client.write_all(&piece[..size]).await?;
+                }
+                std::io::Result::Ok(())
+            });
+        }
+    });
+    own
+}
+
+/// What the brokers send for one round of everything that is polled on a screen of 50 queues. The
+/// poller's own tests prove that a long list is not part of it.
+async fn bytes_of_a_round(queues: u64) -> usize {
+    let mut demo = begin_with(Some(queues), Scenario::Healthy, Release::R43).await;
+    let bytes = Arc::new(AtomicUsize::new(0));
+    for host in &mut demo.simulation.cluster.inventory.hosts {
+        host.port = Some(metered(host.port.unwrap(), Arc::clone(&bytes)).await);
+    }
+    let on_screen: Vec<(VhostName, QueueName)> = demo.simulation.stage.with(|world| {
+        let first = world.queues().iter().take(50);
+        first
+            .map(|it| (VhostName::new("/"), it.name.clone()))
+            .collect()
+    });
+    let is_steady = |kind: &SourceKind| kind.spec().demand == Demand::Always && !kind.is_listing();
+    let steady: Vec<SourceKind> = SourceKind::iter().filter(is_steady).collect();
+    let engine = demo.engine();
+    let mut seen = engine.fleet.survey(&steady).await;
+    seen.extend(engine.fleet.look_into(&Subject::Queues(on_screen)).await);
+    assert!(seen.iter().all(|it| it.outcome.is_ok()), "{seen:?}");
+    bytes.load(Ordering::Relaxed)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_steady_round_is_as_small_among_100_000_queues_as_among_3000() {
+    let least = bytes_of_a_round(3000).await;
+    for queues in [10_000, 100_000] {
+        let bytes = bytes_of_a_round(queues).await;
+        println!("{queues} queues: {bytes} bytes, beside {least}");
+        assert!(
+            bytes <= 120_000 && bytes <= least * 5 / 4,
+            "{bytes} beside {least}"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_queue_among_very_many_is_listed_long_before_the_list_is_due() {
+    let demo = begin_with(Some(2100), Scenario::Healthy, Release::R43).await;
+    let engine = demo.engine();
+    let (tell, mut seen) = mpsc::channel(1024);
+    let watch = engine.fleet.watch(&tell);
+    let (mut views, mut listed) = (0, 0);
+    let follows = async {
+        while listed != 2101 {
+            let answer = seen.recv().await.unwrap().outcome;
+            if let Ok(Payload::Queues(page)) = &answer {
+                listed = page.rows.len();
+            }
+            views += usize::from(matches!(answer, Ok(Payload::Management(_))));
+            if listed > 0 && views > 0 {
+                demo.simulation.stage.with(|world| world.declare(2101));
+            }
+        }
+    };
+    timeout(RARELY / 4, follows).await.unwrap();
+    watch.close().await;
+}
