@@ -25,6 +25,7 @@ pub mod policies;
 pub mod run;
 pub mod runs;
 pub mod setup;
+mod sweep;
 pub mod views;
 mod wall;
 
@@ -101,6 +102,8 @@ pub struct App {
     /// By id.
     lists: BTreeMap<&'static str, ListState>,
     asked: Polled,
+    /// The pane on which the operator has asked to count very many queues.
+    counts_on: Option<&'static str>,
     /// The action of the plan that was closed last.
     aside: Option<Action>,
     criticals: Criticals,
@@ -147,6 +150,7 @@ impl App {
             frozen: None,
             lists: BTreeMap::new(),
             asked: Polled::default(),
+            counts_on: None,
             aside: None,
             criticals: Criticals::default(),
             judged: 0,
@@ -177,6 +181,7 @@ impl App {
     /// Applies a message; returns what must be done.
     pub fn update(&mut self, msg: Msg, now: Moment) -> Vec<Effect> {
         let mut effects = self.fold(msg, now);
+        self.end_unasked_sweeps(now);
         self.refresh_lists(now);
         self.count_loss(now);
         self.lint_again(now);

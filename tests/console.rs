@@ -48,6 +48,8 @@ mod screens;
 mod session;
 #[path = "support/stage.rs"]
 mod stage;
+#[path = "console/sweeps.rs"]
+mod sweeps;
 #[path = "console/timeline.rs"]
 mod timeline;
 #[path = "console/unseen.rs"]

@@ -42,6 +42,12 @@ impl App {
             {
                 Availability::Disabled("the rows of this list are not known".to_owned())
             }
+            Command::SaveAs(SavedAs::Json | SavedAs::Csv)
+                if let Some(reason) = self.uncounted(now) =>
+            {
+                Availability::Disabled(reason)
+            }
+            Command::Count => self.may_count(),
             Command::Columns | Command::SaveAs(SavedAs::Json | SavedAs::Csv) => Availability::when(
                 !self.list().headings().is_empty(),
                 "this list has no columns",

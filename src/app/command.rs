@@ -62,6 +62,8 @@ pub enum Command {
     Later,
     /// Asks every source now.
     PollNow,
+    /// Counts the messages of very many queues, or stops that.
+    Count,
     /// Gives the terminal back to the shell until the shell continues the console.
     Suspend,
     /// Opens the help.
@@ -219,6 +221,7 @@ pub static COMMANDS: &[CommandSpec] = &[
     spec(Command::Plan, "plan", &["ctrl-p"], Group::Console, "Takes up the plan that you closed last, and checks it against the cluster again."),
     spec(Command::Undo, "undo", &[], Group::Console, "Plans how to undo the selected run, or the last one, if it changed a policy."),
     spec(Command::PollNow, "poll", &["r"], Group::Console, "Asks every source at once."),
+    spec(Command::Count, "count", &["#"], Group::Console, "Counts the messages of very many queues, for the Overview or for saving, until you leave the view."),
     spec(Command::Pause, "pause", &["p"], Group::Console, "Freezes the screen, and polls nothing until you continue.").hint("pause"),
     spec(Command::Earlier, "earlier", &["{"], Group::Console, "Shows the whole console as it was ten seconds earlier, up to half an hour back. Nothing is polled meanwhile."),
     spec(Command::Later, "later", &["}"], Group::Console, "Goes ten seconds forward again, up to the present; p returns there at once."),

@@ -291,6 +291,8 @@ pub struct ListState {
     pub columns: Columns,
     /// Whether the operator has seen the hint of its pane.
     pub(super) is_introduced: bool,
+    /// Whether the sorting comes from an earlier session.
+    pub(super) is_sorting_recalled: bool,
     /// The things that the operator marked.
     pub marked: BTreeSet<Subject>,
     /// How many of them are not among the rows that are shown.
@@ -319,6 +321,7 @@ impl ListState {
         },
         columns: Columns::USUAL,
         is_introduced: false,
+        is_sorting_recalled: false,
         marked: BTreeSet::new(),
         hidden_marks: 0,
         cursor: None,
@@ -368,6 +371,7 @@ impl ListState {
         let again = now.filter(|sorting| sorting.column == heading.column);
         let sorting = again.map_or(heading.sorting(), Sorting::reversed);
         self.choice.sorting = Some(sorting);
+        self.is_sorting_recalled = false;
     }
 
     /// Forces the index to be rebuilt, because the rows have changed.

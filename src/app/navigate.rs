@@ -169,6 +169,7 @@ impl App {
                 self.say(Tone::Plain, "every source is asked now", now);
                 return vec![Effect::PollNow];
             }
+            Command::Count => self.toggle_counting(now),
             Command::Quit => return self.leave(Leaving::Done, now),
             Command::Interrupt => return self.interrupt(now),
             Command::Up

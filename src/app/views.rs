@@ -95,7 +95,7 @@ impl App {
     }
 
     /// Puts this operator's keys in the place of commands that are written as `<name>`.
-    pub(super) fn with_keys(&self, words: &str) -> String {
+    pub fn with_keys(&self, words: &str) -> String {
         self.commands.iter().fold(words.to_owned(), |words, spec| {
             let key = spec.chords.first().map(|chord| chord_words(chord));
             let key = key.unwrap_or_else(|| format!(":{}", spec.name));
@@ -113,6 +113,7 @@ impl App {
                 state.is_introduced = view.introduced;
                 let sort = view.sort.as_deref();
                 state.choice.sorting = sort.and_then(|name| sorting(name, &headings));
+                state.is_sorting_recalled = state.choice.sorting.is_some();
             }
         }
     }

@@ -282,7 +282,11 @@ impl Backend for Client {
 
     fn save(&mut self, app: &App, form: SavedAs) -> Result<String, String> {
         let saved = save::save(app, &self.paper, form);
-        let saved = saved.map(|path| format!("saved {}", path.display()));
+        let has_rows = matches!(form, SavedAs::Json | SavedAs::Csv);
+        let ages = app.sweep_ages(crate::clock::now()).filter(|_| has_rows);
+        // The path may be too long for the footer, so it comes last.
+        let ages = ages.map_or_else(String::new, |ages| format!("{ages}; "));
+        let saved = saved.map(|path| format!("{ages}saved {}", path.display()));
         saved.map_err(|error| format!("not saved: failed to {}", chain(&error)))
     }
 

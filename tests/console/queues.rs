@@ -245,7 +245,7 @@ fn an_action_is_for_every_queue_that_is_marked() {
 }
 
 /// Very many queues, listed without figures.
-fn many(count: u64) -> Scene {
+pub(crate) fn many(count: u64) -> Scene {
     let row = |at| QueueRow::new(QueueName::new(&format!("q{at:06}")), QueueFacts::default());
     let mut scene = Scene::healthy("4.0.5");
     let page = QueuePage {

@@ -45,6 +45,8 @@ pub struct Depth {
     pub is_counted: bool,
     /// Whether there is anything yet that growth is measured from.
     pub is_measured: bool,
+    /// When the messages were counted, if there are too many queues to do that with every list.
+    pub swept_at: Option<Moment>,
     /// Which list was looked through last: when it was read, and how often it had changed.
     seen: Option<(Option<Moment>, u64)>,
     /// What growth is measured from.
@@ -61,6 +63,7 @@ impl Depth {
             growing: self.growing.clone(),
             is_counted: self.is_counted,
             is_measured: self.is_measured,
+            swept_at: self.swept_at,
             ..Self::default()
         }
     }
@@ -90,7 +93,10 @@ impl Depth {
             return;
         };
         self.is_counted = page.is_counted();
-        self.is_measured = self.base.is_some();
+        self.swept_at = model.counts_apart.then_some(now);
+        // A new list with the figures of the same sweep says nothing about growth.
+        let is_earlier = |base: &Levels| Some(base.at) != self.swept_at;
+        self.is_measured = self.base.as_ref().is_some_and(is_earlier);
         let messages = |row: &QueueRow| row.figures().messages.filter(|messages| *messages > 0);
         let filled = page.rows.iter();
         let filled: Vec<(&QueueRow, u64, u64)> = filled

@@ -95,11 +95,11 @@ impl Listing for Queues {
         }
     }
 
-    /// Very many queues are only swept for the figures by which the list is sorted or filtered.
+    /// Very many queues are only swept for the figures by which the list is sorted or filtered, or on demand.
     fn asks(app: &App) -> &'static [SourceKind] {
         let choice = &app.state_of(Self::ID).choice;
         let sweep = SWEEPS.iter().find(|(_, columns)| columns.iter().any(|it| choice.uses(it)));
-        sweep.filter(|_| app.model.counts_apart).map_or(&[], |(kind, _)| std::slice::from_ref(kind))
+        sweep.filter(|_| app.model.counts_apart).map_or(app.sweep_on_demand(), |(kind, _)| std::slice::from_ref(kind))
     }
 
     fn about(app: &App) -> Option<Subject> {

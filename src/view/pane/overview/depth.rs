@@ -44,21 +44,27 @@ fn ranking(
     scene: &Scene<'_>,
     ((title, none), queues, figure): Ranking<'_>,
 ) {
-    let title = vec![paint::title(scene, title, Focused::No)];
+    let mut title = vec![paint::title(scene, title, Focused::No)];
+    title.extend(scene.app.changes.depth.swept_at.map(|at| {
+        let age = format::short_age(scene.at.since(at));
+        scene.span(Role::Dim, format!("  {age} ago"))
+    }));
     let body = paint::section(buf, area, scene, title, Focused::No);
+    let cut = scene.theme.sign(Glyph::Ellipsis);
     if queues.is_empty() {
         let model = &scene.app.model;
         let is_known = model.all_queues(scene.at).is_ok();
         let words = match (is_known, scene.app.changes.depth.is_counted) {
             _ if Loaded::by(&model.queues) == Loaded::NotYet => unasked(scene),
             (true, true) => none.to_owned(),
-            (true, false) => "very many: sort by READY to count them".to_owned(),
+            (true, false) => uncounted(scene),
             (false, _) => "not all queues are known".to_owned(),
         };
+        let room = usize::from(body.width.saturating_sub(2));
+        let words = text::cut_middle(&words, room, cut);
         let words = scene.span(Role::Dim, format!("  {words}"));
         paint::left(buf, paint::line(body, 0), vec![words]);
     }
-    let cut = scene.theme.sign(Glyph::Ellipsis);
     for (queue, at) in queues.iter().zip(paint::lines(body)) {
         let inside = Rect {
             x: at.x + 2,
@@ -70,5 +76,15 @@ fn ranking(
         paint::left(buf, inside, vec![scene.span_raw(Role::Text, name)]);
         let value = figure(queue.figure);
         paint::right(buf, inside, vec![scene.span(Role::Text, value)]);
+    }
+}
+
+/// Why very many queues have no figures.
+fn uncounted(scene: &Scene<'_>) -> String {
+    let app = scene.app;
+    match app.model.depths.failure() {
+        _ if !app.is_counting() => app.with_keys("very many: <count> counts them"),
+        Some(why) => format!("not counted: {why}"),
+        None => unasked(scene),
     }
 }

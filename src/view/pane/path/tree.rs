@@ -7,6 +7,7 @@ use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
 use crate::model::node::NodeState;
+use crate::model::observation::SourceKind;
 use crate::model::path::KnownServer;
 use crate::model::subject::Subject;
 use crate::model::vip::VipVerdict;
@@ -49,6 +50,10 @@ impl Listing for Path {
 
     fn text(row: &Branch, text: &mut String) {
         text.push_str(&row.text);
+    }
+
+    fn asks(app: &App) -> &'static [SourceKind] {
+        app.sweep_on_demand()
     }
 
     fn depth(row: &Branch) -> usize {

@@ -1,0 +1,134 @@
+//! Very many queues are listed rarely and counted only on purpose; the screen says how old that
+//! leaves them.
+
+use super::queues::many;
+use super::scene::Scene;
+use super::stage::{Stage, shows};
+use rmqtop::app::command::SavedAs;
+use rmqtop::app::effect::Effect;
+use rmqtop::app::{App, Setup};
+use rmqtop::findings;
+use rmqtop::guard::Mode;
+use rmqtop::model::broker::{QueueFacts, QueueFigures, QueuePage, QueueRow};
+use rmqtop::model::name::QueueName;
+use rmqtop::model::observation::{Payload, SourceKind};
+use rmqtop::model::queue::depths::{RARELY, Sweep, SweptBy};
+use rmqtop::model::text::Shown;
+use rmqtop::view::pane::panes;
+use std::time::Duration;
+
+/// A sweep that finds this many messages in one queue.
+fn swept(messages: u64) -> Payload {
+    let row = QueueRow::new(QueueName::new("q000007"), QueueFacts::default());
+    let figures = QueueFigures {
+        messages: Some(messages),
+        ..QueueFigures::default()
+    };
+    Payload::Depths(Sweep {
+        by: SweptBy::Prometheus,
+        page: QueuePage {
+            rows: vec![row.counted(figures)],
+            ..QueuePage::default()
+        },
+    })
+}
+
+fn list(scene: &Scene) -> QueuePage {
+    scene.model.queues.last().unwrap().clone()
+}
+
+fn asks(kinds: &[SourceKind]) -> Effect {
+    Effect::LookAt(kinds.to_vec())
+}
+
+#[test]
+fn a_long_list_is_current_until_the_next_one_and_shows_its_age() {
+    let mut scene = many(3000);
+    scene.model.inventory.thresholds.age_s = Some(60);
+    let mut page = list(&scene);
+    page.rows[0].facts_mut().state = Some(Shown::new("crashed"));
+    scene.sees(0, Payload::Queues(page)).passes(RARELY);
+    assert!(scene.model.all_queues(scene.now).is_ok());
+    let found = findings::all(&scene.model, scene.now);
+    let crashed = found.iter().find(|it| it.id == "Q1").unwrap();
+    assert!(
+        format!("{crashed:?}").contains("the queues were listed 4m"),
+        "{crashed:?}"
+    );
+    let is_late = |title: &str| title.starts_with("queues of") && title.contains("answered last");
+    assert!(!found.iter().any(|it| is_late(&it.title)), "{found:?}");
+    let mut stage = Stage::on(&scene);
+    stage.press("3");
+    shows(&stage.text(120, 40), &[&["listed 4m ago"]]);
+    scene.passes(RARELY * 2);
+    assert!(scene.model.all_queues(scene.now).is_err());
+}
+
+#[test]
+fn the_overview_counts_on_demand_and_says_how_long_ago() {
+    let mut scene = many(3000);
+    let mut stage = Stage::on(&scene);
+    shows(&stage.text(200, 50), &[&["very many: # counts them"]]);
+    assert_eq!(stage.types("#"), [asks(&[SourceKind::Depths])]);
+    stage.shows(scene.sees(0, swept(100)));
+    let again = Payload::Queues(list(&many(3000)));
+    stage.shows(scene.passes(Duration::from_secs(1)).sees(0, again));
+    let expected: [&[&str]; 2] = [
+        &["Deepest queues", "2s ago"],
+        &["q000007", "100", "not measured yet"],
+    ];
+    shows(&stage.text(200, 50), &expected);
+    let pause = Duration::from_secs(29);
+    stage
+        .passes(pause)
+        .shows(scene.passes(pause).sees(0, swept(460)));
+    shows(
+        &stage.text(200, 50),
+        &[&["q000007", "460", "q000007", "12"]],
+    );
+    assert_eq!(stage.press("2"), [asks(&[])]);
+    assert_eq!(stage.press("1"), [], "coming back does not count again");
+}
+
+#[test]
+fn very_many_queues_are_only_saved_with_a_recent_count() {
+    let save = |stage: &mut Stage| {
+        stage.types(":save-csv");
+        stage.press("enter").contains(&Effect::Save(SavedAs::Csv))
+    };
+    let mut scene = many(3000);
+    let mut stage = Stage::on(&scene);
+    stage.press("3");
+    assert!(!save(&mut stage));
+    shows(&stage.text(120, 40), &[&["# counts them, then save again"]]);
+    assert!(stage.types("#").contains(&asks(&[SourceKind::Depths])));
+    stage.shows(scene.sees(0, swept(100)));
+    assert!(save(&mut stage));
+    let ages = stage.app.sweep_ages(stage.now).unwrap();
+    assert!(
+        ages.starts_with("messages 2s old, no other figures"),
+        "{ages}"
+    );
+    stage.passes(Duration::from_secs(600));
+    assert!(!save(&mut stage));
+}
+
+#[test]
+fn the_sorting_of_an_earlier_session_does_not_start_a_sweep() {
+    let scene = many(3000);
+    let mut stage = Stage::on(&scene);
+    let setup = Setup {
+        views: Ok(serde_json::from_str(r#"{"queues": {"sort": "consumers"}}"#).unwrap()),
+        ..Setup::new("prod", Mode::Operate)
+    };
+    stage.app = App::new(setup, scene.model.inventory.clone(), panes());
+    stage.shows(&scene);
+    let sweep = asks(&[SourceKind::Statistics]);
+    assert!(!stage.press("3").contains(&sweep));
+    assert_eq!(stage.app.list_state().choice.sorting, None);
+    shows(
+        &stage.text(120, 40),
+        &[&["not sorted by consumers as last time"]],
+    );
+    assert!(stage.press("shift-c").contains(&sweep));
+}
