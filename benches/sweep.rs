@@ -4,12 +4,16 @@
 //! `cargo bench --bench sweep -- target/release/rmqtop`
 
 use anyhow::{Context, ensure};
+use std::fmt;
 use std::io::Write;
 use std::process::{Command, Stdio};
 use wiremock::matchers::{path, query_param};
 use wiremock::{Mock, MockServer, ResponseTemplate};
 
 const RUNS: usize = 5;
+/// What a sweep of up to 100,000 queues may cost: processor time, and memory over idle.
+const MOST_MS: u32 = 150;
+const MOST_MB: u32 = 32;
 
 #[tokio::main]
 async fn main() -> anyhow::Result<()> {
@@ -18,34 +22,57 @@ async fn main() -> anyhow::Result<()> {
     };
     let folder = tempfile::tempdir()?;
     let file = folder.path().join("input").to_string_lossy().into_owned();
+    let queues = [
+        &binary,
+        "--config",
+        &file,
+        "queues",
+        "--filter",
+        "ready:>990",
+    ];
+    let rmqtop = async |count, totals, metrics| {
+        let broker = broker(count, totals, metrics).await;
+        std::fs::write(&file, config(broker.address().port()))?;
+        measure(&queues)
+    };
+    let mut out = std::io::stdout();
+    let idle = rmqtop(0, totals(0), String::new()).await?;
+    writeln!(out, "no queues, the best of {RUNS}: {idle}")?;
     for count in [1000, 10_000, 100_000] {
-        writeln!(std::io::stdout(), "{count} queues, the best of {RUNS}:")?;
+        writeln!(out, "{count} queues:")?;
+        std::fs::write(&file, totals(count))?;
+        let jq = measure(&["jq", ".[] | select(.messages > 990)", &file])?;
+        writeln!(out, "  {:26} {jq}", "jq, a sweep alone")?;
+        let list = rmqtop(count, totals(0), String::new()).await?;
+        writeln!(out, "  {:26} {list}", "the list alone")?;
         for (words, totals, metrics) in [
-            ("the list alone", totals(0), String::new()),
             ("and a sweep by Prometheus", totals(0), metrics(count)),
             ("and a sweep by the API", totals(count), String::new()),
         ] {
-            let broker = broker(count, totals, metrics).await;
-            std::fs::write(&file, config(broker.address().port()))?;
-            measure(
-                words,
-                &[
-                    &binary,
-                    "--config",
-                    &file,
-                    "queues",
-                    "--filter",
-                    "ready:>990",
-                ],
+            let both = rmqtop(count, totals, metrics).await?;
+            let (ms, mb) = (both.ms - list.ms, both.mb - idle.mb);
+            writeln!(out, "  {words:26} {both}")?;
+            writeln!(
+                out,
+                "    the sweep: {ms:.0} ms (limit {MOST_MS}), {:.2} of jq's; {mb:.1} MB over idle (limit {MOST_MB})",
+                ms / jq.ms.max(1.0)
             )?;
         }
-        std::fs::write(&file, totals(count))?;
-        measure(
-            "jq, that sweep alone",
-            &["jq", ".[] | select(.messages > 990)", &file],
-        )?;
     }
     Ok(())
+}
+
+/// Processor time and peak memory of a program.
+#[derive(Debug, Clone, Copy)]
+struct Cost {
+    ms: f64,
+    mb: f64,
+}
+
+impl fmt::Display for Cost {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:5.0} ms of CPU {:6.1} MB", self.ms, self.mb)
+    }
 }
 
 fn config(port: u16) -> String {
@@ -130,7 +157,7 @@ async fn broker(count: u32, totals: String, metrics: String) -> MockServer {
     server
 }
 
-fn measure(words: &str, argv: &[&str]) -> anyhow::Result<()> {
+fn measure(argv: &[&str]) -> anyhow::Result<Cost> {
     let (mut seconds, mut peak) = (f64::MAX, f64::MAX);
     for _ in 0..RUNS {
         let mut time = Command::new("time");
@@ -149,9 +176,8 @@ fn measure(words: &str, argv: &[&str]) -> anyhow::Result<()> {
         peak = peak.min(figures.next().context("time printed nothing")? / 1e3);
         seconds = seconds.min(figures.take(2).sum());
     }
-    let ms = seconds * 1e3;
-    Ok(writeln!(
-        std::io::stdout(),
-        "  {words:26} {ms:5.0} ms of CPU {peak:6.1} MB"
-    )?)
+    Ok(Cost {
+        ms: seconds * 1e3,
+        mb: peak,
+    })
 }

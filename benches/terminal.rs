@@ -70,12 +70,25 @@ fn main() -> anyhow::Result<()> {
             at(STARTS - 1)
         ))?;
     }
+    say(&beside_htop(&subjects, &starts))?;
     say(&format!(
         "processor and memory while idle for {} s, side by side:",
         idle.as_secs()
     ))?;
     measure_idle(&subjects, idle)?;
     measure_manners(subjects.first().context("no subject")?, idle / 3)
+}
+
+/// The console's median start as a share of htop's; `starts` are sorted.
+fn beside_htop(subjects: &[Subject], starts: &[Vec<Duration>]) -> String {
+    let median = |place: usize| Some(starts.get(place)?.get(STARTS / 2)?.as_secs_f64());
+    let htop = subjects.iter().position(|subject| subject.name == "htop");
+    match median(0).zip(htop.and_then(median)) {
+        Some((own, htop)) => format!("  {:.2} of htop's (limit 0.20)", own / htop),
+        None => {
+            "  htop is not installed: the limit, a fifth of its time, is not measured".to_owned()
+        }
+    }
 }
 
 /// What the console sends to its terminal: left alone, while the window is dragged, and paused.

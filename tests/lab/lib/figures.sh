@@ -316,15 +316,23 @@ brokers_ms() {
 }
 
 # costs WORDS TIMES COMMAND...: the time of one run, and what it costs all members together beyond
-# $idle, which is in milliseconds a second.
+# $idle, which is in milliseconds a second. Both are left in $wall and $used, in milliseconds.
 costs() {
-    local words=$1 times=$2 before begun i wall
+    local words=$1 times=$2 before begun i
     shift 2
     before=$(brokers_ms) begun=$(now_us)
     for ((i = 0; i < times; i++)); do "$@" > /dev/null; done
     wall=$((($(now_us) - begun) / 1000))
     used=$(($(brokers_ms) - before - idle * wall / 1000))
-    printf '  %-40s %6d ms, brokers %6d ms\n' "$words" $((wall / times)) $((used / times))
+    wall=$((wall / times)) used=$((used / times))
+    printf '  %-40s %6d ms, brokers %6d ms\n' "$words" "$wall" "$used"
+}
+
+# ratio WORDS PART WHOLE N: a part of a whole, beside its limit of one in N.
+ratio() {
+    awk -v words="$1" -v part="$2" -v whole="$3" -v n="$4" 'BEGIN {
+        printf "    %-52s %6.3f (limit 1/%d = %.3f)\n", words, part / (whole > 0 ? whole : 1), n, 1 / n
+    }'
 }
 
 bare_metrics() { # host
@@ -332,29 +340,39 @@ bare_metrics() { # host
 }
 
 costs_of_queues() {
-    local idle=0 used
+    local idle=0 api_used ctl_wall
     costs "nobody asks" 1 sleep "$LOAD_SECONDS"
     idle=$((used / LOAD_SECONDS))
     open_console monitor
     press 3
     eventually 60 "the rows have figures" on_screen 'orders\..* 0 B'
     costs "the pane of queues is open" 1 sleep "$LOAD_SECONDS"
+    ratio "its share of one core of the brokers" "$used" "$wall" 20
     stop_background
     costs "/api/queues" 2 api rabbit-node1 queues -m 120
+    api_used=$used
     costs "rabbitmqctl list_queues" 1 ctl node1 list_queues -p many name messages
+    ctl_wall=$wall
     costs "the requests of a sweep by Prometheus" 3 each bare_metrics -- "${LAB_HOSTS[@]}"
+    ratio "the brokers' time, of that for /api/queues" "$used" "$api_used" 6
+    ratio "the wait, of that for rabbitmqctl list_queues" "$wall" "$ctl_wall" 20
     costs "rmqtop queues: list, sweep and print" 3 rmqtop queues --sort ready
+    ratio "the brokers' time, of that for /api/queues" "$used" "$api_used" 6
+    ratio "the wait, of that for rabbitmqctl list_queues" "$wall" "$ctl_wall" 20
     costs "rmqtop plan restart-app" 2 rmqtop plan restart-app "$MEASURED"
 }
 
 figures_of_queues20k() {
+    local wall used plan_wall
     each with_prometheus -- "${LAB_HOSTS[@]}"
     idle=0 costs "rmqtop plan restart-app, no queues" 2 rmqtop plan restart-app "$MEASURED"
+    plan_wall=$wall
     declare_many "$QUEUES"
     # New queues report their statistics, and then hibernate.
     sleep 30
     echo "beside $QUEUES queues:"
     costs_of_queues
+    printf '    %-52s %6d ms (limit 2000)\n' "longer than without queues" $((wall - plan_wall))
     remove_many
     each without_prometheus -- "${LAB_HOSTS[@]}"
 }
