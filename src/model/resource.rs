@@ -81,6 +81,21 @@ pub struct ResourceSpec {
     pub holds: Holds,
     /// Its columns, from left to right.
     pub fields: &'static [Field],
+    /// The columns that tell one from the others, by their ids. None of them changes with its state.
+    pub key: &'static [&'static str],
+    /// When one is well.
+    pub well: Well,
+}
+
+/// When a resource is well. Columns are named by their ids.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Well {
+    /// It has no state that could be a fault.
+    Always,
+    /// This column has one of these states; if it has a state for each node, on all of them.
+    In(&'static str, &'static [&'static str]),
+    /// The figure in the first column is that in the second.
+    Equal(&'static str, &'static str),
 }
 
 /// A column of a resource.
@@ -107,8 +122,10 @@ pub struct Field {
 pub enum Shape {
     /// Names and words.
     Words,
-    /// Figures, which line up at the right. A list is counted.
+    /// Whole numbers, which line up at the right. A list is counted.
     Figures,
+    /// Something per second.
+    Rates,
     /// Times, in milliseconds since 1970; 0 without one.
     Times,
 }
@@ -136,6 +153,11 @@ impl Field {
         self
     }
 
+    const fn rates(mut self) -> Self {
+        self.shape = Shape::Rates;
+        self
+    }
+
     const fn times(mut self) -> Self {
         self.shape = Shape::Times;
         self
@@ -156,11 +178,12 @@ pub static RESOURCES: [ResourceSpec; <Resource as strum::EnumCount>::COUNT] = [
     ResourceSpec {
         kind: Resource::Exchanges, name: "exchanges", title: "Exchanges", path: "exchanges", needs: NOTHING, holds: Holds::Them,
         doc: "Every exchange, with the messages that come in.",
+        key: &["exchange", "vhost"], well: Well::Always,
         fields: &[
             field("exchange", "EXCHANGE", 'E', "/name").or("(default)"),
             field("vhost", "VHOST", 'V', "/vhost").drops(4),
             field("type", "TYPE", 'T', "/type"),
-            field("in_rate", "IN/S", 'S', "/message_stats/publish_in_details/rate").figures().drops(1),
+            field("in_rate", "IN/S", 'S', "/message_stats/publish_in_details/rate").rates().drops(1),
             field("durable", "DURABLE", 'D', "/durable").drops(3),
             field("internal", "INTERNAL", 'I', "/internal").drops(5),
             field("arguments", "ARGUMENTS", 'A', "/arguments").drops(2),
@@ -169,6 +192,7 @@ pub static RESOURCES: [ResourceSpec; <Resource as strum::EnumCount>::COUNT] = [
     ResourceSpec {
         kind: Resource::Bindings, name: "bindings", title: "Bindings", path: "bindings", needs: NOTHING, holds: Holds::Them,
         doc: "Every binding: which messages of an exchange reach a queue or another exchange.",
+        key: &["source", "routing_key", "destination", "to", "vhost", "arguments"], well: Well::Always,
         fields: &[
             field("source", "SOURCE", 'S', "/source").or("(default)"),
             field("routing_key", "ROUTING KEY", 'K', "/routing_key"),
@@ -181,6 +205,7 @@ pub static RESOURCES: [ResourceSpec; <Resource as strum::EnumCount>::COUNT] = [
     ResourceSpec {
         kind: Resource::Vhosts, name: "vhosts", title: "Virtual hosts", path: "vhosts", needs: NOTHING, holds: Holds::Them,
         doc: "Every virtual host, with its messages and whether it runs on each node.",
+        key: &["vhost"], well: Well::In("state", &["running"]),
         fields: &[
             field("vhost", "VHOST", 'V', "/name"),
             field("messages", "MESSAGES", 'M', "/messages").figures(),
@@ -195,6 +220,7 @@ pub static RESOURCES: [ResourceSpec; <Resource as strum::EnumCount>::COUNT] = [
     ResourceSpec {
         kind: Resource::Users, name: "users", title: "Users", path: "users", needs: NOTHING, holds: Holds::Them,
         doc: "Every user of the broker with its tags and limits.",
+        key: &["user"], well: Well::Always,
         fields: &[
             field("user", "USER", 'U', "/name"),
             field("tags", "TAGS", 'T', "/tags"),
@@ -204,6 +230,7 @@ pub static RESOURCES: [ResourceSpec; <Resource as strum::EnumCount>::COUNT] = [
     ResourceSpec {
         kind: Resource::Permissions, name: "permissions", title: "Permissions", path: "permissions", needs: NOTHING, holds: Holds::Them,
         doc: "What each user may configure, write and read in each virtual host.",
+        key: &["user", "vhost"], well: Well::Always,
         fields: &[
             field("user", "USER", 'U', "/user"),
             field("vhost", "VHOST", 'V', "/vhost"),
@@ -215,6 +242,7 @@ pub static RESOURCES: [ResourceSpec; <Resource as strum::EnumCount>::COUNT] = [
     ResourceSpec {
         kind: Resource::Consumers, name: "consumers", title: "Consumers", path: "consumers", needs: NOTHING, holds: Holds::Them,
         doc: "Every consumer, with its queue, its prefetch and its connection.",
+        key: &["queue", "vhost", "connection", "tag"], well: Well::Always,
         fields: &[
             field("queue", "QUEUE", 'Q', "/queue/name"),
             field("vhost", "VHOST", 'V', "/queue/vhost").drops(4),
@@ -229,6 +257,7 @@ pub static RESOURCES: [ResourceSpec; <Resource as strum::EnumCount>::COUNT] = [
     ResourceSpec {
         kind: Resource::Flags, name: "flags", title: "Feature flags", path: "feature-flags", needs: NOTHING, holds: Holds::Them,
         doc: "Every feature flag, and whether it is enabled.",
+        key: &["flag"], well: Well::Always,
         fields: &[
             field("flag", "FLAG", 'F', "/name"),
             field("state", "STATE", 'S', "/state"),
@@ -240,6 +269,7 @@ pub static RESOURCES: [ResourceSpec; <Resource as strum::EnumCount>::COUNT] = [
     ResourceSpec {
         kind: Resource::Deprecated, name: "deprecated", title: "Deprecated features", path: "deprecated-features", needs: "RabbitMQ 3.13 or later", holds: Holds::Them,
         doc: "Features that a later release will not have, and whether they are still permitted.",
+        key: &["feature"], well: Well::Always,
         fields: &[
             field("feature", "FEATURE", 'F', "/name"),
             field("state", "STATE", 'S', "/state"),
@@ -250,6 +280,8 @@ pub static RESOURCES: [ResourceSpec; <Resource as strum::EnumCount>::COUNT] = [
     ResourceSpec {
         kind: Resource::Shovels, name: "shovels", title: "Shovels", path: "shovels", needs: "the plugin rabbitmq_shovel_management", holds: Holds::Them,
         doc: "Every shovel with its state.",
+        // A static shovel runs on every node that is configured for it.
+        key: &["shovel", "vhost", "node"], well: Well::In("state", &["running", "flow"]),
         fields: &[
             field("shovel", "SHOVEL", 'S', "/name"),
             field("vhost", "VHOST", 'V', "/vhost").drops(2),
@@ -262,6 +294,7 @@ pub static RESOURCES: [ResourceSpec; <Resource as strum::EnumCount>::COUNT] = [
     ResourceSpec {
         kind: Resource::Federation, name: "federation", title: "Federation", path: "federation-links", needs: "the plugin rabbitmq_federation_management", holds: Holds::Them,
         doc: "Every link of the federation with its state.",
+        key: &["upstream", "exchange", "queue", "vhost"], well: Well::In("status", &["running"]),
         fields: &[
             field("upstream", "UPSTREAM", 'U', "/upstream"),
             field("status", "STATUS", 'S', "/status"),
@@ -275,6 +308,7 @@ pub static RESOURCES: [ResourceSpec; <Resource as strum::EnumCount>::COUNT] = [
     ResourceSpec {
         kind: Resource::Streams, name: "streams", title: "Streams", path: "queues", needs: NOTHING, holds: Holds::Queues("stream"),
         doc: "Every stream, with its leader, its replicas and what it keeps.",
+        key: &["stream", "vhost"], well: Well::Equal("online", "replicas"),
         fields: &[
             field("stream", "STREAM", 'S', "/name"),
             field("vhost", "VHOST", 'V', "/vhost").drops(5),
@@ -289,6 +323,7 @@ pub static RESOURCES: [ResourceSpec; <Resource as strum::EnumCount>::COUNT] = [
     ResourceSpec {
         kind: Resource::Limits, name: "limits", title: "Limits", path: "vhost-limits", needs: NOTHING, holds: Holds::Them,
         doc: "The limits of virtual hosts: connections and queues.",
+        key: &["vhost"], well: Well::Always,
         fields: &[
             field("vhost", "VHOST", 'V', "/vhost"),
             field("connections", "CONNECTIONS", 'C', "/value/max-connections").figures(),
@@ -298,6 +333,7 @@ pub static RESOURCES: [ResourceSpec; <Resource as strum::EnumCount>::COUNT] = [
     ResourceSpec {
         kind: Resource::Definitions, name: "definitions", title: "Definitions", path: "definitions", needs: NOTHING, holds: Holds::Definitions,
         doc: "What a backup of the definitions would hold, counted. Messages are never part of it.",
+        key: &["kind"], well: Well::Always,
         fields: &[
             field("kind", "KIND", 'K', "/kind"),
             field("count", "COUNT", 'C', "/count").figures(),
@@ -348,7 +384,7 @@ fn names<'a>(rows: &[&'a ResourceRow]) -> Vec<&'a str> {
 
 impl Cell {
     /// Its text; empty for anything but a word.
-    fn word(&self) -> &str {
+    pub fn word(&self) -> &str {
         match self {
             Self::Word(word) => word.as_str(),
             Self::Unknown | Self::Figure(_) => "",
@@ -361,25 +397,66 @@ impl ResourceRow {
     pub fn cell(&self, column: usize) -> &Cell {
         self.0.get(column).unwrap_or(&Cell::Unknown)
     }
+}
 
-    /// What distinguishes it from the others: all its fields except figures.
-    pub fn key(&self) -> Shown {
-        let words = self.0.iter().filter_map(|cell| match cell {
+impl ResourceSpec {
+    /// The cell of `row` in the column with this id.
+    fn cell<'r>(&self, row: &'r ResourceRow, id: &str) -> &'r Cell {
+        let column = self.fields.iter().position(|field| field.id == id);
+        column.map_or(&Cell::Unknown, |column| row.cell(column))
+    }
+
+    /// What distinguishes `row` from the others.
+    pub fn key_of(&self, row: &ResourceRow) -> Shown {
+        let words = self.key.iter().filter_map(|id| match self.cell(row, id) {
             Cell::Word(word) => Some(word.raw()),
             Cell::Unknown | Cell::Figure(_) => None,
         });
         Shown::new(&words.collect::<Vec<_>>().join(" "))
     }
+
+    /// Whether `row` is known to be well.
+    pub fn is_well(&self, row: &ResourceRow) -> bool {
+        match self.well {
+            Well::Always => true,
+            Well::In(id, states) => {
+                // `running`, or `rabbit@a running, rabbit@b stopped`.
+                let parts = self.cell(row, id).word().split(", ");
+                let mut found = parts.filter_map(|part| part.rsplit(' ').next());
+                found.all(|state| states.contains(&state))
+            }
+            Well::Equal(one, other) => {
+                let one = self.cell(row, one);
+                *one != Cell::Unknown && one == self.cell(row, other)
+            }
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{RESOURCES, Resource};
+    use super::{RESOURCES, Resource, Well};
     use strum::VariantArray;
 
     #[test]
     fn every_kind_has_its_row_at_its_place() {
         let kinds: Vec<Resource> = RESOURCES.iter().map(|spec| spec.kind).collect();
         assert_eq!(kinds, Resource::VARIANTS);
+    }
+
+    #[test]
+    fn keys_and_states_name_columns_that_exist_and_no_state_is_part_of_a_key() {
+        for spec in &RESOURCES {
+            let states = match spec.well {
+                Well::Always => vec![],
+                Well::In(id, _) => vec![id],
+                Well::Equal(one, other) => vec![one, other],
+            };
+            for id in spec.key.iter().chain(&states) {
+                assert!(spec.fields.iter().any(|it| it.id == *id), "{id}");
+            }
+            assert!(!spec.key.is_empty(), "{}", spec.name);
+            assert!(!states.iter().any(|id| spec.key.contains(id)));
+        }
     }
 }

@@ -5,6 +5,7 @@ use super::cluster::Cluster;
 use super::scene::Scene;
 use super::stage::{Stage, shows};
 use rmqtop::app::effect::Effect;
+use rmqtop::app::list::Value;
 use rmqtop::model::observation::{FailureKind, Payload, SourceFailure, SourceKind};
 use rmqtop::model::resource::{Cell, RESOURCES, Resource, ResourcePage, ResourceRow};
 use rmqtop::model::subject::Subject;
@@ -117,4 +118,76 @@ fn what_a_broker_does_not_know_is_named() {
     let mut stage = Stage::on(&scene);
     open(&mut stage, "deprecated");
     assert!(stage.text(120, 40).contains("RabbitMQ 3.13 or later"));
+}
+
+/// A row with these cells, separated by `|`; an empty one is unknown.
+fn row(cells: &str) -> ResourceRow {
+    let cell = |text: &str| match text.parse() {
+        Ok(figure) => Cell::Figure(figure),
+        Err(_) if text.is_empty() => Cell::Unknown,
+        Err(_) => Cell::Word(Shown::new(text)),
+    };
+    ResourceRow(cells.split('|').map(cell).collect())
+}
+
+fn lists(scene: &mut Scene, kind: Resource, cells: &str) {
+    let page = ResourcePage {
+        exist: Some(1),
+        total: Some(1),
+        rows: vec![row(cells)],
+        ..ResourcePage::default()
+    };
+    let seen = Ok(Payload::Resources(page));
+    scene.sees_of(&Subject::Resources(kind), SourceKind::Resources, seen);
+}
+
+fn pane(kind: Resource, cells: &str) -> (Scene, Stage) {
+    let mut scene = Scene::healthy("4.3.6");
+    lists(&mut scene, kind, cells);
+    let mut stage = Stage::on(&scene);
+    open(&mut stage, kind.spec().name);
+    (scene, stage)
+}
+
+#[rstest::rstest]
+#[case(Resource::Shovels, "s|/|running|a|b|mq1", "s|/|terminated|||mq1")]
+#[case(
+    Resource::Federation,
+    "u|running|x||/|mq1|",
+    "u|error|x||/|mq2|refused"
+)]
+#[case(
+    Resource::Vhosts,
+    "/||||||mq1 running, mq2 running",
+    "/||||||mq1 stopped, mq2 running"
+)]
+#[case(Resource::Streams, "s|/|mq1|3|3", "s|/|mq2|3|2")]
+fn a_resource_that_fails_is_a_fault_and_still_the_same_thing(
+    #[case] kind: Resource,
+    #[case] well: &str,
+    #[case] failed: &str,
+) {
+    let (mut scene, mut stage) = pane(kind, well);
+    let before = stage.listed();
+    stage.press("ctrl-z");
+    assert_eq!(stage.listed(), []);
+    lists(&mut scene, kind, failed);
+    stage.shows(&scene);
+    assert_eq!(stage.listed(), before);
+    assert_eq!(before.len(), 1);
+}
+
+#[test]
+fn scripts_get_counts_as_whole_numbers_and_times_as_times() {
+    let (_, stage) = pane(Resource::Streams, "s|/|mq1|3|3|||1795356151000");
+    let rows = stage.app.list().open(&stage.app, stage.now);
+    let cells = rows.cells(0);
+    assert_eq!(cells[3], Value::Signed(3));
+    assert_eq!(cells[7], Value::text("2026-11-22T14:02:31.000Z"));
+}
+
+#[test]
+fn a_limit_that_allows_any_number_is_not_shown_as_zero() {
+    let (_, mut stage) = pane(Resource::Limits, "shop|-1|5");
+    shows(&stage.text(80, 24), &[&["shop", "-1", "5"]]);
 }

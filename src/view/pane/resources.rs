@@ -15,7 +15,9 @@ use crate::model::format;
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
 use crate::model::reading::Reading;
-use crate::model::resource::{Cell, RESOURCES, ResourcePage, ResourceRow, ResourceSpec, Shape};
+use crate::model::resource::{
+    Cell, RESOURCES, ResourcePage, ResourceRow, ResourceSpec, Shape, Well,
+};
 use crate::model::subject::Subject;
 use jiff::Timestamp;
 use ratatui::buffer::Buffer;
@@ -80,8 +82,8 @@ const fn column<const R: usize, const C: usize>() -> Column<Of<R>> {
             Align::Left,
         ),
         Shape::Times => (Width::Fixed(TIME), Align::Left),
-        Shape::Figures if heading < FIGURE => (Width::Fixed(FIGURE), Align::Right),
-        Shape::Figures => (Width::Fixed(heading), Align::Right),
+        Shape::Figures | Shape::Rates if heading < FIGURE => (Width::Fixed(FIGURE), Align::Right),
+        Shape::Figures | Shape::Rates => (Width::Fixed(heading), Align::Right),
     };
     Column {
         id: field.id,
@@ -90,25 +92,54 @@ const fn column<const R: usize, const C: usize>() -> Column<Of<R>> {
         width,
         align,
         priority: field.priority,
-        value: |row| value(row.cell(C)),
-        cell: |row, scene| {
-            let field = RESOURCES[R].fields.get(C);
-            match row.cell(C) {
-                Cell::Word(word) => vec![scene.span_raw(Role::Text, word.as_str())],
-                other @ (Cell::Unknown | Cell::Figure(_)) => {
-                    vec![scene.figure(field.and_then(|field| words(other, field.shape, scene)))]
-                }
+        value: |row| value(row.cell(C), shape::<R>(C)),
+        cell: |row, scene| match row.cell(C) {
+            Cell::Word(word) => vec![scene.span_raw(role::<R>(row, C), word.as_str())],
+            other @ (Cell::Unknown | Cell::Figure(_)) => {
+                vec![scene.figure(words(other, shape::<R>(C), scene))]
             }
         },
     }
 }
 
-fn value(cell: &Cell) -> Value<'_> {
-    match cell {
-        Cell::Unknown => Value::Unknown,
-        Cell::Figure(figure) => Some(*figure).into(),
-        Cell::Word(word) => Value::text(word.as_str()),
+fn shape<const R: usize>(column: usize) -> Shape {
+    let field = Of::<R>::SPEC.fields.get(column);
+    field.map_or(Shape::Words, |field| field.shape)
+}
+
+/// A state that is a fault stands out.
+fn role<const R: usize>(row: &ResourceRow, column: usize) -> Role {
+    let spec = Of::<R>::SPEC;
+    let id = spec.fields.get(column).map(|field| field.id);
+    let is_state = matches!(spec.well, Well::In(state, _) if Some(state) == id);
+    if is_state && !spec.is_well(row) {
+        Role::Warn
+    } else {
+        Role::Text
     }
+}
+
+fn value(cell: &Cell, shape: Shape) -> Value<'_> {
+    match (cell, shape) {
+        (Cell::Unknown, _) => Value::Unknown,
+        (Cell::Word(word), _) => Value::text(word.as_str()),
+        (Cell::Figure(count), Shape::Figures) => Value::Signed(whole(*count)),
+        // With all digits, so that the order of the texts is that of the times.
+        (Cell::Figure(ms), Shape::Times) => time(*ms).map(|at| format!("{at:.3}")).into(),
+        (Cell::Figure(figure), Shape::Rates | Shape::Words) => Some(*figure).into(),
+    }
+}
+
+#[expect(
+    clippy::cast_possible_truncation,
+    reason = "counts, and milliseconds since 1970"
+)]
+fn whole(figure: f64) -> i64 {
+    figure as i64
+}
+
+fn time(ms: f64) -> Option<Timestamp> {
+    Timestamp::from_millisecond(whole(ms)).ok()
 }
 
 /// A cell as text; `None` if it is unknown.
@@ -117,11 +148,11 @@ fn words(cell: &Cell, shape: Shape, scene: &Scene<'_>) -> Option<String> {
         Cell::Unknown => None,
         Cell::Word(word) => Some(word.to_string()),
         Cell::Figure(figure) if shape == Shape::Times => {
-            #[expect(clippy::cast_possible_truncation, reason = "milliseconds since 1970")]
-            let at = Timestamp::from_millisecond(*figure as i64).ok()?;
-            let at = at.to_zoned(scene.app.setup.zone.clone());
+            let at = time(*figure)?.to_zoned(scene.app.setup.zone.clone());
             Some(at.strftime("%F %H:%M").to_string())
         }
+        // A limit of -1 allows any number, and one of 0 allows none.
+        Cell::Figure(figure) if *figure < 0.0 => Some(figure.to_string()),
         Cell::Figure(figure) => Some(format::amount(*figure)),
     }
 }
@@ -144,12 +175,12 @@ impl<const R: usize> Listing for Of<R> {
     fn subject(row: &ResourceRow) -> Subject {
         Subject::Resource {
             kind: Self::SPEC.kind,
-            name: row.key(),
+            name: Self::SPEC.key_of(row),
         }
     }
 
-    fn health(_row: &ResourceRow) -> Health {
-        Health::Well
+    fn health(row: &ResourceRow) -> Health {
+        Health::of(Self::SPEC.is_well(row))
     }
 
     fn loaded(app: &App) -> Loaded {
@@ -157,7 +188,8 @@ impl<const R: usize> Listing for Of<R> {
     }
 
     fn text(row: &ResourceRow, text: &mut String) {
-        text.push_str(row.key().as_str());
+        let words = row.0.iter().map(Cell::word).filter(|word| !word.is_empty());
+        text.push_str(&words.collect::<Vec<_>>().join(" "));
     }
 
     fn generation(app: &App) -> u64 {
