@@ -76,6 +76,13 @@ impl<L: Listing> Column<L> {
         self
     }
 
+    /// The same, with sentences that take the rest of the line.
+    #[must_use]
+    pub const fn rest(mut self, min: u16, readable: u16) -> Self {
+        self.width = Width::Rest { min, readable };
+        self
+    }
+
     /// The same, with text of a fixed width.
     #[must_use]
     pub const fn words(mut self, width: u16) -> Self {
@@ -139,13 +146,20 @@ pub enum Width {
         /// At most.
         max: u16,
     },
+    /// Whatever the other columns leave; for texts of any length, which are cut at their end.
+    Rest {
+        /// At least.
+        min: u16,
+        /// Other columns are dropped to make this much room, and no more.
+        readable: u16,
+    },
 }
 
 impl Width {
     fn least(self) -> u16 {
         match self {
             Self::Fixed(width) => width,
-            Self::Names { min, .. } | Self::Sentence { min, .. } => min,
+            Self::Names { min, .. } | Self::Sentence { min, .. } | Self::Rest { min, .. } => min,
         }
     }
 }
@@ -348,6 +362,8 @@ fn wanted<L: Listing>(column: &Column<L>, shown: &[&L::Row<'_>], scene: &Scene<'
     let is_wide = scene.app.state_of(L::ID).columns.is_wide(column.id);
     match column.width {
         Width::Fixed(width) => width,
+        Width::Rest { .. } if is_wide => WIDEST,
+        Width::Rest { readable, .. } => readable,
         Width::Names { min, max } | Width::Sentence { min, max } => shown
             .iter()
             .map(|row| paint::spans_width(&(column.cell)(row, scene)))
@@ -396,14 +412,24 @@ fn widths<L: Listing>(kept: &[(&Column<L>, u16)], width: u16) -> Vec<u16> {
         .map(|(column, _)| column.width.least() + GAP)
         .sum();
     let mut spare = (width + GAP).saturating_sub(MARGIN + least);
-    kept.iter()
+    let mut widths: Vec<u16> = kept
+        .iter()
         .map(|(column, wanted)| {
             let least = column.width.least();
             let more = wanted.saturating_sub(least).min(spare);
             spare -= more;
             least + more
         })
-        .collect()
+        .collect();
+    let is_rest = |(column, _): &(&Column<L>, u16)| matches!(column.width, Width::Rest { .. });
+    if let Some(rest) = kept
+        .iter()
+        .position(is_rest)
+        .and_then(|at| widths.get_mut(at))
+    {
+        *rest += spare;
+    }
+    widths
 }
 
 /// Writes one cell.
@@ -415,7 +441,7 @@ fn cell<L: Listing>(
     row: &L::Row<'_>,
 ) {
     let mut spans = (column.cell)(row, scene);
-    if matches!(column.width, Width::Sentence { .. }) {
+    if matches!(column.width, Width::Sentence { .. } | Width::Rest { .. }) {
         paint::fitted(buf, at, scene, spans);
         return;
     }

@@ -73,34 +73,25 @@ fn entries_of_all_hosts_are_sorted_by_time() {
         let text = stage.text(width, height);
         let rows: &[&[&str]] = &[
             &["Logs 3"],
-            &["TIME", "HOST", "PROGRAM", "LEVEL", "MESSAGE"],
-            &[
-                "14:01:01",
-                "rabbit-node1",
-                "broker",
-                "· info",
-                "Server startup",
-            ],
-            &[
-                "14:01:02",
-                "rabbit-node2",
-                "broker",
-                "▲ warning",
-                "rabbit on",
-            ],
-            &[
-                "▌ 14:01:04",
-                "rabbit-node1",
-                "broker",
-                "✖ error",
-                "crasher:  +1",
-            ],
+            &["TIME", "HOST", "MESSAGE"],
+            &["14:01:01", "rabbit-node1", "· Server startup"],
+            &["14:01:02", "rabbit-node2", "▲ rabbit on"],
+            &["▌ 14:01:04", "rabbit-node1", "✖ crasher:  +1"],
         ];
         shows(&text, rows);
+        if width > 80 {
+            let rows: &[&[&str]] = &[
+                &["TIME", "HOST", "PROGRAM", "LEVEL", "MESSAGE"],
+                &["14:01:01", "broker", "info"],
+                &["14:01:02", "broker", "warning"],
+                &["14:01:04", "broker", "error"],
+            ];
+            shows(&text, rows);
+        }
         let place = |words: &str| text.find(words).unwrap();
         assert!(place("14:01:01") < place("14:01:02") && place("14:01:02") < place("14:01:04"));
         let crit = stage.theme.style(Role::Crit).fg;
-        assert_eq!(Some(cell(&stage.draw(width, height), "✖ error").fg), crit);
+        assert_eq!(Some(cell(&stage.draw(width, height), "✖ crasher").fg), crit);
     }
     let mut stage = pane();
     stage.press("ctrl-z");
@@ -108,6 +99,15 @@ fn entries_of_all_hosts_are_sorted_by_time() {
     stage.press("enter");
     let detail: &[&[&str]] = &[&["level", "error"], &["exception error: \\x1b[2J"]];
     shows(&stage.text(120, 40), detail);
+}
+
+#[test]
+fn a_long_message_gets_room_on_a_narrow_screen_and_drops_nothing_on_a_wide_one() {
+    let mut stage = pane();
+    comes(&mut stage, vec![entry(9, Level::Error, &"x".repeat(400))]);
+    let cut = |length: usize| format!("✖ {}…", "x".repeat(length));
+    shows(&stage.text(80, 24), &[&["rabbit-node1", &cut(51)]]);
+    shows(&stage.text(120, 40), &[&["broker", "error", &cut(69)]]);
 }
 
 #[test]

@@ -62,9 +62,9 @@ impl Listing for Logs {
     const COLUMNS: &'static [Column<Self>] = &[
         Column::<Self>::new("time", "TIME", 'T', |it| Value::text(format!("{:.6}", it.entry.at)), time).names(8, 12),
         Column::<Self>::new("host", "HOST", 'H', |it| Value::text(it.host.as_str()), |it, scene| scene.word(Role::Dim, Some(it.host.as_str()))).names(4, 20),
-        Column::<Self>::new("program", "PROGRAM", 'P', |it| Value::text(it.entry.program.to_string()), |it, scene| scene.word(Role::Dim, Some(&it.entry.program.to_string()))).words(10),
-        Column::<Self>::new("level", "LEVEL", 'L', |it| Value::Ranked(it.entry.level as u8, it.entry.level.into()), |it, scene| scene.mark(&words::level(it.entry.level))).words(10),
-        Column::<Self>::new("message", "MESSAGE", 'M', |it| Value::text(it.entry.text.as_str()), message).sentence(20, 500),
+        Column::<Self>::new("program", "PROGRAM", 'P', |it| Value::text(it.entry.program.to_string()), |it, scene| scene.word(Role::Dim, Some(&it.entry.program.to_string()))).words(10).drops(2),
+        Column::<Self>::new("level", "LEVEL", 'L', |it| Value::Ranked(it.entry.level as u8, it.entry.level.into()), level).words(8).drops(1),
+        Column::<Self>::new("message", "MESSAGE", 'M', |it| Value::text(it.entry.text.as_str()), message).rest(20, 50),
     ];
 
     fn rows(app: &App, _at: Moment) -> Cow<'_, [Arc<LogRow>]> {
@@ -162,9 +162,19 @@ fn time(row: &Arc<LogRow>, scene: &Scene<'_>) -> Vec<Span<'static>> {
     vec![scene.span(Role::Dim, at.strftime(format).to_string())]
 }
 
-/// The first line, and how many belong to it.
+fn level(row: &Arc<LogRow>, scene: &Scene<'_>) -> Vec<Span<'static>> {
+    let mark = words::level(row.entry.level);
+    scene.word(mark.role, Some(mark.words))
+}
+
+/// The first line, and how many belong to it. The sign of its level stays if that column is dropped.
 fn message(row: &Arc<LogRow>, scene: &Scene<'_>) -> Vec<Span<'static>> {
-    let mut spans = vec![scene.span_raw(Role::Text, row.entry.text.as_str())];
+    let mark = words::level(row.entry.level);
+    let mut spans = vec![
+        scene.sign(mark.sign_role(), mark.glyph),
+        Span::raw(" "),
+        scene.span_raw(Role::Text, row.entry.text.as_str()),
+    ];
     let more = row.entry.more.len();
     if more > 0 {
         spans.push(scene.span(Role::Dim, format!("  +{more}")));

@@ -56,7 +56,7 @@ impl Listing for Messages {
         Column::<Self>::new("key", "KEY", 'K', |it| Value::text(it.key.as_str()), |it, scene| vec![scene.span_raw(Role::Text, it.key.as_str())]).names(6, 30),
         Column::<Self>::new("died", "DIED", 'D', |it| died(it).into(), |it, scene| scene.word(Role::Warn, died(it))).names(4, 36),
         Column::<Self>::new("size", "SIZE", 'S', |it| Value::Number(it.bytes), |it, scene| vec![scene.figure(Some(format::bytes(it.bytes)))]).figures(format::BYTES_WIDTH),
-        Column::<Self>::new("body", "BODY", 'B', |it| Value::text(it.body.start()), |it, scene| vec![scene.span_raw(Role::Dim, it.body.start())]).sentence(10, 400),
+        Column::<Self>::new("body", "BODY", 'B', |it| Value::text(it.body.start()), |it, scene| vec![scene.span_raw(Role::Dim, it.body.start())]).rest(10, 24),
     ];
 
     fn rows(app: &App, _at: Moment) -> Cow<'_, [Message]> {
