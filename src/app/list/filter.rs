@@ -1,5 +1,5 @@
-//! Owns what a filter looks for: a text, its absence, letters with gaps, a pattern or a figure; in
-//! the whole row or in one column.
+//! Owns what a filter looks for: a text, letters with gaps, a pattern or a figure, or the absence of
+//! one; in the whole row or in one column.
 
 use super::{Choice, Faults, Heading, Health, Rows, Value};
 use crate::model::policy::pattern::Pattern;
@@ -11,6 +11,8 @@ pub(super) struct Filter {
     /// The column in which it looks; `None` for the text of the whole row.
     column: Option<&'static str>,
     test: Test,
+    /// Whether it keeps the rows that fail the test.
+    is_inverse: bool,
 }
 
 /// A test of a text, or of a figure. Texts are in lower case.
@@ -18,8 +20,6 @@ pub(super) struct Filter {
 enum Test {
     /// The text contains it.
     With(String),
-    /// The text does not contain it.
-    Without(String),
     /// The text contains its letters in this order, with anything between them.
     Letters(String),
     /// The pattern matches the text, whatever its case.
@@ -53,9 +53,9 @@ impl Filter {
             let limit = figure(digits.trim()).ok_or_else(|| format!("{digits:?} is no number"));
             limit.map(|limit| Test::Figure(than, limit))
         };
-        let lower = |text: &str| text.trim_start().to_lowercase();
+        let inverse = wanted.strip_prefix('!');
+        let (is_inverse, wanted) = (inverse.is_some(), inverse.unwrap_or(&wanted));
         let test = match (column, wanted.split_at_checked(1)) {
-            (_, Some(("!", rest))) => Test::Without(rest.to_lowercase()),
             (_, Some(("~", rest))) => Test::Pattern(pattern(rest)?),
             (Some(_), Some((">", digits))) => match digits.strip_prefix('=') {
                 Some(digits) => figure(f64::ge, digits)?,
@@ -65,18 +65,23 @@ impl Filter {
                 Some(digits) => figure(f64::le, digits)?,
                 None => figure(f64::lt, digits)?,
             },
-            _ => match wanted.strip_prefix("-f") {
-                Some(rest) => Test::Letters(lower(rest)),
+            _ => match wanted.strip_prefix("-f ") {
+                Some(rest) => Test::Letters(rest.trim_start().to_lowercase()),
                 None => Test::With(wanted.to_lowercase()),
             },
         };
-        Ok(Self { column, test })
+        Ok(Self {
+            column,
+            test,
+            is_inverse,
+        })
     }
 
     fn is_empty(&self) -> bool {
         match &self.test {
-            Test::With(text) | Test::Without(text) | Test::Letters(text) => text.is_empty(),
-            Test::Pattern(_) | Test::Figure(..) => false,
+            Test::With(text) | Test::Letters(text) => text.is_empty(),
+            Test::Pattern(pattern) => pattern.as_str().is_empty(),
+            Test::Figure(..) => false,
         }
     }
 
@@ -90,9 +95,9 @@ impl Filter {
         match self.test {
             // What is not known is neither greater nor smaller.
             Test::Figure(than, limit) => {
-                return number.is_some_and(|number| than(&number, &limit));
+                return number.is_some_and(|number| than(&number, &limit)) != self.is_inverse;
             }
-            Test::With(_) | Test::Without(_) | Test::Letters(_) | Test::Pattern(_) => {}
+            Test::With(_) | Test::Letters(_) | Test::Pattern(_) => {}
         }
         match (value, number) {
             (Value::Text(word), _) => text.push_str(word),
@@ -111,13 +116,13 @@ impl Filter {
         } else {
             *text = text.to_lowercase();
         }
-        match &self.test {
+        let is_found = match &self.test {
             Test::With(wanted) => text.contains(wanted),
-            Test::Without(unwanted) => !text.contains(unwanted),
             Test::Letters(letters) => has_letters(text, letters),
             Test::Pattern(pattern) => pattern.is_match(text.as_bytes()),
             Test::Figure(..) => false,
-        }
+        };
+        is_found != self.is_inverse
     }
 }
 
