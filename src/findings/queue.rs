@@ -91,12 +91,16 @@ fn deserted(model: &Model, page: &QueuePage, now: Moment) -> Option<Finding> {
     if model.deserted.is_empty() {
         return None;
     }
-    let grown = page.rows.iter().filter_map(|row| {
-        let left = model.deserted.get(&(row.vhost.clone(), row.name.clone()))?;
-        let messages = row.figures().messages?;
-        let gone = now.since(left.since);
-        (gone >= RETURNS && messages > left.messages).then_some((row, left, messages, gone))
-    });
+    let grown = page
+        .rows
+        .iter()
+        .filter(|row| row.is_deserted)
+        .filter_map(|row| {
+            let left = model.deserted.get(&(row.vhost.clone(), row.name.clone()))?;
+            let messages = row.figures().messages?;
+            let gone = now.since(left.since);
+            (gone >= RETURNS).then_some((row, left, messages, gone))
+        });
     let grown: Vec<_> = grown.collect();
     let (subject, title) = match grown.as_slice() {
         [] => return None,

@@ -30,7 +30,7 @@ pub enum Condition {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Trouble {
     /// The broker reports `down`, `stopped` or `crashed`: no client can use it.
-    Stopped(String),
+    Stopped(&'static str),
     /// None of its replicas is online.
     NoReplica,
     /// The replicas online are not a majority, or the broker reports `minority`.
@@ -42,10 +42,21 @@ pub enum Trouble {
 }
 
 impl Trouble {
+    /// In at most eleven characters, for a column.
+    pub fn short(&self) -> &'static str {
+        match self {
+            Self::Stopped(state) => state,
+            Self::NoReplica => "no replica",
+            Self::NoMajority => "no majority",
+            Self::NoLeader => "no leader",
+            Self::Thin => "at risk",
+        }
+    }
+
     /// The end of a sentence about one or several queues.
     pub fn words(&self) -> String {
         match self {
-            Self::Stopped(state) => state.clone(),
+            Self::Stopped(state) => (*state).to_owned(),
             Self::NoReplica => "without a replica online".to_owned(),
             Self::NoMajority => "without a majority of replicas".to_owned(),
             Self::NoLeader => "without a leader".to_owned(),
@@ -111,8 +122,9 @@ impl Model {
 /// majority is reported as `running`, so its replicas are counted too.
 pub fn trouble(row: &QueueRow) -> Option<Trouble> {
     let state = row.state.as_ref().map(Shown::raw);
-    if let Some(state) = state.filter(|state| matches!(*state, "down" | "stopped" | "crashed")) {
-        return Some(Trouble::Stopped(state.to_owned()));
+    let mut stopped = ["down", "stopped", "crashed"].into_iter();
+    if let Some(state) = stopped.find(|word| state == Some(word)) {
+        return Some(Trouble::Stopped(state));
     }
     let is_raft = matches!(row.queue_type, Some(QueueType::Quorum | QueueType::Stream));
     let (online, all) = (row.online.len(), row.members.len());
@@ -179,10 +191,10 @@ mod tests {
     #[case(QueueType::Classic, "running", 1, 1, None)]
     #[case(QueueType::Classic, "idle", 1, 1, None)]
     #[case(QueueType::Classic, "", 1, 1, None)]
-    #[case(QueueType::Classic, "down", 1, 1, Some(Trouble::Stopped("down".to_owned())))]
-    #[case(QueueType::Classic, "stopped", 1, 1, Some(Trouble::Stopped("stopped".to_owned())))]
-    #[case(QueueType::Classic, "crashed", 1, 1, Some(Trouble::Stopped("crashed".to_owned())))]
-    #[case(QueueType::Quorum, "down", 3, 0, Some(Trouble::Stopped("down".to_owned())))]
+    #[case(QueueType::Classic, "down", 1, 1, Some(Trouble::Stopped("down")))]
+    #[case(QueueType::Classic, "stopped", 1, 1, Some(Trouble::Stopped("stopped")))]
+    #[case(QueueType::Classic, "crashed", 1, 1, Some(Trouble::Stopped("crashed")))]
+    #[case(QueueType::Quorum, "down", 3, 0, Some(Trouble::Stopped("down")))]
     #[case(QueueType::Quorum, "running", 3, 0, Some(Trouble::NoReplica))]
     #[case(QueueType::Quorum, "minority", 3, 3, Some(Trouble::NoMajority))]
     #[case(QueueType::Quorum, "running", 3, 1, Some(Trouble::NoMajority))]

@@ -383,3 +383,67 @@ fn a_runbook_from_the_palette_above_details_is_for_that_queue_and_not_for_the_ma
     let is_it = |it: &Effect| matches!(it, Effect::Survey { action, .. } if action.to_string() == "queue-purge orders");
     assert!(asked.iter().any(is_it), "{asked:?}");
 }
+
+/// The pane after these changes to the list, one answer for each.
+fn after(changes: &[fn(&mut Vec<QueueRow>)]) -> Stage {
+    let mut scene = Scene::healthy("3.10.8");
+    for change in changes {
+        let mut page = page();
+        change(&mut page.rows);
+        scene.sees(0, Payload::Queues(page));
+    }
+    let mut stage = Stage::on(&scene);
+    stage.press("3");
+    stage
+}
+
+#[test]
+fn trouble_is_named_even_if_the_broker_says_running() {
+    let mut stage = after(&[|rows| rows[2].facts_mut().online.truncate(1)]);
+    let rows: &[&[&str]] = &[&["orders", "no majority"], &["paid", "at risk"]];
+    shows(&stage.text(80, 24), rows);
+    stage.types("/running");
+    assert_eq!(names(&stage), ["mail", "new"]);
+}
+
+#[test]
+fn a_queue_that_grows_since_its_consumers_left_is_a_fault() {
+    fn mail(rows: &mut [QueueRow], consumers: u64, messages: u64) {
+        rows[0].count(QueueFigures {
+            consumers: Some(consumers),
+            messages: Some(messages),
+            ..QueueFigures::default()
+        });
+    }
+    let steps: [fn(&mut Vec<QueueRow>); 4] = [
+        |rows| mail(rows, 1, 3),
+        |rows| mail(rows, 0, 5),
+        |rows| mail(rows, 0, 40),
+        |rows| mail(rows, 1, 40),
+    ];
+    let faults = |count: usize| {
+        let mut stage = after(&steps[..count]);
+        stage.press("ctrl-z");
+        stage
+    };
+    assert_eq!(names(&faults(2)), ["paid"], "it has not grown");
+    assert_eq!(names(&faults(4)), ["paid"], "a consumer is back");
+    let mut stage = faults(3);
+    shows(&stage.text(80, 24), &[&["mail", "no consumer"]]);
+    stage.press("home enter");
+    shows(&stage.text(120, 40), &[&["its last consumer left"]]);
+}
+
+#[test]
+fn queues_are_found_by_their_policy() {
+    let mut stage = after(&[|rows| rows[3].facts_mut().policy = Some(Shown::new("short"))]);
+    stage.types("/short");
+    assert_eq!(names(&stage), ["new"]);
+}
+
+#[test]
+fn a_filter_may_begin_like_the_one_for_letters() {
+    let mut stage = after(&[|rows| rows[1].name = QueueName::new("paid-failed")]);
+    stage.types("/-fai");
+    assert_eq!(names(&stage), ["paid-failed"], "and not mail");
+}

@@ -63,6 +63,9 @@ pub struct QueueFacts {
     pub operator_policy: Option<Shown>,
     /// The combined definition of both, as compact JSON.
     pub effective: Option<Shown>,
+    /// Whether it has grown since its last consumer left; the model adds this.
+    #[serde(skip)]
+    pub is_deserted: bool,
 }
 
 /// The figures of a queue.

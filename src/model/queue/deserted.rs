@@ -19,8 +19,13 @@ pub struct Deserted {
 pub type DesertedQueues = BTreeMap<(VhostName, QueueName), Deserted>;
 
 /// Compares two lists that follow each other. A list that does not count consumers, as that of very
-/// many queues, ends the memory.
-pub(super) fn note(known: &mut DesertedQueues, before: &QueuePage, seen: &QueuePage, at: Moment) {
+/// many queues, ends the memory. Queues that have grown since are marked in `seen`.
+pub(super) fn note(
+    known: &mut DesertedQueues,
+    before: &QueuePage,
+    seen: &mut QueuePage,
+    at: Moment,
+) {
     fn with(page: &QueuePage, fits: fn(u64) -> bool) -> impl Iterator<Item = &QueueRow> {
         let rows = page.rows.iter();
         rows.filter(move |row| row.figures().consumers.is_some_and(fits))
@@ -40,6 +45,15 @@ pub(super) fn note(known: &mut DesertedQueues, before: &QueuePage, seen: &QueueP
                 messages,
             };
             known.insert((row.vhost.clone(), row.name.clone()), left);
+        }
+    }
+    if known.is_empty() {
+        return;
+    }
+    for row in &mut seen.rows {
+        let left = known.get(&(row.vhost.clone(), row.name.clone()));
+        if left.is_some_and(|left| row.figures().messages > Some(left.messages)) {
+            row.facts_mut().is_deserted = true;
         }
     }
 }

@@ -66,7 +66,7 @@ impl Listing for Queues {
         Column::<Self>::new("deliver", "DELIVER", 'D', |it| it.figures().delivered.into(), |it, scene| scene.rate(it.figures().delivered)).figures(format::RATE_WIDTH).drops(6),
         Column::<Self>::new("consumers", "CONSUMERS", 'C', |it| it.figures().consumers.into(), |it, scene| scene.count(it.figures().consumers)).figures(9).drops(2),
         Column::<Self>::new("capacity", "CAPACITY", 'A', |it| capacity(it).into(), |it, scene| vec![scene.figure(capacity(it).map(|percent| format!("{percent}%")))]).figures(8).drops(10),
-        Column::<Self>::new("state", "STATE", 'S', |it| it.state.as_ref().map(Shown::as_str).into(), state).words(9),
+        Column::<Self>::new("state", "STATE", 'S', |it| state_word(it).into(), state).words(11),
     ];
 
     fn rows(app: &App, _at: Moment) -> Cow<'_, [QueueRow]> {
@@ -78,7 +78,7 @@ impl Listing for Queues {
     }
 
     fn health(row: &QueueRow) -> Health {
-        Health::of(trouble(row).is_none())
+        Health::of(trouble(row).is_none() && !row.is_deserted)
     }
 
     fn loaded(app: &App) -> Loaded {
@@ -88,9 +88,8 @@ impl Listing for Queues {
     fn text(row: &QueueRow, text: &mut String) {
         text.extend([row.name.0.as_str(), " ", row.vhost.0.as_str()]);
         let leader = row.leader.as_ref().map(NodeName::as_str);
-        let state = row.state.as_ref().map(Shown::as_str);
         let replicas = replicas(row);
-        for word in [kind(row), leader, state, replicas.as_deref()].into_iter().flatten() {
+        for word in [kind(row), policy(row), leader, state_word(row), replicas.as_deref()].into_iter().flatten() {
             text.extend([" ", word]);
         }
     }
@@ -226,6 +225,15 @@ fn online(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
     scene.word(role, replicas(row))
 }
 
+/// The worst that is wrong with it; otherwise the broker's word, which may be `running` all the same.
+fn state_word(row: &QueueRow) -> Option<&str> {
+    match trouble(row) {
+        None | Some(Trouble::Thin) if row.is_deserted => Some("no consumer"),
+        None => row.state.as_ref().map(Shown::as_str),
+        Some(trouble) => Some(trouble.short()),
+    }
+}
+
 fn state(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
     let leader = row
         .leader
@@ -237,8 +245,9 @@ fn state(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
         return vec![scene.span(Role::Unknown, "outdated")];
     }
     let role = match trouble(row) {
-        None | Some(Trouble::Thin) => Role::Dim,
+        None if !row.is_deserted => Role::Dim,
+        None | Some(Trouble::Thin) => Role::Warn,
         Some(_) => Role::Crit,
     };
-    scene.word(role, row.state.as_ref().map(Shown::as_str))
+    scene.word(role, state_word(row))
 }

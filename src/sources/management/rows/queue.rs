@@ -163,6 +163,7 @@ fn facts(row: &Queue<'_>) -> Option<QueueFacts> {
         policy: wire::text(row.policy),
         operator_policy: wire::text(row.operator_policy),
         effective: row.effective.map(definition),
+        ..QueueFacts::default()
     })
 }
 

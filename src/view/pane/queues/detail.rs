@@ -38,6 +38,9 @@ pub(super) fn detail(page: &mut Page<'_>, thing: &Subject) {
     let latest = latest.map(|report| report.row(&listed.name));
     let row = latest.as_ref().unwrap_or(listed);
     state(page, row, report);
+    if listed.is_deserted && row.figures().consumers == Some(0) {
+        page.say(Role::Warn, "its last consumer left, and it has grown since");
+    }
     replicas(page, row);
     messages(page, row, report);
     page.heading("Policy");
