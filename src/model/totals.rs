@@ -4,23 +4,24 @@
 use super::broker::{MessageTotals, QueueRow};
 use super::list::Tally;
 use super::moment::Moment;
-use super::name::NodeName;
+use super::name::{HostName, NodeName};
 use super::node::{NodeState, NodeView};
 use super::observation::SourceKind;
 use super::{Model, freshness_limit};
+use std::fmt::Display;
 
-/// The client connections of each member that takes clients.
+/// The client connections of each member that takes clients, or of each such load balancer.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Shares(Vec<(NodeName, u64)>);
+pub struct Shares<Name = NodeName>(Vec<(Name, u64)>);
 
-impl Shares {
+impl<Name: PartialEq + Display> Shares<Name> {
     /// All of them together.
     pub fn total(&self) -> u64 {
         self.0.iter().map(|(_, count)| count).sum()
     }
 
     /// Those of one member.
-    pub fn of(&self, node: &NodeName) -> u64 {
+    pub fn of(&self, node: &Name) -> u64 {
         let mut all = self.0.iter();
         all.find(|(name, _)| name == node)
             .map_or(0, |(_, count)| *count)
@@ -31,22 +32,22 @@ impl Shares {
     }
 
     /// Members with a quarter more than their share, and more than a few, and how many are too many.
-    pub fn crowded(&self) -> Vec<(&NodeName, u64)> {
+    pub fn crowded(&self) -> Vec<(&Name, u64)> {
         let fair = self.fair();
-        let is_crowded = |(_, count): &&(NodeName, u64)| *count > fair + (fair / 4).max(2);
+        let is_crowded = |(_, count): &&(Name, u64)| *count > fair + (fair / 4).max(2);
         let crowded = self.0.iter().filter(is_crowded);
         crowded.map(|(name, count)| (name, count - fair)).collect()
     }
 
     /// Members with less than half their share.
-    pub fn lonely(&self) -> Vec<&NodeName> {
+    pub fn lonely(&self) -> Vec<&Name> {
         let fair = self.fair();
         let lonely = self.0.iter().filter(|(_, count)| count * 2 < fair);
         lonely.map(|(name, _)| name).collect()
     }
 
     /// The member with the most, and by how many percent it exceeds an even share.
-    pub fn skew(&self) -> Option<(&NodeName, u64)> {
+    pub fn skew(&self) -> Option<(&Name, u64)> {
         let (name, most) = self.0.iter().max_by_key(|(_, count)| *count)?;
         let members = self.0.len() as u64;
         let percent = (most * members * 100).checked_div(self.total())?;
@@ -127,6 +128,19 @@ impl Model {
         let counts = nodes.map(|view| {
             let count = self.connections_of(&view.name, now)?;
             Some((view.name, count))
+        });
+        counts.collect::<Option<Vec<_>>>().map(Shares)
+    }
+
+    /// How the clients are spread over the load balancers that should share them: those with a VIP,
+    /// or all if there is no VIP. `None` if one does not say.
+    pub fn balancer_shares(&self, now: Moment) -> Option<Shares<HostName>> {
+        let all = self.inventory.balancers().map(|(host, _)| host);
+        let has_no_vip = self.inventory.vips.is_empty();
+        let serving = all.filter(|host| has_no_vip || self.holds_a_vip(&host.name, now));
+        let counts = serving.map(|host| {
+            let report = self.balancer(&host.name, now)?;
+            Some((host.name.clone(), self.sessions_on(host, report)))
         });
         counts.collect::<Option<Vec<_>>>().map(Shares)
     }

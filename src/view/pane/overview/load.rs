@@ -7,9 +7,11 @@ use super::super::super::text;
 use super::super::super::theme::Role;
 use crate::model::format;
 use crate::model::node::NodeView;
+use crate::model::totals::Shares;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
+use std::fmt::Display;
 
 /// With the title.
 pub(super) fn height(scene: &Scene<'_>) -> u16 {
@@ -21,7 +23,7 @@ pub(super) fn height(scene: &Scene<'_>) -> u16 {
 pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let model = &scene.app.model;
     let mut title = vec![paint::title(scene, "Load", Focused::No)];
-    title.extend(skew(scene));
+    title.extend(skews(scene));
     let body = paint::section(buf, area, scene, title, Focused::No);
     let nodes = model.nodes(scene.at);
     let clients = |node: &NodeView<'_>| model.connections_of(&node.name, scene.at);
@@ -53,15 +55,27 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     }
 }
 
-/// Names the member that has far more than its share of the clients.
-fn skew(scene: &Scene<'_>) -> Option<Span<'static>> {
-    let shares = scene.app.model.shares(scene.at)?;
-    let (node, percent) = shares.skew().filter(|_| !shares.crowded().is_empty())?;
-    let words = format!(
+/// Names the member and the load balancer that have far more than their share of the clients.
+fn skews(scene: &Scene<'_>) -> impl Iterator<Item = Span<'static>> {
+    let model = &scene.app.model;
+    let member = skew(model.shares(scene.at), |node| scene.short(node).to_owned());
+    let balancer = skew(model.balancer_shares(scene.at), |host| {
+        format!("HAProxy on {host}")
+    });
+    let all = member.into_iter().chain(balancer);
+    all.map(|words| scene.span(Role::Warn, words))
+}
+
+fn skew<Name: PartialEq + Display>(
+    shares: Option<Shares<Name>>,
+    called: impl Fn(&Name) -> String,
+) -> Option<String> {
+    let shares = shares.filter(|shares| !shares.crowded().is_empty())?;
+    let (name, percent) = shares.skew()?;
+    Some(format!(
         "  {} has {percent}% more clients than its share",
-        scene.short(node)
-    );
-    Some(scene.span(Role::Warn, words))
+        called(name)
+    ))
 }
 
 /// The bars of a member; `most` is the greatest number of clients that any has.
