@@ -30,6 +30,8 @@ mod journal;
 mod logs;
 #[path = "console/manners.rs"]
 mod manners;
+#[path = "console/marks.rs"]
+mod marks;
 #[path = "support/plans.rs"]
 mod plans;
 #[path = "console/policies.rs"]

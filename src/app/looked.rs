@@ -34,6 +34,18 @@ impl App {
         }
     }
 
+    /// The runbook for the messages that were looked at, if `subject` is one of them.
+    pub(super) fn runbook_for_message(&self, subject: &Subject) -> Option<&'static str> {
+        let looked = self.looked.as_ref();
+        let looked = looked.filter(|_| matches!(subject, Subject::Message(_)))?;
+        let has_dead = looked.messages.iter().any(|it| !it.deaths.is_empty());
+        Some(if has_dead {
+            "queue-replay"
+        } else {
+            "queue-move"
+        })
+    }
+
     /// The body of a message, to be copied.
     pub(super) fn body_of(&self, number: u64) -> String {
         let mut messages = self.looked.iter().flat_map(|looked| &looked.messages);

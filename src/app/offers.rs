@@ -43,29 +43,25 @@ impl App {
 
     /// What the default answers for a runbook on `node`, or on the cluster, are based on.
     pub fn asking<'a>(&'a self, node: Option<&'a NodeName>, now: Moment) -> Asking<'a> {
-        let chosen: Vec<Subject> = self.chosen(now).iter().map(|it| self.home_of(it)).collect();
+        let chosen = self.chosen(now);
+        let has_messages = matches!(chosen.first(), Some(Subject::Message(_)));
+        let mut chosen: Vec<Subject> = chosen.iter().map(|it| self.home_of(it)).collect();
+        chosen.dedup();
         let model = &self.model;
         let nodes: Vec<NodeName> = chosen.iter().filter_map(|it| model.node_of(it)).collect();
+        let connections = chosen.iter().filter_map(|it| model.connection_of(it));
+        let mut connections: Vec<_> = connections.collect();
+        connections.dedup_by(|one, other| one.name == other.name);
         Asking {
             model,
             node,
-            host: match chosen.as_slice() {
-                [one] => model.host_behind(one),
-                _ => None,
-            },
-            server: match chosen.as_slice() {
-                [one] => one.server().cloned(),
-                _ => None,
-            },
-            policy: match chosen.as_slice() {
-                [one] => self.policy_use(one),
-                _ => None,
-            },
+            host: chosen.iter().find_map(|it| model.host_behind(it)),
+            server: chosen.iter().find_map(Subject::server).cloned(),
+            policy: chosen.iter().find_map(|it| self.policy_use(it)),
             queues: chosen.iter().filter_map(|it| model.queue_row(it)).collect(),
-            connections: chosen
-                .iter()
-                .filter_map(|it| model.connection_row(it))
-                .collect(),
+            connections,
+            looked: self.looked.as_deref().filter(|_| has_messages),
+            marks: &self.list_state().marked,
             marked: if nodes.len() > 1 { nodes } else { Vec::new() },
             now: self.shown_at(now),
         }

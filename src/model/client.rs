@@ -75,13 +75,25 @@ pub enum Route {
 }
 
 impl Model {
-    /// The row of the connection that `subject` names, as it was last listed.
-    pub fn connection_row(&self, subject: &Subject) -> Option<&ConnectionRow> {
-        let Subject::Connection(name) = subject else {
+    /// The connection that `subject` names or belongs to, as it was last listed. A channel tells
+    /// only whose its connection is and where it goes.
+    pub fn connection_of(&self, subject: &Subject) -> Option<ConnectionRow> {
+        if let Subject::Connection(name) = subject {
+            let mut rows = self.connections.last()?.rows.iter();
+            return rows.find(|row| row.name == *name).cloned();
+        }
+        let Subject::Channel(name) = subject else {
             return None;
         };
-        let mut rows = self.connections.last()?.rows.iter();
-        rows.find(|row| row.name == *name)
+        let mut rows = self.channels.last()?.rows.iter();
+        let channel = rows.find(|row| row.name == *name)?;
+        Some(ConnectionRow {
+            name: Shown::new(channel.connection()),
+            user: channel.user.clone(),
+            vhost: channel.vhost.clone(),
+            node: channel.node.clone(),
+            ..ConnectionRow::default()
+        })
     }
 }
 

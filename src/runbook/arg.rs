@@ -1,16 +1,15 @@
 //! Owns the arguments of runbooks. One description makes an option of the command line, a question of
 //! the console's form, and a word of the usage line; the answers of both make the same action.
 
+mod asking;
+
+pub use asking::Asking;
+pub(super) use asking::one_at_a_time;
+
 use super::hint::{Completion, Hint, Typing};
 use super::written::sentence;
-use crate::model::Model;
-use crate::model::broker::QueueRow;
-use crate::model::client::ConnectionRow;
-use crate::model::moment::Moment;
-use crate::model::name::{HostName, NodeName};
+use crate::model::name::NodeName;
 use crate::model::policy::pattern::Pattern;
-use crate::model::policy::usage::PolicyUse;
-use crate::model::subject::Subject;
 use crate::model::text::Shown;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -248,11 +247,6 @@ impl Takes {
     }
 }
 
-/// Why a runbook cannot act on everything that is marked.
-pub(super) fn one_at_a_time(thing: &str, marked: usize) -> String {
-    format!("it is for one {thing} at a time, and {marked} are marked")
-}
-
 /// What is wrong with a text, in words.
 pub(super) fn fault<T, E: ToString>(read: Result<T, E>) -> Result<(), String> {
     read.map(drop).map_err(|error| error.to_string())
@@ -288,55 +282,6 @@ impl fmt::Display for Arg {
             (Place::Option, _) => write!(f, "[--{key} {value}]"),
             (Place::Options, _) => write!(f, "[--{key} {value} …]"),
         }
-    }
-}
-
-/// What is known when a form is opened.
-#[derive(Debug, Clone)]
-pub struct Asking<'a> {
-    /// What is known of the cluster.
-    pub model: &'a Model,
-    /// The node acted on, where one is selected.
-    pub node: Option<&'a NodeName>,
-    /// The selected host, or the host of whatever is selected.
-    pub host: Option<&'a HostName>,
-    /// The server of load balancers that is selected.
-    pub server: Option<Subject>,
-    /// The policy that is selected.
-    pub policy: Option<&'a PolicyUse>,
-    /// The queues that are marked, or else the selected one.
-    pub queues: Vec<&'a QueueRow>,
-    /// The connections that are marked, or else the selected one.
-    pub connections: Vec<&'a ConnectionRow>,
-    /// The nodes that are marked, if there are several.
-    pub marked: Vec<NodeName>,
-    /// This moment.
-    pub now: Moment,
-}
-
-impl Asking<'_> {
-    /// Every node, declared or listed, with its state.
-    pub(super) fn nodes(&self) -> Vec<Choice> {
-        let names = self.model.members();
-        names
-            .iter()
-            .map(|name| {
-                let state = self.model.node(name, self.now).state;
-                let choice = Choice::new(name.as_str(), name.as_str()).noted(state.words());
-                Choice {
-                    is_marked: self.marked.contains(name),
-                    ..choice
-                }
-            })
-            .collect()
-    }
-
-    /// Every node but the one acted on.
-    fn others(&self) -> Vec<Choice> {
-        let is_target = |choice: &Choice| self.node.is_some_and(|it| it.as_str() == choice.value);
-        let mut nodes = self.nodes();
-        nodes.retain(|choice| !is_target(choice));
-        nodes
     }
 }
 

@@ -74,7 +74,7 @@ const REMEMBERED: usize = 200;
 const DEADLINE: Duration = Duration::from_secs(30);
 
 fn marked_or_selected(asking: &Asking<'_>) -> Prompt {
-    let choice = |row: &&ConnectionRow| {
+    let choice = |row: &ConnectionRow| {
         let user = row.user.as_ref().map(|user| format!("user {user}"));
         let name = &row.name;
         Choice::new(name.raw(), name.as_str()).noted(&user.unwrap_or_default())

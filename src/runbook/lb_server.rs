@@ -135,6 +135,10 @@ fn called(model: &Model, it: KnownServer<'_>) -> String {
 }
 
 fn ask_server(asking: &Asking<'_>) -> Prompt {
+    // The same server may be marked on each load balancer.
+    if let Some(refusal) = asking.refuse_several("server", |it| Some(it.server()?.name())) {
+        return refusal;
+    }
     let mut seen = BTreeSet::new();
     let mut choices = Vec::new();
     for known in known(asking.model) {

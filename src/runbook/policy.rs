@@ -13,6 +13,7 @@ use crate::model::policy::effect::{Policies, Ready, preview};
 use crate::model::policy::{
     ApplyTo, DEFAULT_VHOST, Definition, PolicyName, PolicyRule, can_be_addressed, given_name,
 };
+use crate::model::subject::Subject;
 use strum::IntoEnumIterator;
 
 pub(super) static SET: RunbookSpec = RunbookSpec {
@@ -25,7 +26,10 @@ pub(super) static SET: RunbookSpec = RunbookSpec {
     args: &[
         Arg {
             help: "one of that name is replaced",
-            ask: Some(|asking| held(asking, |rule| rule.name.raw().to_owned(), "")),
+            ask: Some(|asking| {
+                let name = || held(asking, |rule| rule.name.raw().to_owned(), "");
+                refuse_several(asking).unwrap_or_else(name)
+            }),
             hints: typing::of_name,
             ..NAME
         },
@@ -144,6 +148,11 @@ fn held(asking: &Asking<'_>, part: fn(&PolicyRule) -> String, usual: &str) -> Pr
     Prompt::Text(rule.map_or_else(|| usual.to_owned(), part))
 }
 
+fn refuse_several(asking: &Asking<'_>) -> Option<Prompt> {
+    let policy = |it: &Subject| matches!(it, Subject::Policy { .. }).then(|| it.clone());
+    asking.refuse_several("policy", policy)
+}
+
 fn kinds(asking: &Asking<'_>) -> Prompt {
     let choice = |kind: ApplyTo| {
         let note = match kind {
@@ -160,6 +169,9 @@ fn kinds(asking: &Asking<'_>) -> Prompt {
 
 /// Begins at the policy that is selected.
 fn policies(asking: &Asking<'_>) -> Prompt {
+    if let Some(refusal) = refuse_several(asking) {
+        return refusal;
+    }
     let known = asking.model.policies.last();
     let choices: Vec<Choice> = known
         .into_iter()

@@ -84,6 +84,9 @@ const QUEUES: Arg = Arg {
     place: Place::Several,
     help: "their names as `rabbitmqctl list_queues` shows them",
     ask: Some(|asking| match asking.queues.as_slice() {
+        _ if asking.looked.is_some() && !asking.marks.is_empty() => {
+            Prompt::Unanswerable("it is for a whole queue, not for marked messages".to_owned())
+        }
         [] | [_] => selected_first(asking),
         marked => Prompt::Marks(marked.iter().copied().map(choice).collect(), Marked::Each),
     }),
@@ -143,6 +146,9 @@ fn selected_first(asking: &Asking<'_>) -> Prompt {
         [] => {}
         [row] => return Prompt::pick(vec![choice(row)]),
         marked => return Prompt::Unanswerable(one_at_a_time("queue", marked.len())),
+    }
+    if let Some(looked) = asking.looked {
+        return Prompt::Unanswerable(format!("{} is no longer listed", looked.queue));
     }
     let page = asking.model.queues.last();
     let rows = page.iter().flat_map(|page| &page.rows);

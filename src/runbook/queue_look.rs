@@ -98,6 +98,18 @@ impl Deliveries {
         })
     }
 
+    /// A warning if only `taken` of the ready messages go, and a look may have changed their order.
+    pub(super) fn if_looked_at(&self, row: &QueueRow, taken: u64) -> Option<String> {
+        let may_reorder = row.queue_type == Some(QueueType::Quorum) && !self.is_set;
+        (may_reorder && row.figures().ready > Some(taken)).then(|| {
+            format!(
+                "these are the first in {} now, perhaps not those that queue-look showed: a quorum \
+                 queue may put those back behind the others",
+                row.name
+            )
+        })
+    }
+
     /// The limit, if a message that is put back comes nearer to it.
     pub(super) fn at_risk(&self) -> Option<u64> {
         self.limit.filter(|_| self.is_counted)

@@ -8,6 +8,7 @@ use super::queue::{QUEUE, purgeable};
 use super::queue_look::deliveries;
 use crate::invocation::messages::{Destination, MessageCall, MessageMove, WINDOW};
 use crate::model::policy::given_name;
+use crate::model::subject::Subject;
 
 pub(super) static MOVE: RunbookSpec = RunbookSpec {
     name: "queue-move",
@@ -38,10 +39,33 @@ pub(super) const LIMIT: Arg = Arg {
     takes: Takes::Number(0, i64::MAX),
     value: "N",
     label: "at most",
-    help: "how many; 0 for all that are ready now",
-    default: Some("0"),
+    help: "how many, from the head of the queue; 0 for all that are ready now",
+    default: Some(ALL),
+    ask: Some(marked_or_looked_at),
     ..OPTION
 };
+
+/// The limit that takes every ready message.
+const ALL: &str = "0";
+
+/// As many messages as are marked, or else as were looked at. A broker hands out the head of a
+/// queue only, so the marks must begin there and leave no gap.
+fn marked_or_looked_at(asking: &Asking<'_>) -> Prompt {
+    let Some(looked) = asking.looked else {
+        return Prompt::Text(ALL.to_owned());
+    };
+    if asking.marks.is_empty() {
+        return Prompt::Text(looked.messages.len().to_string());
+    }
+    let mut head = looked.messages.iter().take(asking.marks.len());
+    match head.find(|it| !asking.marks.contains(&Subject::Message(it.number))) {
+        None => Prompt::Text(asking.marks.len().to_string()),
+        Some(gap) => Prompt::Unanswerable(format!(
+            "only the first messages can be taken, and message {} is not marked",
+            gap.number
+        )),
+    }
+}
 
 /// Some hundred messages a second; what is left then is moved by another run.
 pub(super) const DEADLINE: Duration = Duration::from_secs(3600);
@@ -81,6 +105,7 @@ pub(super) fn plan(
     let title = format!("move {} from {from} to {to}", count(moved, "message"));
     let step = amqp::step(target, &mut checks, "move", title, DEADLINE, call, proof)?;
     let mut effects = effects(&source, sink, moved);
+    effects.extend(deliveries.if_looked_at(&source, moved));
     effects.extend(deliveries.if_killed(from));
     checks.plan(target, effects, vec![step])
 }

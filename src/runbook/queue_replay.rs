@@ -70,6 +70,7 @@ pub(super) fn plan(
     );
     let step = amqp::step(target, &mut checks, "replay", title, DEADLINE, call, proof)?;
     let mut effects = effects(&row, into, moved);
+    effects.extend(deliveries.if_looked_at(&row, moved));
     effects.extend(deliveries.if_killed(queue));
     checks.plan(target, effects, vec![step])
 }

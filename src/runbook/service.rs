@@ -125,6 +125,9 @@ fn likely<'a>(asking: &Asking<'a>) -> Option<Served<'a>> {
 }
 
 fn ask_host(asking: &Asking<'_>) -> Prompt {
+    if let Some(refusal) = asking.refuse_several("host", |it| asking.model.host_behind(it)) {
+        return refusal;
+    }
     let Some(first) = likely(asking) else {
         let why = "your configuration names neither HAProxy nor keepalived";
         return Prompt::Unanswerable(why.to_owned());

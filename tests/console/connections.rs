@@ -2,6 +2,7 @@
 //! and that they are only requested while somebody looks.
 
 use super::cluster::{host, node};
+use super::marks::planned;
 use super::scene::Scene;
 use super::stage::{Stage, cell, shows};
 use insta::assert_snapshot;
@@ -340,4 +341,48 @@ fn all_connections_of_a_user_are_closed_from_one_of_them() {
         panic!("{effects:?}");
     };
     assert_eq!(action.to_string(), "connection-close --user=mail");
+}
+
+/// Two channels of one connection, and one that came past the load balancers. Connections are not
+/// listed meanwhile.
+fn channels() -> Stage {
+    let mut direct = channel("c -> d (1)", 0);
+    direct.ends = connection("shop", "192.168.0.77:52011", "192.168.0.12:5672").ends;
+    let rows = vec![channel("a -> b (1)", 50), channel("a -> b (2)", 0), direct];
+    let mut scene = Scene::healthy("4.0.5");
+    scene.sees(0, Payload::Channels(page(rows)));
+    let mut stage = Stage::on(&scene);
+    stage.types(":channels");
+    stage.press("enter");
+    stage
+}
+
+#[test]
+fn a_connection_is_closed_from_its_channels() {
+    for keys in ["a enter enter", "space j space a enter enter"] {
+        let action = planned(&mut channels(), keys);
+        assert_eq!(action, "connection-close 'a -> b'", "{keys}");
+    }
+}
+
+#[test]
+fn channels_are_found_by_their_route() {
+    let mut stage = channels();
+    stage.types("/direct");
+    assert_eq!(names(&stage), ["c -> d (1)"]);
+}
+
+#[test]
+fn the_overview_names_a_load_balancer_with_more_than_its_share() {
+    let mut scene = Scene::healthy("4.0.5");
+    let mut idle = super::scene::balancer(&[]);
+    for backend in &mut idle.backends {
+        backend.sessions = Some(0);
+    }
+    scene.sees(1, Payload::Haproxy(idle));
+    let text = Stage::on(&scene).text(200, 50);
+    assert!(!text.contains("its share"), "a standby has none: {text}");
+    scene.model.inventory.vips.clear();
+    let words = "HAProxy on rabbit-node1 has 100% more clients than its share";
+    shows(&Stage::on(&scene).text(200, 50), &[&["Load", words]]);
 }

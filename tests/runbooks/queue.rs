@@ -129,6 +129,21 @@ fn moving(action: &Action, arguments: &str) -> Result<Plan, Refusal> {
 }
 
 #[test]
+fn a_plan_for_the_first_messages_warns_if_a_look_may_have_changed_their_order() {
+    let warns = |from, limit, arguments| {
+        let plan = moving(&shift(from, "empty", limit), arguments).unwrap();
+        format!("{plan:?}").contains("perhaps not those that queue-look showed")
+    };
+    assert!(warns("paid", 10, "{}"));
+    assert!(!warns("paid", 0, "{}"), "all of them go");
+    assert!(!warns("paid", 10, r#"{"x-delivery-limit":5}"#));
+    assert!(
+        !warns("orders", 10, "{}"),
+        "a classic queue keeps the order"
+    );
+}
+
+#[test]
 fn messages_are_only_moved_to_a_queue_with_room_for_them() {
     let mut outlines = Outlines::default();
     let plan = moving(&shift("paid", "orders", 0), "{}").unwrap();

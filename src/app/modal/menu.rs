@@ -185,7 +185,8 @@ impl App {
                     it.subject == *subject || (of_it.is_some() && of_it == node)
                 };
                 let mut about = self.findings.iter().filter(is_about);
-                about.find_map(|finding| finding.runbook.as_deref())
+                let answer = about.find_map(|finding| finding.runbook.as_deref());
+                answer.or_else(|| self.runbook_for_message(subject))
             }),
         };
         // An address is also selected on the path.

@@ -43,7 +43,7 @@ pub fn draw(
         scene.span(Role::Dim, "  esc goes back"),
     ];
     let has_actions = scene.app.model.node_of(subject).is_some()
-        || matches!(subject, Subject::Queue { .. })
+        || matches!(subject, Subject::Queue { .. } | Subject::Message(_))
         || scene.app.pane().runbook.is_some();
     if has_actions {
         title.push(scene.span(Role::Accent, "  a"));

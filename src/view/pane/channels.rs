@@ -37,10 +37,10 @@ pub static PANE: PaneSpec = PaneSpec {
             &[],
             "Every channel: its prefetch limit, its unacknowledged messages, and its rates.",
         ),
-        hint: "<faults> shows only the channels that are stuck",
+        hint: "<faults> shows only the channels that are stuck; <actions> closes a connection",
         list: &Channels,
         beside: None,
-        runbook: None,
+        runbook: Some("connection-close"),
     },
     draw,
     detail,
@@ -88,7 +88,7 @@ impl Listing for Channels {
 
     fn text(row: &ChannelRow, text: &mut String) {
         text.push_str(row.name.as_str());
-        let places = [row.node.as_ref().map(NodeName::as_str), row.vhost.as_ref().map(|vhost| vhost.0.as_str())];
+        let places = [through(row.route.as_ref()), row.node.as_ref().map(NodeName::as_str), row.vhost.as_ref().map(|vhost| vhost.0.as_str())];
         let words = [row.user.as_ref().map(Shown::as_str), state(row)];
         for word in words.into_iter().chain(places).flatten() {
             text.extend([" ", word]);

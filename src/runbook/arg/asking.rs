@@ -1,0 +1,81 @@
+//! Owns what a form starts from: the cluster, and what the operator has selected or marked in it. A
+//! runbook that cannot act on what is marked says so; it never picks something else.
+
+use super::{Choice, Prompt};
+use crate::model::Model;
+use crate::model::broker::QueueRow;
+use crate::model::client::ConnectionRow;
+use crate::model::message::Looked;
+use crate::model::moment::Moment;
+use crate::model::name::{HostName, NodeName};
+use crate::model::policy::usage::PolicyUse;
+use crate::model::subject::Subject;
+use std::collections::BTreeSet;
+
+/// What is known when a form is opened.
+#[derive(Debug, Clone)]
+pub struct Asking<'a> {
+    /// What is known of the cluster.
+    pub model: &'a Model,
+    /// The node acted on, where one is selected.
+    pub node: Option<&'a NodeName>,
+    /// The selected host, or the host of whatever is selected.
+    pub host: Option<&'a HostName>,
+    /// The server of load balancers that is selected.
+    pub server: Option<Subject>,
+    /// The policy that is selected.
+    pub policy: Option<&'a PolicyUse>,
+    /// The queues that are marked, or else the selected one.
+    pub queues: Vec<&'a QueueRow>,
+    /// The connections that are marked, or else the selected one; for channels, their connections.
+    pub connections: Vec<ConnectionRow>,
+    /// The messages that were looked at, if some of them are marked or selected.
+    pub looked: Option<&'a Looked>,
+    /// Everything that is marked.
+    pub marks: &'a BTreeSet<Subject>,
+    /// The nodes that are marked, if there are several.
+    pub marked: Vec<NodeName>,
+    /// This moment.
+    pub now: Moment,
+}
+
+impl Asking<'_> {
+    /// The refusal of a runbook for one `thing`, if `of` finds several among the marks.
+    pub(in crate::runbook) fn refuse_several<T: Ord>(
+        &self,
+        thing: &str,
+        of: impl Fn(&Subject) -> Option<T>,
+    ) -> Option<Prompt> {
+        let marked: BTreeSet<T> = self.marks.iter().filter_map(of).collect();
+        (marked.len() > 1).then(|| Prompt::Unanswerable(one_at_a_time(thing, marked.len())))
+    }
+
+    /// Every node, declared or listed, with its state.
+    pub(in crate::runbook) fn nodes(&self) -> Vec<Choice> {
+        let names = self.model.members();
+        names
+            .iter()
+            .map(|name| {
+                let state = self.model.node(name, self.now).state;
+                let choice = Choice::new(name.as_str(), name.as_str()).noted(state.words());
+                Choice {
+                    is_marked: self.marked.contains(name),
+                    ..choice
+                }
+            })
+            .collect()
+    }
+
+    /// Every node but the one acted on.
+    pub(super) fn others(&self) -> Vec<Choice> {
+        let is_target = |choice: &Choice| self.node.is_some_and(|it| it.as_str() == choice.value);
+        let mut nodes = self.nodes();
+        nodes.retain(|choice| !is_target(choice));
+        nodes
+    }
+}
+
+/// Why a runbook cannot act on everything that is marked.
+pub(in crate::runbook) fn one_at_a_time(thing: &str, marked: usize) -> String {
+    format!("it is for one {thing} at a time, and {marked} are marked")
+}

@@ -1,0 +1,118 @@
+//! What is marked or selected is what a runbook acts on. Where it cannot, it says why, and never
+//! takes something else instead.
+
+use super::screens::healthy;
+use super::stage::{Stage, shows};
+use super::{policies, queues};
+use rmqtop::app::availability::Availability;
+use rmqtop::app::effect::Effect;
+use rmqtop::app::msg::Msg;
+use rmqtop::executor::record::RunNews;
+use rmqtop::model::message::{Death, Looked, Message};
+use rmqtop::model::name::{QueueName, VhostName};
+use rstest::rstest;
+
+/// The first twelve messages of `queue`, each of which died this often.
+fn messages(queue: &str, deaths: usize) -> Stage {
+    let mut stage = queues::pane();
+    let message = |number| Message {
+        number,
+        deaths: vec![Death::default(); deaths],
+        ..Message::default()
+    };
+    let looked = Looked {
+        vhost: VhostName::new("/"),
+        queue: QueueName::new(queue),
+        at: stage.now.wall,
+        messages: (1..=12).map(message).collect(),
+    };
+    stage.update(Msg::Runs(RunNews::Looked(looked.into())));
+    stage
+}
+
+/// The action for which these keys ask a plan.
+pub(crate) fn planned(stage: &mut Stage, keys: &str) -> String {
+    let effects = stage.press(keys);
+    let [Effect::Survey { action, .. }] = effects.as_slice() else {
+        panic!("{effects:?}\n{}", stage.text(120, 40));
+    };
+    action.to_string()
+}
+
+fn refusal(stage: &Stage, runbook: &str) -> Option<String> {
+    let mut offers = stage.app.offers(None, stage.now).into_iter();
+    match offers
+        .find(|it| it.spec.name == runbook)
+        .unwrap()
+        .availability
+    {
+        Availability::Enabled => None,
+        Availability::Disabled(reason) => Some(reason),
+    }
+}
+
+#[rstest]
+#[case::the_marked_ones(10, "queue-replay paid --limit=10")]
+#[case::one(1, "queue-replay paid --limit=1")]
+#[case::those_looked_at(0, "queue-replay paid --limit=12")]
+fn only_dead_letters_that_were_seen_are_replayed(#[case] marked: usize, #[case] action: &str) {
+    let mut stage = messages("paid", 1);
+    stage.press(&"space j ".repeat(marked));
+    assert_eq!(planned(&mut stage, "a enter enter"), action);
+}
+
+#[test]
+fn messages_that_never_died_are_moved() {
+    let mut stage = messages("paid", 0);
+    stage.press("space j space a enter tab");
+    stage.types("mail");
+    let action = planned(&mut stage, "enter");
+    assert_eq!(action, "queue-move paid --to=mail --limit=2");
+}
+
+#[test]
+fn messages_cannot_be_picked_from_the_middle_of_a_queue() {
+    let mut stage = messages("paid", 1);
+    stage.press("space j j space");
+    let why = "only the first messages can be taken, and message 2 is not marked";
+    assert_eq!(refusal(&stage, "queue-move").as_deref(), Some(why));
+    let whole = "it is for a whole queue, not for marked messages";
+    assert_eq!(refusal(&stage, "queue-purge").as_deref(), Some(whole));
+    stage.press("a");
+    shows(&stage.text(200, 50), &[&[why]]);
+}
+
+#[test]
+fn no_other_queue_takes_the_place_of_one_that_is_gone() {
+    let why = refusal(&messages("gone", 1), "queue-replay");
+    assert_eq!(why.as_deref(), Some("gone is no longer listed"));
+}
+
+#[rstest]
+#[case("6", "lb-server", "server")]
+#[case("8", "service", "host")]
+#[case("5", "policy-clear", "policy")]
+#[case("5", "policy-set", "policy")]
+fn a_runbook_for_one_thing_refuses_several(
+    #[case] pane: &str,
+    #[case] runbook: &str,
+    #[case] thing: &str,
+) {
+    let mut stage = Stage::on(&policies::article("3.10.8"));
+    stage.press(&format!("{pane} space"));
+    assert_eq!(refusal(&stage, runbook), None);
+    stage.press("j space");
+    let why = format!("it is for one {thing} at a time, and 2 are marked");
+    assert_eq!(refusal(&stage, runbook), Some(why));
+}
+
+#[test]
+fn a_server_that_is_marked_on_both_load_balancers_is_one_server() {
+    let mut stage = Stage::on(&healthy());
+    stage.press("6 tab");
+    stage.types("/mq-node2");
+    stage.press("enter space j space");
+    assert_eq!(stage.app.list_state().marked.len(), 2);
+    let action = planned(&mut stage, "a enter enter");
+    assert_eq!(action, "lb-server mq-node2 drain");
+}
