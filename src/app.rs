@@ -176,7 +176,9 @@ impl App {
 
     /// Applies a message; returns what must be done.
     pub fn update(&mut self, msg: Msg, now: Moment) -> Vec<Effect> {
+        let before = self.pane();
         let mut effects = self.fold(msg, now);
+        effects.extend(self.introduce_pane(before, now));
         self.refresh_lists(now);
         self.count_loss(now);
         self.lint_again(now);

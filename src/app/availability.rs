@@ -27,6 +27,17 @@ impl Availability {
 }
 
 impl App {
+    /// Says that the list in focus has no columns, and where there is one that has.
+    pub(super) fn lacks_columns(&self) -> String {
+        if self.pane().lists().any(|list| !list.headings().is_empty()) {
+            self.with_keys(
+                "this list has no columns to sort or save; <next-list> goes to one that has",
+            )
+        } else {
+            "this list has no columns to sort or save".to_owned()
+        }
+    }
+
     /// Whether `command` can be used now.
     #[expect(clippy::too_many_lines, reason = "a table: what each command needs")]
     pub fn availability(&self, command: Command, now: Moment) -> Availability {
@@ -42,10 +53,11 @@ impl App {
             {
                 Availability::Disabled("the rows of this list are not known".to_owned())
             }
-            Command::Columns | Command::SaveAs(SavedAs::Json | SavedAs::Csv) => Availability::when(
-                !self.list().headings().is_empty(),
-                "this list has no columns",
-            ),
+            Command::Columns | Command::SaveAs(SavedAs::Json | SavedAs::Csv)
+                if self.list().headings().is_empty() =>
+            {
+                Availability::Disabled(self.lacks_columns())
+            }
             Command::Run => Availability::when(
                 self.run_in_focus().is_some(),
                 "nothing was run in this session",
@@ -75,7 +87,8 @@ impl App {
             }
             Command::Actions
             | Command::Save
-            | Command::SaveAs(SavedAs::Text | SavedAs::Svg)
+            | Command::SaveAs(_)
+            | Command::Columns
             | Command::Suspend
             | Command::Pane(_)
             | Command::Back

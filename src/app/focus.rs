@@ -69,6 +69,11 @@ impl Panes {
         let opening = self.all.iter().map(|pane| &pane.command);
         opening.chain(COMMANDS)
     }
+
+    /// The lists of all panes.
+    pub fn lists(&self) -> impl Iterator<Item = &'static dyn List> {
+        self.all.iter().flat_map(|pane| pane.lists())
+    }
 }
 
 /// Which list of a pane receives the keys.

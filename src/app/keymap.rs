@@ -2,6 +2,7 @@
 //! Knows nothing about what a command does.
 
 use super::command::{Command, CommandSpec, Context};
+use super::list::List;
 use crokey::KeyCombination;
 use std::collections::{BTreeMap, HashMap};
 
@@ -22,7 +23,7 @@ pub enum KeyFault {
     },
     /// There is no such key.
     #[error(
-        "[keys] gives `{command}` the key `{chord}`, which does not exist; write it like `ctrl-p`, `shift-p` or `f5`"
+        "[keys] gives `{command}` the key `{chord}`, which does not exist; write it like `ctrl-p`, `alt-p` or `f5`"
     )]
     NoKey {
         /// The command.
@@ -40,6 +41,20 @@ pub enum KeyFault {
         /// The key.
         chord: &'static str,
     },
+    /// A command has a key that sorts a list.
+    #[error(
+        "[keys] gives `{command}` the key `{chord}`, which sorts {list} by {column}; choose another"
+    )]
+    Sorts {
+        /// The command.
+        command: &'static str,
+        /// The key.
+        chord: &'static str,
+        /// The first list that it sorts.
+        list: &'static str,
+        /// The heading of the column.
+        column: &'static str,
+    },
 }
 
 /// `commands` with the keys of `rules`. The table of commands lives as long as the program, and so
@@ -47,9 +62,10 @@ pub enum KeyFault {
 ///
 /// # Errors
 ///
-/// If a rule names nothing that exists, or two commands have the same key.
+/// If a rule names nothing that exists, or a key belongs to two commands or sorts one of `lists`.
 pub fn rebound(
     commands: impl Iterator<Item = &'static CommandSpec>,
+    lists: &[&dyn List],
     rules: &KeyRules,
 ) -> Result<Vec<&'static CommandSpec>, KeyFault> {
     let mut commands: Vec<&'static CommandSpec> = commands.collect();
@@ -83,9 +99,30 @@ pub fn rebound(
                 let other = spec.name;
                 return Err(KeyFault::Conflict { one, other, chord });
             }
+            if let Some((list, column)) = sorted_by(key.normalized(), lists) {
+                let command = spec.name;
+                return Err(KeyFault::Sorts {
+                    command,
+                    chord,
+                    list,
+                    column,
+                });
+            }
         }
     }
     Ok(commands)
+}
+
+/// The first list that `key` sorts, with the heading of the column.
+fn sorted_by(key: KeyCombination, lists: &[&dyn List]) -> Option<(&'static str, &'static str)> {
+    let sorts = |letter: char| {
+        crokey::parse(&format!("shift-{}", letter.to_ascii_lowercase()))
+            .is_ok_and(|chord| chord.normalized() == key)
+    };
+    lists.iter().find_map(|list| {
+        let heading = list.headings().into_iter().find(|it| sorts(it.letter))?;
+        Some((list.id(), heading.title))
+    })
 }
 
 /// Chords and their commands.
@@ -160,11 +197,15 @@ mod tests {
         let rule = |command: &str, chord: &str| {
             KeyRules::from([(command.to_owned(), vec![chord.to_owned()])])
         };
-        let own = rebound(COMMANDS.iter(), &rule("pause", "f5")).unwrap();
+        let own = rebound(COMMANDS.iter(), &[], &rule("pause", "f5")).unwrap();
         let map: Keymap = own.into_iter().collect();
         assert_eq!(map.in_pane(key!(f5)), Some(Command::Pause));
         assert_eq!(map.in_pane(key!(p)), None);
-        let fault = |rule| rebound(COMMANDS.iter(), &rule).unwrap_err().to_string();
+        let fault = |rule| {
+            rebound(COMMANDS.iter(), &[], &rule)
+                .unwrap_err()
+                .to_string()
+        };
         assert_eq!(
             fault(rule("pause", "r")),
             "`poll` and `pause` have the same key, `r`; change one of them in [keys]"

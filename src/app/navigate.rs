@@ -42,8 +42,11 @@ impl App {
             return self.command(command, now);
         }
         let letter = press.typed.filter(char::is_ascii_uppercase);
-        let mut headings = self.list().headings().into_iter();
-        if let Some(heading) = headings.find(|heading| Some(heading.letter) == letter) {
+        let headings = self.list().headings();
+        if letter.is_some() && headings.is_empty() {
+            self.say(Tone::Refused, self.lacks_columns(), now);
+        }
+        if let Some(heading) = headings.into_iter().find(|it| Some(it.letter) == letter) {
             self.list_state_mut().sort(heading);
             return vec![Effect::Keep(self.views())];
         }
@@ -115,10 +118,7 @@ impl App {
             return Vec::new();
         }
         match command {
-            Command::Pane(name) => {
-                self.visit(name);
-                return Vec::from_iter(self.introduce_pane(now));
-            }
+            Command::Pane(name) => self.visit(name),
             Command::Plan => {
                 return self
                     .aside

@@ -3,6 +3,7 @@
 
 use super::App;
 use super::effect::Effect;
+use super::focus::Pane;
 use super::keymap::chord_words;
 use super::list::{Columns, Heading, ListState, Sorting};
 use super::notice::Tone;
@@ -74,7 +75,7 @@ pub fn sorting(name: &str, headings: &[Heading]) -> Option<Sorting> {
 impl App {
     /// The choices as they are now.
     pub(super) fn views(&self) -> Views {
-        let lists = self.panes.all.iter().flat_map(|pane| pane.lists());
+        let lists = self.panes.lists();
         let views = lists.filter_map(|list| {
             let view = View::of(self.lists.get(list.id())?, &list.headings());
             (view != View::default()).then(|| (list.id().to_owned(), view))
@@ -82,11 +83,18 @@ impl App {
         Views(views.collect())
     }
 
-    /// Shows the hint of the pane on screen, if this operator has never seen it.
-    pub(super) fn introduce_pane(&mut self, now: Moment) -> Option<Effect> {
+    /// Shows the hint of the pane on screen, if this operator has never seen it. It replaces only a
+    /// message from the pane `before`, and is not spent on a wall screen.
+    pub(super) fn introduce_pane(&mut self, before: &Pane, now: Moment) -> Option<Effect> {
         let pane = self.pane();
+        let is_free = self.modals.is_empty()
+            && self.filter.is_none()
+            && (pane != before || self.notice(now).is_none());
+        if !self.setup.hints || self.wall.is_some() || !is_free {
+            return None;
+        }
         let state = self.lists.entry(pane.list.id()).or_default();
-        if !self.setup.hints || std::mem::replace(&mut state.is_introduced, true) {
+        if std::mem::replace(&mut state.is_introduced, true) {
             return None;
         }
         let words = self.with_keys(pane.hint);
@@ -105,7 +113,7 @@ impl App {
 
     /// Applies the choices of an earlier session.
     pub(super) fn recall(&mut self, views: &Views) {
-        for list in self.panes.all.iter().flat_map(|pane| pane.lists()) {
+        for list in self.panes.lists() {
             if let Some(view) = views.0.get(list.id()) {
                 let headings = list.headings();
                 let state = self.lists.entry(list.id()).or_default();

@@ -111,7 +111,9 @@ pub fn setup(common: &Common, cluster: &Cluster, mode: Mode) -> anyhow::Result<S
     if let Some(config) = config(common)? {
         let others = config.clusters.into_keys();
         setup.others = others.filter(|name| *name != cluster.name).collect();
-        let commands = rebound(panes().commands(), &config.keys);
+        let panes = panes();
+        let lists: Vec<_> = panes.lists().collect();
+        let commands = rebound(panes.commands(), &lists, &config.keys);
         let path = path(common)?;
         let commands = commands.with_context(|| format!("in {}", path.display()))?;
         setup.commands = Some(commands);

@@ -13,6 +13,7 @@ use rmqtop::action::Action;
 use rmqtop::app::command::SavedAs;
 use rmqtop::app::effect::{Effect, Leaving};
 use rmqtop::app::fleet::ClusterLine;
+use rmqtop::app::keymap::{KeyRules, rebound};
 use rmqtop::app::msg::Msg;
 use rmqtop::app::views::Views;
 use rmqtop::app::{App, Setup};
@@ -44,6 +45,10 @@ fn names(stage: &Stage) -> Vec<String> {
 #[case("~^(MAIL|new)", &["mail", "new"])]
 #[case("queue:~^.{4}$", &["mail", "paid"])]
 #[case("queue:-f od", &["orders"])]
+#[case("!~^(MAIL|new)", &["paid", "orders"])]
+#[case("!queue:-f od", &["mail", "paid", "new"])]
+#[case("!ready:>5", &["orders", "new"])]
+#[case("!~", &["mail", "paid", "orders", "new"])]
 #[case("unknown:a", &[])]
 fn a_filter_looks_into_a_column_and_takes_patterns(#[case] typed: &str, #[case] left: &[&str]) {
     let mut stage = queues::pane();
@@ -277,6 +282,46 @@ fn a_pane_shows_its_hint_once_and_in_full() {
             assert!(!footer.contains(['<', '…']), "{footer}");
         }
     }
+}
+
+#[test]
+fn a_hint_is_shown_at_the_start_after_a_click_and_after_details() {
+    let mut stage = Stage::on(&healthy());
+    stage.app.setup.hints = true;
+    shows(&stage.text(120, 40), &[&["tab goes to the findings"]]);
+    let hosts = panes().all.into_iter().find(|it| it.name() == "hosts");
+    let effects = stage.update(Msg::TabClicked(hosts.unwrap()));
+    assert!(effects.iter().any(|it| matches!(it, Effect::Keep(_))));
+    stage.press("enter enter");
+    shows(&stage.text(120, 40), &[&["stops following"]]);
+}
+
+#[test]
+fn a_key_that_sorts_cannot_be_given_to_a_command() {
+    let panes = panes();
+    let lists: Vec<_> = panes.lists().collect();
+    let fault = |chord: &str| {
+        let rules = KeyRules::from([("copy".to_owned(), vec![chord.to_owned()])]);
+        let fault = rebound(panes.commands(), &lists, &rules).err();
+        fault.map(|fault| fault.to_string())
+    };
+    let words =
+        "[keys] gives `copy` the key `shift-y`, which sorts queues by READY; choose another";
+    assert_eq!(fault("shift-y").as_deref(), Some(words));
+    assert_eq!(fault("y"), None);
+    assert_eq!(fault("alt-p"), None);
+}
+
+#[test]
+fn a_list_without_columns_points_to_the_one_that_can_be_sorted_and_saved() {
+    let words = "this list has no columns to sort or save; tab goes to one that has";
+    let mut stage = Stage::on(&healthy());
+    stage.press("6");
+    assert_eq!(stage.press("shift-s"), []);
+    shows(&stage.text(80, 24), &[&[words]]);
+    stage.types(":save-csv");
+    assert_eq!(stage.press("enter"), []);
+    shows(&stage.text(80, 24), &[&[words]]);
 }
 
 #[test]
