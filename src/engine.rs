@@ -233,7 +233,7 @@ impl Engine {
         let foreign = resume::foreign(&record.plan, &model, now);
         if !foreign.is_empty() {
             let reason = format!(
-                "this is not the cluster of the plan: {}",
+                "the plan was made for a different cluster: {}",
                 foreign.join("; ")
             );
             return Err(refuse(record.plan.action.to_string(), reason));

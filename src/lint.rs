@@ -24,28 +24,28 @@ use std::ops::Range;
 /// A file with its text.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Source {
-    /// As it was named.
+    /// The name as given.
     pub name: String,
     /// Its text.
     pub text: String,
 }
 
-/// What a file is, by its content: names prove nothing.
+/// The kind of a file, detected from its content, because file names are unreliable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
 pub enum Kind {
-    /// That of HAProxy.
+    /// haproxy.cfg.
     #[strum(to_string = "haproxy.cfg")]
     Haproxy,
-    /// That of keepalived.
+    /// keepalived.conf.
     #[strum(to_string = "keepalived.conf")]
     Keepalived,
-    /// A script, like the one by which keepalived checks HAProxy.
+    /// A script, such as keepalived's HAProxy check.
     #[strum(to_string = "a script")]
     Script,
     /// The options with which keepalived starts.
-    #[strum(to_string = "options of keepalived")]
+    #[strum(to_string = "keepalived's options")]
     Options,
-    /// That of RabbitMQ, or a part of it.
+    /// rabbitmq.conf, or a part of it.
     #[strum(to_string = "rabbitmq.conf")]
     Rabbitmq,
     /// Settings of RabbitMQ as Erlang terms.
@@ -62,23 +62,23 @@ pub enum Kind {
     Other,
 }
 
-/// What is known of a cluster beside its files.
+/// Facts about a cluster that are not in its files.
 #[derive(Debug, Clone, Default)]
 struct Known {
-    /// What keeps its metadata.
+    /// Its metadata store.
     store: Option<MetadataStore>,
-    /// The hosts of its members, each with the name by which the others know it.
+    /// The members' hosts, each with the name that the other members use for it.
     members: Vec<(String, String)>,
 }
 
 /// Something wrong in a file, on a host or in a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Defect {
-    /// By which rule.
+    /// The rule that found it.
     pub rule: &'static Rule,
-    /// The name of the file; that of the host or of the cluster if it is in no file.
+    /// The file name, or the host or cluster name if the defect is not in a file.
     pub file: String,
-    /// From 1; 0 if it is in no file.
+    /// The line number, from 1; 0 if the defect is not in a file.
     pub line: usize,
     /// Which characters of the line, from 0.
     pub columns: Range<usize>,
@@ -86,7 +86,7 @@ pub struct Defect {
     pub words: String,
     /// The suggested replacement: one or more lines.
     pub better: Option<String>,
-    /// Why somebody accepts it; then it does not count.
+    /// Why it is accepted; an accepted defect does not affect the result.
     pub accepted: Option<Acceptance>,
 }
 
@@ -109,7 +109,7 @@ pub enum Place {
 }
 
 impl Source {
-    /// What it is.
+    /// The kind of file.
     pub fn kind(&self) -> Kind {
         let text = &self.text;
         let begins = |words: &[&str]| {
@@ -203,7 +203,8 @@ impl Defect {
     }
 }
 
-/// What each file is. A script counts if a keepalived.conf runs it, or if its name says that it is a check.
+/// The kind of each file. A script is included if a keepalived.conf runs it, or if its name
+/// suggests a check.
 pub fn kinds(sources: &[Source]) -> Vec<Kind> {
     let kinds: Vec<Kind> = sources.iter().map(Source::kind).collect();
     let configs = of(sources, &kinds, Kind::Keepalived);

@@ -388,7 +388,7 @@ mod tests {
             (Runbook::LbServer, "to", "drain: "),
             (Runbook::PolicySet, "apply-to", "all, queues"),
             (Runbook::Join, "to", "The member "),
-            (Runbook::PolicySet, "name", "One of that name "),
+            (Runbook::PolicySet, "name", "An existing policy "),
         ] {
             let about = about(runbook, key);
             assert!(about.starts_with(begins), "{about}");

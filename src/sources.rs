@@ -20,7 +20,7 @@ pub(crate) mod status;
 mod vip;
 
 pub use fleet::{Fleet, Watch};
-use poller::{Cadence, Control};
+use poller::{Cadence, PollControl};
 pub(crate) use vip::address_change;
 
 use crate::clock;
@@ -52,13 +52,13 @@ pub(crate) trait Source: Debug + Send + Sync {
     /// Asks once. Safe to give up at any time.
     fn observe(&self) -> BoxFuture<'_, Observation>;
 
-    /// Whether the other side accepts connections at all, if that can be tried: this tells a late
-    /// answer from a dead host.
+    /// Whether the other side accepts connections at all, if that can be tested. This distinguishes
+    /// a late answer from a dead host.
     fn accepts(&self) -> BoxFuture<'_, bool> {
         std::future::ready(false).boxed()
     }
 
-    /// What is asked, as a failure names it.
+    /// The name of the source in a failure message.
     fn place(&self) -> String {
         self.id().to_string()
     }
@@ -66,8 +66,8 @@ pub(crate) trait Source: Debug + Send + Sync {
     /// Lets a refused password be tried again.
     fn forgive(&self) {}
 
-    /// Reports again and again until told to end.
-    fn watch(self: Arc<Self>, control: Control) -> BoxFuture<'static, ()>
+    /// Keeps reporting until it is cancelled.
+    fn watch(self: Arc<Self>, control: PollControl) -> BoxFuture<'static, ()>
     where
         Self: 'static,
     {

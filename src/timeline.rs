@@ -32,9 +32,9 @@ pub enum Change {
     VipMoved {
         /// Which.
         address: IpAddr,
-        /// Who held it last.
+        /// The previous holders.
         from: Vec<HostName>,
-        /// Who holds it now.
+        /// The current holders.
         to: Vec<HostName>,
         /// The verdict on it now.
         verdict: VipVerdict,
@@ -47,7 +47,7 @@ pub enum Change {
         from: Option<VipState>,
         /// Its state now.
         to: VipState,
-        /// Who held it until now, if it moved or was lost.
+        /// The previous holders, if it moved or was lost.
         #[serde(skip)]
         left: Option<Vec<HostName>>,
     },
@@ -84,7 +84,7 @@ pub enum Change {
     },
     /// Queue leaders moved to another node.
     Leaders {
-        /// Where they were.
+        /// The node that led them before.
         from: NodeName,
         /// Where they are.
         to: NodeName,
@@ -114,7 +114,7 @@ pub enum Change {
         /// What.
         finding: Finding,
     },
-    /// It is over, or its severity changed; then it also opens again.
+    /// The finding cleared, or its severity changed; in that case it also opens again.
     FindingClosed {
         /// What.
         finding: Finding,
@@ -144,7 +144,7 @@ type Policies = BTreeMap<(VhostName, Shown), Policy>;
 #[derive(Debug, Clone, Default)]
 pub struct Differences {
     vips: BTreeMap<IpAddr, VipState>,
-    /// Who held an address last, whether it was lost meanwhile or not.
+    /// The last holders of each address, even if it has been lost since.
     last_holders: VipMoves,
     holders: VipMoves,
     nodes: BTreeMap<NodeName, NodeState>,
@@ -158,7 +158,7 @@ pub struct Differences {
 }
 
 impl Differences {
-    /// What changed since the last look, including what age alone changed; changes of the VIP come
+    /// The changes since the last call, including those caused by age alone; VIP changes come
     /// first.
     pub fn look(&mut self, model: &Model, findings: &[Finding], now: Moment) -> Vec<Change> {
         let mut found = Vec::new();
@@ -324,9 +324,9 @@ impl Differences {
                 });
             }
         }
-        // In their own order, which puts a cause before what follows from it.
-        let mut told: BTreeSet<FindingKey> = self.findings.keys().cloned().collect();
-        let opened = findings.iter().filter(|finding| told.insert(key(finding)));
+        // Keep the findings' order, which puts a cause before its consequences.
+        let mut seen: BTreeSet<FindingKey> = self.findings.keys().cloned().collect();
+        let opened = findings.iter().filter(|finding| seen.insert(key(finding)));
         found.extend(opened.map(|finding| Change::FindingOpened {
             finding: finding.clone(),
         }));
@@ -371,7 +371,7 @@ impl Change {
         }
     }
 
-    /// It in words.
+    /// Describes the change.
     pub fn words(&self) -> String {
         match self {
             Self::VipMoved {

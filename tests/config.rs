@@ -172,13 +172,13 @@ fn a_host_without_ssh_is_reached_by_its_name_and_local_by_loopback() {
     "password_env = \"RMQTOP_PASSWORD\"",
     "token_command = \"get-token\"",
     12,
-    "token_command takes the place of username and password: keep either"
+    "token_command replaces username and password: keep either"
 )]
 #[case::a_token_and_a_password(
     "username = \"monitor\"",
     "token_command = \"get-token\"",
     11,
-    "token_command takes the place of username and password: keep either"
+    "token_command replaces username and password: keep either"
 )]
 #[case::a_token_from_nowhere(
     "username = \"monitor\"\npassword_env = \"RMQTOP_PASSWORD\"",

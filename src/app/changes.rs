@@ -39,7 +39,7 @@ pub struct Changes {
     /// The nodes and addresses whose state was ever known.
     known: BTreeSet<Subject>,
     /// Findings that are not listed, because the state that they are about is.
-    told: BTreeSet<(String, Subject)>,
+    announced: BTreeSet<(String, Subject)>,
     /// How many sources have ever answered.
     answered: usize,
     /// The number of the latest move whose cause is settled.
@@ -210,7 +210,7 @@ impl Changes {
                 self.states.insert(node.clone(), now);
             }
             let passed = self.forget_passing(subject, change, now);
-            if !(self.is_told(&found, subject, change) || passed) {
+            if !(self.is_announced(&found, subject, change) || passed) {
                 let cause = cause(subject, change, findings, run);
                 let what = Event::Cluster(Box::new(change.clone()));
                 self.add(what, subject.clone(), cause, now);
@@ -274,13 +274,18 @@ impl Changes {
 
     /// Whether a finding is not listed because a new state of its subject is among what was `found`:
     /// then it is given as the cause. Its end is listed if its beginning was, whatever else changes.
-    fn is_told(&mut self, found: &[(Subject, Change)], subject: &Subject, change: &Change) -> bool {
+    fn is_announced(
+        &mut self,
+        found: &[(Subject, Change)],
+        subject: &Subject,
+        change: &Change,
+    ) -> bool {
         let Some(finding) = change.finding() else {
             return false;
         };
         let key = (finding.id.clone(), finding.subject.clone());
         if matches!(change, Change::FindingClosed { now: None, .. }) {
-            return self.told.remove(&key);
+            return self.announced.remove(&key);
         }
         let has_state = found.iter().any(|(other, it)| {
             matches!(
@@ -289,20 +294,20 @@ impl Changes {
             ) && other.is_about(subject)
         });
         if matches!(change, Change::FindingClosed { .. }) {
-            return has_state || self.told.contains(&key);
+            return has_state || self.announced.contains(&key);
         }
         // One of another severity closes and opens at once, which is one change.
         let is_old = found.iter().any(|(_, it)| {
             matches!(it, Change::FindingClosed { finding: old, .. }
                 if old.id == finding.id && old.subject == finding.subject)
         });
-        if is_old && !self.told.contains(&key) {
+        if is_old && !self.announced.contains(&key) {
             return true;
         }
         if has_state {
-            self.told.insert(key);
+            self.announced.insert(key);
         } else {
-            self.told.remove(&key);
+            self.announced.remove(&key);
         }
         has_state
     }
@@ -361,7 +366,7 @@ impl Changes {
             count: self.count,
             states: states.map(|(node, since)| (node.clone(), *since)).collect(),
             known: self.known.clone(),
-            told: self.told.clone(),
+            announced: self.announced.clone(),
             answered: self.answered,
             history: self.history.until(at),
             depth,

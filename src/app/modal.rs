@@ -419,8 +419,8 @@ impl App {
                 if matches!(confirm.purpose, Purpose::Run) =>
             {
                 self.aside = Some(confirm.plan.action);
-                let words = self
-                    .with_keys("not confirmed; nothing was done; <plan> takes the plan up again");
+                let words =
+                    self.with_keys("not confirmed; nothing was done; <plan> reopens the plan");
                 self.say(Tone::Plain, words, now);
                 Vec::new()
             }

@@ -34,7 +34,7 @@ pub struct DemoArgs {
     /// The scenario to play; --list shows them all
     #[arg(long, value_name = "NAME", default_value = "healthy", value_parser = one_of::<Scenario>())]
     pub scenario: Scenario,
-    /// Which RabbitMQ
+    /// The RabbitMQ release to simulate
     #[arg(long, default_value = "4.3", value_parser = one_of::<Release>())]
     pub release: Release,
     /// How many queues [default: as many as the scenario has]
@@ -76,7 +76,7 @@ pub async fn run(args: &DemoArgs, common: &Common, out: &Out) -> anyhow::Result<
     let demo = Demo::begin(args).await?;
     let ended = |id: &RunId| say(format_args!("the run {id} ended with the demo"));
     console::show(demo.engine(), demo.setup(common), common, &ended).await?;
-    demo.tell();
+    demo.print_summary();
     Ok(0)
 }
 
@@ -127,12 +127,12 @@ impl Demo {
     ///
     /// # Errors
     ///
-    /// Those of `begin`.
+    /// Fails like `begin`.
     pub async fn of(mut world: World) -> anyhow::Result<Self> {
         world.set_clock(crate::clock::now().wall);
         let home = tempfile::Builder::new().prefix("rmqtop-demo-").tempdir();
-        let home = home.context("cannot make a folder for the demo")?;
-        let state = StateDir::at(home.path()).context("cannot make a folder for the demo")?;
+        let home = home.context("cannot create a folder for the demo")?;
+        let state = StateDir::at(home.path()).context("cannot create a folder for the demo")?;
         let simulation = Simulation::begin(world)
             .await
             .context("no free port on this machine")?;
@@ -144,7 +144,7 @@ impl Demo {
     }
 
     /// Reports what was done, and how long clients were without service.
-    fn tell(&self) {
+    fn print_summary(&self) {
         let runs = journal::list(&self.state).unwrap_or_default();
         for (_, record) in runs.into_iter().rev() {
             if let Ok(record) = record {

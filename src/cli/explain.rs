@@ -22,7 +22,7 @@ pub fn run(args: &ExplainArgs, out: &Out) -> anyhow::Result<u8> {
             out.line(&format!("{:<4} {}", finding.id, finding.title))?;
         }
         out.line("")?;
-        out.line(&out.bold("Lints of configuration files"))?;
+        out.line(&out.bold("Configuration lints"))?;
         for rule in rules::ALL {
             out.line(&format!("{:<4} {}", rule.id, rule.title))?;
         }
@@ -37,7 +37,7 @@ pub fn run(args: &ExplainArgs, out: &Out) -> anyhow::Result<u8> {
         out.line(&format!("{}  {}", out.bold(explained.id), explained.title))?;
         for (heading, text) in [
             ("What it means", explained.means),
-            ("What it needs to be found", explained.needs),
+            ("What rmqtop needs to detect it", explained.needs),
             ("What to do", explained.next),
         ] {
             section(heading, text, out)?;
@@ -60,12 +60,12 @@ pub fn run(args: &ExplainArgs, out: &Out) -> anyhow::Result<u8> {
     out.line(&format!("{}  {}", out.bold(check.id), check.title))?;
     let (means, next) = match check.severity {
         Severity::Forbids => (
-            "A plan is refused if this does not hold, or if it is not known whether it does.",
-            "The refused plan says what was found, and often which runbook mends it. Mend that first, \
-             then ask for the plan again.",
+            "rmqtop refuses a plan if this check fails or cannot be made.",
+            "The refused plan says what was found, and often which runbook fixes it. Fix that \
+             first, then ask for the plan again.",
         ),
         Severity::Warns => (
-            "A plan names it as a warning if this does not hold, or is not known.",
+            "The plan shows a warning if this check fails or cannot be made.",
             "Read what the plan says about it, and decide: the warning does not stop the run.",
         ),
     };

@@ -195,7 +195,7 @@ fn report(found: &Discovered) {
         .map(|(_, why)| why);
     let gaps: Vec<&String> = unreached.chain(&found.gaps).collect();
     if !gaps.is_empty() {
-        say("what could not be found out:");
+        say("not discovered:");
         for gap in gaps {
             say(format!("  {gap}"));
         }

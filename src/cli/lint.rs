@@ -24,17 +24,17 @@ pub struct LintArgs {
     /// files of the cluster's hosts, over SSH, their services and limits, and what the members report]
     #[arg(value_name = "FILE")]
     pub files: Vec<String>,
-    /// How to print
+    /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub format: Format,
 }
 
-/// How to print.
+/// The output formats.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
     /// For people, and for editors that jump to `file:line:column`
     Text,
-    /// For programs
+    /// Machine-readable JSON
     Json,
     /// For code review: SARIF 2.1.0
     Sarif,
@@ -53,7 +53,7 @@ impl Linted {
         unknown.max(self.counting().map(|defect| defect.rule.severity).max())
     }
 
-    /// The defects that nobody accepts.
+    /// The defects that are not accepted.
     fn counting(&self) -> impl DoubleEndedIterator<Item = &Defect> {
         let all = self.defects.iter();
         all.filter(|defect| defect.accepted.is_none())
@@ -72,7 +72,7 @@ impl Linted {
             .collect()
     }
 
-    /// What counts, each with its severity.
+    /// The headlines that affect the exit code, each with its severity.
     pub(super) fn headlines(&self) -> impl Iterator<Item = (Severity, String)> {
         let words = |defect: &Defect| format!("{}: {}", defect.file, defect.words);
         self.counting()
@@ -209,7 +209,7 @@ fn text(linted: &Linted, out: &Out) -> anyhow::Result<()> {
         let words = if linted.unread.is_empty() {
             "nothing is wrong"
         } else {
-            "nothing is wrong in what could be read"
+            "no problems in the files that could be read"
         };
         return Ok(out.line(words)?);
     };

@@ -6,7 +6,7 @@ mod canary;
 use crate::findings::Finding;
 use crate::model::Model;
 use crate::model::broker::{MetadataStore, NodeType, Version};
-use crate::model::canary::Way;
+use crate::model::canary::CanaryPath;
 use crate::model::front::BalancerState;
 use crate::model::inventory::HostEntry;
 use crate::model::moment::Moment;
@@ -40,7 +40,7 @@ pub struct Report {
     pub vips: Vec<VipPart>,
     /// The state of each source.
     pub sources: Vec<SourcePart>,
-    /// What is wrong, worst first.
+    /// The findings, worst first.
     pub findings: Vec<Finding>,
 }
 
@@ -179,7 +179,7 @@ impl Report {
                     holders: vip.holders,
                     expected: vip.expected,
                     standbys: vip.standbys,
-                    canary: CanaryPart::of(model, &Way::Vip(vip.address), now),
+                    canary: CanaryPart::of(model, &CanaryPath::Vip(vip.address), now),
                     unusable: vip
                         .unusable
                         .into_iter()
@@ -223,12 +223,12 @@ fn broker(model: &Model, now: Moment) -> BrokerPart {
 
 fn alarms(model: &Model, now: Moment) -> Option<Vec<AlarmPart>> {
     let known = model.alarms(now);
-    let is_told = !known.is_empty() || model.checked_alarms(now).is_some();
+    let is_reported = !known.is_empty() || model.checked_alarms(now).is_some();
     let parts = known.into_iter().map(|alarm| AlarmPart {
         node: alarm.node,
         resource: alarm.resource.to_string(),
     });
-    is_told.then(|| parts.collect())
+    is_reported.then(|| parts.collect())
 }
 
 /// Every partition that a node reports, once per member.
@@ -249,7 +249,7 @@ fn partitions(model: &Model, now: Moment) -> Option<Vec<PartitionPart>> {
 }
 
 fn node(model: &Model, view: NodeView<'_>, now: Moment) -> NodePart {
-    let way = view.host.map(|host| Way::Broker(host.name.clone()));
+    let way = view.host.map(|host| CanaryPath::Broker(host.name.clone()));
     let stats = view.stats;
     NodePart {
         name: view.name,
@@ -277,7 +277,7 @@ fn balancer(model: &Model, host: &HostEntry, now: Moment) -> BalancerPart {
     BalancerPart {
         host: host.name.clone(),
         state: model.balancer_state(host, now),
-        canary: CanaryPart::of(model, &Way::Balancer(host.name.clone()), now),
+        canary: CanaryPart::of(model, &CanaryPath::Balancer(host.name.clone()), now),
         servers: servers
             .map(|(backend, server)| {
                 let matched = model.member_behind(&host.name, server);

@@ -14,12 +14,12 @@ use serde_json::json;
 /// Options of `rights`.
 #[derive(Debug, Args)]
 pub struct RightsArgs {
-    /// How to print
+    /// Output format
     #[arg(long, value_enum, default_value_t = Format::Table)]
     pub format: Format,
 }
 
-/// Asks which rights are there, and prints all that are needed.
+/// Checks which rights are granted, and prints all that are needed.
 pub async fn run(cluster: &Cluster, args: &RightsArgs, out: &Out) -> anyhow::Result<u8> {
     announce(cluster);
     let engine = Engine::open(cluster);
@@ -51,7 +51,7 @@ fn text(parts: &[Part], out: &Out) -> Vec<String> {
         let heading = format!("{}  {}", out.bold(part.purpose), out.dim(runbooks));
         lines.push(heading.trim_end().to_owned());
         if part.needs.is_empty() {
-            lines.push("nothing beyond what watching needs".to_owned());
+            lines.push("no rights beyond those for watching".to_owned());
         }
         lines.extend(part.needs.iter().flat_map(|need| words(need, out)));
     }

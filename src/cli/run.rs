@@ -28,7 +28,7 @@ use tokio::task::JoinHandle;
 /// Options of `run`.
 #[derive(Debug, Args)]
 pub struct RunArgs {
-    /// Which runbook
+    /// The runbook
     #[command(subcommand)]
     pub runbook: Given,
     /// Do it; without this the same as `plan`
@@ -38,15 +38,15 @@ pub struct RunArgs {
     /// with the node's name, and with the cluster's
     #[arg(long, global = true, value_name = "NAME")]
     pub confirm: Vec<String>,
-    /// How to print; json, markdown and sh are for a plan that is not run
-    #[arg(long, global = true, value_enum, default_value_t = Wanted::Text)]
-    pub format: Wanted,
+    /// Output format; json, markdown and sh are for a plan that is not run
+    #[arg(long, global = true, value_enum, default_value_t = OutputFormat::Text)]
+    pub format: OutputFormat,
 }
 
 /// How to print a plan, or a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Wanted {
-    /// For people
+pub enum OutputFormat {
+    /// Human-readable text
     Text,
     /// Every event as it happens, one JSON object per line
     Jsonl,
@@ -58,7 +58,7 @@ pub enum Wanted {
     Sh,
 }
 
-impl Wanted {
+impl OutputFormat {
     /// The format of the plan; `None` if it is printed as an event.
     fn of_plan(self) -> Option<PlanFormat> {
         match self {
@@ -83,7 +83,7 @@ impl Wanted {
 /// How to print a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// For people
+    /// Human-readable text
     Text,
     /// Every event as it happens, one JSON object per line
     Jsonl,
@@ -101,12 +101,12 @@ pub async fn run(cluster: &Cluster, mode: &Mode, args: &RunArgs, out: &Out) -> a
         say(format_args!("refused: {reason}; nothing was sent"));
         return Ok(outcome::REFUSED);
     }
-    let told = match (execute, args.format.of_run()) {
+    let run_format = match (execute, args.format.of_run()) {
         (Execute::Yes, None) => {
             say("a run is printed as text or jsonl; json, markdown and sh are for a plan");
             return Ok(outcome::USAGE);
         }
-        (Execute::Yes | Execute::No, told) => told.unwrap_or(Format::Text),
+        (Execute::Yes | Execute::No, run_format) => run_format.unwrap_or(Format::Text),
     };
     let engine = Engine::open(cluster);
     announce(cluster);
@@ -125,7 +125,7 @@ pub async fn run(cluster: &Cluster, mode: &Mode, args: &RunArgs, out: &Out) -> a
         Err(denied) => Err(denied),
     };
     let code = match begun {
-        Ok(handle) => followed(handle, told, out).await,
+        Ok(handle) => followed(handle, run_format, out).await,
         Err(denied) => Ok(not_begun(&denied, "do it")),
     };
     engine.close();
@@ -142,11 +142,11 @@ pub(super) fn not_begun(denied: &Denied, what: &str) -> u8 {
     outcome::NOT_CONFIRMED
 }
 
-/// In the events of a run the plan is the first one.
+/// Shows the plan, unless the run's events are printed: the plan is their first.
 fn show(
     planned: &Result<Plan, Refusal>,
     cluster: &Cluster,
-    format: Wanted,
+    format: OutputFormat,
     execute: Execute,
     out: &Out,
 ) -> anyhow::Result<()> {
@@ -210,7 +210,7 @@ fn answer_to(question: &str) -> anyhow::Result<String> {
     Ok(line.trim_end_matches(['\r', '\n']).to_owned())
 }
 
-/// Prints what a run does until it has ended, heeds the operator's signals, and gives the exit code.
+/// Prints a run's events until it ends, handles the operator's signals, and returns the exit code.
 pub(super) async fn followed(
     mut handle: RunHandle,
     format: Format,
@@ -233,7 +233,7 @@ pub(super) async fn followed(
     }
     while let Some(event) = handle.next().await {
         // A closed output must not stop a run half-way; the journal has everything.
-        drop(tell(&event, &handle.record.plan, format, out));
+        drop(print_event(&event, &handle.record.plan, format, out));
         handle.record.apply(&event);
     }
     if format == Format::Text {
@@ -352,7 +352,12 @@ pub(super) fn heed(controller: Controller) -> std::io::Result<Heeding> {
 }
 
 /// Prints an event.
-pub(super) fn tell(event: &RunEvent, plan: &Plan, format: Format, out: &Out) -> anyhow::Result<()> {
+pub(super) fn print_event(
+    event: &RunEvent,
+    plan: &Plan,
+    format: Format,
+    out: &Out,
+) -> anyhow::Result<()> {
     match format {
         Format::Jsonl => out.line(&serde_json::to_string(event)?)?,
         Format::Text => {
@@ -377,7 +382,7 @@ fn narrate(what: &RunEventKind, plan: &Plan) -> Option<String> {
                 .map(|path| path.display().to_string())
                 .collect();
             format!(
-                "the definitions before it are saved in {}",
+                "the previous definitions are saved in {}",
                 paths.join(" and ")
             )
         }
@@ -401,7 +406,7 @@ fn narrate(what: &RunEventKind, plan: &Plan) -> Option<String> {
         }
         RunEventKind::Ended {
             outcome: RunOutcome::Done,
-        } => "done: every step is confirmed by the cluster".to_owned(),
+        } => "done: the cluster confirmed every step".to_owned(),
         RunEventKind::Ended { outcome } => outcome.to_string(),
     })
 }

@@ -28,10 +28,10 @@ pub struct RunsArgs {
     /// Every event as it happens, until the run ends; it may belong to any rmqtop on this machine
     #[arg(long, requires = "id")]
     pub follow: bool,
-    /// The runs that the hosts of the cluster know, also those of other machines
+    /// List the runs recorded on the cluster's hosts, including those started on other machines
     #[arg(long, conflicts_with = "follow")]
     pub hosts: bool,
-    /// How to print
+    /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub format: Format,
 }
@@ -39,11 +39,11 @@ pub struct RunsArgs {
 /// How to print runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// For people
+    /// Human-readable text
     Text,
-    /// For programs
+    /// Machine-readable JSON
     Json,
-    /// For a ticket
+    /// Markdown for a ticket
     Markdown,
     /// One run's plan as a shell script that does the same without rmqtop
     Sh,
@@ -107,7 +107,7 @@ fn print_one(common: &Common, record: &RunRecord, format: Format, out: &Out) -> 
         Format::Sh => script(common, record)?,
         Format::Svg => match record.chart() {
             Some(chart) => chart,
-            None => bail!("only a drill has a picture: {}", record.plan.action),
+            None => bail!("only a drill can be drawn as SVG: {}", record.plan.action),
         },
     };
     Ok(out.line(text.trim_end())?)
@@ -145,7 +145,7 @@ async fn follow(state: &StateDir, id: &RunId, format: Format, out: &Out) -> anyh
                 plan.action, plan.cluster, record.who
             ))?;
         }
-        running::tell(event, plan, format, out)
+        running::print_event(event, plan, format, out)
     });
     Ok(match ending.await? {
         Ending::Ended(outcome) => {
@@ -175,8 +175,8 @@ fn print_rows<R: Serialize>(
     out: &Out,
 ) -> anyhow::Result<()> {
     match format {
-        Format::Sh => bail!("a script is made from one run: rmqtop runs ID --format sh"),
-        Format::Svg => bail!("a picture is made of one drill: rmqtop runs ID --format svg"),
+        Format::Sh => bail!("name the run to export as a script: rmqtop runs ID --format sh"),
+        Format::Svg => bail!("name the drill to draw: rmqtop runs ID --format svg"),
         Format::Json => {
             let document = serde_json::json!({ "schema": 1, "runs": rows });
             out.line(&serde_json::to_string_pretty(&document)?)?;

@@ -47,7 +47,7 @@ pub fn cluster(common: &Common) -> anyhow::Result<Cluster> {
 /// Every cluster of the configuration, with the passwords that must be typed.
 pub fn clusters_to_ask(common: &Common) -> anyhow::Result<Vec<Cluster>> {
     if common.cluster.is_some() {
-        bail!("this is about all clusters: leave out --cluster");
+        bail!("this command covers all clusters: leave out --cluster");
     }
     let Some(config) = config(common)? else {
         return Ok(vec![cluster_to_ask(common)?]);
@@ -119,8 +119,8 @@ pub fn setup(common: &Common, cluster: &Cluster, mode: Mode) -> anyhow::Result<S
     Ok(setup)
 }
 
-/// Like `cluster`, for commands that query the cluster: if the variable for a password is not set,
-/// it asks for the password, once for each, if a person is there.
+/// Like `cluster`, for commands that query the cluster: prompts once for each password whose
+/// variable is not set, if there is a terminal.
 pub fn cluster_to_ask(common: &Common) -> anyhow::Result<Cluster> {
     with_passwords(cluster(common)?)
 }
@@ -153,7 +153,7 @@ pub fn default_path() -> anyhow::Result<PathBuf> {
     Ok(folders.config_dir().join("rmqtop").join("config.toml"))
 }
 
-/// The name by which the broker on this host calls itself: it may be a long one.
+/// The node name of the broker on this host, which may be a long name.
 fn answering(password: &SecretSource) -> Option<NodeName> {
     let Ok(Target::Api(target)) = Target::parse("http://127.0.0.1:15672") else {
         return None;

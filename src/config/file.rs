@@ -294,7 +294,7 @@ impl RawHost {
         };
         let lack = match self.ssh.as_ref().map(|word| word.get_ref().as_str()) {
             None => "has no ssh; give its destination",
-            Some("local") => "is this machine, whose ports need no SSH; leave via_ssh out",
+            Some("local") => "is this machine, so its ports need no SSH; leave via_ssh out",
             Some(_) => return Ok(true),
         };
         Err(Fault {
@@ -383,8 +383,8 @@ fn validate_management(raw: Spanned<RawManagement>, folder: &Path) -> Result<Man
         }
         (Some(_) | None, Some(command)) => {
             let at = command.span().start;
-            let message = "token_command takes the place of username and password: keep either \
-                           token_command alone, or username with its password";
+            let message = "token_command replaces username and password: keep either token_command \
+                           alone, or username with its password";
             return Err(Fault::new(at, message));
         }
         (None, None) => {

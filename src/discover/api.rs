@@ -98,7 +98,7 @@ fn base(target: &ApiTarget) -> String {
     )
 }
 
-/// The name of the node that answers at `target`, if it says so soon.
+/// The name of the node at `target`, if it answers in time.
 pub async fn node_at(target: &ApiTarget, user: &str, password: &SecretString) -> Option<NodeName> {
     let door = ApiSession::new(target, user, password).ok()?;
     let asked = door.get("overview?columns=node");
@@ -158,12 +158,12 @@ impl ApiFacts {
     ) {
         let (ports, own) = (ports(overview, target.scheme()), word(overview, "node"));
         let is_behind = members.len() > 1 && members.values().filter(|found| **found).count() < 2;
-        // The same one each time, whichever answers.
+        // Always pick the same member, no matter which one answers.
         if let Some((first, _)) = members.first_key_value().filter(|_| is_behind) {
             self.members.push(front(target, first.clone()));
             self.gaps.push(format!(
-                "the hosts of {} cannot be found by their names from here, so one entry with the \
-                 address {} stands for all of them; where each can be reached, declare each, with \
+                "the host names of {} do not resolve from here, so one entry with the address {} \
+                 stands for all of them; if they can be reached individually, declare each with \
                  its `address`",
                 and(members.keys()),
                 target.host
@@ -196,7 +196,7 @@ impl ApiFacts {
     }
 }
 
-/// The address that was asked, as that of the whole cluster.
+/// An entry that uses the queried address for the whole cluster.
 fn front(target: &ApiTarget, node: NodeName) -> ApiMember {
     let name = HostName::parse(short(&target.host));
     ApiMember {
@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_stands_for_members_that_cannot_be_found() {
+    fn one_address_represents_members_that_do_not_resolve() {
         let facts = found([false, false]);
         let [front] = facts.members.as_slice() else {
             panic!("{facts:?}");

@@ -72,7 +72,7 @@ pub async fn find(start: &Start) -> Result<Discovered, FindError> {
         None => None,
     };
     if ssh.is_empty() {
-        let api = api.unwrap_or_else(|| Err("nothing was named".to_owned()));
+        let api = api.unwrap_or_else(|| Err("no host or URL was given".to_owned()));
         return api.map(by_api_alone).map_err(FindError::Api);
     }
     let mut found = by_hosts(ssh, start.ssh_config.as_ref()).await?;
@@ -373,14 +373,14 @@ fn balancer_gap(host: &HostFacts, broker: &BrokerFacts) -> Option<String> {
     let facts = host.balancer.as_ref()?;
     let name = &host.who.name;
     if in_front(host, broker).is_none() {
-        let words = format!("{name}: no proxy of its HAProxy has the members as servers");
+        let words = format!("{name}: none of its HAProxy proxies has the members as servers");
         return host.who.runs_haproxy().then_some(words);
     }
     let page = facts.page.as_ref().filter(|page| !is_at_vip(page, host));
     let is_mute = page.is_none() && facts.socket.is_none();
     is_mute.then(|| {
         format!(
-            "{name}: its HAProxy has neither a page of statistics that other hosts reach (`stats \
+            "{name}: its HAProxy has neither a statistics page that other hosts can reach (`stats \
              enable`, `stats uri`) nor a runtime socket (`stats socket`)"
         )
     })
@@ -442,7 +442,7 @@ fn with_programs(facts: &HostFacts, broker: &BrokerFacts, address: String) -> Fo
             stats: page.map(|page| page.url(&address)),
             user: page.and_then(|page| page.user.clone()),
             socket: it.socket.clone(),
-            // If several fit, each is found by its servers; a named one would be the only one.
+            // If several proxies match, name none: each is then found by its servers.
             backend: backend
                 .filter(|_| fitting(facts, broker).len() == 1)
                 .map(|backend| backend.name.clone()),

@@ -27,7 +27,7 @@ pub struct HostCopies {
     /// Each run that a host knows.
     pub runs: BTreeMap<RunId, Abroad>,
     /// The hosts that answered.
-    pub told: Vec<HostName>,
+    pub answered: Vec<HostName>,
     /// Those that did not, each with the reason.
     pub silent: Vec<(HostName, String)>,
 }
@@ -72,7 +72,7 @@ impl Abroad {
         })
     }
 
-    /// The first host on which the plan changes something, and which does not keep this plan.
+    /// The first host that the plan changes and that has no copy of this plan.
     fn unaware(&self, copy: &JournalCopy) -> Option<HostName> {
         let plan = RunRecord::fold(copy.events())?.plan;
         let mut acts = plan.steps.into_iter().filter(|step| step.change.is_some());
@@ -129,12 +129,12 @@ impl Engine {
         let silent = found.silent.iter();
         let silent = silent.map(|(host, why)| format!("; {host} does not say: {why}"));
         let silent: String = silent.collect();
-        if found.told.is_empty() {
+        if found.answered.is_empty() {
             return format!("this machine has no journal of it{silent}");
         }
         format!(
             "neither this machine nor {} has a journal of it{silent}",
-            and(&found.told)
+            and(&found.answered)
         )
     }
 
@@ -186,7 +186,7 @@ impl HostCopies {
         });
         let mut found = Self::default();
         for (host, answer) in join_all(asked).await {
-            let told = answer
+            let runs = answer
                 .map_err(|error| error.to_string())
                 .and_then(|output| {
                     let why = output
@@ -196,25 +196,25 @@ impl HostCopies {
                         .unwrap_or("the answer is not complete");
                     HostRuns::read(&output.stdout).ok_or_else(|| Shown::new(why).to_string())
                 });
-            match told {
-                Ok(told) => found.add(host, told),
+            match runs {
+                Ok(runs) => found.add(host, runs),
                 Err(why) => found.silent.push((host, why)),
             }
         }
         found
     }
 
-    fn add(&mut self, host: HostName, told: HostRuns) {
-        for (run, copy) in told.copies {
+    fn add(&mut self, host: HostName, runs: HostRuns) {
+        for (run, copy) in runs.copies {
             let abroad = self.runs.entry(run).or_default();
             abroad.copies.insert(host.clone(), copy);
         }
-        if let Some(abroad) = told
+        if let Some(abroad) = runs
             .holder
             .and_then(|holder| self.runs.get_mut(&holder.run))
         {
             abroad.goes_on = true;
         }
-        self.told.push(host);
+        self.answered.push(host);
     }
 }

@@ -31,12 +31,12 @@ impl Engine {
     /// Follows the runs on this machine until the receiver is dropped: first sends everything, then
     /// what is new. A run that this process started before is only reported once it is over.
     pub fn follow(&self) -> mpsc::Receiver<RunNews> {
-        let (tell, news) = mpsc::channel(NEWS_QUEUED);
+        let (sender, news) = mpsc::channel(NEWS_QUEUED);
         let (subscriber, events) = mpsc::unbounded_channel();
         self.runs.follow(subscriber);
         let (look, looks) = mpsc::channel(LOOKS_QUEUED);
         tokio::spawn(look_again(self.state.clone(), self.runs.clone(), look));
-        tokio::spawn(merge(events, looks, tell));
+        tokio::spawn(merge(events, looks, sender));
         news
     }
 }
@@ -44,7 +44,7 @@ impl Engine {
 /// How a run ended that was followed by its journal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Ending {
-    /// With this outcome.
+    /// The run ended with this outcome.
     Ended(RunOutcome),
     /// It was closed later, by a person.
     Abandoned,
@@ -61,19 +61,19 @@ pub enum Ending {
 pub async fn follow_run<E: From<JournalError>>(
     state: &StateDir,
     id: &RunId,
-    mut tell: impl FnMut(&RunEvent, &RunRecord) -> Result<(), E>,
+    mut on_event: impl FnMut(&RunEvent, &RunRecord) -> Result<(), E>,
 ) -> Result<Ending, E> {
-    let mut told = 0;
+    let mut seen = 0;
     loop {
         // Checked before the journal is read: a process that ends in between has written its end.
         let cluster = journal::record(state, id)?.plan.cluster;
         let goes_on = ClusterLock::is_held_by(state, &cluster, id);
         let (events, _tail) = journal::read(state, id)?;
         let record = journal::record(state, id)?;
-        for event in events.iter().skip(told) {
-            tell(event, &record)?;
+        for event in events.iter().skip(seen) {
+            on_event(event, &record)?;
         }
-        told = told.max(events.len());
+        seen = seen.max(events.len());
         match record.outcome {
             Some(outcome) if !goes_on => return Ok(Ending::Ended(outcome)),
             _ if record.abandoned.is_some() => return Ok(Ending::Abandoned),
@@ -87,27 +87,27 @@ pub async fn follow_run<E: From<JournalError>>(
 async fn merge(
     mut events: UnboundedReceiver<RunNews>,
     mut looks: mpsc::Receiver<Result<Look, String>>,
-    tell: mpsc::Sender<RunNews>,
+    sender: mpsc::Sender<RunNews>,
 ) {
     loop {
         let news = tokio::select! {
             biased;
-            () = tell.closed() => return,
+            () = sender.closed() => return,
             Some(news) = events.recv() => news,
             Some(look) = looks.recv() => RunNews::Journals(look),
         };
-        if tell.send(news).await.is_err() {
+        if sender.send(news).await.is_err() {
             return;
         }
     }
 }
 
 /// Checks the journals until nobody listens any more; more often during a run.
-async fn look_again(state: StatePlace, own: OwnRuns, tell: mpsc::Sender<Result<Look, String>>) {
+async fn look_again(state: StatePlace, own: OwnRuns, sender: mpsc::Sender<Result<Look, String>>) {
     let mut follower = match state.open() {
         Ok(state) => Follower::new(state, own),
         Err(error) => {
-            drop(tell.send(Err(format!("failed to {error}"))).await);
+            drop(sender.send(Err(format!("failed to {error}"))).await);
             return;
         }
     };
@@ -134,7 +134,7 @@ async fn look_again(state: StatePlace, own: OwnRuns, tell: mpsc::Sender<Result<L
             }
         };
         if let Some(news) = news
-            && tell.send(news).await.is_err()
+            && sender.send(news).await.is_err()
         {
             return;
         }
@@ -145,7 +145,7 @@ async fn look_again(state: StatePlace, own: OwnRuns, tell: mpsc::Sender<Result<L
         };
         tokio::select! {
             () = sleep(pause) => {}
-            () = tell.closed() => return,
+            () = sender.closed() => return,
         }
     }
 }

@@ -77,7 +77,7 @@ impl Engine {
                 (Some(words), _) => tried.refused.push(format!("{} refuses {words}", step.host)),
                 // The request is sent from here; only the host's lock needs root there.
                 (None, change) if !change.is_command() => {
-                    let words = format!("{} allows its lock to be taken", step.host);
+                    let words = format!("{} lets rmqtop take its lock", step.host);
                     tried.allowed.push(words);
                 }
                 (None, _) => tried
@@ -130,14 +130,14 @@ impl Engine {
     /// Tries the socket of every `HAProxy` that the plan sends a command: a socket that gives
     /// statistics may still refuse commands.
     pub(super) async fn try_sockets(&self, plan: &Plan) -> Sockets {
-        let told = plan.steps.iter().filter_map(|step| match &step.change {
+        let used = plan.steps.iter().filter_map(|step| match &step.change {
             Some(Change::Haproxy(set)) => Some((step.host.clone(), set.socket.clone())),
             Some(Change::ShutSessions(shut)) => Some((step.host.clone(), shut.socket.clone())),
             _ => None,
         });
-        let told: BTreeSet<(HostName, _)> = told.collect();
+        let used: BTreeSet<(HostName, _)> = used.collect();
         let mut sockets = Sockets::default();
-        for (host, socket) in told {
+        for (host, socket) in used {
             let Some(link) = self.links.get(&host) else {
                 continue;
             };
@@ -162,7 +162,7 @@ impl Engine {
 /// The results for the sockets of `HAProxy`.
 #[derive(Debug, Default)]
 pub(super) struct Sockets {
-    /// Those that accept commands, as text.
+    /// Descriptions of the sockets that accept commands.
     good: Vec<String>,
     /// Why the others do not, by host.
     pub(super) deaf: BTreeMap<HostName, String>,
@@ -182,7 +182,7 @@ impl Sockets {
         };
         let bad = self.deaf.iter().map(|(host, why)| {
             format!(
-                "HAProxy on {host} takes no commands ({why}): it keeps sending clients to a \
+                "HAProxy on {host} accepts no commands ({why}): it keeps sending clients to a \
                 stopped member until its own checks notice; to change that, set `level admin` for \
                 its socket in haproxy.cfg and install socat on the host"
             )
@@ -197,7 +197,7 @@ fn takes_commands(output: &Output) -> Result<String, String> {
     let line = |text: &str| text.lines().next().unwrap_or_default().trim().to_owned();
     let said = line(&output.stdout);
     match (output.code, said.as_str()) {
-        (Some(0), "admin") => Ok("takes commands (level admin)".to_owned()),
+        (Some(0), "admin") => Ok("accepts commands (level admin)".to_owned()),
         (Some(0), "operator" | "user") => Err(format!("its level is {said}, not admin")),
         (Some(0), "") => Err("it does not answer".to_owned()),
         // Releases before 1.9 do not have this command.
@@ -243,7 +243,7 @@ mod tests {
         assert!(plan.preflight.is_empty());
         let host = HostName::parse("lb1").unwrap();
         let sockets = Sockets {
-            good: vec!["/run/x.sock on lb2 takes commands (level admin)".to_owned()],
+            good: vec!["/run/x.sock on lb2 accepts commands (level admin)".to_owned()],
             deaf: [(host, "its level is user, not admin".to_owned())].into(),
         };
         sockets.note(&mut plan);

@@ -74,7 +74,7 @@ async fn ready<'a>(
         }
         CommandOutcome::NotSent(error) | CommandOutcome::Lost(error) => return Err(error),
         CommandOutcome::TimedOut | CommandOutcome::Answered(_) | CommandOutcome::Looked(_) => {
-            return Err(fault(to, "it did not make a key in time"));
+            return Err(fault(to, "it did not generate a key in time"));
         }
     };
     let output = there.read(&Read::SealedCookie { key }, LIMIT).await?;

@@ -25,8 +25,8 @@ const PAUSE: Duration = Duration::from_millis(500);
 /// Why a host's lock was not taken.
 #[derive(Debug, thiserror::Error)]
 pub enum HostLockError {
-    /// Somebody else is running something.
-    #[error("lock {host}: {}", told(.words))]
+    /// Another run holds the lock.
+    #[error("lock {host}: {}", holder_words(.words))]
     Held {
         /// Which host.
         host: HostName,
@@ -50,7 +50,7 @@ pub enum HostLockError {
 }
 
 /// A description of the holder, from the text of an unknown file.
-fn told(words: &str) -> String {
+fn holder_words(words: &str) -> String {
     match serde_json::from_str::<Holder>(words) {
         Ok(holder) => Shown::new(&holder.to_string()).as_str().to_owned(),
         Err(_) => "another run holds it".to_owned(),

@@ -25,7 +25,7 @@ use tokio::sync::mpsc::UnboundedSender;
 /// Whether a line must be on disk before the run continues.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Durability {
-    /// It must.
+    /// The line must be synced to disk.
     Synced,
     /// It may be lost in a crash of the machine.
     Buffered,
@@ -166,7 +166,7 @@ impl Journal {
     ///
     /// # Errors
     ///
-    /// Those of `read`; and if the file cannot be written.
+    /// Fails like `read`, and also if the file cannot be written.
     pub fn reopen(state: &StateDir, run: &RunId) -> Result<Reopened, JournalError> {
         let path = path_of(state, run);
         let bytes = load(state, run)?;
@@ -177,7 +177,7 @@ impl Journal {
         };
         let (events, _tail) = parse(&bytes).map_err(damaged)?;
         if events.is_empty() {
-            return Err(damaged((1, "it announces no plan".to_owned())));
+            return Err(damaged((1, "it contains no plan".to_owned())));
         }
         let open = || -> io::Result<(File, Option<Shown>, Reserve)> {
             let whole = whole_prefix(&bytes, events.len());
@@ -316,9 +316,10 @@ fn line(seq: u64, event: &RunEvent) -> serde_json::Result<String> {
 /// How a journal ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Tail {
-    /// With a complete line.
+    /// The journal ends with a complete line.
     Whole,
-    /// In the middle of a line, because the writer was killed. Its intended content is unknown.
+    /// The journal ends in the middle of a line, because the writer was killed. The rest of that
+    /// line is unknown.
     Torn,
 }
 
@@ -384,7 +385,7 @@ pub fn ids(state: &StateDir) -> Result<Vec<RunId>, JournalError> {
 ///
 /// # Errors
 ///
-/// Those of `read`; and if the journal has no announcement.
+/// Fails like `read`, and also if the journal has no announcement.
 pub fn record(state: &StateDir, run: &RunId) -> Result<RunRecord, JournalError> {
     let (events, _tail) = read(state, run)?;
     RunRecord::fold(&events).ok_or_else(|| JournalError::Damaged {
@@ -425,13 +426,13 @@ fn parse_line(seq: u64, text: &[u8], first: Option<&RunEvent>) -> Result<RunEven
         return Err(format!("its number is {}, not {seq}", line.seq));
     }
     if line.len != body.len() || line.crc32 != format!("{:08x}", crc32(body.as_bytes())) {
-        return Err("its length or checksum does not fit".to_owned());
+        return Err("its length or checksum is wrong".to_owned());
     }
     let event: RunEvent = serde_json::from_str(body).map_err(|error| error.to_string())?;
     match first {
         Some(first) if first.run != event.run => Err(format!("it belongs to run {}", event.run)),
         None if !matches!(event.what, RunEventKind::Announced { .. }) => {
-            Err("the first line announces no plan".to_owned())
+            Err("the first line contains no plan".to_owned())
         }
         _ => Ok(event),
     }

@@ -19,7 +19,7 @@ pub(super) fn seconds(time: Duration) -> String {
 }
 
 impl RunRecord {
-    /// The times in which not every client could connect.
+    /// The periods during which some or all clients could not connect.
     pub(super) fn outages(&self) -> Vec<Span<'_>> {
         let of_clients = self.noticed.iter().filter(|(_, noticed)| {
             matches!(
@@ -48,22 +48,22 @@ impl RunRecord {
             return Vec::new();
         };
         // Only a command repairs something; a step without one waits for the host.
-        let mends = self
+        let repairs = self
             .plan
             .steps
             .get(1)
             .is_some_and(|step| step.change.is_some());
-        let mended = self.steps.get(1).filter(|_| mends);
-        let mended = mended.and_then(|step| step.started);
-        let is_first = |span: &Span<'_>| mended.is_none_or(|at| span.begun < at);
+        let repaired = self.steps.get(1).filter(|_| repairs);
+        let repaired = repaired.and_then(|step| step.started);
+        let is_first = |span: &Span<'_>| repaired.is_none_or(|at| span.begun < at);
         let (first, later): (Vec<_>, Vec<_>) = self.outages().into_iter().partition(is_first);
         let mut lines = suffered(&first);
         if let Some(line) = lines.first_mut() {
             *line = format!("{line}; expected: {}", drill.foretold);
         }
         lines.extend(self.handover(failed));
-        let after = mended.iter().flat_map(|_| suffered(&later));
-        lines.extend(after.map(|line| format!("after it was put right: {line}")));
+        let after = repaired.iter().flat_map(|_| suffered(&later));
+        lines.extend(after.map(|line| format!("after the repair: {line}")));
         lines
     }
 

@@ -21,7 +21,7 @@ pub struct RunRecord {
     pub who: String,
     /// When it began.
     pub started: Timestamp,
-    /// From the beginning to the last event.
+    /// The time from the start to the last event.
     pub elapsed: Duration,
     /// The plan that was announced.
     pub plan: Plan,
@@ -35,7 +35,7 @@ pub struct RunRecord {
     pub noticed: Vec<(Duration, Noticed)>,
     /// How it ended; `None` if it is still running, or its process was killed.
     pub outcome: Option<RunOutcome>,
-    /// Those who resumed it, in order.
+    /// The operators who resumed it, in order.
     pub resumed: Vec<Signature>,
     /// The person who closed it for good.
     pub abandoned: Option<Signature>,
@@ -113,7 +113,7 @@ pub struct Review {
 pub struct StepRecord {
     /// Its id in the plan.
     pub id: String,
-    /// What it does, as text.
+    /// The step's title.
     pub title: String,
     /// The host.
     pub host: HostName,
@@ -131,7 +131,7 @@ pub struct StepRecord {
     pub sent: Option<Timestamp>,
     /// The result of the command, in words.
     pub command_end: Option<String>,
-    /// What the command printed.
+    /// The command's output.
     pub output: Vec<Shown>,
     /// How many lines of the last command were reported.
     #[serde(skip)]
@@ -152,7 +152,7 @@ pub enum StepState {
     Sent,
     /// The postcondition is awaited.
     Waiting,
-    /// It is over.
+    /// It has ended.
     Over {
         /// Its outcome.
         result: StepOutcome,
@@ -278,7 +278,7 @@ impl RunRecord {
                 }
                 record.waiting = Some(words.clone());
             }),
-            // What a copy lacks is in this journal.
+            // Anything missing from a copy is still in this journal.
             RunEventKind::Uncopied { .. } => {}
             RunEventKind::Noticed { after, noticed } => {
                 self.noticed.push((*after, noticed.clone()));
@@ -323,13 +323,13 @@ impl RunRecord {
             .unwrap_or(self.steps.len())
     }
 
-    /// Why nobody can resume it; `None` if it can be resumed.
+    /// Why the run cannot be resumed; `None` if it can.
     pub fn closed(&self) -> Option<String> {
         if let Some(signature) = &self.abandoned {
             return Some(format!("{} closed it", signature.who));
         }
         if self.plan.drill.is_some() && self.outcome != Some(RunOutcome::Done) {
-            let why = "a drill is not resumed: its host puts everything right by itself";
+            let why = "a drill is not resumed: its host repairs the fault automatically";
             return Some(why.to_owned());
         }
         if let Some(back) = self.taken_back() {
@@ -372,7 +372,7 @@ impl RunRecord {
         back.iter().any(|step| step.sendings > 0).then_some(back)
     }
 
-    /// Whether it is over.
+    /// Whether it has ended.
     pub fn is_finished(&self) -> bool {
         self.outcome.is_some() || self.abandoned.is_some()
     }

@@ -28,7 +28,7 @@ pub fn last_stop(state: &StateDir, cluster: &str) -> Result<Option<StopRecord>, 
     let of_cluster = |record: &RunRecord| {
         record.plan.cluster == cluster && record.plan.action == Action::StopCluster
     };
-    let mut stops = records.filter(of_cluster).filter_map(|run| told(&run));
+    let mut stops = records.filter(of_cluster).filter_map(|run| stop_of(&run));
     Ok(stops.next())
 }
 
@@ -81,7 +81,7 @@ fn left_at(at: ServerState, state: &StateDir, cluster: &str) -> Result<Servers, 
     Ok(out)
 }
 
-/// The files that a run replaced, in the order in which it did.
+/// The files that a run replaced, in order.
 ///
 /// # Errors
 ///
@@ -110,7 +110,7 @@ pub fn replaced(state: &StateDir, run: &RunId) -> Result<Vec<Replaced>, JournalE
     Ok(kept.collect())
 }
 
-fn told(record: &RunRecord) -> Option<StopRecord> {
+fn stop_of(record: &RunRecord) -> Option<StopRecord> {
     let planned = record.plan.stop.clone()?;
     let steps = record.steps.iter().zip(&record.plan.steps);
     let stopped: Vec<(NodeName, Timestamp)> = steps

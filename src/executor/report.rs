@@ -38,7 +38,7 @@ fn end_of(record: &RunRecord) -> String {
         None => "It is not finished: it is still running, or its process was killed.".to_owned(),
         Some(RunOutcome::Done) => {
             format!(
-                "Done in {}; every step is confirmed by the cluster.",
+                "Done in {}; the cluster confirmed every step.",
                 seconds(record.elapsed)
             )
         }
@@ -183,7 +183,7 @@ fn when(record: &RunRecord, step: &StepRecord) -> String {
 /// The copies of definitions, each with a label.
 fn copies(record: &RunRecord) -> impl Iterator<Item = (&'static str, String)> {
     let paths = record.definitions.iter();
-    paths.map(|path| ("Definitions before it", path.display().to_string()))
+    paths.map(|path| ("Previous definitions", path.display().to_string()))
 }
 
 /// The state before the first step.
@@ -229,8 +229,8 @@ fn state_words(step: &StepRecord) -> String {
     match &step.state {
         StepState::Pending => "not started".to_owned(),
         StepState::Checking => "its preconditions were being checked".to_owned(),
-        StepState::Sent => "its command was sent, but its end was not seen".to_owned(),
-        StepState::Waiting => "its postcondition was awaited".to_owned(),
+        StepState::Sent => "its command was sent, but its result is not known".to_owned(),
+        StepState::Waiting => "it was waiting for its postcondition".to_owned(),
         StepState::Over { result } => result.to_string(),
     }
 }

@@ -46,7 +46,7 @@ pub struct Setting<'a> {
     pub model: &'a Model,
     /// Observes the cluster.
     pub observer: &'a mut dyn Observer,
-    /// How it is changed.
+    /// The links that carry changes to the cluster.
     pub links: &'a Links,
     /// Records the events, and passes them to the followers.
     pub audit: &'a mut dyn Audit,
@@ -203,7 +203,7 @@ struct Run<'a> {
 impl Run<'_> {
     async fn carry_out(mut self, opening: RunEventKind) -> RunOutcome {
         self.copies = Copies::begin(&self.id, &self.setting, &self.permit);
-        self.tell(opening);
+        self.emit(opening);
         if let Some(drill) = &self.plan.drill {
             let Setting {
                 links,
@@ -215,7 +215,7 @@ impl Run<'_> {
             self.witness = Some(witness.await);
         }
         let outcome = self.whole().await;
-        self.tell(RunEventKind::Ended {
+        self.emit(RunEventKind::Ended {
             outcome: outcome.clone(),
         });
         self.copies.end().await;
@@ -233,7 +233,7 @@ impl Run<'_> {
         let plan = self.plan;
         for (index, step) in plan.steps.iter().enumerate().skip(self.first) {
             if step.takes_back.is_some() {
-                self.tell(RunEventKind::StepEnded {
+                self.emit(RunEventKind::StepEnded {
                     step: index,
                     outcome: StepOutcome::AlreadySo {
                         proof: vec!["no step failed".to_owned()],
@@ -248,9 +248,9 @@ impl Run<'_> {
                     reason: reason + &self.left_to_do(index, index),
                 };
             }
-            self.tell(RunEventKind::StepStarted { step: index });
+            self.emit(RunEventKind::StepStarted { step: index });
             let outcome = self.step(index, step).await;
-            self.tell(RunEventKind::StepEnded {
+            self.emit(RunEventKind::StepEnded {
                 step: index,
                 outcome: outcome.clone(),
             });
@@ -301,33 +301,34 @@ impl Run<'_> {
             | StepOutcome::Failed { .. }
             | StepOutcome::Unknown { .. } => index + 1,
         };
-        let told = |reason: &str| format!("{}: {reason}{}", step.id, self.left_to_do(index, begun));
+        let in_full =
+            |reason: &str| format!("{}: {reason}{}", step.id, self.left_to_do(index, begun));
         match outcome {
             StepOutcome::Done { .. } | StepOutcome::AlreadySo { .. } => None,
             StepOutcome::Failed { reason } => Some(RunOutcome::Failed {
-                reason: told(reason),
+                reason: in_full(reason),
             }),
             StepOutcome::Unknown { reason } => Some(RunOutcome::Unknown {
-                reason: told(reason),
+                reason: in_full(reason),
             }),
             StepOutcome::NotRun { reason } => {
                 Some(match (self.setting.control.requested(), self.sent) {
                     (Stop::Now, _) | (Stop::AfterStep, Sent::Nothing) => RunOutcome::Interrupted {
-                        reason: told(reason),
+                        reason: in_full(reason),
                     },
                     (_, Sent::Nothing) => RunOutcome::Refused {
-                        reason: told(reason),
+                        reason: in_full(reason),
                     },
                     (_, Sent::Something) => RunOutcome::Failed {
-                        reason: told(reason),
+                        reason: in_full(reason),
                     },
                 })
             }
         }
     }
 
-    /// What a run that ended half-way leaves to the next person: the steps from `from` on, of which
-    /// the first `begun` may have been sent; and how to go back, if that is possible.
+    /// Describes what an unfinished run leaves to do: the steps from `from` on (the first `begun`
+    /// may have been sent), and how to undo the run, if possible.
     fn left_to_do(&self, from: usize, begun: usize) -> String {
         if self.sent == Sent::Nothing {
             return String::new();
@@ -342,7 +343,7 @@ impl Run<'_> {
             }
             let seconds = drill.lasts.as_secs();
             let heals =
-                format!("; the host puts everything right by itself, {seconds} s after the fault");
+                format!("; the host repairs everything automatically {seconds} s after the fault");
             return if is_undone && !is_stopped {
                 String::new()
             } else {
@@ -375,7 +376,7 @@ impl Run<'_> {
 
     fn not_run_from(&mut self, first: usize, reason: &str) {
         for step in first..self.plan.steps.len() {
-            self.tell(RunEventKind::StepEnded {
+            self.emit(RunEventKind::StepEnded {
                 step,
                 outcome: StepOutcome::NotRun {
                     reason: reason.to_owned(),
@@ -385,7 +386,7 @@ impl Run<'_> {
     }
 
     /// Records an event, after what was noticed before it.
-    fn tell(&mut self, what: RunEventKind) {
+    fn emit(&mut self, what: RunEventKind) {
         self.hear();
         self.record(what);
     }

@@ -32,7 +32,7 @@ pub(super) fn mark(model: &Model, findings: &mut [Finding], now: Moment) {
     findings.sort_by_key(|finding| finding.accepted.is_some());
 }
 
-/// The reason for which a finding or a lint is accepted, if it is.
+/// Why a finding or a lint is accepted; `None` if it is not.
 ///
 /// # Errors
 ///
@@ -53,7 +53,7 @@ pub fn accepts(
     let reason = &known.reason;
     match known.until {
         _ if severity == Severity::Critical => Err(format!(
-            "your configuration accepts it ({reason}), but never what is critical"
+            "your configuration accepts it ({reason}), but critical findings cannot be accepted"
         )),
         Some(until) if until < today => Err(format!("it was accepted until {until}: {reason}")),
         _ => Ok(Some(reason.clone())),

@@ -16,9 +16,9 @@ pub(super) const CHECK: Check = Check {
         means: "Publishers are blocked on every node of the cluster, not only on the one with \
                 the alarm. Consumers continue.",
         needs: "The management API of any member.",
-        next: "For memory: see who uses it (in the details of the node, or \
-                rabbitmq-diagnostics memory_breakdown), and let consumers drain the deepest \
-                queues. For disk: free space in the data directory.",
+        next: "For memory: see what uses it (in the node's details, or rabbitmq-diagnostics \
+                memory_breakdown), and let consumers drain the deepest queues. For disk: free \
+                space in the data directory.",
     }],
 };
 
@@ -31,7 +31,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         let (effect, next) = match resource {
             Resource::Memory => (
                 ": publishers are blocked on every node",
-                Some("cause not known; next: the details of the node show who uses its memory"),
+                Some("cause not known; next: the node's details show what uses its memory"),
             ),
             Resource::Disk => (
                 ": publishers are blocked on every node",
@@ -63,8 +63,8 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     model.alarms(now).iter().map(found).collect()
 }
 
-/// A limit that is far from those of all other members: then the limit is at fault, and not what
-/// uses the memory or the disk.
+/// A limit far from the other members' limits. The limit is then the cause, not the memory or disk
+/// usage.
 fn odd_limit(model: &Model, alarm: &Alarm, now: Moment) -> Option<String> {
     let nodes = model.nodes(now);
     let limits = |is_own: bool| {

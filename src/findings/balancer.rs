@@ -22,8 +22,8 @@ pub(super) const CHECK: Check = Check {
         Explanation {
             id: "D4",
             title: "a load balancer has no server left",
-            means: "This load balancer turns clients away: it has no server that could take them. \
-                If it holds the VIP, nobody can connect.",
+            means: "This load balancer turns clients away: it has no server to send them to. If it \
+                holds the VIP, nobody can connect.",
             needs: "The statistics of HAProxy, over HTTP or its runtime socket.",
             next: "If the brokers run, connect from the host of the load balancer to their AMQP \
                 ports: a firewall, a wrong address or a broken check keeps HAProxy from reaching \
@@ -33,26 +33,26 @@ pub(super) const CHECK: Check = Check {
             id: "H1",
             title: "a load balancer is down",
             means: "Clients of this load balancer lost their connections. If it does not hold the \
-                VIP, only the reserve is gone.",
+                VIP, only the standby is lost.",
             needs: "The statistics of HAProxy or, if they do not answer, SSH to its host.",
             next: "Start it: the finding has the command. If it failed, its log says why.",
         },
         Explanation {
             id: "H2",
             title: "a load balancer has no backend for the brokers",
-            means: "rmqtop does not know which servers of this load balancer are brokers, and \
-                reports no faults of those servers.",
+            means: "rmqtop does not know which servers of this load balancer are brokers, so it \
+                reports no faults for them.",
             needs: "The statistics of HAProxy.",
             next: "Name the backend in your configuration (`backend`), or make its servers match \
                 the addresses of the nodes.",
         },
         Explanation {
             id: "H3",
-            title: "the frontend of a load balancer is closed or full",
+            title: "a load balancer's frontend is closed or full",
             means: "Clients cannot connect through this frontend, or wait until others leave.",
             needs: "The statistics of HAProxy.",
-            next: "Enable the frontend, or raise its maxconn. A connection that never ends counts \
-                too: look for applications that open too many.",
+            next: "Enable the frontend, or raise its maxconn. Leaked connections count too: look \
+                for applications that open too many.",
         },
     ],
 };
@@ -97,7 +97,7 @@ fn gone(model: &Model, host: &HostEntry, now: Moment) -> Option<Finding> {
         // If the host has a member, the member's finding reports it.
         BalancerState::Unreachable if host.node.is_some() => return None,
         BalancerState::Unreachable => {
-            format!("the host {name} of a load balancer does not answer")
+            format!("the load balancer host {name} does not answer")
         }
         BalancerState::Down if unit == Some(&UnitState::Activating) => {
             format!("HAProxy on {name} is starting and accepts no clients yet")
@@ -296,8 +296,8 @@ fn shut(host: &HostEntry, report: &BalancerReport, backend: &Backend) -> Vec<Fin
 /// The evidence if only server names suggest that a backend belongs to the brokers.
 pub(super) fn guess(backend: &Backend) -> String {
     format!(
-        "only the names of its servers match {} to the nodes; set `backend` in your configuration \
-         to be sure",
+        "{} is matched to the nodes only by server names; set `backend` in your configuration to \
+         be sure",
         backend.name
     )
 }

@@ -5,7 +5,7 @@
 use super::{Check, Explanation, Finding, Root, Severity, balancer, source};
 use crate::model::Model;
 use crate::model::balancer::Entrance;
-use crate::model::canary::{Greeting, Way};
+use crate::model::canary::{CanaryPath, Greeting};
 use crate::model::inventory::HostEntry;
 use crate::model::moment::Moment;
 use crate::model::node::Liveness;
@@ -20,14 +20,14 @@ pub(super) const CHECK: Check = Check {
     finds: &[
         Explanation {
             id: "D19",
-            title: "clients cannot connect through the VIP, though they could elsewhere",
+            title: "clients cannot connect through the VIP, though direct connections work",
             means: "Clients that use the VIP cannot connect. HAProxy or the brokers would serve \
-                them at their own addresses, so the fault lies on the way to the VIP.",
+                them at their own addresses, so the fault is on the path to the VIP.",
             needs: "The canary (`[clusters.NAME.canary]`): AMQP handshakes through the VIP and \
-                past it.",
-            next: "Ask a client's machine who answers for the VIP (ip neigh), and compare the MAC \
-                address with that of the holder. A router or client may still know the former \
-                holder: vip-move sends new announcements.",
+                bypassing it.",
+            next: "On a client's machine, look up the VIP's MAC address (ip neigh) and compare it \
+                with the holder's. A router or client may have cached the previous holder: \
+                vip-move sends new announcements.",
         },
         Explanation {
             id: "D20",
@@ -43,7 +43,7 @@ pub(super) const CHECK: Check = Check {
             id: "S6",
             title: "the canary itself cannot log in",
             means: "Clients notice nothing: only the canary's own login, virtual host or TLS is \
-                wrong. Until it is corrected, nobody tries whether clients can connect.",
+                wrong. Until it is corrected, nothing tests whether clients can connect.",
             needs: "The canary (`[clusters.NAME.canary]`).",
             next: "Compare its user, password and virtual host with the broker's (rabbitmqctl \
                 authenticate_user, list_user_permissions), and `tls_name` with the certificate.",
@@ -65,7 +65,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
 /// Whether S1 can skip this source's failure: a finding in this file already reports it, clients
 /// can connect anyway, or it is stale.
 pub(super) fn tells(model: &Model, source: &SourceId, now: Moment) -> bool {
-    let Some(way) = Way::of(source, &model.inventory) else {
+    let Some(way) = CanaryPath::of(source, &model.inventory) else {
         return false;
     };
     match model.greeting(&way, now) {
@@ -76,29 +76,32 @@ pub(super) fn tells(model: &Model, source: &SourceId, now: Moment) -> bool {
     }
 }
 
-/// The ways on which a broker answers, in words.
-fn answering(model: &Model, now: Moment) -> Vec<(Way, String)> {
+/// Describes the paths on which a broker answers.
+fn answering(model: &Model, now: Moment) -> Vec<(CanaryPath, String)> {
     ways(model)
         .filter(|(way, _)| model.greeting(way, now).is_some_and(Greeting::is_answered))
         .collect()
 }
 
-/// Every way that clients can take.
-fn ways(model: &Model) -> impl Iterator<Item = (Way, String)> {
+/// Every path that clients can take.
+fn ways(model: &Model) -> impl Iterator<Item = (CanaryPath, String)> {
     let inventory = &model.inventory;
     let vips = inventory.vips.iter();
-    let vips = vips.map(|vip| (Way::Vip(*vip), format!("the VIP {vip}")));
+    let vips = vips.map(|vip| (CanaryPath::Vip(*vip), format!("the VIP {vip}")));
     let balancers = inventory.balancers().map(|(host, _)| {
         let name = &host.name;
-        (Way::Balancer(name.clone()), format!("HAProxy on {name}"))
+        (
+            CanaryPath::Balancer(name.clone()),
+            format!("HAProxy on {name}"),
+        )
     });
     let nodes = inventory.nodes();
-    let nodes = nodes.map(|(host, node)| (Way::Broker(host.name.clone()), node.to_string()));
+    let nodes = nodes.map(|(host, node)| (CanaryPath::Broker(host.name.clone()), node.to_string()));
     vips.chain(balancers).chain(nodes)
 }
 
 /// Where a broker answers, as evidence.
-fn elsewhere(others: &[(Way, String)]) -> String {
+fn elsewhere(others: &[(CanaryPath, String)]) -> String {
     format!(
         "a broker answers at {}",
         and(others.iter().map(|(_, at)| at))
@@ -108,12 +111,12 @@ fn elsewhere(others: &[(Way, String)]) -> String {
 /// D19: no broker answers at the VIP, but one does at another address.
 fn at_vip(model: &Model, vip: &VipView, now: Moment) -> Option<Finding> {
     let address = vip.address;
-    let own = Way::Vip(address);
+    let own = CanaryPath::Vip(address);
     let Greeting::Failed(failure) = model.greeting(&own, now)? else {
         return None;
     };
     let mut others = answering(model, now);
-    others.retain(|(way, _)| !matches!(way, Way::Vip(_)));
+    others.retain(|(way, _)| !matches!(way, CanaryPath::Vip(_)));
     if others.is_empty() {
         return None;
     }
@@ -174,7 +177,7 @@ fn causes_at_vip(vip: &VipView, failure: &SourceFailure) -> Vec<String> {
 /// D20: no broker answers through this load balancer, but one does by another route.
 fn at_balancer(model: &Model, host: &HostEntry, now: Moment) -> Option<Finding> {
     let name = &host.name;
-    let own = Way::Balancer(name.clone());
+    let own = CanaryPath::Balancer(name.clone());
     let Greeting::Failed(failure) = model.greeting(&own, now)? else {
         return None;
     };
@@ -182,14 +185,14 @@ fn at_balancer(model: &Model, host: &HostEntry, now: Moment) -> Option<Finding> 
     if others.is_empty() || (failure.kind == FailureKind::Refused && is_at_vip(model, host, now)) {
         return None;
     }
-    let serves = |way: &Way| others.iter().any(|(other, _)| other == way);
+    let serves = |way: &CanaryPath| others.iter().any(|(other, _)| other == way);
     let vips = &model.inventory.vips;
     let is_spared = if vips.is_empty() {
         others
             .iter()
-            .any(|(way, _)| matches!(way, Way::Balancer(_)))
+            .any(|(way, _)| matches!(way, CanaryPath::Balancer(_)))
     } else {
-        vips.iter().all(|vip| serves(&Way::Vip(*vip)))
+        vips.iter().all(|vip| serves(&CanaryPath::Vip(*vip)))
             || model.carries_clients(name, now) == Some(false)
     };
     let severity = if is_spared || model.was_cut_once(&own) {
@@ -229,9 +232,9 @@ fn cause_at_balancer(kind: FailureKind) -> Option<&'static str> {
     } else if kind == FailureKind::Mute {
         Some("new clients wait: the `maxconn` of HAProxy or of its servers is reached, or it hangs")
     } else if kind == FailureKind::Lost {
-        Some("HAProxy accepts clients and finds no server that takes them")
+        Some("HAProxy accepts clients and has no server to send them to")
     } else if kind.suggests_host_dead() {
-        Some("the network or a firewall drops what goes to its port for clients")
+        Some("the network or a firewall drops packets to its client port")
     } else {
         None
     }
@@ -239,7 +242,7 @@ fn cause_at_balancer(kind: FailureKind) -> Option<&'static str> {
 
 /// S6: the canary's own settings are wrong, which says nothing about clients.
 fn unfit(model: &Model, now: Moment) -> Option<Finding> {
-    let all: Vec<Way> = ways(model).map(|(way, _)| way).collect();
+    let all: Vec<CanaryPath> = ways(model).map(|(way, _)| way).collect();
     let failures: Vec<&SourceFailure> = all
         .iter()
         .filter_map(|way| match model.greeting(way, now)? {
@@ -254,7 +257,7 @@ fn unfit(model: &Model, now: Moment) -> Option<Finding> {
         ),
         (
             FailureKind::Forbidden,
-            "the canary's user may not enter its virtual host",
+            "the canary's user has no access to its virtual host",
         ),
         (FailureKind::Tls, "TLS fails for the canary"),
     ];
@@ -272,8 +275,8 @@ fn unfit(model: &Model, now: Moment) -> Option<Finding> {
     };
     let finding = Finding::new("S6", severity, model.subject(), title);
     Some(finding.evidence(by_reason(&failures)).causes([format!(
-        "`[clusters.{}.canary]` in your configuration does not fit the brokers; clients have logins of \
-         their own",
+        "`[clusters.{}.canary]` in your configuration does not match the brokers; clients use \
+         their own logins",
         model.inventory.cluster
     )]))
 }

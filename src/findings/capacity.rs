@@ -1,4 +1,4 @@
-//! Owns N7: a member is near a limit of its Erlang VM at which it refuses clients.
+//! Owns N7: a member is near an Erlang VM limit, and will refuse clients when it reaches it.
 
 use super::{Check, Explanation, Finding, Severity};
 use crate::model::Model;
@@ -40,7 +40,7 @@ fn near(model: &Model, view: &NodeView<'_>, now: Moment) -> Vec<Finding> {
         .host
         .and_then(|host| host.services.containers.broker.as_ref());
     let raise = if let Some(container) = container {
-        format!("next: make the container {container} anew, with a higher `--ulimit nofile`")
+        format!("next: recreate the container {container} with a higher `--ulimit nofile`")
     } else {
         format!("next: raise `LimitNOFILE` of {service} (`systemctl edit`), then restart the node")
     };

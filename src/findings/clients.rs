@@ -15,7 +15,7 @@ pub(super) const CHECK: Check = Check {
     finds: &[
         Explanation {
             id: "D13",
-            title: "hardly any client uses a member that was away",
+            title: "a member has hardly any clients since it came back",
             means: "The other members carry its share of the clients, and more clients are cut off \
                 at once if one of them fails. Nothing is broken.",
             needs: "The management API of every member, and at least 100 connections.",
@@ -25,12 +25,12 @@ pub(super) const CHECK: Check = Check {
         },
         Explanation {
             id: "D14",
-            title: "clients connect past the load balancers",
+            title: "clients bypass the load balancers",
             means: "These clients are connected to one broker directly. If it stops, no load \
                 balancer sends them to another one. Those that use the VIP are cut off whenever it \
                 moves, and land on another broker.",
-            needs: "The list of connections: `check` asks for it if there are more clients than \
-                HAProxy knows; the console, while it shows them.",
+            needs: "The list of connections: `check` fetches it if the brokers have more clients \
+                than HAProxy reports; the console fetches it while it shows connections.",
             next: "Give these clients the port of HAProxy. To prevent it, let the brokers listen \
                 on the addresses of their hosts only.",
         },
@@ -56,15 +56,15 @@ fn uneven(model: &Model, now: Moment) -> Option<Finding> {
             return None;
         }
         let title = format!("hardly any client uses {}", and(lonely));
-        let cause = "load balancers spread new connections only; those that moved while it was away \
-                     stay where they are";
+        let cause = "load balancers spread new connections only; those that moved while it was \
+                     down stay where they are";
         let finding = Finding::new("D13", Severity::Info, model.subject(), title);
         let finding = finding.evidence([format!("connections: {}", shares.words())]);
         Some(finding.causes([cause]).answered_by("clients-rebalance"))
     })
 }
 
-/// D14. The list of connections is only there if somebody asked for it.
+/// D14. The list of connections is available only if it was requested.
 fn past_the_balancers(model: &Model, now: Moment) -> Option<Finding> {
     let fresh = SourceKind::Connections.spec().fresh;
     let page = model.connections.current(now, fresh)?;
@@ -80,7 +80,7 @@ fn past_the_balancers(model: &Model, now: Moment) -> Option<Finding> {
     }
     let verb = if direct == 1 { "is" } else { "are" };
     let clients = count(direct, "client");
-    let title = format!("{clients} {verb} connected past the load balancers");
+    let title = format!("{clients} {verb} bypassing the load balancers");
     let users = some(users.iter().map(|(user, count)| format!("{user} {count}")));
     let finding = Finding::new("D14", Severity::Info, model.subject(), title);
     Some(finding.evidence([format!("by user: {users}")]))

@@ -86,9 +86,9 @@ fn follows_partition(
         "N5" => model.members().iter().all(|node| torn.contains(node)),
         // With pause_minority a member stops its own app.
         "N1" => about.is_some_and(|node| {
-            let ground = model.node(node, now).ground;
-            let by_peers = matches!(ground, StateRule::PeersAlone | StateRule::Disputed);
-            torn.contains(node) && (by_peers || ground == StateRule::AppStopped)
+            let rule = model.node(node, now).rule;
+            let by_peers = matches!(rule, StateRule::PeersAlone | StateRule::Disputed);
+            torn.contains(node) && (by_peers || rule == StateRule::AppStopped)
         }),
         "S1" => finding.consequence_of.is_some() && about.is_some_and(|node| torn.contains(node)),
         _ => about.is_some_and(|node| torn.contains(node)),

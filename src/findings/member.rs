@@ -22,8 +22,7 @@ pub(super) const CHECK: Check = Check {
                 only copy there cannot be used until it is back; replicated queues continue while \
                 a majority of their replicas is online.",
             needs: "The management API of any member. With SSH, rmqtop also shows why: the app is \
-                stopped, the service is down, it is starting, it is restarted again and again, or \
-                it hangs.",
+                stopped, the service is down, it is starting, it keeps restarting, or it hangs.",
             next: "The finding names the runbook to use. If its host is silent, bring the host \
                 back first.",
         },
@@ -48,10 +47,9 @@ pub(super) const CHECK: Check = Check {
         },
         Explanation {
             id: "N5",
-            title: "too few members run for a majority",
-            means: "Quorum queues and streams stop where most of their replicas are away. With \
-                Khepri nothing can be declared any more, and a member that starts waits for a \
-                majority.",
+            title: "too few members are running to form a majority",
+            means: "Quorum queues and streams stop if most of their replicas are down. With Khepri \
+                nothing can be declared any more, and a member that starts waits for a majority.",
             needs: "The management API of a member that runs, or the hosts over SSH if none does.",
             next: "Start what can be started: start-cluster if all are down. If a member is lost \
                 for good, recover-lost-node starts the others without it.",
@@ -136,7 +134,7 @@ fn stranger(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> 
             them";
         (cause, "rejoin")
     } else {
-        let cause = "it left, was reset, or never joined: it is not known which";
+        let cause = "it either left, was reset, or never joined";
         (cause, "join")
     };
     let finding = Finding::new("N4", severity, node.subject(), title)

@@ -14,17 +14,17 @@ pub(super) const CHECK: Check = Check {
     finds: &[
         Explanation {
             id: "D16",
-            title: "members disagree on who runs: a network partition",
+            title: "members disagree on who is running: a network partition",
             means: "Clients on the smaller side cannot use queues that have most of their replicas \
                 on the other one. With Mnesia both sides accept changes that are never merged; \
                 with Khepri only the side with a majority does.",
             needs: "The management API of at least two members that disagree.",
-            next: "Repair the network first. On Khepri the members then agree by themselves; on \
+            next: "Repair the network first. On Khepri the members then recover automatically; on \
                 Mnesia the finding becomes N3.",
         },
         Explanation {
             id: "N3",
-            title: "a member remembers a partition",
+            title: "a member reports a past partition",
             means: "The cluster was split, and each side may have accepted changes of its own. \
                 Until this is resolved, what clients see depends on the node they reach.",
             needs: "The management API. Only clusters on Mnesia report partitions; on Khepri there \
@@ -123,8 +123,8 @@ fn reported(model: &Model, now: Moment) -> Option<Finding> {
     let finding = found("N3", Severity::Critical, model, &pairs)
         .evidence(lines)
         .causes([
-            "the network between them was cut, or one of them paused; they have met again, but what each \
-             side changed meanwhile is never merged",
+            "the network between them was cut, or one of them paused; they have reconnected, but \
+             the changes made on each side are never merged",
         ]);
     Some(match trust {
         Some(trust) => finding.answered_by(&format!("recover-partition --trust {trust}")),

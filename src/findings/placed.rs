@@ -13,7 +13,7 @@ pub(super) const CHECK: Check = Check {
     look: check,
     finds: &[Explanation {
         id: "S4",
-        title: "a node is behind no load balancer",
+        title: "a node is not behind a load balancer",
         means: "The node runs, but no client reaches it through this load balancer.",
         needs: "The statistics of HAProxy and the management API.",
         next: "Add a server for it to haproxy.cfg, or correct the address of the server that \
@@ -59,7 +59,7 @@ fn judge(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> {
             and(where_strange)
         )
     } else if is_behind_none {
-        format!("{name} runs, but is behind no load balancer")
+        format!("{name} runs, but is not behind any load balancer")
     } else {
         format!(
             "{name} runs, but HAProxy on {} has no server for it",

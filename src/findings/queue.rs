@@ -19,34 +19,34 @@ pub(super) const CHECK: Check = Check {
     finds: &[
         Explanation {
             id: "Q1",
-            title: "no client can use some queues",
+            title: "some queues are unavailable",
             means: "Clients that publish to these queues or consume from them get errors, or wait.",
             needs: "The management API, and a user who may see the queues.",
-            next: "Bring back the members that are named. No message is lost as long as the data \
-                of one replica is there.",
+            next: "Bring back the members that are named. No message is lost as long as one \
+                replica's data survives.",
         },
         Explanation {
             id: "Q2",
-            title: "the next fault stops some queues",
+            title: "one more failure would stop some queues",
             means: "The queues work. If one more of their members fails, they stop.",
             needs: "The management API, and a user who may see the queues.",
             next: "Bring back the member that is missing. Until then, do not stop another one.",
         },
         Explanation {
             id: "Q3",
-            title: "this user may not see some queues",
-            means: "Nothing is said about the queues that this user may not see.",
+            title: "some queues are hidden from this user",
+            means: "rmqtop cannot report on queues that this user is not allowed to see.",
             needs: "The management API.",
             next: "Give the user the tag `monitoring`, and permissions in the virtual hosts that \
                 it should watch.",
         },
         Explanation {
             id: "Q4",
-            title: "a queue grows since its last consumer left",
+            title: "a queue has been growing since its last consumer left",
             means: "Messages wait until a consumer connects again. If they fill the memory or the \
                 disk of a member, publishers are blocked everywhere.",
             needs: "A list of queues with their consumers, and an rmqtop that keeps watching: \
-                `check` sees only one moment. Very many queues are listed without consumers.",
+                `check` sees only one moment. With very many queues, the list omits consumers.",
             next: "See why the consumer does not come back: its application, its host, its user. \
                 The connections pane shows who is connected.",
         },
@@ -102,7 +102,7 @@ fn deserted(model: &Model, page: &QueuePage, now: Moment) -> Option<Finding> {
         [] => return None,
         [(row, _, _, gone)] => {
             let title = format!(
-                "{} has had no consumer for {}, and grows",
+                "{} has had no consumer for {} and is growing",
                 row.name,
                 age(*gone)
             );
@@ -110,7 +110,7 @@ fn deserted(model: &Model, page: &QueuePage, now: Moment) -> Option<Finding> {
         }
         several => {
             let title = format!(
-                "{} queues have lost their consumers, and grow",
+                "{} queues have lost their consumers and are growing",
                 several.len()
             );
             (model.subject(), title)

@@ -56,11 +56,11 @@ pub(super) const CHECK: Check = Check {
             means: "HAProxy does the right thing: the node behind the server is not running, so it \
                 gets no clients.",
             needs: "The statistics of HAProxy.",
-            next: "Look at the finding on the node: it says what to do.",
+            next: "See the node's finding: it says what to do.",
         },
         Explanation {
             id: "S3",
-            title: "a person, a check or DNS keeps a server out",
+            title: "an operator, a check or DNS has taken a server out",
             means: "Existing clients stay, new ones go elsewhere. Such a server is easily \
                 forgotten.",
             needs: "The statistics of HAProxy.",
@@ -346,7 +346,7 @@ fn aside(model: &Model, seen: &Seen<'_>) -> Option<Finding> {
     let title: String = [first].into_iter().chain(others).chain(differs).collect();
     let finding = Finding::new("S3", Severity::Warning, seen.subject.clone(), title)
         .evidence(out.iter().map(line));
-    let is_told = |sight: &Sight<'_>| {
+    let is_settable = |sight: &Sight<'_>| {
         let host = model.inventory.host(sight.on);
         let socket = host.and_then(|host| host.balancer.as_ref()?.socket.as_ref());
         let is_reached = host.is_some_and(|host| host.access != Access::None);
@@ -359,7 +359,7 @@ fn aside(model: &Model, seen: &Seen<'_>) -> Option<Finding> {
             && node.draining != Some(true)
     };
     let may_serve = seen.node.as_ref().is_some_and(serves);
-    Some(if may_serve && out.iter().all(is_told) {
+    Some(if may_serve && out.iter().all(is_settable) {
         finding.answered_by(&format!("lb-server {name} ready"))
     } else {
         finding.evidence(out.iter().filter_map(|sight| way_back(*sight)))
@@ -404,7 +404,7 @@ fn way_out_of(server: &ServerRow) -> Option<&'static str> {
     })
 }
 
-/// The same as a command.
+/// The command that puts a server back into use.
 fn way_back(sight: Sight<'_>) -> Option<String> {
     let what = way_out_of(sight.server)?;
     let Sight {

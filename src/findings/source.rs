@@ -18,9 +18,9 @@ pub(super) const CHECK: Check = Check {
     finds: &[Explanation {
         id: "S1",
         title: "a source cannot be read",
-        means: "Clients may not notice anything. What this source would say is missing, or \
-                shown with its age, and decides nothing.",
-        needs: "Nothing: it is the source that is silent.",
+        means: "Clients may not notice anything. This source's data is missing or shown with its \
+                age, and rmqtop draws no conclusions from it.",
+        needs: "Nothing: the failed request is the evidence.",
         next: "The evidence has the error: a password, a permission, a port or a host key.",
     }],
 };
@@ -93,7 +93,7 @@ fn finding(model: &Model, cause: &Cause<'_>, met: &[(SourceKind, &str)]) -> Find
     let subject = host.unwrap_or_else(|| model.subject());
     Finding::new("S1", severity(cause.kind), subject, title(cause, met))
         .evidence(lines)
-        // What it follows from is the cause.
+        // The cause is the finding that this one follows from.
         .causes(self::cause(cause.system, cause.kind).filter(|_| cause.root.is_none()))
         .follows(cause.root.clone())
 }
@@ -133,8 +133,8 @@ fn title(cause: &Cause<'_>, met: &[(SourceKind, &str)]) -> String {
             FailureKind::Unauthorized,
             "refuses the user or the password",
         ),
-        (FailureKind::Forbidden, "does not let this user see enough"),
-        (FailureKind::Secret, "cannot be asked without a password"),
+        (FailureKind::Forbidden, "denies this user access"),
+        (FailureKind::Secret, "needs a password"),
         (FailureKind::Mute, "accepts connections but does not answer"),
         (
             FailureKind::Refused,

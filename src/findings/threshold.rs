@@ -16,11 +16,10 @@ pub(super) const CHECK: Check = Check {
     look: check,
     finds: &[Explanation {
         id: "T1",
-        title: "a figure is beyond a threshold of your configuration",
-        means: "Clients may notice nothing yet. You asked to be told when this figure is \
-                reached.",
-        needs: "`thresholds` in your configuration, and whatever reports the figure.",
-        next: "See what uses so much of it, or raise the threshold.",
+        title: "a value has crossed a configured threshold",
+        means: "Clients may notice nothing yet. You set this threshold in your configuration.",
+        needs: "`thresholds` in your configuration, and the source that reports the value.",
+        next: "Find out what drives the value, or change the threshold.",
     }],
 };
 
@@ -80,7 +79,7 @@ fn queues(model: &Model, most: u64, now: Moment) -> Option<Finding> {
     Some(finding.evidence([some(named)]))
 }
 
-/// With so many queues their messages are only counted if somebody asks for it.
+/// With this many queues, messages are counted only on request.
 fn uncounted(model: &Model, most: u64) -> Finding {
     let title = "whether a queue has too many messages is not known: there are too many to count them often";
     let severity = if model.depths.failure().is_some() {
@@ -137,12 +136,12 @@ fn disks(model: &Model, least: u64, now: Moment) -> Vec<Finding> {
 fn ages(model: &Model, most: Duration, now: Moment) -> Vec<Finding> {
     let always = model.sources.values().filter(|status| {
         let spec = status.source.kind.spec();
-        // It is asked more rarely than that.
+        // Skip sources that are polled less often than the threshold.
         spec.demand == Demand::Always && spec.interval < most
     });
     let old = always.filter_map(|status| {
         let since = now.since(status.answered_at?);
-        let title = format!("{} answered last {} ago", status.source, age(since));
+        let title = format!("{} last answered {} ago", status.source, age(since));
         let subject = Subject::Host(status.source.host.clone());
         (since > most).then(|| beyond(subject, title, "age_s", most.as_secs()))
     });

@@ -13,11 +13,10 @@ pub(super) const CHECK: Check = Check {
     finds: &[Explanation {
         id: "S5",
         title: "rows could not be read",
-        means: "A part of an answer has a form that rmqtop does not know. Nothing is concluded \
-                from what is missing.",
+        means: "Part of a response has a format that rmqtop does not recognise. rmqtop draws no \
+                conclusions from the missing rows.",
         needs: "The source that is named.",
-        next: "Look at that source with another tool, and report the answer as a fault of \
-                rmqtop.",
+        next: "Look at that source with another tool, and report its response as an rmqtop bug.",
     }],
 };
 

@@ -48,15 +48,15 @@ pub(super) const CHECK: Check = Check {
         Explanation {
             id: "V2",
             title: "the VIP is on the wrong host",
-            means: "Another host should hold the VIP, by its priority or because HAProxy is down \
-                on the holder; then clients are refused.",
+            means: "Another host should hold the VIP: it has a higher priority, or HAProxy is down \
+                on the holder. In the second case clients are refused.",
             needs: "SSH to the hosts with keepalived, and their keepalived.conf.",
             next: "Look for a finding on either host. With nopreempt the VIP stays where it is \
                 until the holder fails.",
         },
         Explanation {
             id: "V3",
-            title: "who holds the VIP is not known",
+            title: "the VIP holder is not known",
             means: "Whether a failover would work is not known. Clients may well be served.",
             needs: "SSH to every host with keepalived.",
             next: "Restore the connection to the hosts that are named.",
@@ -68,7 +68,7 @@ pub(super) const CHECK: Check = Check {
 /// longer is reported. A graceful handover takes 0.8 s (VRRP: skew time only).
 const HANDOVER: Duration = Duration::from_secs(1);
 
-/// By then every daemon that can be asked has been asked again.
+/// After this time, every reachable daemon has been polled again.
 const ASKED: Duration = Duration::from_secs(15);
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
@@ -95,7 +95,7 @@ fn is_passing(model: &Model, vip: &VipView, now: Moment) -> bool {
                 .vrrp_hosts()
                 .all(|host| asked_since(model, host, at.later(HANDOVER)))
         }),
-        // The same for a standby that is starting. A silent host is not waited for.
+        // Also wait for a standby that is starting, but not for a silent host.
         VipVerdict::NoStandby => model.holders_changed(vip.address).is_some_and(|at| {
             let mut hosts = model.inventory.vrrp_hosts();
             let is_open = |host: &HostEntry| {
@@ -253,7 +253,7 @@ fn unknown(model: &Model, vip: &VipView, now: Moment) -> Finding {
     } else if vip.unknown.is_empty() {
         format!("{holder} holds the VIP {address}; whether another could take it over is not known")
     } else {
-        format!("{holder} holds the VIP {address}; whether it is alone is not known")
+        format!("{holder} holds the VIP {address}; whether another host holds it too is not known")
     };
     let through = through(model, vip, now);
     let is_shut = matches!(through, Through::Shut) && vip.holders.is_empty();

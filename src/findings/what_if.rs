@@ -100,7 +100,7 @@ fn majority(model: &Model, without: &Without, now: Moment) -> Option<Effect> {
     if left * 2 > all {
         let is_last = (left - 1) * 2 <= all;
         let next = if is_last {
-            "; no other may fail then"
+            "; no further member could fail"
         } else {
             ""
         };
@@ -148,7 +148,7 @@ fn of_nodes(model: &Model, without: &Without, now: Moment) -> Vec<Effect> {
     effects.extend(of_queues(&nodes, &impact));
     if impact.leaders > 0 {
         let queues = count(impact.leaders, "replicated queue");
-        let words = format!("{queues} would elect another leader than {nodes}");
+        let words = format!("{queues} would elect a new leader in place of {nodes}");
         effects.push(Effect::new(Severity::Info, words));
     }
     if let Some(open) = impact.connections.filter(|open| *open > 0) {
@@ -184,7 +184,7 @@ fn of_queues(nodes: &str, impact: &StopImpact) -> Vec<Effect> {
     if !impact.deleted.is_empty() {
         let queues = count(impact.deleted.len(), "queue");
         let names = some(&impact.deleted);
-        let words = format!("{queues} would be deleted, being exclusive or not durable: {names}");
+        let words = format!("{queues} would be deleted (exclusive or non-durable): {names}");
         lost(Severity::Warning, words);
     }
     if let Some(gap) = &impact.gap {

@@ -177,7 +177,7 @@ mod tests {
     use super::{PublicKey, Salt, Sealed};
 
     #[test]
-    fn only_base64_is_handed_on() {
+    fn only_base64_is_passed_on() {
         let key = format!("{}==", "Ab+/".repeat(60));
         assert!(PublicKey::parse(&format!("{key}\n")).is_some());
         for text in [

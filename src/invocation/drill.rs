@@ -1,5 +1,5 @@
-//! Owns the faults that a drill makes on a host. Each lasts as long as a systemd unit there: when that
-//! ends, for whatever reason, the host puts everything right by itself.
+//! Owns the faults that a drill causes on a host. Each lasts as long as a systemd unit: when the
+//! unit ends, for any reason, the host repairs the fault.
 
 use super::{Argv, script};
 use crate::model::name::ServiceName;
@@ -10,7 +10,7 @@ use std::time::Duration;
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum DrillVerb {
-    /// It begins.
+    /// Starts the fault.
     Begin {
         /// What fails.
         fault: DrillFault,
@@ -19,7 +19,7 @@ pub enum DrillVerb {
         /// It ends after this time at the latest.
         lasts: Duration,
     },
-    /// It ends.
+    /// Ends the fault.
     End,
 }
 
@@ -36,8 +36,8 @@ pub enum DrillFault {
     CutOff,
 }
 
-/// `$1` makes the fault, `$2` puts everything right. A second drill on the host is refused, because the
-/// unit has a name.
+/// `$1` causes the fault and `$2` repairs it. The unit has a fixed name, so a second drill on the
+/// same host is refused.
 const BEGIN: &str = concat!(
     r#"exec systemd-run --quiet --collect --unit=rmqtop-drill "#,
     r#"--property=ExecStopPost="/bin/sh -c '$2'" /bin/sh -c "$1""#,
@@ -70,7 +70,7 @@ impl DrillVerb {
         };
         let services: Vec<&str> = services.iter().map(ServiceName::as_str).collect();
         let start = format!("systemctl start {}", services.join(" "));
-        let (breaks, mends) = match fault {
+        let (breaks, repairs) = match fault {
             DrillFault::Stops(name) => (format!("systemctl stop {name}"), start),
             DrillFault::Hangs(name) => (
                 format!("systemctl kill --signal=SIGSTOP {name}"),
@@ -82,9 +82,9 @@ impl DrillVerb {
         match fault {
             DrillFault::CutOff => {
                 let needs_nft = format!("nft list tables > /dev/null && {BEGIN}");
-                script(&needs_nft, [&breaks, &mends])
+                script(&needs_nft, [&breaks, &repairs])
             }
-            DrillFault::Stops(_) | DrillFault::Hangs(_) => script(BEGIN, [&breaks, &mends]),
+            DrillFault::Stops(_) | DrillFault::Hangs(_) => script(BEGIN, [&breaks, &repairs]),
         }
     }
 }

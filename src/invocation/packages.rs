@@ -43,7 +43,10 @@ mod tests {
     )]
     #[case(Manager::Dnf, "dnf install -y -q")]
     #[case(Manager::Yum, "yum install -y -q")]
-    fn each_manager_installs_in_its_own_words(#[case] manager: Manager, #[case] words: &str) {
+    fn each_package_manager_gets_its_own_install_command(
+        #[case] manager: Manager,
+        #[case] words: &str,
+    ) {
         let folder = tempfile::tempdir().unwrap();
         for name in ["apt-get", "dnf", "yum", "systemctl"] {
             let program = folder.path().join(name);

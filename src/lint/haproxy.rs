@@ -161,7 +161,7 @@ fn balance(source: &Source, back: &Proxy<'_>) -> Option<Defect> {
             (line, replaced(source, line, way, "leastconn"))
         }
     };
-    let words = "connections last long, so round robin leaves a member that was away nearly empty";
+    let words = "connections are long-lived, so round robin leaves a restarted member nearly idle";
     Some(
         source
             .defect(&ROUND_ROBIN, line.number, "", words)

@@ -61,7 +61,8 @@ fn of_cookie(host: &str, cookie: &CookieFile) -> Option<Defect> {
     let user = cookie.user.as_ref();
     let words = if cookie.mode & 0o077 != 0 {
         format!(
-            "the Erlang cookie has the mode {:o}: with one that others may use, the broker does not start",
+            "the Erlang cookie has mode {:o}: the broker does not start if other users can access \
+             it",
             cookie.mode
         )
     } else {
@@ -77,8 +78,8 @@ fn of_cookie(host: &str, cookie: &CookieFile) -> Option<Defect> {
 fn of_selinux(host: &str, selinux: &Selinux) -> Option<Defect> {
     let is_news = !selinux.is_enforcing && selinux.will_enforce == Some(true);
     (is_news && selinux.lets_haproxy_connect == Some(false)).then(|| {
-        let words = "SELinux is off only until the host restarts; then HAProxy may not connect to the \
-                     brokers, because haproxy_connect_any is off";
+        let words = "SELinux is off only until the host restarts; then it blocks HAProxy's \
+                     connections to the brokers, because haproxy_connect_any is off";
         Defect::without_file(&SELINUX, host, words)
     })
 }

@@ -76,7 +76,8 @@ fn loops(entry: &Entry<'_>, known: &Known) -> Option<String> {
     let name = entry.name;
     (own != name).then(|| {
         format!(
-            "on this host {name} leads back to itself, so its broker cannot reach the one on {name}"
+            "on this host {name} resolves to the host itself, so its broker cannot reach the one \
+             on {name}"
         )
     })
 }
@@ -104,7 +105,7 @@ fn differs(entry: &Entry<'_>, file: &[Entry<'_>], files: &[Vec<Entry<'_>>]) -> O
 }
 
 impl Known {
-    /// Whether a name may be that of a member's host; without a known member any may.
+    /// Whether a name could belong to a member's host; true for any name if no member is known.
     fn may_be_member(&self, name: &str) -> bool {
         let mut names = self.members.iter().map(|(_, name)| name);
         let is_own = OWN.contains(&name) || name.starts_with("ip6-");

@@ -101,7 +101,7 @@ fn mail(source: &Source, body: &[Statement]) -> Option<Defect> {
         words.any(|word| word.ends_with("@firewall.loc") || word == "192.168.200.1")
     };
     let mut found = places.filter(is_template);
-    let words = "these are the template's addresses: the mails reach nobody";
+    let words = "these are the template's addresses: the emails reach nobody";
     Some(at(source, &TEMPLATE_MAIL, found.next()?, words))
 }
 
@@ -225,7 +225,7 @@ fn too_light(first: &Instance<'_>, second: &Instance<'_>) -> Vec<Defect> {
         let left = (gains(first, check.name) + weight.min(0)).clamp(1, 254);
         let other = (gains(second, check.name) + there.unwrap_or_default()).clamp(1, 254);
         let why = if other <= left && first.priority() < 255 {
-            format!("the host whose check fails keeps {left}, the other has {other}")
+            format!("the host whose check fails keeps priority {left}, and the other has {other}")
         } else if waits {
             "with nopreempt the other host waits until this one gives it up".to_owned()
         } else {

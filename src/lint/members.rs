@@ -1,5 +1,5 @@
-//! Owns what is wrong with a cluster as its members report it: nothing that is broken now, which is a
-//! finding, but what will lose clients or surprise somebody later.
+//! Owns the lints for a cluster as its members report it. Current faults are findings; lints are
+//! about what will lose clients or cause surprises later.
 
 use super::Defect;
 use super::rabbitmq::SMALL_DISK;
@@ -65,14 +65,15 @@ fn number(members: usize) -> Option<(&'static Rule, String)> {
         }
         _ if members > 2 && members.is_multiple_of(2) => {
             let (less, lost) = (members - 1, members / 2 - 1);
-            let words = format!("{members} members can lose only {lost}, as {less} members can");
+            let words =
+                format!("{members} members can lose only {lost}, the same as {less} members");
             Some((&EVEN_MEMBERS, words))
         }
         _ => None,
     }
 }
 
-/// The members of which this figure is below a limit.
+/// The members whose value is below a limit.
 fn below(
     nodes: &[NodeView<'_>],
     limit: u64,
@@ -90,7 +91,7 @@ fn disks(nodes: &[NodeView<'_>]) -> Option<String> {
     let low = below(nodes, SMALL_DISK + 1, |stats| stats.disk_free_limit);
     let names = and(low.iter().map(|(name, _)| name));
     (!low.is_empty()).then(|| {
-        format!("publishers are stopped only when 50 MB or less are left on the disk of {names}")
+        format!("publishers are blocked only when 50 MB or less are left on the disk of {names}")
     })
 }
 
@@ -123,7 +124,7 @@ fn partitions(model: &Model, now: Moment) -> Option<String> {
     let (_, members) = model.strength(now);
     (is_mnesia && members > 2 && !silent.is_empty()).then(|| {
         format!(
-            "{key} is not set on {}: after a network partition both sides go on alone",
+            "{key} is not set on {}: after a network partition both sides keep running separately",
             and(silent)
         )
     })
@@ -140,8 +141,8 @@ fn policies(model: &Model, now: Moment) -> Vec<(&'static Rule, String)> {
                 let others: Vec<_> = others.filter(|other| **other > name).collect();
                 if !others.is_empty() {
                     let words = format!(
-                        "the policies {name} and {} of {vhost} have the same priority: a queue that \
-                         several match gets a random one",
+                        "the policies {name} and {} of {vhost} have the same priority: a queue \
+                         that matches several gets one at random",
                         and(others)
                     );
                     found.push((&POLICIES, words));
@@ -181,7 +182,7 @@ fn names(model: &Model) -> Vec<Defect> {
         });
         let lost: Vec<&&str> = lost.collect();
         if addresses.len() < others.count() && !lost.is_empty() {
-            let words = format!("it finds no address for {}", and(lost));
+            let words = format!("it cannot resolve {}", and(lost));
             let defect = Defect::without_file(&NAMES_DIFFER, host.name.as_str(), words);
             found.push(defect);
         }
@@ -200,7 +201,7 @@ fn flags(model: &Model) -> Option<String> {
 fn deprecated(model: &Model) -> Option<String> {
     let used = model.deprecated.last().filter(|used| !used.is_empty())?;
     Some(format!(
-        "these features end in a later release: {}",
+        "a later release removes these features: {}",
         and(used)
     ))
 }
@@ -212,7 +213,7 @@ pub(super) fn rights(model: &Model) -> Option<Defect> {
         .last()
         .filter(|user| user.has_any(&["administrator"]))?;
     let words = format!(
-        "the user {} is an administrator, and watching needs only the tag monitoring",
+        "the user {} is an administrator, but monitoring needs only the tag monitoring",
         user.name
     );
     let cluster = &model.inventory.cluster;

@@ -44,14 +44,14 @@ static NO_MEMORY: Rule = Rule {
 
 /// A member with its settings.
 struct Member<'a> {
-    /// What its files have in common: its host, or their folder.
+    /// The host or folder that its files share.
     owner: &'a str,
     says: BTreeMap<&'a str, Said<'a>>,
     /// The names of settings in its Erlang terms.
     terms: Vec<&'a str>,
 }
 
-/// A setting that counts, with its file.
+/// An effective setting, with its file.
 #[derive(Clone, Copy)]
 struct Said<'a> {
     source: &'a Source,
@@ -164,10 +164,7 @@ fn lines(source: &Source) -> Vec<Defect> {
     let overridden = all.iter().enumerate().filter_map(|(at, setting)| {
         let mut later = all.iter().skip(at + 1);
         let next = later.find(|it| it.key == setting.key)?;
-        let words = format!(
-            "line {} sets this again, and the last line counts",
-            next.line
-        );
+        let words = format!("line {} sets this again, and the last line wins", next.line);
         Some(source.defect(&OVERRIDDEN, setting.line, setting.key, words))
     });
     refused.chain(overridden).collect()
@@ -179,11 +176,12 @@ fn partitions(member: &Member<'_>, known: &Known) -> Option<Defect> {
         let words = "Khepri, which keeps the metadata of this cluster, ignores this setting";
         return Some(said.defect(&IGNORED, words));
     }
-    // Of two members neither is a majority: with pause_minority both would stop.
+    // Neither of two members is a majority: with pause_minority both would stop.
     let has_majority = known.members.is_empty() || known.members.len() > 2;
     (has_majority && said.value() == Some("ignore")).then(|| {
         let words =
-            "after a network partition both sides go on alone, unless Khepri keeps the metadata";
+            "after a network partition both sides keep running separately, unless Khepri keeps the \
+             metadata";
         said.defect(&PARTITIONS, words)
             .better("cluster_partition_handling = pause_minority")
     })
@@ -208,7 +206,7 @@ fn limits(member: &Member<'_>) -> Vec<Defect> {
     let disk = disk
         .filter(|said| !is_relative && said.setting.bytes().is_some_and(|size| size <= SMALL_DISK));
     let disk = disk.map(|said| {
-        let words = "publishers are stopped only when the disk is almost full";
+        let words = "publishers are blocked only when the disk is almost full";
         said.defect(&DISK_LIMIT, words)
     });
     let beat = member.says("heartbeat").and_then(|said| {
@@ -221,7 +219,7 @@ fn limits(member: &Member<'_>) -> Vec<Defect> {
     memory.into_iter().chain(disk).chain(beat).collect()
 }
 
-/// Who may connect, and from where.
+/// Checks who may connect, and from where.
 fn doors(member: &Member<'_>) -> Vec<Defect> {
     let anywhere = [
         ("loopback_users", "none"),
@@ -231,7 +229,7 @@ fn doors(member: &Member<'_>) -> Vec<Defect> {
         let said = member.says(key)?;
         (said.value() == Some(*value)).then_some(said)
     });
-    // With another first user there never was a guest.
+    // If the default user has another name, guest never existed.
     let has_other = member.is_replaced("default_user")
         || member
             .says("default_user")
@@ -262,7 +260,7 @@ fn doors(member: &Member<'_>) -> Vec<Defect> {
     guest.into_iter().chain(listener).collect()
 }
 
-/// Settings by which clients would notice the member that serves them.
+/// Settings that differ between members in ways that clients would notice.
 fn differ(first: &Member<'_>, other: &Member<'_>, known: &Known) -> Vec<Defect> {
     let has_no_effect = |key: &str| {
         key == "cluster_partition_handling" && known.store == Some(MetadataStore::Khepri)

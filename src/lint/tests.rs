@@ -62,7 +62,7 @@ fn the_article_s_files_have_exactly_these_defects() {
     let of = |id: &str| defects.iter().find(|defect| defect.rule.id == id).unwrap();
     assert_eq!(
         of("L15").words,
-        "weight 10 cannot move the VIP: the host whose check fails keeps 100, the other has 60"
+        "weight 10 cannot move the VIP: the host whose check fails keeps priority 100, and the other has 60"
     );
     let fixed = of("L16").better.as_deref().unwrap();
     assert_eq!(
@@ -73,7 +73,7 @@ fn the_article_s_files_have_exactly_these_defects() {
 
 /// Without the other host's file, it is unknown whether a weight could move the VIP.
 #[test]
-fn nothing_is_claimed_that_needs_the_other_host() {
+fn lints_that_need_the_other_host_are_skipped_without_it() {
     let sources = article();
     let (first, second) = (sources[1].clone(), sources[2].clone());
     let first = all(&[first]);
@@ -108,7 +108,7 @@ const GOOD: &str = "global\n    stats socket /run/haproxy/admin.sock level admin
 #[case::known_password("defaults\n", "listen stats\n    mode http\n    bind :1936\n    stats enable\n    \
     stats auth admin:admin\n    stats show-legends\n\ndefaults\n", &[(8, "L10")])]
 #[case::not_amqp("10.0.0.1:5672", "10.0.0.1:3306 no-check", &[])]
-fn a_proxy_is_judged_by_what_counts(
+fn a_proxy_is_judged_by_its_effective_settings(
     #[case] old: &str,
     #[case] new: &str,
     #[case] expected: &[(usize, &str)],
@@ -189,7 +189,7 @@ fn a_secret_is_not_shown() {
 proptest! {
     /// Any text can be checked, and every defect points at a line of it.
     #[test]
-    fn nothing_breaks_it(
+    fn no_input_makes_the_lints_panic(
         words in proptest::collection::vec(
             proptest::sample::select(vec![
                 "listen", "frontend", "backend", "defaults", "global", "a", "bind", ":5671", "server", "x:5672",
@@ -227,7 +227,7 @@ const CHECKED: &str = "vrrp_script up {\n  script \"/etc/haproxy_up\"\n  interva
 #[case::ends_keepalived("#!/bin/sh\npidof haproxy || /etc/init.d/keepalived stop\nfalse", &[2])]
 #[case::too_slow("#!/bin/sh\nsleep 5\npgrep -x haproxy", &[2])]
 #[case::does_not_start("pgrep -x haproxy", &[1])]
-fn a_check_is_judged_by_its_end(#[case] text: &str, #[case] expected: &[usize]) {
+fn a_check_script_is_judged_by_its_exit_status(#[case] text: &str, #[case] expected: &[usize]) {
     let sources = [source("conf", CHECKED), source("/etc/haproxy_up", text)];
     let defects = all(&sources);
     let defects = defects.iter().filter(|defect| defect.file != "conf");
@@ -305,7 +305,7 @@ fn members_are_compared(
 #[case::both("proxy_protocol = true\n", " send-proxy-v2", &[])]
 #[case::only_the_broker("proxy_protocol = true\n", "", &[("a", 16, "LN40")])]
 #[case::only_haproxy("", " send-proxy", &[("a", 16, "LN40")])]
-fn haproxy_and_brokers_agree_on_the_header(
+fn haproxy_and_brokers_must_agree_on_the_proxy_protocol(
     #[case] setting: &str,
     #[case] word: &str,
     #[case] expected: &[(&str, usize, &str)],

@@ -16,12 +16,12 @@ const HANDOVER: Duration = Duration::from_secs(1);
 
 /// Where a handshake goes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Way {
+pub enum CanaryPath {
     /// Through a VIP.
     Vip(IpAddr),
     /// Through the load balancer on this host, at the host's own address.
     Balancer(HostName),
-    /// To the broker on this host, past all load balancers.
+    /// To the broker on this host, bypassing the load balancers.
     Broker(HostName),
 }
 
@@ -58,8 +58,8 @@ impl Greeting<'_> {
     }
 }
 
-impl Way {
-    /// The way on which this source goes.
+impl CanaryPath {
+    /// The path that this source tests.
     pub fn of(source: &SourceId, inventory: &Inventory) -> Option<Self> {
         let host = &source.host;
         if source.kind == SourceKind::DirectCanary {
@@ -84,7 +84,7 @@ impl Way {
 
 impl Model {
     /// How the latest handshake on this way ended, and when; `None` if it was never tried.
-    pub fn last_greeting(&self, way: &Way) -> Option<(Greeting<'_>, Moment)> {
+    pub fn last_greeting(&self, way: &CanaryPath) -> Option<(Greeting<'_>, Moment)> {
         let (kind, target) = way.source(&self.inventory)?;
         let status = self.source(kind, &target)?;
         let Some(failure) = &status.failure else {
@@ -106,8 +106,8 @@ impl Model {
         Some((greeting, status.attempted_at))
     }
 
-    /// The same, if it is recent enough to conclude anything from it.
-    pub fn greeting(&self, way: &Way, now: Moment) -> Option<Greeting<'_>> {
+    /// The latest handshake on this path, if it is recent enough to draw conclusions from.
+    pub fn greeting(&self, way: &CanaryPath, now: Moment) -> Option<Greeting<'_>> {
         let (greeting, at) = self.last_greeting(way)?;
         let (kind, target) = way.source(&self.inventory)?;
         let fresh = super::freshness_limit(kind);
@@ -118,8 +118,8 @@ impl Model {
             return None;
         }
         let moved = match way {
-            Way::Vip(address) => self.holders_changed(*address),
-            Way::Balancer(_) | Way::Broker(_) => None,
+            CanaryPath::Vip(address) => self.holders_changed(*address),
+            CanaryPath::Balancer(_) | CanaryPath::Broker(_) => None,
         };
         let took = self.source(kind, &target)?.took;
         let begun = at.earlier(took);
@@ -132,7 +132,7 @@ impl Model {
 
     /// Whether the latest handshake on this way was cut, and the one before was not. It may have met a
     /// broker that was just stopped, which clients forget at their next attempt.
-    pub fn was_cut_once(&self, way: &Way) -> bool {
+    pub fn was_cut_once(&self, way: &CanaryPath) -> bool {
         let source = way.source(&self.inventory);
         let status = source.and_then(|(kind, target)| self.source(kind, &target));
         status.is_some_and(|status| {

@@ -40,7 +40,7 @@ pub struct Message {
     pub redelivered: bool,
     /// The properties that its publisher set: `content-type`, `message-id` and so on.
     pub properties: Vec<(Shown, Shown)>,
-    /// Its headers, without those about its deaths.
+    /// Its headers, without the dead-letter headers.
     pub headers: Map<String, Value>,
     /// Where it was dead-lettered, the latest first.
     pub deaths: Vec<Death>,
@@ -126,7 +126,7 @@ impl Body {
         }
     }
 
-    /// Its beginning on one line.
+    /// A one-line preview.
     pub fn start(&self) -> String {
         let lines = self.lines().iter().take(20);
         let words = lines.flat_map(|line| line.as_str().split_whitespace());
@@ -254,7 +254,7 @@ mod tests {
     #[case(b"17", 2, "text", "17")]
     #[case(b"a\0\xff", 3, "bytes", "00000000 61 00 ff a..")]
     #[case(b"", 0, "text", "")]
-    fn a_body_is_shown_as_what_it_is(
+    fn a_body_is_shown_according_to_its_type(
         #[case] bytes: &[u8],
         #[case] length: usize,
         #[case] form: &str,

@@ -52,17 +52,17 @@ const ONE_SURVEY: Duration = Duration::from_secs(1);
 /// The questions to one host begin at most this far apart.
 const ONE_LOOK: Duration = Duration::from_millis(500);
 
-/// What the nodes say about a member on which they disagree.
+/// The nodes' conflicting reports about a member.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Disagreement {
-    /// When one of them last changed what it says.
+    /// When one of these reports last changed.
     pub since: Moment,
     /// The host of each node, and whether that node reports the member as running.
     says: Vec<(HostName, bool)>,
 }
 
 impl Disagreement {
-    /// One that was first seen at `since`.
+    /// A disagreement first seen at `since`.
     pub const fn new(since: Moment, says: Vec<(HostName, bool)>) -> Self {
         Self { since, says }
     }
@@ -121,12 +121,12 @@ pub struct NodeView<'a> {
     /// Its state.
     pub state: NodeState,
     /// The row of the table that decided it.
-    pub ground: StateRule,
+    pub rule: StateRule,
     /// Whether the other members list it; `None` if no other member can be asked.
     pub member: Option<bool>,
     /// The reasons for that state, one per line.
     pub evidence: Vec<String>,
-    /// What is known about it, by source.
+    /// The evidence about it, by source.
     pub known: Evidence,
     /// Disc or RAM, according to the last view that knew.
     pub node_type: Option<NodeType>,
@@ -182,7 +182,7 @@ impl Model {
     /// One member with its state.
     pub fn node(&self, name: &NodeName, now: Moment) -> NodeView<'_> {
         let evidence = self.evidence(name, now);
-        let (state, ground) = rules::judge(&evidence);
+        let (state, rule) = rules::judge(&evidence);
         let host = self.inventory.host_of(name);
         let current = self.current_row(name, now);
         let last = self.last_row(name);
@@ -193,7 +193,7 @@ impl Model {
             name: name.clone(),
             host,
             state,
-            ground,
+            rule,
             member: evidence.listed,
             evidence: evidence.lines(state),
             known: evidence,
@@ -242,8 +242,8 @@ impl Model {
     /// Whether `name` is a member of the cluster, according to the other nodes; `None` if none of
     /// them can be asked. A declared node may not be a member: it may have left, or never joined.
     ///
-    /// Other nodes that list only themselves do not count: if two nodes are each alone, it is
-    /// unknown which one left, and the one with the data must not be called the stranger.
+    /// Ignores other nodes that list only themselves: if two nodes are each alone, it is unknown
+    /// which one left, and the one with the data must not be reported as a non-member.
     pub fn is_member(&self, name: &NodeName, now: Moment) -> Option<bool> {
         let own = self.inventory.host_of(name).map(|host| &host.name);
         let others: Vec<_> = self
@@ -434,8 +434,8 @@ impl Model {
                 && !seen.is_denied()
                 && seen.by_host(Service::has_runtime);
             let row = self.current_row(&node.name, now);
-            let is_told = row.is_some_and(|row| row.being_drained.is_some());
-            takes_nobody && may_run && !is_told
+            let is_reported = row.is_some_and(|row| row.being_drained.is_some());
+            takes_nobody && may_run && !is_reported
         });
         suspects
             .filter_map(|node| Some(node.host?.name.clone()))

@@ -3,7 +3,7 @@
 
 use super::Model;
 use super::balancer::{Backend, BalancerReport, Entrance, ServerRow};
-use super::canary::{Greeting, Way};
+use super::canary::{CanaryPath, Greeting};
 use super::front::BalancerState;
 use super::inventory::HostEntry;
 use super::moment::Moment;
@@ -43,7 +43,7 @@ pub enum Reach {
 }
 
 impl Reach {
-    /// The same, with the name of the door.
+    /// Adds the name of the entry point.
     fn at(self, door: &str) -> Self {
         let named = |words: String| {
             if words.contains(door) {
@@ -102,8 +102,8 @@ impl Without {
         without
     }
 
-    /// Whether nobody gets through this server. HAProxy may not have noticed yet that its broker is
-    /// away.
+    /// Whether no client gets through this server. HAProxy may not have noticed yet that its broker
+    /// is down.
     fn lacks(
         &self,
         model: &Model,
@@ -153,7 +153,7 @@ impl Model {
         if doors.is_empty() {
             return vec![self.at_brokers(without, now)];
         }
-        // One open door is enough.
+        // One working entry point is enough.
         let is_open = |door: &Reach| matches!(door, Reach::Open(_));
         let (open, others): (Vec<_>, Vec<_>) = doors.into_iter().partition(is_open);
         if open.is_empty() { others } else { open }
@@ -164,7 +164,7 @@ impl Model {
         if *without != Without::default() {
             return None;
         }
-        let way = Way::Vip(vip);
+        let way = CanaryPath::Vip(vip);
         match self.greeting(&way, now)? {
             Greeting::Served(_) => Some(Reach::Open(format!("a broker answers at {vip}"))),
             Greeting::Failed(failure) if !self.was_cut_once(&way) => {
@@ -220,7 +220,8 @@ impl Model {
         }
     }
 
-    /// At a VIP whose holder is not known: it may have been tried from here.
+    /// Whether clients can connect at a VIP whose holder is unknown; this machine may have tested
+    /// it.
     fn at_unseen_vip(&self, address: IpAddr, without: &Without, now: Moment) -> Reach {
         let is_open = self
             .vip_is_open(now)
@@ -239,7 +240,8 @@ impl Model {
         }
     }
 
-    /// At a VIP on this host: through its HAProxy, or else directly at its broker.
+    /// Whether clients can connect at a VIP on this host: through its HAProxy, or else directly to
+    /// its broker.
     fn at_holder(
         &self,
         address: IpAddr,

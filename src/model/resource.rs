@@ -77,15 +77,15 @@ pub struct ResourceSpec {
     pub path: &'static str,
     /// What is missing if the broker does not know the path.
     pub needs: &'static str,
-    /// What the answer holds.
+    /// The shape of the answer.
     pub holds: Holds,
     /// Its columns, from left to right.
-    pub fields: &'static [Field],
+    pub fields: &'static [ResourceField],
 }
 
 /// A column of a resource.
 #[derive(Debug, Clone, Copy)]
-pub struct Field {
+pub struct ResourceField {
     /// Its name, which is unique among the columns.
     pub id: &'static str,
     /// Its heading.
@@ -102,7 +102,7 @@ pub struct Field {
     pub priority: u8,
 }
 
-/// What a column holds.
+/// The type of a column's values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Shape {
     /// Names and words.
@@ -113,8 +113,13 @@ pub enum Shape {
     Times,
 }
 
-const fn field(id: &'static str, title: &'static str, letter: char, from: &'static str) -> Field {
-    Field {
+const fn field(
+    id: &'static str,
+    title: &'static str,
+    letter: char,
+    from: &'static str,
+) -> ResourceField {
+    ResourceField {
         id,
         title,
         letter,
@@ -125,7 +130,7 @@ const fn field(id: &'static str, title: &'static str, letter: char, from: &'stat
     }
 }
 
-impl Field {
+impl ResourceField {
     const fn drops(mut self, priority: u8) -> Self {
         self.priority = priority;
         self
@@ -155,7 +160,7 @@ const NOTHING: &str = "RabbitMQ 3.10 or later";
 pub static RESOURCES: [ResourceSpec; <Resource as strum::EnumCount>::COUNT] = [
     ResourceSpec {
         kind: Resource::Exchanges, name: "exchanges", title: "Exchanges", path: "exchanges", needs: NOTHING, holds: Holds::Them,
-        doc: "Every exchange, with the messages that come in.",
+        doc: "Every exchange, with its incoming messages.",
         fields: &[
             field("exchange", "EXCHANGE", 'E', "/name").or("(default)"),
             field("vhost", "VHOST", 'V', "/vhost").drops(4),
@@ -261,7 +266,7 @@ pub static RESOURCES: [ResourceSpec; <Resource as strum::EnumCount>::COUNT] = [
     },
     ResourceSpec {
         kind: Resource::Federation, name: "federation", title: "Federation", path: "federation-links", needs: "the plugin rabbitmq_federation_management", holds: Holds::Them,
-        doc: "Every link of the federation with its state.",
+        doc: "Every federation link with its state.",
         fields: &[
             field("upstream", "UPSTREAM", 'U', "/upstream"),
             field("status", "STATUS", 'S', "/status"),
@@ -297,7 +302,7 @@ pub static RESOURCES: [ResourceSpec; <Resource as strum::EnumCount>::COUNT] = [
     },
     ResourceSpec {
         kind: Resource::Definitions, name: "definitions", title: "Definitions", path: "definitions", needs: NOTHING, holds: Holds::Definitions,
-        doc: "What a backup of the definitions would hold, counted. Messages are never part of it.",
+        doc: "How many objects a definitions export would contain. It never includes messages.",
         fields: &[
             field("kind", "KIND", 'K', "/kind"),
             field("count", "COUNT", 'C', "/count").figures(),
@@ -362,7 +367,7 @@ impl ResourceRow {
         self.0.get(column).unwrap_or(&Cell::Unknown)
     }
 
-    /// What distinguishes it from the others: all its fields except figures.
+    /// The row's identity: all its fields except figures.
     pub fn key(&self) -> Shown {
         let words = self.0.iter().filter_map(|cell| match cell {
             Cell::Word(word) => Some(word.raw()),
@@ -378,7 +383,7 @@ mod tests {
     use strum::VariantArray;
 
     #[test]
-    fn every_kind_has_its_row_at_its_place() {
+    fn every_kind_has_its_row_at_the_right_index() {
         let kinds: Vec<Resource> = RESOURCES.iter().map(|spec| spec.kind).collect();
         assert_eq!(kinds, Resource::VARIANTS);
     }

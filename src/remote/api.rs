@@ -17,9 +17,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 use tokio::time::{Instant, timeout, timeout_at};
 
-/// From the request to the answer. A broker answers at once unless one of its peers delays it.
+/// The time limit from request to answer. A broker answers at once unless one of its peers delays
+/// it.
 const LIMIT: Duration = Duration::from_secs(30);
-/// From the status line to the end of the answer.
+/// The time limit from the status line to the end of the answer.
 const BODY_TIME: Duration = Duration::from_secs(5);
 /// More of an answer than any reason needs.
 const BODY_LIMIT: usize = 16 << 10;
@@ -105,7 +106,7 @@ impl Writer {
         let client = match made {
             Ok(made) => made.map_err(|fault| self.error(fault.kind, fault.words))?,
             Err(_ended) => {
-                let words = "the HTTP client could not be made";
+                let words = "the HTTP client could not be created";
                 return Err(self.error(FailureKind::Local, words));
             }
         };
@@ -125,7 +126,7 @@ impl Writer {
         }
     }
 
-    /// That of the configured user.
+    /// The configured user's password.
     pub(super) async fn password(&self) -> Result<SecretString, RemoteError> {
         let source = self.management.password.clone();
         let read = password(source).await;
@@ -333,7 +334,7 @@ mod tests {
         let (_, words) = answer(401, json!({"reason": "Access refused."})).await;
         assert_eq!(
             words,
-            "401: the user guest may not do this: Access refused."
+            "401: the user guest is not allowed to do this: Access refused."
         );
         let (_, words) = answer(500, json!({"reason": {"a": 1}})).await;
         assert!(

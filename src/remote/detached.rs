@@ -87,7 +87,7 @@ pub(super) async fn run(
             sent(channel, argv(), left).await
         }
         (UnitSeen::NoUnits | UnitSeen::Absent { .. } | UnitSeen::Gone, None) => {
-            CommandOutcome::Lost(channel.fault("the unit in which it ran is gone"))
+            CommandOutcome::Lost(channel.fault("its systemd unit is gone"))
         }
         (UnitSeen::Running(_), _) => CommandOutcome::TimedOut,
         (UnitSeen::NoUnits | UnitSeen::Absent { .. } | UnitSeen::Gone, Some(error))
@@ -209,7 +209,7 @@ pub(super) async fn collect(
     }
 }
 
-/// Queries the unit until it has ended, is missing, or the time is over.
+/// Polls the unit until it ends, is missing, or the deadline passes.
 async fn wait(
     channel: &dyn Channel,
     unit: &UnitName,

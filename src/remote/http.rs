@@ -12,10 +12,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// From the first packet to an open connection.
+/// The time limit for opening a connection.
 pub(crate) const CONNECT_LIMIT: Duration = Duration::from_secs(3);
-/// How long sent bytes may stay unacknowledged by the other host's kernel. This tells a dead host
-/// from a slow broker within seconds.
+/// How long sent bytes may stay unacknowledged by the other host's kernel. This distinguishes a
+/// dead host from a slow broker within seconds.
 #[cfg(target_os = "linux")]
 const UNACKNOWLEDGED_LIMIT: Duration = Duration::from_secs(3);
 
@@ -74,7 +74,7 @@ pub(crate) fn client(trust: &Trust, socket: Option<&Path>) -> Result<reqwest::Cl
         .connect_timeout(CONNECT_LIMIT)
         .pool_idle_timeout(Duration::from_secs(50))
         .user_agent(concat!("rmqtop/", env!("CARGO_PKG_VERSION")));
-    // Elsewhere a silent connection is only given up at the limit of the request.
+    // On other systems, only the request's time limit ends a silent connection.
     #[cfg(target_os = "linux")]
     {
         builder = builder.tcp_user_timeout(UNACKNOWLEDGED_LIMIT);
@@ -104,7 +104,10 @@ pub(crate) fn client(trust: &Trust, socket: Option<&Path>) -> Result<reqwest::Cl
         builder = builder.identity(identity);
     }
     builder.build().map_err(|error| {
-        let text = format!("the HTTP client could not be made: {}", innermost(&error));
+        let text = format!(
+            "the HTTP client could not be created: {}",
+            innermost(&error)
+        );
         HttpFault::new(FailureKind::Tls, text)
     })
 }
@@ -174,7 +177,7 @@ pub(crate) fn explain(error: &reqwest::Error, limit: Duration) -> (FailureKind, 
         // The only part of connecting that is left is the resolution of the name.
         return (FailureKind::Unreachable, innermost(error));
     }
-    let words = format!("the answer broke off: {}", innermost(error));
+    let words = format!("the response was cut off: {}", innermost(error));
     (FailureKind::Lost, words)
 }
 
@@ -196,12 +199,12 @@ pub(crate) fn classify_io(error: &io::Error) -> Option<(FailureKind, String)> {
     } else if kind == FailureKind::Timeout {
         "the host does not answer"
     } else {
-        "the answer broke off: the connection was closed"
+        "the response was cut off: the connection was closed"
     };
     Some((kind, words.to_owned()))
 }
 
-/// What a network error means, if it is a known one.
+/// Classifies a network error; `None` for an unknown one.
 pub(crate) fn io_kind(error: &io::Error) -> Option<FailureKind> {
     use io::ErrorKind as Io;
     let kinds = [

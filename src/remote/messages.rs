@@ -20,7 +20,7 @@ use lapin::options::{BasicGetOptions, BasicNackOptions};
 use lapin::types::ShortString;
 use lapin::uri::{AMQPAuthority, AMQPQueryString, AMQPScheme, AMQPUri, AMQPUserInfo};
 use lapin::{Channel, Connection, ConnectionProperties};
-use passing::Way;
+use passing::Transfer;
 use secrecy::ExposeSecret;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -41,7 +41,7 @@ pub(super) struct Login {
 }
 
 impl Login {
-    /// That of the management API, unless the configuration has another for AMQP.
+    /// The management API's login, unless the configuration has a separate one for AMQP.
     pub(super) fn of(cluster: &Cluster) -> Self {
         let own = cluster.amqp.clone();
         Self {
@@ -63,7 +63,7 @@ pub(super) struct Courier {
 
 /// Why it ended early.
 enum Ended {
-    /// The broker answered, and everything on its way is where it was.
+    /// The broker answered, and all messages in flight are back where they were.
     Refused(String),
     /// The connection broke: what was on its way may be in two places.
     Lost(String),
@@ -107,9 +107,9 @@ impl Courier {
                     looked.map(CommandOutcome::Looked)
                 }
                 MessageCall::Move(call) => {
-                    let mut way = Way::new(call, &at.user, printed);
+                    let mut way = Transfer::new(call, &at.user, printed);
                     let moved = timeout(limit, way.go(&connection, end)).await;
-                    way.tell();
+                    way.report();
                     on_their_way = way.in_both();
                     moved.unwrap_or_else(late).map(|()| ended(0, printed, ""))
                 }

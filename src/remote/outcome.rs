@@ -29,7 +29,7 @@ pub struct RemoteError {
     pub message: Shown,
 }
 
-/// A URL shows by itself how the host was reached; everything else is an SSH destination.
+/// A URL already shows how the host was reached; everything else is an SSH destination.
 fn by(destination: &Shown) -> &'static str {
     if destination.as_str().contains("://") {
         ""
@@ -71,8 +71,8 @@ pub enum Leftover {
     /// The host has no record of the command, though it would keep one: the command never started,
     /// unless it is still in transit.
     Nothing,
-    /// The host kept no result: it was begun and is over, or the host keeps nothing and it may still
-    /// be running.
+    /// The host kept no result: either the command started and has ended, or the host keeps no
+    /// results and it may still be running.
     Forgotten,
     /// The host did not answer: it may still be running.
     Unseen(RemoteError),
@@ -114,10 +114,10 @@ impl Response {
                     format!("the user {user} or the password is wrong")
                 }
             }
-            401 | 403 if user.is_empty() => "the user of the token may not do this".to_owned(),
-            401 | 403 => format!("the user {user} may not do this"),
+            401 | 403 if user.is_empty() => "the token's user is not allowed to do this".to_owned(),
+            401 | 403 => format!("the user {user} is not allowed to do this"),
             404 => "it does not exist there".to_owned(),
-            405 => "this node does not offer that".to_owned(),
+            405 => "this node does not support that".to_owned(),
             400..=499 => "the broker refuses it".to_owned(),
             _ => "the broker failed, but may have made the change".to_owned(),
         };

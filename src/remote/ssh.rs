@@ -153,7 +153,7 @@ impl Link {
         let target = self.target.clone();
         async move {
             task.await.unwrap_or_else(|_ended| {
-                Err(target.error(FailureKind::Lost, "the attempt to connect was ended"))
+                Err(target.error(FailureKind::Lost, "the connection attempt was cancelled"))
             })
         }
         .boxed()

@@ -41,7 +41,7 @@ impl fmt::Display for Endpoint {
 }
 
 impl Endpoint {
-    /// That of a URL; `None` if it names none.
+    /// The endpoint of a URL; `None` if it has none.
     pub(crate) fn of(url: &str) -> Option<Self> {
         let url = reqwest::Url::parse(url).ok()?;
         Some(Self {
@@ -77,7 +77,7 @@ pub trait Forward: Send + Sync {
 pub struct Way(Vec<Arc<dyn Observe>>);
 
 impl Way {
-    /// To the ports of `host`.
+    /// The route to the ports of `host`.
     pub(crate) fn to(
         host: &HostName,
         cluster: &Cluster,
@@ -87,7 +87,7 @@ impl Way {
         Self(link.cloned().into_iter().collect())
     }
 
-    /// To the VIPs. If no host that may hold them is reached directly, neither are they.
+    /// The route to the VIPs. They are reached directly only if a host that may hold them is.
     pub(crate) fn to_vips(cluster: &Cluster, links: &BTreeMap<HostName, Arc<dyn Observe>>) -> Self {
         if !cluster.has_vips_via_ssh() {
             return Self::default();
@@ -142,7 +142,7 @@ impl Way {
         }
     }
 
-    /// The same for a client that cannot speak TLS, where `to` wants it.
+    /// Like `once`, for a client without TLS where `to` requires it.
     pub(crate) async fn once_encrypted(
         &self,
         to: &Endpoint,
@@ -173,7 +173,7 @@ where
     S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
 {
     let local = |error| {
-        let text = format!("no port on this machine for a forwarded connection: {error}");
+        let text = format!("no free local port for a forwarded connection: {error}");
         HttpFault::new(FailureKind::Local, text)
     };
     let host = Ipv4Addr::LOCALHOST;
@@ -186,7 +186,7 @@ where
         if let Ok(Ok((mut near, _))) = accepted
             && let Ok(mut far) = far.await
         {
-            // Both ends notice by themselves that it is over.
+            // Both ends notice when the connection closes.
             let _over = copy_bidirectional(&mut near, &mut far).await;
         }
     });

@@ -8,8 +8,8 @@ pub(super) static ALARM_RELIEF: RunbookSpec = RunbookSpec {
     name: "alarm-relief",
     known_as: &["set_vm_memory_high_watermark", "set_disk_free_limit"],
     group: Group::Alarms,
-    words: "end a memory or disk alarm with another limit",
-    details: "Publishers continue at once. This buys time to find what filled the memory or the \
+    words: "clear a memory or disk alarm by changing the limit",
+    details: "Publishers resume at once. This buys time to find what filled the memory or the \
         disk; a restart of the node restores the old limit.",
     args: &[
         NODE,
@@ -107,7 +107,7 @@ fn is_safe(target: Target<'_>, limit: AlarmLimit) -> Answer {
     }
 }
 
-/// What clients notice, and the way back.
+/// The effect on clients, and how to undo the change.
 fn effects(target: Target<'_>, limit: AlarmLimit) -> Vec<String> {
     let node = target.node;
     let stats = target.model.node(node, target.now).stats;
@@ -120,7 +120,7 @@ fn effects(target: Target<'_>, limit: AlarmLimit) -> Vec<String> {
     });
     let back = before.map(|command| format!(", and so does `rabbitmqctl -n {node} {command}`"));
     vec![
-        "publishers continue on every node, unless another alarm is in force".to_owned(),
+        "publishers resume on every node, unless another alarm is active".to_owned(),
         format!(
             "a restart of {node} restores the old limit{}",
             back.unwrap_or_default()

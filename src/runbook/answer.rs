@@ -11,7 +11,7 @@ pub struct Answer {
     pub verdict: Verdict,
     /// The facts behind it, one per line; the first one can serve as a reason.
     pub evidence: Vec<String>,
-    /// What to do about it.
+    /// The suggested remedy.
     pub instead: Option<String>,
     /// Whether the answer may change later without anybody acting.
     pub may_pass: bool,
@@ -44,7 +44,7 @@ impl Answer {
             verdict,
             evidence: evidence.into().0,
             instead: None,
-            // What is unknown now may be known at the next look.
+            // What is unknown now may be known at the next check.
             may_pass: verdict == Verdict::CannotTell,
         }
     }
@@ -90,10 +90,12 @@ impl Answer {
         Self { may_pass, ..self }
     }
 
-    /// The gravest of several answers, with the evidence of all that are equally grave.
+    /// The most severe of several answers, with the evidence of all that are equally severe.
     pub(super) fn gravest(answers: impl IntoIterator<Item = Self>) -> Self {
         let mut all = answers.into_iter();
-        let first = all.next().unwrap_or_else(|| moot("nothing is asked about"));
+        let first = all
+            .next()
+            .unwrap_or_else(|| moot("there is nothing to check"));
         all.fold(first, |mut gravest, answer| {
             match gravity(answer.verdict).cmp(&gravity(gravest.verdict)) {
                 Ordering::Less => {}
@@ -145,7 +147,7 @@ pub(super) fn so(holds: bool, words: impl Into<Evidence>) -> Answer {
     if holds { yes(words) } else { no(words) }
 }
 
-/// It holds.
+/// The check holds.
 pub(super) fn yes(evidence: impl Into<Evidence>) -> Answer {
     Answer::new(Verdict::Passed, evidence)
 }

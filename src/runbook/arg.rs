@@ -27,7 +27,7 @@ pub struct Arg {
     pub takes: Takes,
     /// The placeholder for its value in a usage line.
     pub value: &'static str,
-    /// What to know about it.
+    /// Its help text.
     pub help: &'static str,
     /// Its label in a form, of at most 14 characters; empty: its name.
     pub label: &'static str,
@@ -60,24 +60,24 @@ pub(super) const NODE: Arg = Arg {
     key: "node",
     place: Place::Word,
     value: "NODE",
-    help: "the node that is acted on: rabbit@host, or its host's name",
+    help: "the node to act on: rabbit@host, or its host name",
     ..OPTION
 };
 
 /// Where the command line takes an argument.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Place {
-    /// By its position: `NODE`.
+    /// A positional argument: `NODE`.
     Word,
-    /// By its position, any number of times: `[NODE …]`.
+    /// A positional argument, any number of times: `[NODE …]`.
     Words,
-    /// By its position, at least once: `QUEUE …`.
+    /// A positional argument, at least once: `QUEUE …`.
     Several,
-    /// As a required option: `--on SURVIVOR`.
+    /// A required option: `--on SURVIVOR`.
     Needed,
-    /// As an option: `[--to MEMBER]`.
+    /// An option: `[--to MEMBER]`.
     Option,
-    /// As an option with several values: `[--only NODE …]`.
+    /// An option with several values: `[--only NODE …]`.
     Options,
 }
 
@@ -86,13 +86,13 @@ pub enum Place {
 pub enum Takes {
     /// The name of a node, or of its host.
     Node,
-    /// A text in which this function finds no fault.
+    /// Text that this function validates.
     Text(fn(&str) -> Result<(), String>),
     /// A regular expression over names.
     Pattern,
     /// A whole number, from the first of these to the second.
     Number(i64, i64),
-    /// One of these words, each with what to know about it.
+    /// One of these words, each with its help text.
     OneOf(&'static [(&'static str, &'static str)]),
     /// No value: the option is given or not. A description of each case.
     Flag {
@@ -111,7 +111,7 @@ impl Arg {
         self.place == Place::Word && matches!(self.takes, Takes::Node)
     }
 
-    /// What a form calls it.
+    /// Its label in a form.
     pub fn label(&self) -> &'static str {
         if self.label.is_empty() {
             self.key
@@ -120,7 +120,7 @@ impl Arg {
         }
     }
 
-    /// What to know about it, as a sentence. A word that is typed keeps its case.
+    /// Its help text as a sentence. A word that the operator types keeps its case.
     pub fn about(&self) -> String {
         let end = |c: char| !c.is_alphanumeric();
         let words: &[_] = match self.takes {
@@ -229,7 +229,7 @@ impl Arg {
 }
 
 impl Takes {
-    /// What is wrong with `text`.
+    /// Validates `text`.
     ///
     /// # Errors
     ///
@@ -250,10 +250,10 @@ impl Takes {
 
 /// Why a runbook cannot act on everything that is marked.
 pub(super) fn one_at_a_time(thing: &str, marked: usize) -> String {
-    format!("it is for one {thing} at a time, and {marked} are marked")
+    format!("it works on one {thing} at a time, but {marked} are marked")
 }
 
-/// What is wrong with a text, in words.
+/// The parse error as text, if there is one.
 pub(super) fn fault<T, E: ToString>(read: Result<T, E>) -> Result<(), String> {
     read.map(drop).map_err(|error| error.to_string())
 }
@@ -271,7 +271,7 @@ pub(super) fn number(text: &str) -> Result<i64, String> {
     number.map_err(|_error| format!("`{}` is not a whole number", text.escape_debug()))
 }
 
-/// As in a usage line.
+/// Formats it for a usage line.
 impl fmt::Display for Arg {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { key, value, .. } = self;
@@ -291,10 +291,10 @@ impl fmt::Display for Arg {
     }
 }
 
-/// What is known when a form is opened.
+/// The context in which a form opens.
 #[derive(Debug, Clone)]
 pub struct Asking<'a> {
-    /// What is known of the cluster.
+    /// The known state of the cluster.
     pub model: &'a Model,
     /// The node acted on, where one is selected.
     pub node: Option<&'a NodeName>,
@@ -389,9 +389,9 @@ pub struct Choice {
     pub value: String,
     /// Another argument that it answers too, with the answer.
     pub also: Option<(&'static str, String)>,
-    /// What is shown.
+    /// The text to show.
     pub words: String,
-    /// What is known about it.
+    /// A note about this choice.
     pub note: String,
     /// Whether it was marked before the form was opened.
     pub is_marked: bool,
@@ -409,7 +409,7 @@ impl Choice {
         }
     }
 
-    /// With what is known about it.
+    /// Adds a note.
     #[must_use]
     pub fn noted(mut self, note: &str) -> Self {
         note.clone_into(&mut self.note);
@@ -424,7 +424,7 @@ impl Choice {
     }
 }
 
-/// What is wrong with an answer.
+/// An invalid answer, with the reason.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Fault {
     /// Which argument; `None`: the answers as a whole.

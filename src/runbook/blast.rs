@@ -24,9 +24,8 @@ pub(super) fn of_kill(target: Target<'_>, until: &str) -> Vec<String> {
         return Vec::new();
     }
     let node = target.node;
-    let killed = format!(
-        "{node} is killed if it does not end by itself: what it has not written to its disk is lost"
-    );
+    let killed =
+        format!("{node} is killed if it does not exit: data not yet written to disk is lost");
     let without = without(target, until);
     std::iter::once(killed).chain(without).collect()
 }
@@ -38,13 +37,14 @@ fn without(target: Target<'_>, until: &str) -> Vec<String> {
     if let Some((queues, names)) = queues(&impact.deleted) {
         let messages = messages(impact.deleted_messages, target);
         sentences.push(format!(
-            "{queues} will be deleted, being exclusive or not durable: {names}; {messages} lost"
+            "{queues} will be deleted (exclusive or non-durable): {names}; {messages} lost"
         ));
     }
     if let Some((queues, names)) = queues(&impact.unavailable) {
         let messages = messages(impact.unavailable_messages, target);
         sentences.push(format!(
-            "{queues} with the only usable copy here will be unavailable until {until}: {names}; {messages} in them, of which those that are not persistent are lost"
+            "{queues} with the only usable copy here will be unavailable until {until}: {names}; \
+             {messages} in them; the non-persistent ones are lost"
         ));
     }
     sentences.extend(moved(&impact));
@@ -65,7 +65,7 @@ pub(super) fn of_whole_stop(model: &Model, now: Moment) -> Vec<String> {
         |count: Option<u64>| count.map_or_else(|| "not known".to_owned(), |n| n.to_string());
     let mut sentences = vec![format!(
         "the whole cluster is down until start-cluster; queues: {}, messages in them: {}; classic \
-        queues lose those that are not persistent",
+        queues lose their non-persistent messages",
         known(model.queue_count(now)),
         known(model.figures(now).messages)
     )];
@@ -75,7 +75,7 @@ pub(super) fn of_whole_stop(model: &Model, now: Moment) -> Vec<String> {
         .filter(|row| row.durable == Some(false) || row.exclusive == Some(true));
     let gone: Vec<_> = gone.map(|row| row.name.clone()).collect();
     sentences.extend(queues(&gone).map(|(queues, names)| {
-        format!("{queues} will be deleted, being exclusive or not durable: {names}")
+        format!("{queues} will be deleted (exclusive or non-durable): {names}")
     }));
     sentences.extend(bound(gap));
     let connections = known(model.connection_count(now));
@@ -88,8 +88,8 @@ pub(super) fn of_whole_stop(model: &Model, now: Moment) -> Vec<String> {
         let address = vip.address;
         sentences.extend(vip.holders.iter().map(|holder| {
             format!(
-                "{address} stays on {holder}, unless a check of keepalived fails, and leads to \
-                no broker"
+                "{address} stays on {holder}, unless a keepalived check fails, but has no broker \
+                behind it"
             )
         }));
     }
@@ -122,8 +122,8 @@ pub(super) fn of_wipe(target: Target<'_>, aside: Option<&str>) -> Vec<String> {
         || format!("{node} starts blank: it has no data to move aside"),
         |aside| {
             format!(
-                "{node} starts blank: its queues, messages, users, virtual hosts and \
-            policies are in {aside} and nowhere else; only you can remove that"
+                "{node} starts blank: its queues, messages, users, virtual hosts and policies \
+            remain only in {aside}, until you delete it"
             )
         },
     );
@@ -137,7 +137,9 @@ pub(super) fn of_wipe(target: Target<'_>, aside: Option<&str>) -> Vec<String> {
 
 /// What a node that joins does not get automatically.
 pub(super) fn without_replicas(node: &NodeName) -> String {
-    format!("quorum queues get no replica on {node} by themselves: `quorum-grow {node}` adds them")
+    format!(
+        "quorum queues do not add replicas on {node} automatically: `quorum-grow {node}` adds them"
+    )
 }
 
 /// The effect of removing a member for good, with its data.
@@ -175,7 +177,7 @@ fn closes(target: Target<'_>) -> Vec<String> {
 fn moved(impact: &StopImpact) -> Vec<String> {
     let leaders = (impact.leaders > 0).then(|| {
         let queues = count(impact.leaders, "replicated queue");
-        format!("{queues} led here will elect another leader")
+        format!("{queues} with the leader here will elect a new one")
     });
     let connections = match impact.connections {
         Some(0) => None,
@@ -199,7 +201,8 @@ pub(super) fn on_the_servers(target: Target<'_>, until: &str) -> Vec<String> {
             let name = &server.name;
             if server.status == ServerStatus::NoCheck {
                 format!(
-                    "HAProxy on {on} does not check {name}: clients that it sends there meanwhile are refused"
+                    "HAProxy on {on} does not check {name}: clients sent there meanwhile are \
+                     refused"
                 )
             } else {
                 format!("HAProxy on {on} takes {name} out until {until}")
@@ -220,7 +223,10 @@ fn on_the_vip(target: Target<'_>) -> Vec<String> {
     held.retain(|vip| vip.is_held_on(host, &target.model.inventory));
     let words = held.iter().map(|vip| {
         let address = vip.address;
-        format!("{host} holds {address}: clients that go to its broker directly, past HAProxy, are refused")
+        format!(
+            "{host} holds {address}: clients that bypass HAProxy and connect to its broker are \
+            refused"
+        )
     });
     words.collect()
 }

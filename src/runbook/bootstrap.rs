@@ -19,7 +19,7 @@ pub(super) static BOOTSTRAP: RunbookSpec = RunbookSpec {
     name: "bootstrap",
     known_as: &["new cluster"],
     group: Group::Cluster,
-    words: "make the configured cluster from new hosts",
+    words: "build the configured cluster on new hosts",
     details: "Names, plugins, user, cookie, members, load balancers and VIP. What already exists \
         is kept: to add a host, add it to the configuration and run this again. With --install, apt, \
         dnf or yum installs what a host lacks (dnf and yum were tested only in a simulation).",
@@ -35,7 +35,7 @@ pub(super) static BOOTSTRAP: RunbookSpec = RunbookSpec {
         ..OPTION
     }],
     tier: |_| Tier::Disrupt,
-    takes_down: Down::InHand,
+    takes_down: Down::Current,
     asks: &[
         Ask::Of(SourceKind::Contents),
         Ask::Of(SourceKind::NodeFiles),

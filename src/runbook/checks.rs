@@ -16,23 +16,23 @@ use crate::invocation::api::{ADMINISTRATORS, POLICYMAKERS};
 /// A question that is asked before a plan is offered.
 #[derive(Debug, Clone, Copy)]
 pub struct Check {
-    /// `P1` to `P19` are those of the operations reference.
+    /// `P1` to `P19` match the ids in the operations reference.
     pub id: &'static str,
-    /// What is checked, as a statement.
+    /// The condition, worded as a statement.
     pub title: &'static str,
-    /// What happens if it does not hold, or is not known.
+    /// The consequence if the check fails or cannot be made.
     pub severity: Severity,
     judge: fn(Target<'_>) -> Answer,
 }
 
 impl Check {
-    /// The same, but it only warns.
+    /// A copy of this check that only warns.
     pub(super) fn advising(self) -> Self {
         let severity = Severity::Warns;
         Self { severity, ..self }
     }
 
-    /// What a plan says of the check once it is made.
+    /// The check's entry in a plan, with its verdict and evidence.
     pub fn came_to(&self, verdict: Verdict, evidence: Vec<String>) -> Preflight {
         Preflight {
             id: self.id.to_owned(),
@@ -69,19 +69,20 @@ macro_rules! checks {
 
 checks! {
     /// No observation behind the plan is old or missing.
-    FRESH "P1" Forbids "the observations behind the plan are current" => fresh::around;
+    FRESH "P1" Forbids "the plan is based on current data" => fresh::around;
     CAPABILITY "P2" Forbids "version and metadata store are known" => cluster::capability;
     PARTITION "P3" Forbids "no member reports a partition" => cluster::partition;
     ALARMS "P4" Forbids "no memory or disk alarm on any member"
         => |target| cluster::no_alarms(target.model, target.now);
-    /// As reported by the member that would stop.
+    /// Based on the report of the member that would stop.
     QUORUM "P5" Forbids "no queue, stream or store loses its quorum"
         => |target| cluster::not_critical(target.model, target.node, target.now);
-    /// By the number of members.
+    /// Based on the number of members.
     MAJORITY "P6" Forbids "a majority of members keeps running" => cluster::majority;
     /// The blast radius names what only this member holds, and the tier asks twice.
     LOSSES "P7" Forbids "no queue has its only copy on the member" => leaving::losses;
-    MIRRORS "P8" Warns "mirrors of the queues led here are synchronised" => queues::mirrors_behind;
+    MIRRORS "P8" Warns "queues with their leader on this node have synchronised mirrors"
+        => queues::mirrors_behind;
     CONNECTIONS "P9" Warns "connections on the member" => balancers::connections;
     VIP "P10" Warns "the member's host does not hold the VIP" => balancers::vip;
     BALANCERS "P11" Forbids "every load balancer has another server for clients"
@@ -90,19 +91,19 @@ checks! {
             balancers::others(model, node, &on, now)
         };
     /// Users, virtual hosts and policies survive elsewhere.
-    BACKUP "P12" Forbids "the definitions are kept by another member, and copied"
+    BACKUP "P12" Forbids "another member keeps the definitions, and a backup is saved"
         => leaving::backup;
     /// Two nodes only talk to each other with the same cookie. If the files cannot be read, P16
     /// still tests it.
     COOKIE "P13" Forbids "both hosts have the same Erlang cookie"
         => |target| joining::between(target, joining::cookie);
-    NAMES "P14" Forbids "both hosts find each other by name"
+    NAMES "P14" Forbids "the two hosts resolve each other's names"
         => |target| joining::between(target, joining::names);
     VERSIONS "P15" Forbids "both run the same RabbitMQ series" => joining::versions;
-    PORTS "P84" Forbids "both hosts reach each other's ports"
+    PORTS "P84" Forbids "the two hosts can reach each other's ports"
         => |target| joining::between(target, joining::ports);
     /// Tests cookie, names and ports.
-    HANDSHAKE "P16" Forbids "its host reaches the member: name, ports and cookie are right"
+    HANDSHAKE "P16" Forbids "the node's host can reach the member: name, ports and cookie are right"
         => |target| joining::between(target, joining::handshake);
     /// The first one has to start, too.
     COMPANY "P17" Warns "another member is running" => cluster::company;
@@ -110,94 +111,96 @@ checks! {
     /// Tested on the hosts, because no observation shows it.
     RIGHTS "P20" Forbids "sudo allows every command without a password" => by_runbook;
     /// Tested too: a socket that gives statistics may still refuse commands.
-    SOCKETS "P21" Warns "HAProxy takes commands over its socket" => by_runbook;
-    HOLDINGS "P22" Forbids "the node that joins holds less than the cluster" => joining::holdings;
-    COPIES "P23" Forbids "the definitions of both are copied"
+    SOCKETS "P21" Warns "HAProxy accepts commands on its socket" => by_runbook;
+    HOLDINGS "P22" Forbids "the joining node holds less data than the cluster" => joining::holdings;
+    COPIES "P23" Forbids "the definitions of the node and the cluster are backed up"
         => |target| joining::between(target, joining::copies);
     /// Whether an empty disk removes what keeps the node from booting.
-    CURABLE "P24" Forbids "it would boot with an empty disk" => joining::curable;
-    COOKIE_CAN_MOVE "P25" Forbids "the cookie can be encrypted on its way to the host"
+    CURABLE "P24" Forbids "an empty data directory would let the node boot" => joining::curable;
+    COOKIE_CAN_MOVE "P25" Forbids "the cookie can be sent to the host encrypted"
         => disk::cookie_can_move;
     /// No cluster depends on its data any more.
-    STRANGER "P26" Forbids "it is not a member of another cluster" => leaving::stranger;
+    STRANGER "P26" Forbids "the node is not a member of another cluster" => leaving::stranger;
     /// Only data of this node is moved.
-    DATA "P27" Forbids "its data is a plain directory of its own" => disk::data_movable;
+    DATA "P27" Forbids "the node's data is in a plain directory of its own" => disk::data_movable;
     /// A member whose data is not in its place starts blank, alone, under the name of a member.
-    DATA_THERE "P28" Forbids "its data is in its data directory" => disk::data_there;
-    /// A member that is forgotten while it is alive returns as a stranger.
-    DEATH "P29" Forbids "a member that is not running is really down" => leaving::death;
+    DATA_THERE "P28" Forbids "the node's data is in its data directory" => disk::data_there;
+    /// A member that is forgotten while it is alive comes back as a non-member.
+    DEATH "P29" Forbids "a member reported as not running is really down" => leaving::death;
     DISC "P30" Forbids "another disc member remains" => leaving::disc;
-    REPLICAS "P31" Forbids "every quorum queue keeps a majority of its other replicas, every stream one"
+    REPLICAS "P31" Forbids "every quorum queue keeps a majority, and every stream a replica"
         => leaving::replicas;
     /// Replicas whose data would be wiped while their group still counts on them.
-    UNREPLICATED "P32" Forbids "no replica of a quorum queue or stream is on the member"
+    UNREPLICATED "P32" Forbids "the member has no quorum queue or stream replicas"
         => leaving::unreplicated;
-    /// With one member away already, another would be one too many.
-    WHOLE "P33" Forbids "the cluster is whole: every member runs, and none is in maintenance mode"
+    /// If one member is already down, a second must not stop.
+    WHOLE "P33" Forbids "every member is running, and none is in maintenance mode"
         => cluster::whole;
-    TOLD "P34" Warns "the load balancers can be drained before a member stops" => balancers::told;
+    DRAINABLE "P34" Warns "the load balancers can be drained before a member stops"
+        => balancers::drainable;
     LISTED "P35" Warns "all queues could be listed" => queues::listed;
-    /// A mirror that was away is empty, and by default stays so until it is told to synchronise.
-    MIRRORS_FOLLOW "P36" Forbids "mirrors synchronise by themselves after a restart"
+    /// A restarted mirror is empty, and by default stays empty until somebody synchronises it.
+    MIRRORS_FOLLOW "P36" Forbids "mirrors synchronise automatically after a restart"
         => queues::mirrors_follow;
     MAY_CHANGE_POLICIES "P37" Forbids "the user may change policies"
         => |target| rule::rights(target, POLICYMAKERS);
     MAY_SYNCHRONISE "P38" Forbids "the user may synchronise mirrors"
         => |target| rule::rights(target, ADMINISTRATORS);
     POLICY_RELEASE "P39" Forbids "this release accepts the policy" => by_runbook;
-    POLICY_PATTERN "P40" Forbids "its pattern matches what it should" => by_runbook;
+    POLICY_PATTERN "P40" Forbids "the policy's pattern is valid and has no common mistakes"
+        => by_runbook;
     POLICY_CONFLICTS "P41" Forbids "no other policy of the same priority matches the same queues"
         => by_runbook;
-    POLICY_MIRRORS "P42" Warns "its mirrors suit the cluster" => by_runbook;
+    POLICY_MIRRORS "P42" Warns "the policy's mirror settings suit the cluster" => by_runbook;
     STARTABLE "P43" Warns "every member can be started" => by_runbook;
-    LAST_STOPPED "P44" Forbids "it is known which member stopped last" => by_runbook;
-    SAME_STOP "P45" Warns "the journal of this machine records the same stop" => by_runbook;
-    STARTS_FIRST "P46" Forbids "it is known which member must start first" => by_runbook;
+    LAST_STOPPED "P44" Forbids "rmqtop knows which member stopped last" => by_runbook;
+    SAME_STOP "P45" Warns "the local journal and the disks agree on the last stop" => by_runbook;
+    STARTS_FIRST "P46" Forbids "rmqtop knows which member must start first" => by_runbook;
     DISC_STOPPED_LAST "P47" Warns "a disc member stopped last" => by_runbook;
     LAST_CAN_START "P48" Forbids "the member that stops last can start the cluster" => by_runbook;
-    OUT_OF_REACH "P49" Forbids "a member out of reach is not running" => by_runbook;
-    ALL_DOWN "P50" Forbids "no Erlang VM of any member is up" => by_runbook;
-    LOST_FOR_GOOD "P51" Warns "the lost member is lost for good" => by_runbook;
+    OUT_OF_REACH "P49" Forbids "no unreachable member is running" => by_runbook;
+    ALL_DOWN "P50" Forbids "no member's Erlang VM is up" => by_runbook;
+    LOST_FOR_GOOD "P51" Warns "the lost member will not come back" => by_runbook;
     SURVIVORS "P52" Forbids "a majority of members survives" => by_runbook;
-    NO_MAJORITY "P53" Warns "no majority of members will ever run again" => by_runbook;
+    NO_MAJORITY "P53" Warns "the cluster has lost its majority for good" => by_runbook;
     QUEUE_THERE "P54" Forbids "the queue exists" => by_runbook;
     QUEUE_FREE "P55" Forbids "the queue is not exclusive to a connection" => by_runbook;
     QUEUE_SERVED "P56" Warns "the queue can be used" => by_runbook;
-    QUEUE_PURGEABLE "P57" Forbids "messages can be taken out of a queue of its type" => by_runbook;
+    QUEUE_PURGEABLE "P57" Forbids "this queue type allows removing messages" => by_runbook;
     QUEUE_EMPTY "P58" Forbids "the queue has no messages" => by_runbook;
     QUEUE_UNUSED "P59" Forbids "the queue has no consumers" => by_runbook;
-    QUEUE_TARGET "P60" Forbids "the other queue exists, and is not exclusive" => by_runbook;
+    QUEUE_TARGET "P60" Forbids "the target queue exists and is not exclusive" => by_runbook;
     /// A full queue drops its oldest messages, or refuses new ones.
-    QUEUE_ROOM "P61" Forbids "the other queue has room for them" => by_runbook;
+    QUEUE_ROOM "P61" Forbids "the target queue has room for the messages" => by_runbook;
     CONNECTION_THERE "P62" Forbids "the connections are open" => by_runbook;
     /// HAProxy and keepalived check their files themselves.
     CONFIG_FITS "P63" Forbids "the program accepts its configuration" => by_runbook;
-    /// What serves meanwhile.
-    FRONT_SPARE "P64" Forbids "clients are still served meanwhile" => by_runbook;
+    /// Another load balancer serves in the meantime.
+    FRONT_SPARE "P64" Forbids "clients are still served during the change" => by_runbook;
     FRONT_SERVES "P69" Forbids "HAProxy works on the host that takes the VIP" => by_runbook;
     VIP_READY "P70" Forbids "another host can take the VIP" => by_runbook;
-    SERVERS_TOLD "P65" Forbids "every running load balancer takes commands" => by_runbook;
+    SERVERS_SETTABLE "P65" Forbids "every running load balancer accepts commands" => by_runbook;
     NO_STRANGER "P66" Forbids "the server is a member of this cluster" => by_runbook;
-    TAKEN_OVER "P81" Warns "by the rules of VRRP another host takes the VIP" => by_runbook;
+    TAKEN_OVER "P81" Warns "the VRRP settings let another host take the VIP" => by_runbook;
     /// Tested, because no observation shows it.
-    CLIENTS_ARRIVE "P82" Forbids "clients reach a broker through the VIP from here" => by_runbook;
-    /// Else the host comes back without it.
-    STARTS_AGAIN "P83" Forbids "whatever runs on a host starts again after a reboot" => by_runbook;
-    FILE_PLACE "P72" Forbids "every file has a place for what rmqtop writes" => by_runbook;
-    FILE_SO "P73" Warns "every file already says what it should" => by_runbook;
-    INSTALLED "P79" Forbids "every program is installed, and the brokers are of one series"
+    CLIENTS_ARRIVE "P82" Forbids "this machine can reach a broker through the VIP" => by_runbook;
+    /// Otherwise the host comes back without them.
+    STARTS_AGAIN "P83" Forbids "the host's services start again after a reboot" => by_runbook;
+    FILE_PLACE "P72" Forbids "rmqtop can add its section to every file" => by_runbook;
+    FILE_SO "P73" Warns "every file is already up to date" => by_runbook;
+    INSTALLED "P79" Forbids "every program is installed, and the brokers run the same series"
         => by_runbook;
-    BLANK "P80" Forbids "a node that joins holds nothing" => by_runbook;
-    /// Else both would take the VIP.
-    VRRP_AGREED "P78" Forbids "the hosts of the VIP get each other's VRRP adverts" => by_runbook;
-    CLIENTS_COUNTED "P71" Forbids "every member says how many clients it has" => by_runbook;
+    BLANK "P80" Forbids "every joining node is blank" => by_runbook;
+    /// Otherwise both would take the VIP.
+    VRRP_AGREED "P78" Forbids "the VIP hosts receive each other's VRRP adverts" => by_runbook;
+    CLIENTS_COUNTED "P71" Forbids "every member reports its connection count" => by_runbook;
     ALARM_THERE "P67" Forbids "the node has this alarm" => by_runbook;
     UPGRADE_WAY "P75" Warns "there is a supported upgrade path to that release" => by_runbook;
     FLAGS_ENABLED "P76" Warns "every stable feature flag is enabled" => by_runbook;
-    KEPT_BY_UPGRADE "P77" Warns "the newer release still has what is in use" => by_runbook;
-    SIDES_MEET "P74" Forbids "the sides of the partition reach each other again" => by_runbook;
-    CLOCKS "P85" Warns "the clocks of the hosts agree" => by_runbook;
-    LIMIT_SAFE "P68" Forbids "the new limit ends the alarm and leaves a reserve" => by_runbook;
+    KEPT_BY_UPGRADE "P77" Warns "the newer release supports every feature in use" => by_runbook;
+    SIDES_MEET "P74" Forbids "the sides of the partition can reach each other again" => by_runbook;
+    CLOCKS "P85" Warns "the hosts' clocks agree" => by_runbook;
+    LIMIT_SAFE "P68" Forbids "the new limit clears the alarm and leaves a reserve" => by_runbook;
 }
 
 /// P1 if every member is changed.

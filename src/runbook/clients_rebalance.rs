@@ -2,7 +2,7 @@
 //! hardly any. Some connections to the other members are closed, a few at a time, while the load
 //! balancers prefer the members that have few.
 
-use super::lb_server::{ServerCommand, known, told};
+use super::lb_server::{ServerCommand, commands_for, known};
 use super::prelude::*;
 use crate::invocation::haproxy::ServerState;
 use crate::model::totals::Shares;
@@ -12,8 +12,8 @@ pub(super) static REBALANCE: RunbookSpec = RunbookSpec {
     known_as: &["close_all_connections"],
     group: Group::Front,
     words: "spread clients over the members again",
-    details: "Connections of crowded members are closed, a few at a time, and HAProxy sends their \
-        clients to the others. It stops early if those clients do not reconnect.",
+    details: "Closes connections on the busiest members, a few at a time, so that HAProxy sends \
+        those clients to the others. It stops early if those clients do not reconnect.",
     args: &[Arg {
         key: "at-once",
         takes: Takes::Number(1, 1000),
@@ -43,7 +43,7 @@ pub(super) fn plan(asked: Asked<'_>, at_once: u64) -> Result<Plan, Refusal> {
     checks.found(&CLIENTS_COUNTED, counted(model, now));
     checks.verdict()?;
     let Some(shares) = model.shares(now) else {
-        return Err(checks.refused("how many clients each member has is not known"));
+        return Err(checks.refused("the members' connection counts are not known"));
     };
     let crowded = shares.crowded();
     if crowded.is_empty() {
@@ -54,10 +54,10 @@ pub(super) fn plan(asked: Asked<'_>, at_once: u64) -> Result<Plan, Refusal> {
     }
     let preferred = preferred(asked, &shares.lonely());
     let closing = closing(asked, &shares, at_once)?;
-    let up = preferred.iter().map(|told| told.step(Vec::new()));
-    let even = preferred.iter().filter_map(|told| told.undo("even"));
+    let up = preferred.iter().map(|command| command.step(Vec::new()));
+    let even = preferred.iter().filter_map(|command| command.undo("even"));
     let back = preferred.iter().enumerate();
-    let back = back.filter_map(|(place, told)| Some(told.undo("back")?.taking_back(place)));
+    let back = back.filter_map(|(place, command)| Some(command.undo("back")?.taking_back(place)));
     let steps = up.chain(closing).chain(even).chain(back).collect();
     checks.plan(asked, effects(&shares, at_once, &preferred), steps)
 }
@@ -66,7 +66,7 @@ pub(super) fn plan(asked: Asked<'_>, at_once: u64) -> Result<Plan, Refusal> {
 pub(super) fn counted(model: &Model, now: Moment) -> Answer {
     match model.shares(now) {
         Some(shares) => yes(shares.words()),
-        None => unknown("a member does not say how many clients it has"),
+        None => unknown("a member does not report its connection count"),
     }
 }
 
@@ -82,7 +82,7 @@ fn preferred<'a>(asked: Asked<'a>, lonely: &[&NodeName]) -> Vec<ServerCommand<'a
             let weight = server.server.weight.filter(|weight| *weight > 0)?;
             let weight = u16::try_from((weight * PREFERRED).min(256)).ok()?;
             let to = ServerState::Weight(weight);
-            is_lonely(node).then(|| told(asked, balancer, &[server], to).ok())?
+            is_lonely(node).then(|| commands_for(asked, balancer, &[server], to).ok())?
         })
         .flatten()
         .collect::<Vec<_>>()
@@ -129,13 +129,13 @@ fn effects(shares: &Shares, at_once: u64, preferred: &[ServerCommand<'_>]) -> Ve
     let most = at_once.saturating_mul(MOST as u64);
     let lonely = and(shares.lonely());
     let closes = format!(
-        "{} of {} are closed, at most {at_once} at a time; their clients connect again, and what they \
-         had not acknowledged is delivered again",
+        "{} of {} are closed, at most {at_once} at a time; their clients reconnect, and \
+         unacknowledged messages are redelivered",
         surplus.min(most),
         count(shares.total(), "connection")
     );
     let lands = if preferred.is_empty() {
-        "no load balancer takes commands: some clients will return to the same member".to_owned()
+        "no load balancer accepts commands: some clients will return to the same member".to_owned()
     } else {
         format!("meanwhile HAProxy prefers {lonely}")
     };

@@ -1,5 +1,5 @@
-//! Owns `connection-close`: brokers close connections of clients, which then connect anew: to a load
-//! balancer after an outage, with new rights, or not at all.
+//! Owns `connection-close`: brokers close client connections. The clients then reconnect (to a load
+//! balancer after an outage, or with new rights) or stay away.
 
 use super::arg::Answers;
 use super::policy;
@@ -12,8 +12,8 @@ pub(super) static CLOSE: RunbookSpec = RunbookSpec {
     name: "connection-close",
     known_as: &["close_connection", "close_all_connections"],
     group: Group::Clients,
-    words: "close connections of clients, which may connect again",
-    details: "Name connections, or a user whose connections are all closed.",
+    words: "close client connections; clients may reconnect",
+    details: "Name the connections, or name a user to close all of that user's connections.",
     args: &[
         Arg {
             key: "connections",
@@ -194,12 +194,12 @@ fn effects(rows: &[&ConnectionRow]) -> Vec<String> {
     applications.dedup();
     vec![
         format!(
-            "{} of {} will be closed; most clients connect again within seconds, perhaps to another \
+            "{} of {} will be closed; most clients reconnect within seconds, perhaps to another \
              node",
             count(rows.len(), "connection"),
             some(applications)
         ),
-        "what they had not acknowledged is delivered again; exclusive queues of theirs are deleted"
+        "their unacknowledged messages are redelivered, and their exclusive queues are deleted"
             .to_owned(),
     ]
 }

@@ -10,8 +10,8 @@ pub(super) static COOKIE_ALIGN: RunbookSpec = RunbookSpec {
     name: "cookie-align",
     known_as: &[".erlang.cookie"],
     words: "give stopped nodes the Erlang cookie of the members",
-    details: "The cookie is encrypted on its way and never shown. A member that cannot boot with \
-        its own is stopped before and started after.",
+    details: "The cookie is sent encrypted and never shown. A member that cannot boot with its \
+        current cookie is stopped first and started again afterwards.",
     args: &[Arg {
         key: "nodes",
         place: Place::Words,
@@ -21,11 +21,11 @@ pub(super) static COOKIE_ALIGN: RunbookSpec = RunbookSpec {
         ..OPTION
     }],
     tier: |_| Tier::Change,
-    takes_down: Down::InHand,
+    takes_down: Down::Current,
     asks: &[Ask::Of(SourceKind::NodeStatus), Ask::Of(SourceKind::Cookie)],
     outside: Some(Outside {
         programs: &[Program::Broker],
-        why: "which gets its Erlang cookie from whoever made it",
+        why: "which gets its Erlang cookie from whatever created it",
         instead: "give all containers the same cookie where they are defined, and recreate them",
     }),
     ..USUAL
@@ -82,7 +82,7 @@ fn source<'a>(asked: Asked<'a>, nodes: &[NodeName]) -> Result<&'a NodeName, Refu
         if !nodes.contains(via) {
             return Ok(via);
         }
-        let reason = format!("{via} runs in the cluster whose cookie the others get");
+        let reason = format!("{via} is a running member; the others get its cookie");
         return checks.refuse(reason, format!("leave {via} out"));
     }
     let mut declared = model.inventory.nodes();
@@ -90,8 +90,8 @@ fn source<'a>(asked: Asked<'a>, nodes: &[NodeName]) -> Result<&'a NodeName, Refu
     match usable {
         Some((_, node)) => Ok(node),
         None => checks.refuse(
-            "there is no node left whose cookie the others could get",
-            "name only the nodes that are to be changed",
+            "no node is left to copy the cookie from",
+            "name only the nodes to change",
         ),
     }
 }
@@ -149,7 +149,7 @@ fn sentence(target: Target<'_>) -> Option<String> {
 
 fn take(target: Target<'_>) -> Step {
     let (host, from, service) = (target.host(), target.through_host(), target.service());
-    let title = format!("give {host} the Erlang cookie of {from}; the old one stays beside it");
+    let title = format!("give {host} the Erlang cookie of {from}; the old one is kept");
     let verb = CookieVerb::Take {
         from,
         service,

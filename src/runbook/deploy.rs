@@ -31,7 +31,7 @@ pub(super) const UNDO: Arg = Arg {
     }),
     value: "RUN",
     label: "undo",
-    help: "puts back the files that this run replaced",
+    help: "restores the files that this run replaced",
     ask: Some(|_| Prompt::Settled),
     ..OPTION
 };
@@ -43,14 +43,14 @@ const LOADED: Duration = Duration::from_secs(30);
 /// How a runbook treats existing configuration that rmqtop did not write.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Theirs {
-    /// It refuses, and says how to adopt it.
+    /// The run is refused, with a hint on how to adopt the section.
     Forbids,
     /// It is left as it is.
     Stays,
 }
 
-/// A file in which something changes, or that its program has not read yet.
-pub(super) struct Wanted<'a> {
+/// A file that needs an edit, or that its program has not reloaded yet.
+pub(super) struct FileChange<'a> {
     pub(super) host: &'a HostEntry,
     pub(super) program: Front,
     pub(super) file: &'a Content,
@@ -64,7 +64,7 @@ pub(super) struct Wanted<'a> {
 /// The files of a plan, with what changes in them.
 #[derive(Default)]
 pub(super) struct Files<'a> {
-    pub(super) wanted: Vec<Wanted<'a>>,
+    pub(super) wanted: Vec<FileChange<'a>>,
     pub(super) evidence: Vec<String>,
     /// Whether these programs serve nobody yet: then the run starts all of them before it waits for
     /// any.
@@ -73,7 +73,7 @@ pub(super) struct Files<'a> {
 
 impl<'a> Files<'a> {
     /// Adds one, unless it is as it should be.
-    pub(super) fn add(&mut self, it: Wanted<'a>) {
+    pub(super) fn add(&mut self, it: FileChange<'a>) {
         let (path, on, program) = (&it.file.path, &it.host.name, it.program);
         match &it.edit {
             Some(edit) => {
@@ -90,7 +90,7 @@ impl<'a> Files<'a> {
         }
     }
 
-    /// Notes that a file has what somebody else wrote.
+    /// Notes that a file has a section that somebody else wrote.
     pub(super) fn leave(&mut self, on: &HostEntry, why: &impl fmt::Display) {
         self.evidence
             .push(format!("on {} {why}, and stays as it is", on.name));
@@ -98,7 +98,7 @@ impl<'a> Files<'a> {
 
     /// Whether anything changes.
     pub(super) fn note(&self, checks: &mut Checks<'_>) {
-        checks.found(&FILE_PLACE, yes("each file has one"));
+        checks.found(&FILE_PLACE, yes("no file prevents it"));
         let evidence = self.evidence.clone();
         let answer = if self.wanted.is_empty() {
             yes(evidence)
@@ -329,7 +329,7 @@ pub(super) fn undoing(
     if steps.is_empty() {
         let reason =
             format!("the journal on this machine has no record that {run} replaced a {kind} there");
-        return checks.refuse(reason, "see which runs there are: rmqtop runs");
+        return checks.refuse(reason, "list the runs: rmqtop runs");
     }
     let speaks = |host: &HostEntry| !stopped.contains(&&host.name);
     if program == Front::Keepalived
@@ -342,10 +342,10 @@ pub(super) fn undoing(
     }
     checks.found(
         &FILE_PLACE,
-        yes("the run kept each old file beside the new one"),
+        yes("the run kept each old file next to the new one"),
     );
     effects.push(format!(
-        "{kind} of {} is again as it was before {run}",
+        "{kind} of {} is back to its state before {run}",
         and(names)
     ));
     checks.plan(asked, effects, steps)

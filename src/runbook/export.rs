@@ -59,7 +59,7 @@ struct RefusalDocument<'a> {
 ///
 /// # Errors
 ///
-/// Those of `serde_json`.
+/// Fails like `serde_json`.
 pub fn plan_json(plan: &Plan) -> serde_json::Result<String> {
     serde_json::to_string_pretty(&PlanDocument {
         schema: SCHEMA,
@@ -71,7 +71,7 @@ pub fn plan_json(plan: &Plan) -> serde_json::Result<String> {
 ///
 /// # Errors
 ///
-/// Those of `serde_json`.
+/// Fails like `serde_json`.
 pub fn refusal_json(refusal: &Refusal) -> serde_json::Result<String> {
     serde_json::to_string_pretty(&RefusalDocument {
         schema: SCHEMA,
@@ -115,7 +115,7 @@ pub fn plan_text(plan: &Plan) -> String {
         text.line("  …: `rmqtop plan` with `--format sh` shows the commands in full");
     }
     text.blank();
-    text.line(format_args!("rests on (fingerprint {}):", plan.fingerprint));
+    text.line(format_args!("based on (fingerprint {}):", plan.fingerprint));
     text.each("  ", &plan.basis);
     text.into_text()
 }
@@ -161,7 +161,7 @@ pub fn plan_markdown(plan: &Plan) -> String {
         text.each("   - ", conditions(step).map(|line| escaped(&line)));
     }
     text.blank();
-    text.line("## What it rests on");
+    text.line("## What it is based on");
     text.blank();
     text.each("- ", plan.basis.iter().map(|line| escaped(line)));
     text.blank();

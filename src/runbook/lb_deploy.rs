@@ -2,7 +2,7 @@
 //! the other.
 
 use super::contained;
-use super::deploy::{Files, HOSTS, Theirs, UNDO, Wanted, forbidden, meant, runs, undoing};
+use super::deploy::{FileChange, Files, HOSTS, Theirs, UNDO, forbidden, meant, runs, undoing};
 use super::judge::{config, packages};
 use super::prelude::*;
 use super::service::returning;
@@ -19,9 +19,9 @@ pub(super) static LB_DEPLOY: RunbookSpec = RunbookSpec {
     name: "lb-deploy",
     known_as: &["haproxy.cfg"],
     group: Group::Front,
-    words: "write the proxy of the brokers into haproxy.cfg",
+    words: "write the brokers' proxy into haproxy.cfg",
     details: "The rest of the file stays as it is. HAProxy checks the new file first and keeps \
-        serving; if anything fails, the old files are put back.",
+        serving; if anything fails, the old files are restored.",
     args: &[
         Arg {
             help: "by default every load balancer",
@@ -86,7 +86,8 @@ pub(super) fn plan(
     if let Some(run) = undo {
         if let Some(host) = hosts.iter().find(|host| is_asked(asked, host)) {
             let reason = format!(
-                "keepalived on {} checks HAProxy by the statistics page that would be removed",
+                "keepalived on {} checks HAProxy through the statistics page, which would be \
+                 removed",
                 host.name
             );
             return Checks::new(asked.action).refuse(reason, "undo vip-deploy first");
@@ -145,7 +146,7 @@ pub(super) fn files<'a>(
             let instead = "give clients another port: `amqp_port` in the configuration";
             return Err(forbidden(asked, no(words).instead(instead)));
         }
-        files.add(Wanted {
+        files.add(FileChange {
             host,
             program: Front::Haproxy,
             file,
@@ -156,7 +157,7 @@ pub(super) fn files<'a>(
     }
     // With the packaged example configuration, HAProxy runs but listens on no port.
     let listens = |line: &String| line.split_whitespace().next() == Some("bind");
-    let serves = |it: &Wanted<'_>| it.runs && it.file.lines.iter().any(listens);
+    let serves = |it: &FileChange<'_>| it.runs && it.file.lines.iter().any(listens);
     files.at_once = !files.wanted.iter().any(serves);
     Ok(files)
 }
@@ -295,7 +296,7 @@ fn member(
     let model = asked.model;
     let port = amqp_port(asked, node);
     if port.is_none() && model.listeners.get(node).is_some_and(|it| !it.is_empty()) {
-        let answer = no(format!("{node} accepts no AMQP without TLS"));
+        let answer = no(format!("{node} accepts AMQP only over TLS"));
         return Err(forbidden(asked, answer.instead("write that proxy by hand")));
     }
     let port = port.unwrap_or(5672);
@@ -329,7 +330,7 @@ fn member(
 fn amqp_port(asked: Asked<'_>, node: &NodeName) -> Option<u16> {
     let mut listeners = asked.model.listeners.get(node).into_iter().flatten();
     if let Some(port) = asked.model.inventory.blueprint.broker_port {
-        // In a container a broker may name another port than the one that others reach.
+        // A broker in a container may report a different port from the one that others connect to.
         let is_encrypted = listeners.any(|it| it.port == port && it.protocol.raw() == "amqp/ssl");
         return (!is_encrypted).then_some(port);
     }

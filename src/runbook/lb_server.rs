@@ -4,13 +4,13 @@
 
 mod sessions;
 
-use super::checks::{BALANCERS, NO_STRANGER, SERVERS_TOLD};
+use super::checks::{BALANCERS, NO_STRANGER, SERVERS_SETTABLE};
 use super::hint::{Completion, Typing};
 use super::judge::balancers;
 use super::prelude::*;
 use super::question::BalancerServer;
 use super::spare::socket;
-use super::steps::TOLD_DEADLINE;
+use super::steps::SOCKET_DEADLINE;
 use crate::action::Patience;
 use crate::invocation::haproxy::{ServerState, SetServer};
 use crate::model::balancer::{ServerRow, ServerStatus};
@@ -25,8 +25,8 @@ pub(super) static LB_SERVER: RunbookSpec = RunbookSpec {
     known_as: &["haproxy set server"],
     group: Group::Front,
     words: "drain, disable or reweight a server on every HAProxy",
-    details: "If one load balancer refuses, the others are put back. A restart or reload of HAProxy \
-        undoes it.",
+    details: "If one load balancer refuses, the others are reverted. A restart or reload of \
+        HAProxy undoes it.",
     args: &[
         Arg {
             key: "server",
@@ -57,7 +57,7 @@ pub(super) static LB_SERVER: RunbookSpec = RunbookSpec {
             takes: Takes::Text(|text| fault(text.parse::<Patience>())),
             value: "DURATION",
             label: "shut after",
-            help: "with drain or maint: shut the sessions that are left after this time (90s, 10m)",
+            help: "with drain or maint: close the remaining sessions after this time (90s, 10m)",
             ..OPTION
         },
     ],
@@ -66,7 +66,7 @@ pub(super) static LB_SERVER: RunbookSpec = RunbookSpec {
         let shut_after = given.has("shut-after");
         let shut_after = shut_after.then(|| given.read("shut-after", str::parse));
         if shut_after.is_some() && !matches!(to, ServerState::Drain | ServerState::Maint) {
-            let why = "sessions are only shut after drain or maint";
+            let why = "sessions can be closed only after drain or maint";
             return Err(Fault::new("shut-after", why));
         }
         Ok(Action::LbServer {
@@ -103,7 +103,7 @@ pub(super) fn known(model: &Model) -> impl Iterator<Item = KnownServer<'_>> {
     balancers.flat_map(|(host, _)| model.known_servers(&host.name))
 }
 
-/// Those with this name.
+/// The servers with this name.
 fn named<'m>(model: &'m Model, wanted: &str) -> Vec<KnownServer<'m>> {
     let is_called = |known: &KnownServer<'_>| {
         let (backend, server) = (known.backend.name.raw(), known.server.name.raw());
@@ -145,7 +145,7 @@ fn ask_server(asking: &Asking<'_>) -> Prompt {
         }
     }
     if choices.is_empty() {
-        return Prompt::Unanswerable("no load balancer shows a server of the brokers".to_owned());
+        return Prompt::Unanswerable("no load balancer lists a server for the brokers".to_owned());
     }
     let selected = selected(asking).next().map(|it| called(asking.model, it));
     Prompt::pick(choices).beginning_at(&selected.unwrap_or_default())
@@ -161,8 +161,8 @@ fn words(text: &str, _: Typing<'_>) -> Vec<Completion> {
     fitting.map(completion).collect()
 }
 
-/// The servers that are meant: those with the name, and on a load balancer without such a name those
-/// of the same member.
+/// The servers with this name; on a load balancer that has no such name, the servers of the same
+/// member.
 fn meant<'m>(asked: Asked<'m>, wanted: &str) -> Result<Vec<KnownServer<'m>>, Refusal> {
     let model = asked.model;
     let mut found = named(model, wanted);
@@ -240,14 +240,19 @@ impl ServerCommand<'_> {
     fn telling(&self, id: &str, set: SetServer) -> Step {
         let (on, row, to) = (&self.row.on, &self.row, set.state);
         let title = format!("{} on {on}", deed(row, to));
-        Step::new(format!("{id} {on} {row}"), title, on.clone(), TOLD_DEADLINE)
-            .sends(Change::Haproxy(set))
-            .proved_by([self.is(to)])
+        Step::new(
+            format!("{id} {on} {row}"),
+            title,
+            on.clone(),
+            SOCKET_DEADLINE,
+        )
+        .sends(Change::Haproxy(set))
+        .proved_by([self.is(to)])
     }
 }
 
 /// The commands for its servers on one load balancer, or why none is sent.
-pub(super) fn told<'a>(
+pub(super) fn commands_for<'a>(
     asked: Asked<'a>,
     (host, entry): (&HostEntry, &BalancerEntry),
     servers: &[KnownServer<'a>],
@@ -275,7 +280,7 @@ pub(super) fn told<'a>(
     let socket = match socket(model, host, entry) {
         Ok(socket) => socket,
         Err(_) if servers.iter().all(|it| balancers::fits(it.server, to)) => {
-            return Err(yes(format!("HAProxy on {on} already has it this way")));
+            return Err(yes(format!("HAProxy on {on} already has this setting")));
         }
         Err(why) => return Err(deaf(on, &why)),
     };
@@ -298,7 +303,7 @@ pub(super) fn told<'a>(
 }
 
 fn deaf(on: &HostName, why: &str) -> Answer {
-    no(format!("HAProxy on {on} takes no commands: {why}"))
+    no(format!("HAProxy on {on} accepts no commands: {why}"))
         .instead("give every load balancer a `socket` of level admin, and its host `ssh`")
 }
 
@@ -312,7 +317,7 @@ fn possible(known: KnownServer<'_>, to: ServerState) -> Result<(), Answer> {
         ))
         .instead(format!("lb-server {name} maint"))),
         (ServerState::Weight(_), status) if status.is_set_aside() => {
-            Err(no(format!("{is}: no weight brings it clients"))
+            Err(no(format!("{is}: it gets no clients, whatever its weight"))
                 .instead(format!("lb-server {name} ready")))
         }
         (_, ServerStatus::MaintByResolution | ServerStatus::MaintVia(_)) => {
@@ -337,12 +342,12 @@ pub(super) fn plan(
         let on = &balancer.0.name;
         let own = servers.iter().filter(|it| it.on == on).copied();
         let own: Vec<_> = own.collect();
-        match told(asked, balancer, &own, to) {
-            Ok(told) => {
+        match commands_for(asked, balancer, &own, to) {
+            Ok(commands) => {
                 answers.push(yes(format!(
-                    "HAProxy on {on} takes commands over its socket"
+                    "HAProxy on {on} accepts commands on its socket"
                 )));
-                all.extend(told);
+                all.extend(commands);
             }
             // Its sessions can only be shut with a command, even if its servers need none.
             Err(answer) if shut_after.is_some() && answer.verdict == Verdict::Passed => {
@@ -352,7 +357,7 @@ pub(super) fn plan(
             Err(answer) => answers.push(answer),
         }
     }
-    checks.found(&SERVERS_TOLD, Answer::gravest(answers));
+    checks.found(&SERVERS_SETTABLE, Answer::gravest(answers));
     if matches!(to, ServerState::Ready | ServerState::Weight(1..)) {
         checks.found(&NO_STRANGER, of_the_cluster(asked, &servers));
     }
@@ -379,7 +384,7 @@ fn of_the_cluster(asked: Asked<'_>, servers: &[KnownServer<'_>]) -> Answer {
     let mut behind = servers.iter();
     let node = behind.find_map(|known| Some(model.member_behind(known.on, known.server)?.0));
     let Some(node) = node else {
-        return warning("which member is behind it is not known");
+        return warning("rmqtop cannot match this server to a member");
     };
     match model.is_member(node, now) {
         Some(true) => yes(format!("{node} is a member")),
@@ -393,12 +398,12 @@ fn of_the_cluster(asked: Asked<'_>, servers: &[KnownServer<'_>]) -> Answer {
 
 /// One step for each server, and then one that puts each back in case a later one fails.
 fn steps(all: &[ServerCommand<'_>], others: Option<&Question>, to: ServerState) -> Vec<Step> {
-    let one = |(place, told): (usize, &ServerCommand<'_>)| {
+    let one = |(place, command): (usize, &ServerCommand<'_>)| {
         let so_far = all.iter().take(place).map(|earlier| earlier.is(to));
-        told.step(others.cloned().into_iter().chain(so_far).collect())
+        command.step(others.cloned().into_iter().chain(so_far).collect())
     };
-    let back = |(place, told): (usize, &ServerCommand<'_>)| {
-        let step = told.undo("back")?.taking_back(place);
+    let back = |(place, command): (usize, &ServerCommand<'_>)| {
+        let step = command.undo("back")?.taking_back(place);
         Some(step)
     };
     let steps = all.iter().enumerate().map(one);
@@ -415,7 +420,7 @@ fn word(to: ServerState) -> &'static str {
     }
 }
 
-/// What happens to a server, in words.
+/// Describes the change to a server.
 fn deed(row: &BalancerServer, to: ServerState) -> String {
     match to {
         ServerState::Ready => format!("let {row} get clients"),
@@ -432,7 +437,10 @@ fn effects(
     to: ServerState,
     shut_after: Option<Patience>,
 ) -> Vec<String> {
-    let sessions: u64 = all.iter().filter_map(|told| told.server.sessions).sum();
+    let sessions: u64 = all
+        .iter()
+        .filter_map(|command| command.server.sessions)
+        .sum();
     let sessions = count(sessions, "session");
     let shut = shut_after.map(|after| sessions::fate(&sessions, after));
     let goes_on = match to {

@@ -9,11 +9,11 @@ pub(super) static LEAVE: RunbookSpec = RunbookSpec {
     name: "leave",
     known_as: &["reset"],
     group: Group::Membership,
-    words: "make a member a blank cluster of its own again",
-    details: "HAProxy, if it takes commands, sends it no clients until it has joined again.",
+    words: "turn a member into a blank standalone node",
+    details: "HAProxy, if it accepts commands, sends it no clients until it has joined again.",
     begins: &[NodeState::Running, NodeState::AppStopped],
     forbids: is_no_member,
-    takes_down: Down::InHand,
+    takes_down: Down::Current,
     asks: &[Ask::Queues, Ask::ClosedApi],
     ..USUAL
 };
@@ -22,20 +22,20 @@ pub(super) static FORGET: RunbookSpec = RunbookSpec {
     name: "forget",
     known_as: &["forget_cluster_node"],
     group: Group::Membership,
-    words: "remove a member from the cluster, from the outside",
-    details: "One that can be reached is stopped first; one that cannot must be proved dead. HAProxy, if it \
-        takes commands, sends it no clients until it has joined again.",
+    words: "remove a member, through another member",
+    details: "A reachable member is stopped first; an unreachable one must be confirmed down. \
+        HAProxy, if it accepts commands, sends it no clients until it has joined again.",
     args: &[
         NODE,
         Arg {
             key: "via",
             label: "through",
-            help: "the member on which the command is run; by default one that runs",
+            help: "the member to run the command on; by default any running one",
             ..OPTION
         },
     ],
     forbids: is_no_member,
-    takes_down: Down::InHand,
+    takes_down: Down::Current,
     asks: &[Ask::Queues, Ask::ClosedApi],
     ..USUAL
 };
@@ -69,7 +69,8 @@ pub(super) fn leave(target: Target<'_>) -> Result<Plan, Refusal> {
     going(target, checks, &fate, steps)
 }
 
-/// The plan of a member that goes for good: clients are kept away from it first.
+/// The plan for a member that leaves permanently; its servers are taken out of the load balancers
+/// first.
 fn going(
     target: Target<'_>,
     mut checks: Checks<'_>,
@@ -98,7 +99,7 @@ fn may_leave(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal>
         if !streams.is_empty() {
             let streams = some(&streams);
             return checks.refuse(
-                format!("wiping {node} would destroy replicas on which streams depend: {streams}"),
+                format!("wiping {node} would destroy replicas that streams depend on: {streams}"),
                 format!("forget {node}, which removes them, and rejoin it afterwards"),
             );
         }
@@ -108,7 +109,7 @@ fn may_leave(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal>
                 "{via} has forgotten {node}, but {node} does not know that: reset would not find \
                 its cluster"
             ),
-            format!("rejoin {node}, or wipe {node} to have it blank and alone"),
+            format!("rejoin {node}, or wipe {node} to make it a blank standalone node"),
         );
     } else {
         checks.of_nothing(target, "it is not a member any more");
@@ -182,8 +183,8 @@ pub(super) fn removing(target: Target<'_>) -> Vec<Step> {
     }
 }
 
-/// Quorum queues first: until 4.2.5 a forgotten member's replicas stay in their clusters for a
-/// while, and those of a reset one for good.
+/// Shrink quorum queues first: until 4.2.5 a forgotten member's replicas stay in their clusters for
+/// a while, and a reset member's stay forever.
 fn shrink(target: Target<'_>) -> Option<Step> {
     let impact = target.model.removal_impact(target.node, target.now);
     (!impact.quorum.is_empty()).then(|| shrink_off(target, target.node))

@@ -14,8 +14,8 @@ pub(super) static LOGS_SETUP: RunbookSpec = RunbookSpec {
     known_as: &["rsyslog", "logrotate"],
     group: Group::Front,
     words: "give HAProxy and keepalived log files of their own",
-    details: "rsyslog sorts by program, whatever facility they use; logrotate keeps two weeks. What \
-        somebody else set up stays.",
+    details: "rsyslog sorts by program, whatever facility they use; logrotate keeps two weeks. \
+        Existing rules are kept.",
     args: &[Arg {
         help: "by default every host with HAProxy or keepalived",
         ask: Some(|asking: &Asking<'_>| {
@@ -33,7 +33,7 @@ pub(super) static LOGS_SETUP: RunbookSpec = RunbookSpec {
     asks: &[Ask::Of(SourceKind::ConfigFiles)],
     outside: Some(Outside {
         programs: &[Program::Haproxy, Program::Keepalived],
-        why: "whose log the engine keeps",
+        why: "whose log the container engine keeps",
         instead: "set the logging driver of the container; the logs pane shows what it prints",
     }),
     ..USUAL
@@ -84,13 +84,13 @@ pub(super) fn plan(asked: Asked<'_>, hosts: &[HostName]) -> Result<Plan, Refusal
 }
 
 /// What changes in the files of a host, with the file.
-type Wanted<'a> = Vec<(ConfigKind, &'a Content, Edit)>;
+type Edits<'a> = Vec<(ConfigKind, &'a Content, Edit)>;
 
 fn wanted<'a>(
     asked: Asked<'a>,
     host: &HostEntry,
     evidence: &mut Vec<String>,
-) -> Result<Wanted<'a>, Refusal> {
+) -> Result<Edits<'a>, Refusal> {
     let on = &host.name;
     let logs = logs_of(asked.model, host);
     let proxy = config::file(asked.model, on, ConfigKind::Haproxy, asked.now);
@@ -161,7 +161,7 @@ fn is_unread(file: &Content) -> bool {
 }
 
 /// The files are written, and rsyslog reads its own. If anything fails, both are as before.
-fn on_host(asked: Asked<'_>, host: &HostEntry, wanted: &Wanted<'_>, before: usize) -> Vec<Step> {
+fn on_host(asked: Asked<'_>, host: &HostEntry, wanted: &Edits<'_>, before: usize) -> Vec<Step> {
     let (on, stamp) = (&host.name, Stamp::new(asked.now.wall));
     let (mut steps, mut back) = (Vec::new(), Vec::new());
     for (kind, file, edit) in wanted {

@@ -4,7 +4,7 @@
 
 use super::leave::removing;
 use super::prelude::*;
-use super::spare::{Order, Servers};
+use super::spare::{BalancerCommand, Servers};
 use super::spec::lacks_ram;
 use super::wipe;
 use crate::model::host::UnitState;
@@ -13,7 +13,7 @@ use crate::model::host::UnitState;
 const TO: Arg = Arg {
     key: "to",
     label: "through",
-    help: "the member through which it joins, and which confirms it; by default one that runs",
+    help: "the member to join through, which also confirms the join; by default any running one",
     ..OPTION
 };
 
@@ -21,7 +21,7 @@ pub(super) static JOIN: RunbookSpec = RunbookSpec {
     name: "join",
     known_as: &["join_cluster"],
     group: Group::Membership,
-    words: "make a node a member; what it held is lost",
+    words: "join a node to the cluster; its data is lost",
     details: "HAProxy uses it again once it serves every virtual host.",
     args: &[
         NODE,
@@ -45,7 +45,7 @@ pub(super) static JOIN: RunbookSpec = RunbookSpec {
         let is_member = asked.is_member() == Some(true);
         no_ram.or_else(|| is_member.then(|| "it is already a member".to_owned()))
     },
-    takes_down: Down::InHand,
+    takes_down: Down::Current,
     asks: &[
         Ask::Queues,
         Ask::Of(SourceKind::NodeStatus),
@@ -59,9 +59,9 @@ pub(super) static REJOIN: RunbookSpec = RunbookSpec {
     name: "rejoin",
     known_as: &["join_cluster again"],
     group: Group::Membership,
-    words: "join a node again that was forgotten or lost its data",
-    details: "The cluster may still list it. One that cannot boot any more, because it was forgotten \
-        while it was away, is stopped, its data is moved aside, and it joins blank.",
+    words: "rejoin a node that was forgotten or lost its data",
+    details: "The cluster may still list it. If it was forgotten while down and can no longer \
+        boot, rmqtop stops it, moves its data aside, and joins it blank.",
     args: &[NODE, TO],
     begins: &[
         NodeState::AppStopped,
@@ -70,7 +70,7 @@ pub(super) static REJOIN: RunbookSpec = RunbookSpec {
         NodeState::Starting,
         NodeState::Restarting,
     ],
-    takes_down: Down::InHand,
+    takes_down: Down::Current,
     asks: &[
         Ask::Queues,
         Ask::Of(SourceKind::NodeStatus),
@@ -188,7 +188,7 @@ fn cannot_boot(target: Target<'_>) -> bool {
         NodeState::Restarting => true,
         NodeState::Starting => !target.is_listed(),
         NodeState::Down => !target.is_listed() || target.unit() == Some(&UnitState::Failed),
-        // Its data is the state of a cluster that continued without it.
+        // Its data is stale: the cluster continued without it.
         NodeState::Running | NodeState::AppStopped => target.is_forgotten(),
         NodeState::Unreachable | NodeState::NotRunning | NodeState::Hung | NodeState::Unknown => {
             false
@@ -258,14 +258,13 @@ fn startable(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal>
     )
 }
 
-/// The state of a node when the steps begin that make it a member, and the load balancers that this
-/// run told to stop using it.
+/// A node's state before the steps that join it, and the load balancers where this run took it out.
 #[derive(Debug, Clone, Copy)]
 enum Arrival<'a> {
     /// As observed.
-    AsSeen(&'a [Order]),
+    AsSeen(&'a [BalancerCommand]),
     /// Running with an empty disk, after the earlier steps.
-    Blank(&'a [Order]),
+    Blank(&'a [BalancerCommand]),
 }
 
 /// The steps that let a node join; if it is a member, each step finds nothing to do.

@@ -18,7 +18,7 @@ pub(super) static MAJORITY: RunbookSpec = RunbookSpec {
         Arg {
             default: Some("^"),
             place: Place::Option,
-            help: "names of the queues that get a copy on a majority of the members",
+            help: "which queues to mirror on a majority of the members",
             ask: None,
             ..policy::PATTERN
         },
@@ -34,7 +34,7 @@ pub(super) static SYNC: RunbookSpec = RunbookSpec {
     name: "mirror-sync",
     known_as: &["sync_queue"],
     group: Group::Policies,
-    words: "copy a classic queue to its mirrors (until 3.13)",
+    words: "synchronise a classic queue's mirrors (until 3.13)",
     details: "The run ends when all of them are in sync.",
     args: &[
         Arg {
@@ -99,7 +99,7 @@ fn lagging_first(asking: &Asking<'_>) -> Prompt {
 
 /// Queues that a form lists; others are named on the command line.
 const LISTED: usize = 200;
-/// What the policy is called.
+/// The name of the policy.
 const NAME: &str = "mirror-majority";
 /// Copying a long queue takes time; the operator may leave the run and resume it meanwhile.
 const SYNC_DEADLINE: Duration = Duration::from_secs(3600);
@@ -216,11 +216,11 @@ fn mirrored<'a>(
                 format!("it is not known whether vhost {vhost} has a queue {queue}: {gap}")
             }
         };
-        return checks.refuse(reason, "name a queue as `rabbitmqctl list_queues` does");
+        return checks.refuse(reason, "use a name that `rabbitmqctl list_queues` shows");
     };
     if !is_classic(row) {
         let reason =
-            format!("{queue} is not a classic queue: its replicas synchronise by themselves");
+            format!("{queue} is not a classic queue: its replicas synchronise automatically");
         return checks.refuse(reason, "nothing needs to be done");
     }
     if row.members.len() <= 1 {
@@ -239,8 +239,7 @@ fn still_mirrors(target: Target<'_>, vhost: &VhostName) -> Result<(), Refusal> {
     let single = single.filter(|row| row.vhost == *vhost && is_classic(row));
     let single: Vec<_> = single.map(|row| &row.name).collect();
     let mut instead =
-        "declare quorum queues, whose replicas synchronise by themselves (x-queue-type quorum)"
-            .to_owned();
+        "declare quorum queues, which replicate automatically (x-queue-type quorum)".to_owned();
     if !single.is_empty() {
         let (queues, names) = (count(single.len(), "queue"), some(single));
         instead = format!(

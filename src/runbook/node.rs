@@ -47,7 +47,7 @@ pub(super) static START_NODE: RunbookSpec = RunbookSpec {
         missing, as when a volume is not mounted, is not started blank.",
     tier: |_| Tier::Change,
     begins: &[NodeState::Down],
-    takes_down: Down::InHand,
+    takes_down: Down::Current,
     asks: &[Ask::Of(SourceKind::Data)],
     ..USUAL
 };
@@ -57,18 +57,18 @@ pub(super) static STOP_NODE: RunbookSpec = RunbookSpec {
     known_as: &["systemctl stop", "shutdown"],
     group: Group::Service,
     words: "stop the service: app and Erlang VM",
-    details: "For a member that hangs, use --kill: what it has not written to its disk is lost.",
+    details: "For a member that hangs, use --kill: data not yet written to disk is lost.",
     args: &[
         NODE,
         Arg {
             key: "kill",
             takes: Takes::Flag {
                 field: "manner",
-                off: "ask it to end",
+                off: "stop it normally",
                 on: "kill it",
             },
             label: "how",
-            help: "what a killed node has not written to its disk is lost",
+            help: "a killed node loses data not yet written to disk",
             ask: Some(manner),
             ..OPTION
         },
@@ -84,7 +84,7 @@ pub(super) static STOP_NODE: RunbookSpec = RunbookSpec {
         NodeState::Restarting,
         NodeState::Hung,
     ],
-    takes_down: Down::InHand,
+    takes_down: Down::Current,
     asks: &[Ask::Queues, Ask::ClosedApi],
     ..USUAL
 };
@@ -96,7 +96,7 @@ pub(super) static RESTART_NODE: RunbookSpec = RunbookSpec {
     words: "restart the service: app and Erlang VM",
     tier: |_| Tier::Disrupt,
     begins: &[NodeState::Running, NodeState::AppStopped, NodeState::Down],
-    takes_down: Down::InHand,
+    takes_down: Down::Current,
     asks: &[Ask::Queues, Ask::ClosedApi, Ask::Of(SourceKind::Data)],
     ..USUAL
 };
@@ -129,8 +129,8 @@ fn manner(asking: &Asking<'_>) -> Prompt {
         .node
         .map(|node| asking.model.node(node, asking.now).state);
     let manners = Prompt::pick(vec![
-        Choice::new("", "ask it to end"),
-        Choice::new("kill", "kill it").noted("if it has not ended after 30 s"),
+        Choice::new("", "stop it normally"),
+        Choice::new("kill", "kill it").noted("if it has not exited after 30 s"),
     ]);
     match state {
         Some(NodeState::Running) | None => Prompt::Settled,
@@ -163,7 +163,7 @@ fn is_expected(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusa
 
 fn stopping_app(target: Target<'_>, steps: Vec<Step>) -> Result<Plan, Refusal> {
     let mut checks = Checks::new(target.action);
-    checks.of_stop(target, "the app is already stopped: nothing is taken away");
+    checks.of_stop(target, "the app is already stopped: clients lose nothing");
     checks.require(target, Target::is_up, "neither running nor app stopped")?;
     checks.plan(target, blast::of_stop(target, "the app runs again"), steps)
 }
@@ -246,14 +246,14 @@ fn when_asked(
     checks.plan(target, blast::of_stop(target, "it runs again"), steps)
 }
 
-const UNSEEN: &str = "so it is not known what would be stopped";
+const UNSEEN: &str = "so rmqtop cannot tell what it would stop";
 
-/// For a node that does not answer any more: nothing that it could report forbids this. A node that
-/// runs is not killed.
+/// Plans the kill of a node that no longer answers, so no report from it can forbid this. A running
+/// node is not killed.
 fn kill(target: Target<'_>) -> Result<Plan, Refusal> {
     let mut checks = Checks::new(target.action);
     checks.make(&FRESH, target);
-    for check in [&CAPABILITY, &PARTITION, &COMPANY, &BALANCERS, &TOLD] {
+    for check in [&CAPABILITY, &PARTITION, &COMPANY, &BALANCERS, &DRAINABLE] {
         checks.advise(check, target);
     }
     if target.is_running() {

@@ -10,8 +10,8 @@ pub(super) static NODE_TYPE: RunbookSpec = RunbookSpec {
     known_as: &["change_cluster_node_type"],
     group: Group::Membership,
     words: "make a member a disc or a RAM member",
-    details: "It is reset and joins again; what only it held is lost. RAM members exist on Mnesia, \
-        until 4.2.",
+    details: "It is reset and joins again; data held only there is lost. RAM members exist on \
+        Mnesia, until 4.2.",
     args: &[
         NODE,
         Arg {
@@ -20,14 +20,14 @@ pub(super) static NODE_TYPE: RunbookSpec = RunbookSpec {
             takes: Takes::OneOf(&[("disc", "Metadata on disc"), ("ram", "Metadata in memory")]),
             value: "KIND",
             label: "becomes",
-            help: "it is reset and joins again; what only it held is lost",
+            help: "it is reset and joins again; data held only there is lost",
             ask: Some(becomes),
             ..OPTION
         },
     ],
     begins: &[NodeState::Running, NodeState::AppStopped],
     forbids: lacks_ram,
-    takes_down: Down::InHand,
+    takes_down: Down::Current,
     asks: &[Ask::Queues, Ask::ClosedApi],
     ..USUAL
 };
@@ -77,7 +77,7 @@ pub(super) fn plan(target: Target<'_>, kind: NodeType) -> Result<Plan, Refusal> 
         return checks.plan(target, Vec::new(), spare::started(target, steps));
     }
     let steps = spare::restarted(target, target.stop_app(), steps);
-    let fate = format!("{node} is reset and joins again: what only it holds is lost");
+    let fate = format!("{node} is reset and joins again: data held only there is lost");
     let mut blast = blast::of_removal(target, &fate);
     blast.extend(blast::on_the_servers(target, "it serves again"));
     let plan = checks.plan(target, blast, steps)?;

@@ -19,12 +19,12 @@ pub(super) static SET: RunbookSpec = RunbookSpec {
     name: "policy-set",
     known_as: &["set_policy"],
     group: Group::Policies,
-    words: "create a policy, or replace the one of that name",
-    details: "The plan shows which queues come under it, and which keys they gain and lose. Other \
+    words: "create or replace a policy",
+    details: "The plan shows which queues it applies to, and which keys they gain and lose. Other \
         nodes confirm the change.",
     args: &[
         Arg {
-            help: "one of that name is replaced",
+            help: "an existing policy with this name is replaced",
             ask: Some(|asking| held(asking, |rule| rule.name.raw().to_owned(), "")),
             hints: typing::of_name,
             ..NAME
@@ -51,7 +51,7 @@ pub(super) static SET: RunbookSpec = RunbookSpec {
             key: "priority",
             takes: Takes::Number(i64::MIN, i64::MAX),
             value: "N",
-            help: "only the highest that matches applies; among equal ones, a random one",
+            help: "the highest matching priority wins; ties are broken at random",
             default: Some("0"),
             ask: Some(|asking| held(asking, |rule| rule.priority.to_string(), "0")),
             hints: typing::of_priority,
@@ -106,7 +106,7 @@ const NAME: Arg = Arg {
     takes: Takes::Text(|text| fault(PolicyName::parse(text))),
     value: "NAME",
     label: "policy",
-    help: "the plan names the command that brings it back",
+    help: "the plan shows the command that restores it",
     ask: Some(policies),
     ..OPTION
 };
@@ -132,7 +132,7 @@ pub(super) const VHOST: Arg = Arg {
     ..OPTION
 };
 
-/// The same, for a form in which the choice of a queue or policy includes its virtual host.
+/// The virtual host, for a form where choosing a queue or policy also selects its virtual host.
 pub(super) const VHOST_OF_CHOICE: Arg = Arg {
     ask: Some(|_| Prompt::Settled),
     ..VHOST
@@ -249,7 +249,7 @@ pub(super) fn clear(
     Ok(checks.plan(target, blast, vec![step])?.undone_with(back))
 }
 
-/// What restores a policy as it is now; `None` if it cannot be read.
+/// The action that restores a policy's current state; `None` if the policy cannot be read.
 fn way_back(now: &Policies, vhost: &VhostName, name: &PolicyName) -> Option<Action> {
     match now.named(name) {
         Some(rule) => Some(Action::PolicySet { rule: rule.clone() }),
@@ -274,7 +274,7 @@ pub(super) fn changing<'a, 'n>(
         return Ok(Checks::of_change(target));
     }
     Checks::new(target.action).refuse(
-        "the management API has no address for a name that is empty, `.` or `..`",
+        "the management API has no URL for a name that is empty, `.` or `..`",
         "use rabbitmqctl on a member",
     )
 }

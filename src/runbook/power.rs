@@ -20,8 +20,8 @@ use crate::model::host::UnitState;
 pub(super) static STOP_CLUSTER: RunbookSpec = RunbookSpec {
     name: "stop-cluster",
     known_as: &["systemctl stop, all"],
-    words: "stop every member; the order is remembered",
-    details: "RAM members stop first, the broker on the host that holds the VIP last.",
+    words: "stop every member and record the order",
+    details: "RAM members stop first. The broker on the host with the VIP stops last.",
     args: &[],
     tier: |_| Tier::Disrupt,
     forbids: |asked| {
@@ -41,7 +41,7 @@ pub(super) static STOP_CLUSTER: RunbookSpec = RunbookSpec {
 pub(super) static START_CLUSTER: RunbookSpec = RunbookSpec {
     name: "start-cluster",
     known_as: &["systemctl start, all"],
-    words: "start every member, in the order that the store needs",
+    words: "start every member in the right order",
     details: "On Mnesia the member that stopped last starts first; the members' disks show which \
         one that is, so you can run this from any machine. On Khepri a majority starts together.",
     args: &[],
@@ -67,8 +67,8 @@ pub(super) static FORGET_OFFLINE: RunbookSpec = RunbookSpec {
     name: "forget-offline",
     known_as: &["forget_cluster_node --offline"],
     group: Group::Membership,
-    words: "remove a lost member while no member runs",
-    details: "It is done on the disk of the survivor with the newest data (Mnesia, until 4.2).",
+    words: "remove a lost member while the cluster is down",
+    details: "Works on the disk of the survivor with the newest data (Mnesia, until 4.2).",
     args: &[
         NODE,
         Arg {
@@ -82,7 +82,7 @@ pub(super) static FORGET_OFFLINE: RunbookSpec = RunbookSpec {
     ],
     begins: &[NodeState::Down, NodeState::Unreachable],
     forbids: a_member_runs,
-    takes_down: Down::InHand,
+    takes_down: Down::Current,
     asks: &[Ask::Of(SourceKind::NodeFiles)],
     outside: Some(OFFLINE),
     ..USUAL
@@ -93,8 +93,8 @@ pub(super) static RECOVER_LOST_NODE: RunbookSpec = RunbookSpec {
     known_as: &["force_boot"],
     words: "start a cluster without the member that stopped last",
     details: "On Mnesia the lost member is forgotten offline, and the others start. On Khepri a \
-        majority starts and forgets it; where there is no majority any more, one survivor \
-        continues alone, and the others are given up.",
+        majority starts and forgets it; without a majority, one survivor continues alone and the \
+        others are dropped.",
     args: &[],
     forbids: |asked| {
         let waits_in_vain = lacks_majority(asked);
@@ -105,7 +105,7 @@ pub(super) static RECOVER_LOST_NODE: RunbookSpec = RunbookSpec {
     ..USUAL
 };
 
-/// From the systemd command until the Erlang VM is registered.
+/// The time limit from the systemd command until the Erlang VM is registered.
 const RUNTIME_DEADLINE: Duration = Duration::from_secs(60);
 /// A node waits up to 300 s for the others (Mnesia 10 times 30 s; Khepri for a leader), then boots.
 const BOOT_DEADLINE: Duration = Duration::from_secs(420);

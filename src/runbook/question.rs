@@ -14,7 +14,7 @@ use super::answer::{Answer, unknown};
 use super::checks::{ALARMS, BALANCERS, COOKIE, QUORUM};
 use super::clients_rebalance;
 use super::connection_close;
-use super::judge::balancers::Wanted;
+use super::judge::balancers::Admission;
 use super::judge::{
     balancers, boot, cluster, config, disk, front, members, packages, policy, power, queue, queues,
 };
@@ -47,7 +47,8 @@ const STATES: &[SourceKind] = &[SourceKind::Management, SourceKind::Services];
 const FILES: &[SourceKind] = &[SourceKind::Management, SourceKind::NodeFiles];
 const STATUS: &[SourceKind] = &[SourceKind::NodeStatus];
 const QUEUES: &[SourceKind] = &[SourceKind::Queues];
-/// For questions about single queues: each is looked up by itself, see `Question::looks_into`.
+/// No sources: questions about single queues look each one up separately, see
+/// `Question::looks_into`.
 const ALONE: &[SourceKind] = &[];
 const QUORUMS: &[SourceKind] = &[SourceKind::QuorumCritical, SourceKind::Management];
 const POLICIES: &[SourceKind] = &[SourceKind::Management, SourceKind::PolicyView];
@@ -111,7 +112,7 @@ questions! { model, now;
     PeersSee as peers_see { node: NodeName, state: NodeState }
         ("the other members see {node} {}", state.words())
         about [node], needs STATES, members::peers_see(model, node, *state, now);
-    /// For when no other member answers.
+    /// Used when no other member answers.
     HostSees as host_sees { node: NodeName, state: NodeState }
         ("the host of {node} shows it {}", state.words())
         about [node], needs STATES, members::host_sees(model, node, *state, now);
@@ -132,11 +133,11 @@ questions! { model, now;
         ("{} says that {node} is not in maintenance mode", by.who())
         about [node], needs by.needs(), members::drained(model, node, now).opposite();
     Stopped as stopped { nodes: Vec<NodeName> }
-        ("their hosts show no Erlang VM of {}, and no member that answers sees one run", and(nodes))
+        ("no Erlang VM is up for {}, and no member that answers sees any of them running", and(nodes))
         about nodes, needs STATES, power::stopped(model, nodes, now);
     /// One whose host does not answer counts as away.
     NoneRuns as none_runs { nodes: Vec<NodeName> }
-        ("as far as can be seen, none of these runs: {}", and(nodes))
+        ("none of these appears to be running: {}", and(nodes))
         about nodes, needs STATES, power::none_runs(model, nodes, now);
     ServiceNotFailed as service_not_failed { node: NodeName }
         ("systemd does not report the service of {node} as failed")
@@ -144,7 +145,7 @@ questions! { model, now;
     RuntimeUp as runtime_up { node: NodeName }
         ("the host of {node} shows its Erlang VM up")
         about [node], needs STATES, power::runtime_up(model, node, now);
-    /// For a node whose management API is closed.
+    /// Used for a node whose management API is closed.
     AcceptsClients as accepts_clients { node: NodeName }
         ("the host of {node} shows its AMQP port open")
         about [node], needs &[SourceKind::Services], power::accepts_clients(model, node, now);
@@ -161,23 +162,24 @@ questions! { model, now;
         ("{by} and its members list {node}")
         about [node], needs MANAGEMENT, members::member(model, node, by, now);
     NotMember as not_member { node: NodeName, by: NodeName }
-        ("neither {by} nor a member it lists knows {node}")
+        ("neither {by} nor any of its members lists {node}")
         about [node], needs MANAGEMENT, members::not_member(model, node, by, now);
-    /// By its own list if it runs, otherwise by the mark that the removal leaves on its disk.
+    /// Checks its member list if it is running, otherwise the mark that the removal leaves on its
+    /// disk.
     Forgotten as forgotten { node: NodeName, on: NodeName }
-        ("{on} no longer counts {node} as a member, by its list or its disk")
+        ("{on} no longer lists {node} as a member, in its status or on its disk")
         about [node], needs FILES, members::forgotten(model, node, on, now);
     Alone as alone { node: NodeName }
-        ("`rabbitmqctl cluster_status` of {node} lists it alone, running")
+        ("`rabbitmqctl cluster_status` of {node} lists it as running and as the only member")
         about [node], needs STATUS, members::alone(model, node, now);
     Blank as blank { node: NodeName }
-        ("{node} runs alone, with nothing but what a fresh node has")
+        ("{node} runs alone and is blank")
         about [node], needs &[SourceKind::Contents], members::blank(model, node, now);
     TypeIs as type_is { node: NodeName, kind: NodeType }
-        ("the other members know {node} as a {kind} member")
+        ("the other members list {node} as a {kind} member")
         about [node], needs MANAGEMENT, members::type_is(model, node, *kind, now);
     ClusterNamed as cluster_named { name: ClusterName }
-        ("every node that answers calls the cluster {name}")
+        ("every node that answers reports the cluster name {name}")
         about [], needs MANAGEMENT, members::cluster_named(model, name, now);
 
     BalancersUse as balancers_use { node: NodeName, on: Vec<HostName> }
@@ -185,13 +187,13 @@ questions! { model, now;
         about [node], needs SERVERS, balancers::all_used(model, node, on, now);
     ServerUsed as server_used { node: NodeName, row: BalancerServer }
         ("HAProxy on {} sends clients to {node} through {row}", row.on)
-        about [node], needs HAPROXY, balancers::row(model, node, row, now, Wanted::Used);
+        about [node], needs HAPROXY, balancers::row(model, node, row, now, Admission::Used);
     ServerSpared as server_spared { node: NodeName, row: BalancerServer }
         ("HAProxy on {} sends no new clients to {node} through {row}", row.on)
-        about [node], needs HAPROXY, balancers::row(model, node, row, now, Wanted::Spared);
+        about [node], needs HAPROXY, balancers::row(model, node, row, now, Admission::Spared);
     ServerDown as server_down { node: NodeName, row: BalancerServer }
         ("HAProxy on {} shows {row} of {node} as DOWN", row.on)
-        about [node], needs HAPROXY, balancers::row(model, node, row, now, Wanted::Down);
+        about [node], needs HAPROXY, balancers::row(model, node, row, now, Admission::Down);
     ServerSet as server_set { row: BalancerServer, to: ServerState }
         ("HAProxy on {} has {row} at {to}", row.on)
         about [], needs HAPROXY, balancers::is_set(model, row, *to, now);
@@ -262,7 +264,7 @@ questions! { model, now;
         ("no quorum queue has a replica on {node}")
         about [node], needs QUEUES, queues::no_replicas(model.all_queues(now)?, node);
     AllReplicas as all_replicas { node: NodeName }
-        ("every quorum queue has a replica on {node}, online")
+        ("every quorum queue has an online replica on {node}")
         about [node], needs QUEUES, queues::all_replicas(model.all_queues(now)?, node);
     ReplicasOnline as replicas_online { node: NodeName }
         ("every replica of a quorum queue on {node} is online, and mirrors are back")
@@ -278,7 +280,7 @@ questions! { model, now;
         ("no queue that can be listed is down or in minority")
         about [], needs QUEUES, queues::up(model.listed_queues(now)?.0);
     QueuesBack as queues_back { at_least: u64 }
-        ("at least {at_least} queues are there, as before the stop")
+        ("at least {at_least} queues exist, as before the stop")
         about [], needs MANAGEMENT, queues::back(model, *at_least, now);
 
     NoAlarms
@@ -294,23 +296,23 @@ questions! { model, now;
         cluster::virtual_hosts_run(model, node, now);
 
     PolicyIs as policy_is { rule: PolicyRule }
-        ("every node that answers knows exactly this policy {} of vhost {}", rule.name, rule.vhost)
+        ("every node that answers has exactly this policy {} of vhost {}", rule.name, rule.vhost)
         about [], needs POLICIES, policy::is(model, rule, now);
     NoPolicy as no_policy { vhost: VhostName, name: PolicyName }
-        ("no node that answers knows a policy {name} of vhost {vhost}")
+        ("no node that answers has a policy {name} of vhost {vhost}")
         about [], needs POLICIES, policy::none(model, vhost, name, now);
     /// In the virtual host `/`.
     QuorumByDefault
         ("a new queue is a quorum queue")
         about [], needs ALONE, queue::quorum_by_default(model);
     PolicyInForce as policy_in_force { rule: PolicyRule, through: NodeName }
-        ("the queues that {} must be in force on have it, as another node reports", rule.name)
+        ("another node reports {} in force on every queue it should apply to", rule.name)
         about [], needs POLICIES, policy::in_force(&policy::others(model, through, now)?, rule);
     PolicyNowhere as policy_nowhere { vhost: VhostName, name: PolicyName, through: NodeName }
-        ("{name} is in force on no queue, as another node reports")
+        ("another node reports that {name} applies to no queue")
         about [], needs POLICIES, policy::nowhere(&policy::others(model, through, now)?, vhost, name);
     MirrorsInSync as mirrors_in_sync { vhost: VhostName, queue: QueueName, through: NodeName }
-        ("every mirror of {queue} is synchronised, as another node reports")
+        ("another node reports that every mirror of {queue} is synchronised")
         about [], needs POLICIES, policy::in_sync(&policy::others(model, through, now)?, vhost, queue);
 
     /// `from` is how many were ready before.
@@ -378,7 +380,8 @@ impl Question {
         if by_members { QUEUES } else { &[] }
     }
 
-    /// The node or host whose own word decides. The others are spared: some answers cost seconds.
+    /// The node or host whose own report decides. The others are not queried, because some answers
+    /// take seconds.
     fn asks_alone(&self) -> Option<Subject> {
         if let Self::Alone { node } | Self::Blank { node } = self {
             Some(Subject::Node(node.clone()))
@@ -426,7 +429,7 @@ fn closed(names: &[Shown]) -> String {
     match names {
         [one] => format!("{one} is closed"),
         several => format!(
-            "none of {} that were open is left",
+            "none of the {} is still open",
             count(several.len(), "connection")
         ),
     }

@@ -16,8 +16,8 @@ pub(super) static PURGE: RunbookSpec = RunbookSpec {
     name: "queue-purge",
     known_as: &["purge_queue"],
     group: Group::Queues,
-    words: "delete every message that is ready in queues",
-    details: "Messages that consumers hold stay. Purged messages are not dead-lettered.",
+    words: "delete all ready messages from queues",
+    details: "Unacknowledged messages stay. Purged messages are not dead-lettered.",
     args: &[QUEUES, policy::VHOST_OF_CHOICE],
     make: Some(|given| {
         let (vhost, queues) = named(given)?;
@@ -101,7 +101,7 @@ pub(super) const QUEUE: Arg = Arg {
     ..OPTION
 };
 
-/// Queues of one run: each is a step of its own.
+/// The maximum number of queues in one run; each gets its own step.
 const MOST: usize = 50;
 /// Queues that a form lists; others are selected in their pane, or named on the command line.
 const LISTED: usize = 200;
@@ -120,7 +120,7 @@ fn named(given: &Answers) -> Result<(VhostName, Vec<QueueName>), Fault> {
     }
     let vhost = given.text("vhost");
     if given.all("vhost").iter().any(|other| other != vhost) {
-        let words = "these queues are in several vhosts: choose those of one";
+        let words = "these queues are in several vhosts: choose queues from one vhost";
         return Err(Fault::new("queues", words));
     }
     let mut queues: Vec<QueueName> = names.iter().map(|name| QueueName::new(name)).collect();
@@ -174,7 +174,8 @@ pub(super) fn purgeable(row: &QueueRow) -> Answer {
     let name = &row.name;
     if row.queue_type == Some(QueueType::Stream) {
         no(format!(
-            "{name} is a stream, which cannot be purged: it drops its oldest messages by its retention"
+            "{name} is a stream, which cannot be purged: its retention settings drop the oldest \
+             messages"
         ))
         .instead("set max-age or max-length-bytes for it: policy-set NAME")
     } else {
@@ -237,7 +238,7 @@ pub(super) fn purge(
     let held: u64 = held.sum();
     if held > 0 {
         blast.push(format!(
-            "{} with consumers: these stay, and become ready again if they are not acknowledged",
+            "{} held by consumers will stay, and will be requeued unless acknowledged",
             count(held, "message")
         ));
     }
@@ -334,7 +335,8 @@ fn loss(vhost: &VhostName, rows: &[QueueRow]) -> Vec<String> {
         these(rows),
         messages.of("message")
     );
-    let bindings = "bindings go too: messages that they would have routed are dropped or returned";
+    let bindings =
+        "bindings are deleted too: messages that they would have routed are dropped or returned";
     let shares = shares(rows, |figures| figures.messages);
     std::iter::once(whole)
         .chain(shares)

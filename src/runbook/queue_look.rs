@@ -14,8 +14,9 @@ pub(super) static LOOK: RunbookSpec = RunbookSpec {
     name: "queue-look",
     known_as: &["get_messages"],
     group: Group::Queues,
-    words: "show the next messages of a queue, which keeps them",
-    details: "They are taken and put back; a stream is only read. Their contents are shown and not saved.",
+    words: "show a queue's next messages without removing them",
+    details: "The messages are fetched and requeued; a stream is only read. Their contents are \
+        shown and not saved.",
     args: &[
         QUEUE,
         VHOST_OF_CHOICE,
@@ -32,7 +33,7 @@ pub(super) static LOOK: RunbookSpec = RunbookSpec {
             key: "from",
             takes: Takes::Text(|text| fault(Start::parse(text))),
             value: "START",
-            help: "where a stream is read: first, last, or an offset; other queues ignore it",
+            help: "where to start in a stream: first, last, or an offset; other queues ignore it",
             default: Some("last"),
             ..OPTION
         },
@@ -81,7 +82,7 @@ pub(super) fn plan(
 pub(super) struct Deliveries {
     /// After so many the broker drops or dead-letters a message.
     limit: Option<u64>,
-    /// Whether a look counts as a delivery.
+    /// Whether showing a message counts as a delivery.
     is_counted: bool,
     /// Whether the limit was set for this queue: then messages that are put back keep their place.
     is_set: bool,
@@ -92,8 +93,8 @@ impl Deliveries {
     pub(super) fn if_killed(&self, queue: &QueueName) -> Option<String> {
         self.limit.map(|_| {
             format!(
-                "if this run is killed, messages in flight return to {queue}; that counts as a delivery, and \
-                 one at its delivery limit is dropped or dead-lettered"
+                "if this run is killed, messages in flight return to {queue}; that counts as a \
+                 delivery, and a message at its delivery limit is dropped or dead-lettered"
             )
         })
     }
@@ -133,7 +134,8 @@ pub(super) fn deliveries(target: Target<'_>, row: &QueueRow) -> Deliveries {
     }
 }
 
-/// What a look costs on this type of queue and this release, as tried on 3.10.8, 4.0.5 and 4.3.6.
+/// The side effects of showing messages for this queue type and release, as tested on 3.10.8, 4.0.5
+/// and 4.3.6.
 fn effects(row: &QueueRow, deliveries: &Deliveries) -> Vec<String> {
     let name = &row.name;
     if row.queue_type == Some(QueueType::Stream) {
@@ -143,11 +145,11 @@ fn effects(row: &QueueRow, deliveries: &Deliveries) -> Vec<String> {
         "the messages are put back into {name} within a second, marked as redelivered"
     )];
     if row.figures().consumers > Some(0) {
-        effects.push("its consumers get them that much later, perhaps after others".to_owned());
+        effects.push("its consumers get them slightly later, perhaps out of order".to_owned());
     }
     if row.queue_type == Some(QueueType::Quorum) {
         if !deliveries.is_set {
-            effects.push("they may go behind the other messages".to_owned());
+            effects.push("they may move to the back of the queue".to_owned());
         }
         if let Some(limit) = deliveries.at_risk() {
             effects.push(format!(

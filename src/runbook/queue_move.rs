@@ -12,8 +12,9 @@ use crate::model::policy::given_name;
 pub(super) static MOVE: RunbookSpec = RunbookSpec {
     name: "queue-move",
     group: Group::Queues,
-    words: "move the messages of a queue to another one",
-    details: "Each is acknowledged here only after the broker has confirmed the copy, so none is lost.",
+    words: "move messages from one queue to another",
+    details: "Each message is acknowledged only after the broker has confirmed the copy, so none \
+        is lost.",
     args: &[
         QUEUE,
         super::policy::VHOST_OF_CHOICE,
@@ -22,7 +23,7 @@ pub(super) static MOVE: RunbookSpec = RunbookSpec {
             place: Place::Needed,
             takes: Takes::Text(|text| fault(given_name(text, "a queue"))),
             value: "QUEUE",
-            help: "the queue that gets them, in the same vhost",
+            help: "the target queue, in the same vhost",
             ..OPTION
         },
         LIMIT,
@@ -32,7 +33,7 @@ pub(super) static MOVE: RunbookSpec = RunbookSpec {
     ..USUAL
 };
 
-/// At most how many messages are moved.
+/// The maximum number of messages to move.
 pub(super) const LIMIT: Arg = Arg {
     key: "limit",
     takes: Takes::Number(0, i64::MAX),

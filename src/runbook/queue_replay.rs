@@ -13,9 +13,9 @@ use crate::invocation::messages::{Destination, MessageCall, MessageMove, WINDOW}
 pub(super) static REPLAY: RunbookSpec = RunbookSpec {
     name: "queue-replay",
     group: Group::Queues,
-    words: "publish dead letters again where they came from",
-    details: "Each is acknowledged here only after the broker has confirmed the copy, so none is lost. Messages that \
-              were never dead-lettered stay.",
+    words: "republish dead letters to where they came from",
+    details: "Each message is acknowledged only after the broker has confirmed the copy, so none \
+              is lost. Messages that were never dead-lettered stay.",
     args: &[
         QUEUE,
         VHOST_OF_CHOICE,
@@ -65,7 +65,7 @@ pub(super) fn plan(
     });
     let proof = Question::queue_left(vhost, queue, moved, row.figures().messages.unwrap_or(moved));
     let title = format!(
-        "publish the dead letters among {} of {queue} again",
+        "republish the dead letters among {} of {queue}",
         count(moved, "message")
     );
     let step = amqp::step(target, &mut checks, "replay", title, DEADLINE, call, proof)?;
@@ -90,7 +90,8 @@ fn effects(row: &QueueRow, into: ReplayInto, moved: u64) -> Vec<String> {
             count(moved, "ready message"),
             row.vhost
         ),
-        "they are published as new: without the death headers by which consumers count attempts"
+        "they are published as new: without the x-death headers that consumers use to count \
+         attempts"
             .to_owned(),
         format!(
             "if this run is killed, no message is lost, but up to {WINDOW} may be in both places: \

@@ -11,9 +11,9 @@ use super::steps::for_member;
 pub(super) static RECOVER_PARTITION: RunbookSpec = RunbookSpec {
     name: "recover-partition",
     known_as: &["partitions", "split brain"],
-    words: "end a network partition: one side is trusted",
-    details: "The members of the other side restart their apps, and lose what changed there while \
-        the network was cut. The trusted side keeps serving (Mnesia, until 4.2).",
+    words: "end a network partition by trusting one side",
+    details: "The members of the other side restart their apps, and lose the changes made there \
+        during the partition. The trusted side keeps serving (Mnesia, until 4.2).",
     args: &[Arg {
         key: "trust",
         place: Place::Needed,
@@ -26,7 +26,8 @@ pub(super) static RECOVER_PARTITION: RunbookSpec = RunbookSpec {
         let is_khepri = asked.model.capability(asked.now).store == Some(MetadataStore::Khepri);
         let none = || {
             if is_khepri {
-                "on Khepri the members agree by themselves once the network works again".to_owned()
+                "on Khepri the members recover automatically once the network works again"
+                    .to_owned()
             } else {
                 "no member reports a partition".to_owned()
             }
@@ -81,7 +82,7 @@ pub(super) fn plan(target: Target<'_>) -> Result<Plan, Refusal> {
         checks.require(*other, Target::is_up, words)?;
     }
     if !others.is_empty() {
-        checks.make_each(&TOLD, &others);
+        checks.make_each(&DRAINABLE, &others);
         checks.found(&BALANCERS.advising(), served(target, &others));
     }
     let effects = effects(target, &kept, &others);
@@ -97,11 +98,11 @@ fn meet(target: Target<'_>) -> Answer {
     let mut apart = model.disagreements.keys().filter(|node| !has_met(node));
     if apart.next().is_some() {
         let instead = if model.capability(now).store == Some(MetadataStore::Khepri) {
-            "restore the network between them: on Khepri they agree by themselves then"
+            "restore the network between them: on Khepri they then recover automatically"
         } else {
             "restore the network between them first"
         };
-        return no("the members still disagree on who runs").instead(instead);
+        return no("the members still disagree on who is running").instead(instead);
     }
     if !pairs.is_empty() {
         let pairs = pairs.iter().filter(|(one, other)| one < other);
@@ -128,7 +129,7 @@ fn served(target: Target<'_>, others: &[Target<'_>]) -> Answer {
         .map(|(on, set)| BalancerServer::of(&on, &set))
         .collect();
     if rows.is_empty() {
-        return moot("no load balancer that takes commands sends them clients");
+        return moot("no load balancer that accepts commands sends them clients");
     }
     balancers::without(target.model, &rows, target.now)
 }
@@ -150,7 +151,7 @@ fn steps(trusted: Target<'_>, kept: &[NodeName], others: &[Target<'_>]) -> Vec<S
         };
         for_member(other.node, steps)
     });
-    let title = format!("wait until no partition is known to {}", and(kept));
+    let title = format!("wait until no partition is reported by {}", and(kept));
     let forgotten = trusted
         .step("forgotten", title, NOTICED)
         .only_if(stopped.clone())
@@ -180,12 +181,12 @@ fn effects(target: Target<'_>, kept: &[NodeName], others: &[Target<'_>]) -> Vec<
     }
     let names = and(others.iter().map(|it| it.node));
     let lost = format!(
-        "what changed on {names} since the cut is lost: queues, bindings, users and policies declared \
-         there, and messages that only its mirrors received"
+        "changes made on {names} since the partition began are lost: queues, bindings, users and \
+         policies declared there, and messages that only its mirrors received"
     );
     let gone = format!(
-        "exclusive and non-durable queues of {names} are deleted, and its classic queues lose messages \
-         that are not persistent"
+        "exclusive and non-durable queues of {names} are deleted, and its classic queues lose \
+         their non-persistent messages"
     );
     let clients = others
         .iter()

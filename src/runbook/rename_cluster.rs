@@ -6,7 +6,7 @@ use crate::model::name::ClusterName;
 pub(super) static RENAME_CLUSTER: RunbookSpec = RunbookSpec {
     name: "rename-cluster",
     known_as: &["set_cluster_name"],
-    words: "give the cluster another name",
+    words: "rename the cluster",
     args: &[Arg {
         key: "name",
         place: Place::Word,
@@ -32,8 +32,8 @@ pub(super) fn plan(target: Target<'_>, name: &ClusterName) -> Result<Plan, Refus
     let was = target.model.cluster_name();
     let was = was.map_or("it is called now", |was| was.as_str());
     let blast = vec![format!(
-        "whatever knows the cluster as {was} no longer recognises it: federation, shovels, \
-        dashboards; clients are not affected"
+        "anything that refers to the cluster as {was} no longer recognises it: federation, \
+        shovels, dashboards; clients are not affected"
     )];
     let step = target
         .step("rename", format!("name the cluster {name}"), DEADLINE)

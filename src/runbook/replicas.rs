@@ -18,7 +18,7 @@ pub(super) static SHRINK: RunbookSpec = RunbookSpec {
     name: "quorum-shrink",
     known_as: &["rabbitmq-queues shrink"],
     group: Group::Replicas,
-    words: "take the replicas of all quorum queues off a member",
+    words: "remove all quorum queue replicas from a member",
     tier: |_| Tier::Disrupt,
     asks: &[Ask::Queues],
     ..USUAL
@@ -48,8 +48,8 @@ pub(super) fn grow(target: Target<'_>) -> Result<Plan, Refusal> {
         "and only a running member can get replicas",
     )?;
     let blast = vec![format!(
-        "the leaders copy their queues to {node} while they serve; with an even number of replicas \
-         a queue tolerates no more losses than with one replica fewer"
+        "the leaders copy their queues to {node} while they serve; an even number of replicas is \
+         no safer than one replica fewer"
     )];
     let title = format!("give every quorum queue a replica on {node}");
     let step = Step::new("grow", title, target.through_host(), GROW_DEADLINE)
@@ -71,7 +71,7 @@ pub(super) fn shrink(target: Target<'_>) -> Result<Plan, Refusal> {
 
 /// Removes the replicas from `off`, which need not be declared, through the target or its `via`.
 pub(super) fn shrink_off(target: Target<'_>, off: &NodeName) -> Step {
-    let title = format!("take the replicas of all quorum queues off {off}");
+    let title = format!("remove all quorum queue replicas from {off}");
     Step::new("shrink", title, target.through_host(), SHRINK_DEADLINE)
         .queues(target.through(), QueuesVerb::Shrink { off: off.clone() })
         .only_if([target.others_unchanged()])

@@ -21,9 +21,10 @@ pub(super) static ROLLING_RESTART: RunbookSpec = RunbookSpec {
     known_as: &["systemctl restart, one by one"],
     words: "restart one member at a time, while the others serve",
     details: "The member whose host holds the VIP comes last. HAProxy drains each member first, \
-        and uses it again once its virtual hosts run, its replicas are online and its mirrors are in \
-        sync. While there is an alarm, no other member restarts. At the end the leaders are spread. With \
-        --reboot the hosts of the members reboot, one at a time; the VIP leaves each host first.",
+        and uses it again once its virtual hosts run, its replicas are online and its mirrors are \
+        in sync. No further member restarts during an alarm. At the end, queue leaders are \
+        rebalanced. With --reboot the hosts of the members reboot, one at a time; the VIP leaves \
+        each host first.",
     args: &[
         Arg {
             key: "only",
@@ -42,13 +43,13 @@ pub(super) static ROLLING_RESTART: RunbookSpec = RunbookSpec {
                 on: "reboot their hosts",
             },
             label: "how",
-            help: "reboot the hosts, for instance after an upgrade of the system",
+            help: "reboot the hosts, for instance after a system upgrade",
             ..OPTION
         },
     ],
     tier: |_| Tier::Disrupt,
     forbids: no_member_runs,
-    takes_down: Down::InHand,
+    takes_down: Down::Current,
     asks: &[
         Ask::Queues,
         Ask::Maintenance,
@@ -134,7 +135,7 @@ fn check(
         &CONNECTIONS,
         &VIP,
         &BALANCERS,
-        &TOLD,
+        &DRAINABLE,
     ];
     // Its answer is about a host that stays; `reboot` asks for more.
     let is_asked = |check: &&Check| check.id != VIP.id || !first.action.reboots();
@@ -185,8 +186,8 @@ fn blast_radius(targets: &[Target<'_>], machines: &[Machine<'_>]) -> Vec<String>
     sentences
 }
 
-/// The steps for one member, after which the mirrors of these queues are told to synchronise. It
-/// restarts with `machine`, if that is given.
+/// The steps that restart one member and then synchronise the mirrors of these queues. If `machine`
+/// is given, it is rebooted instead.
 fn member(target: Target<'_>, by_hand: &[&QueueRow], machine: Option<&Machine<'_>>) -> Vec<Step> {
     let (node, orders) = (target.node, spare::drains(target));
     let mut drain = target.drain();

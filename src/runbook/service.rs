@@ -15,7 +15,7 @@ pub(super) static SERVICE: RunbookSpec = RunbookSpec {
     known_as: &["haproxy reload", "keepalived start"],
     group: Group::Front,
     words: "start, stop or reload HAProxy or keepalived",
-    details: "The program checks its configuration first: one that would not start again is not \
+    details: "The configuration is checked first, so a program that could not start again is never \
         stopped.",
     args: &[
         Arg {
@@ -78,7 +78,7 @@ pub(super) static SERVICE: RunbookSpec = RunbookSpec {
 
 const ORDERS: &[(&str, &str)] = &[
     ("start", "it serves again"),
-    ("stop", "it no longer serves anybody"),
+    ("stop", "it stops serving clients"),
     ("restart", "its sessions close"),
     ("reload", "it reads its configuration and keeps running"),
     ("enable", "it starts when its host boots"),
@@ -195,7 +195,7 @@ fn find<'a>(asked: Asked<'a>, host: &HostName, program: Front) -> Result<&'a Hos
     Checks::new(asked.action).refuse(reason, instead)
 }
 
-/// What is checked before it, with the answers.
+/// The checks before the operation, with their answers.
 fn of(
     asked: Asked<'_>,
     host: &HostEntry,
@@ -207,7 +207,7 @@ fn of(
     let spare = || front::spare(model, host, program, now);
     let awaits = || match program {
         Front::Keepalived => (FRONT_SERVES, front::awaits(model, host, now)),
-        Front::Haproxy => (FRONT_SERVES, moot("HAProxy moves no VIP")),
+        Front::Haproxy => (FRONT_SERVES, moot("HAProxy does not move the VIP")),
     };
     match order {
         ServiceOrder::Enable => Vec::new(),
@@ -215,7 +215,7 @@ fn of(
         ServiceOrder::Start => vec![(CONFIG_FITS.advising(), fits()), awaits()],
         ServiceOrder::Reload => vec![(CONFIG_FITS, fits())],
         ServiceOrder::Stop => vec![(FRONT_SPARE, spare())],
-        // It may be the only way to repair it.
+        // A restart may be the only way to repair the program.
         ServiceOrder::Restart => vec![
             (CONFIG_FITS, fits()),
             (FRONT_SPARE.advising(), spare()),
@@ -287,7 +287,10 @@ fn effects(asked: Asked<'_>, host: &HostEntry, program: Front, order: ServiceOrd
             });
             let words = comes.map(|vip| {
                 let (address, from) = (vip.address, and(&vip.holders));
-                format!("{address} moves here from {from}: connections through it break, and clients connect again")
+                format!(
+                    "{address} moves here from {from}: connections through it break, and \
+                    clients reconnect"
+                )
             });
             words.collect()
         }
@@ -334,7 +337,7 @@ fn moves(vip: &VipView, from: &HostName, order: ServiceOrder) -> String {
     } else {
         ""
     };
-    format!("{to}{back}: connections through it break, and clients connect again")
+    format!("{to}{back}: connections through it break, and clients reconnect")
 }
 
 /// What an administrator set over the runtime socket does not outlive the process.
@@ -346,7 +349,7 @@ pub(super) fn returning(asked: Asked<'_>, on: &HostName) -> Option<String> {
     let names: Vec<_> = aside.map(|known| &known.server.name).collect();
     (!names.is_empty()).then(|| {
         format!(
-            "what was set by hand is lost: {} may get clients again, unless haproxy.cfg keeps it out",
+            "manual settings are lost: {} may get clients again, unless haproxy.cfg keeps it out",
             some(names)
         )
     })

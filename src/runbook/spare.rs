@@ -6,7 +6,7 @@
 use super::membership::runs;
 use super::prelude::*;
 use super::question::BalancerServer;
-use super::steps::{BALANCER_DEADLINE, TOLD_DEADLINE};
+use super::steps::{BALANCER_DEADLINE, SOCKET_DEADLINE};
 use crate::invocation::haproxy::{ServerState, SetServer};
 use crate::model::balancer::{ServerRow, ServerStatus, Usage};
 use crate::model::inventory::BalancerEntry;
@@ -14,9 +14,9 @@ use crate::model::name::{HaproxyName, SocketPath};
 use crate::model::path::Placed;
 
 /// One load balancer, and the command for the server of a node there.
-pub(super) type Order = (HostName, SetServer);
+pub(super) type BalancerCommand = (HostName, SetServer);
 
-/// What is known about a node on one load balancer.
+/// The state of a node on one load balancer.
 pub(super) enum Seen<'a> {
     /// Whether the node has a server there is not known, for this reason.
     Nothing(String),
@@ -79,13 +79,13 @@ pub(super) fn socket(
         return Err("your configuration has no `ssh` for its host".to_owned());
     }
     if let Some(why) = model.deaf.get(&host.name) {
-        return Err(format!("it takes no commands over {socket}: {why}"));
+        return Err(format!("it accepts no commands on {socket}: {why}"));
     }
     SocketPath::parse(socket).map_err(|fault| fault.to_string())
 }
 
 /// What the load balancer shows once the command has worked.
-pub(super) fn obeyed(node: &NodeName, (on, set): &Order) -> Question {
+pub(super) fn obeyed(node: &NodeName, (on, set): &BalancerCommand) -> Question {
     let row = BalancerServer::of(on, set);
     match set.state {
         _ if set.is_down => Question::server_down(node, row),
@@ -97,19 +97,24 @@ pub(super) fn obeyed(node: &NodeName, (on, set): &Order) -> Question {
 
 /// Lets one load balancer treat a server of `node` as the command says. If `all` have several on that
 /// load balancer, id and title name the server.
-pub(super) fn steer(id: &str, node: &NodeName, order: &Order, all: &[Order]) -> Step {
+pub(super) fn steer(
+    id: &str,
+    node: &NodeName,
+    order: &BalancerCommand,
+    all: &[BalancerCommand],
+) -> Step {
     let (on, set) = order;
     let (does, deadline) = match set.state {
         _ if set.is_down => (
             format!("send clients to {node} again once its checks succeed"),
-            TOLD_DEADLINE,
+            SOCKET_DEADLINE,
         ),
-        ServerState::Drain => (format!("send no new clients to {node}"), TOLD_DEADLINE),
-        ServerState::Maint => (format!("send no clients to {node}"), TOLD_DEADLINE),
+        ServerState::Drain => (format!("send no new clients to {node}"), SOCKET_DEADLINE),
+        ServerState::Maint => (format!("send no clients to {node}"), SOCKET_DEADLINE),
         ServerState::Ready => (format!("send clients to {node} again"), BALANCER_DEADLINE),
         ServerState::Weight(_) => (
             format!("send a different share of the clients to {node}"),
-            TOLD_DEADLINE,
+            SOCKET_DEADLINE,
         ),
     };
     let mut id = format!("{id}{on}");
@@ -130,7 +135,7 @@ pub(super) fn steer(id: &str, node: &NodeName, order: &Order, all: &[Order]) -> 
 }
 
 /// The command that sends clients to it again.
-pub(super) fn ready((on, set): &Order) -> Order {
+pub(super) fn ready((on, set): &BalancerCommand) -> BalancerCommand {
     let state = ServerState::Ready;
     (
         on.clone(),
@@ -142,11 +147,11 @@ pub(super) fn ready((on, set): &Order) -> Order {
 }
 
 /// The commands that keep new clients from a member, for each of its servers that gets some now.
-pub(super) fn drains(target: Target<'_>) -> Vec<Order> {
+pub(super) fn drains(target: Target<'_>) -> Vec<BalancerCommand> {
     drains_of(target, ServerRow::takes_clients)
 }
 
-fn drains_of(target: Target<'_>, is_meant: fn(&ServerRow) -> bool) -> Vec<Order> {
+fn drains_of(target: Target<'_>, is_meant: fn(&ServerRow) -> bool) -> Vec<BalancerCommand> {
     let drain = |(on, seen): (&HostName, Seen<'_>)| match seen {
         Seen::Server(server, Ok(set)) if is_meant(server) => Some((on.clone(), set)),
         Seen::Server(..) | Seen::Missing | Seen::Nothing(_) => None,
@@ -156,7 +161,7 @@ fn drains_of(target: Target<'_>, is_meant: fn(&ServerRow) -> bool) -> Vec<Order>
 
 /// Runs `stop` once the load balancers send the member no new clients. Its conditions are also
 /// checked before the first load balancer gets a command.
-pub(super) fn drained(target: Target<'_>, orders: &[Order], mut stop: Step) -> Vec<Step> {
+pub(super) fn drained(target: Target<'_>, orders: &[BalancerCommand], mut stop: Step) -> Vec<Step> {
     let node = target.node;
     // The member computes this one itself, so it is asked only once.
     let is_cheap = |question: &&Question| !matches!(question, Question::NotQuorumCritical { .. });
@@ -172,8 +177,12 @@ pub(super) fn drained(target: Target<'_>, orders: &[Order], mut stop: Step) -> V
     steps
 }
 
-/// The same before `stop`, unless that has nothing to do.
-fn drains_before(target: Target<'_>, stop: &Step, is_meant: fn(&ServerRow) -> bool) -> Vec<Order> {
+/// The steps that drain the member before `stop`, unless `stop` has nothing to do.
+fn drains_before(
+    target: Target<'_>,
+    stop: &Step,
+    is_meant: fn(&ServerRow) -> bool,
+) -> Vec<BalancerCommand> {
     let mut goal = stop.already.iter();
     if goal.all(|question| question.ask(target.model, target.now).holds()) {
         return Vec::new();
@@ -197,7 +206,11 @@ pub(super) fn stopped(target: Target<'_>, stop: Step) -> Vec<Step> {
 }
 
 /// Ends the drain of servers whose member has stopped.
-fn left_to_checks(target: Target<'_>, orders: &[Order], has_stopped: &[Question]) -> Vec<Step> {
+fn left_to_checks(
+    target: Target<'_>,
+    orders: &[BalancerCommand],
+    has_stopped: &[Question],
+) -> Vec<Step> {
     let leave = |order| {
         let (on, set) = ready(order);
         let is_down = true;
@@ -218,7 +231,7 @@ pub(super) fn started(target: Target<'_>, steps: Vec<Step>) -> Vec<Step> {
         }
         Seen::Server(..) | Seen::Missing | Seen::Nothing(_) => None,
     };
-    let left: Vec<Order> = seen(target).into_iter().filter_map(left).collect();
+    let left: Vec<BalancerCommand> = seen(target).into_iter().filter_map(left).collect();
     let left = left_to_checks(target, &left, &[]);
     [left, steps, used_again(target, &[])].concat()
 }
@@ -235,13 +248,16 @@ pub(super) fn restarted(target: Target<'_>, stop: Step, start: Vec<Step>) -> Vec
 
 /// Lets clients use a running member again: load balancers that got a command before get one again,
 /// and the others are waited for.
-pub(super) fn used_again(target: Target<'_>, orders: &[Order]) -> Vec<Step> {
+pub(super) fn used_again(target: Target<'_>, orders: &[BalancerCommand]) -> Vec<Step> {
     let back: Vec<_> = orders.iter().map(ready).collect();
-    let tell = |order| {
+    let step_for = |order| {
         let step = steer("lb-ready ", target.node, order, &back);
         step.only_if([target.seen(NodeState::Running)])
     };
-    let steps = back.iter().map(tell).chain(target.balancers_but(orders));
+    let steps = back
+        .iter()
+        .map(step_for)
+        .chain(target.balancers_but(orders));
     steps.collect()
 }
 
@@ -249,13 +265,12 @@ pub(super) fn used_again(target: Target<'_>, orders: &[Order]) -> Vec<Step> {
 #[derive(Debug, Default)]
 pub(super) struct Servers {
     /// Those that may send it clients, now or when it comes up, and accept commands.
-    pub(super) used: Vec<Order>,
-    /// Those on which an earlier run took it out for good, and that accept commands.
-    out: Vec<Order>,
-    /// Those on which it is out for good, and stays out although the node becomes a member, each
-    /// with the reason.
+    pub(super) used: Vec<BalancerCommand>,
+    /// The load balancers that accept commands and where an earlier run took it out permanently.
+    out: Vec<BalancerCommand>,
+    /// The load balancers where it stays out even after the node joins, each with the reason.
     pub(super) kept: Vec<String>,
-    /// What the others may do, because this run cannot command them.
+    /// The risks from the load balancers that this run cannot command.
     risks: Vec<String>,
 }
 
@@ -296,17 +311,19 @@ impl Servers {
                 if target.model.taken_out.contains(&name) {
                     return self.out.push((on.clone(), set));
                 }
-                "no run in the journal of this machine took it out".to_owned()
+                "no run in the local journal took it out".to_owned()
             }
             Err(why) => why,
         };
         if state == ServerState::Ready {
             self.kept.push(format!(
-                "HAProxy on {on} keeps {name} of {node} in MAINT ({why}): clients are sent there once it is put back by hand"
+                "HAProxy on {on} keeps {name} of {node} in MAINT ({why}): it gets no clients until \
+                 somebody enables it"
             ));
         } else {
             self.risks.push(format!(
-                "HAProxy on {on} takes no commands ({why}): it may send clients to {node} until its server is taken out by hand"
+                "HAProxy on {on} accepts no commands ({why}): it may send clients to {node} until \
+                 its server is taken out by hand"
             ));
             self.risks.dedup();
         }
@@ -335,7 +352,7 @@ impl Servers {
     /// The steps that put it back once it runs as a member: on the load balancers in `also`, where
     /// this run took it out, and, if it is not a member now, on those where an earlier run did. If
     /// anybody else took it out, they had a reason.
-    pub(super) fn put_back(&self, target: Target<'_>, also: &[Order]) -> Vec<Step> {
+    pub(super) fn put_back(&self, target: Target<'_>, also: &[BalancerCommand]) -> Vec<Step> {
         let out = self.out.iter().filter(|_| !target.is_listed());
         let (node, all) = (target.node, out.chain(also).map(ready));
         let all: Vec<_> = all.collect();

@@ -23,17 +23,17 @@ pub struct RunbookSpec {
     pub known_as: &'static [&'static str],
     /// Its heading in the menu.
     pub group: Group,
-    /// What it does, in at most 53 characters, so that they fit into the menu.
+    /// A summary of at most 53 characters, to fit the menu.
     pub words: &'static str,
     /// What else an operator should know before asking for it, in sentences; empty: nothing.
     pub details: &'static str,
-    /// What it is given. What it acts on comes first.
+    /// Its arguments; the target comes first.
     pub args: &'static [Arg],
     /// Makes its action; `None`: each answer is the value of the field that is called like it.
     pub make: Option<Make>,
     /// How much harm it can do; decides what must be typed to confirm it.
     pub tier: fn(&Action) -> Tier,
-    /// The states of its node in which it has something to do.
+    /// The node states in which the runbook applies.
     pub begins: &'static [NodeState],
     /// Any other reason why it cannot begin, as far as polled data shows.
     pub forbids: fn(Asked<'_>) -> Option<String>,
@@ -41,7 +41,7 @@ pub struct RunbookSpec {
     pub takes_down: Down,
     /// What a run of it would change, as far as polled data shows: said while its form is filled in.
     pub foretells: fn(Asked<'_>) -> Vec<Hint>,
-    /// What its plan asks in addition to what is polled.
+    /// The extra queries that its plan needs beyond regular polling.
     pub asks: &'static [Ask],
     /// What it does that cannot be done to a program in a container.
     pub outside: Option<Outside>,
@@ -82,21 +82,21 @@ pub(super) const USUAL: RunbookSpec = RunbookSpec {
 pub enum Group {
     /// The RabbitMQ application of a node.
     Application,
-    /// Who belongs to the cluster.
+    /// Cluster membership.
     Membership,
     /// The service of a node, and maintenance mode.
     Service,
     /// Where replicas are.
     Replicas,
-    /// What a single queue holds.
+    /// The contents of single queues.
     Queues,
     /// Policies, and the mirrors they make.
     Policies,
-    /// Who is connected.
+    /// Client connections.
     Clients,
     /// The cluster as a whole.
     Cluster,
-    /// What blocks publishers.
+    /// The alarms that block publishers.
     Alarms,
     /// What serves in front of the brokers.
     Front,
@@ -138,7 +138,7 @@ impl RunbookSpec {
     ///
     /// # Errors
     ///
-    /// The first answer that is missing, or does not fit.
+    /// Fails on the first missing or invalid answer.
     pub fn action(&self, given: &Answers) -> Result<Action, Fault> {
         if let Some(make) = self.make {
             return make(given);
@@ -151,7 +151,7 @@ impl RunbookSpec {
             .map_err(|error| Fault::whole(error.to_string()))
     }
 
-    /// What it does, and what else to know, as sentences.
+    /// Its summary and details, as sentences.
     pub fn about(&self) -> String {
         match (sentence(self.words), self.details) {
             (words, "") => words,
@@ -159,7 +159,7 @@ impl RunbookSpec {
         }
     }
 
-    /// Its arguments as the command line lists them: those that it needs come first.
+    /// Its arguments as the command line lists them: required ones first.
     fn listed(&self) -> Vec<&'static Arg> {
         let (mut args, others): (Vec<_>, Vec<_>) =
             self.args.iter().partition(|arg| arg.is_needed());
@@ -223,7 +223,7 @@ pub enum Down {
     /// None: at most the app of a member stops.
     Nothing,
     /// The member of the current step.
-    InHand,
+    Current,
     /// The members of the steps so far.
     SoFar,
     /// The members of all steps.
@@ -239,8 +239,8 @@ pub enum Ask {
     Queues,
     /// Which members are in maintenance mode, if the management API does not report it.
     Maintenance,
-    /// The same, but only if the member to change runs and has closed its API: then it cannot
-    /// report itself whether a quorum depends on it.
+    /// Like `Maintenance`, but only if the member to change is running with its API closed: it then
+    /// cannot report whether a quorum depends on it.
     ClosedApi,
     /// Whether this user may synchronise mirrors, if the release has mirrors.
     Mirrors,

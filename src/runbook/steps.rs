@@ -5,7 +5,7 @@ mod service;
 
 use super::prelude::*;
 use super::question::MaintenanceWord;
-use super::spare::Order;
+use super::spare::BalancerCommand;
 use crate::invocation::UpgradeVerb;
 use crate::model::balancer::ServerRow;
 use crate::model::start::StartFault;
@@ -16,8 +16,8 @@ const START_DEADLINE: Duration = Duration::from_secs(300);
 /// out in between.
 const DRAIN_DEADLINE: Duration = Duration::from_secs(600);
 const REVIVE_DEADLINE: Duration = Duration::from_secs(60);
-/// From the command on HAProxy's socket to the statistics that show it.
-pub(super) const TOLD_DEADLINE: Duration = Duration::from_secs(20);
+/// The time limit from a command on HAProxy's socket until the statistics show its effect.
+pub(super) const SOCKET_DEADLINE: Duration = Duration::from_secs(20);
 /// HAProxy's `rise` times its check interval, with a margin.
 pub(super) const BALANCER_DEADLINE: Duration = Duration::from_secs(60);
 
@@ -83,7 +83,7 @@ impl<'a> Target<'a> {
         }
     }
 
-    /// As reported by another member; if none answers, by the host.
+    /// Asks another member for the state or, if none answers, the host.
     pub(super) fn seen(self, state: NodeState) -> Question {
         let alone = self.model.peers_say(self.node, self.now).is_empty();
         match (alone, state) {
@@ -111,8 +111,8 @@ impl<'a> Target<'a> {
         Self { via, ..self }
     }
 
-    /// Like `seen`; but while the members disagree about who runs, the reports of the others do not
-    /// count, and those of the member and its host do.
+    /// Like `seen`, but while the members disagree about who is running, only the member and its
+    /// host are believed.
     fn seen_now(self, state: NodeState) -> Question {
         match (self.is_split(), state) {
             (false, _) => self.seen(state),
@@ -177,7 +177,8 @@ impl<'a> Target<'a> {
     /// Must hold right before something is removed from the cluster.
     pub(super) fn may_go(self) -> Vec<Question> {
         let again = STOPPING.iter().filter_map(|(_, again)| again(self));
-        // In maintenance mode it cannot be asked itself, but others report that it leads nothing.
+        // A node in maintenance mode cannot be queried, but the others report that it has no
+        // leaders.
         let drained = self.draining().then(|| self.drained());
         let runs = std::iter::once(self.seen_now(NodeState::Running));
         runs.chain(again).chain(drained).collect()
@@ -253,7 +254,7 @@ impl<'a> Target<'a> {
 
     /// Waits for the load balancers that should use the member again, except those to which the run
     /// itself sends commands; `None` if that leaves no load balancer.
-    pub(super) fn balancers_but(self, orders: &[Order]) -> Option<Step> {
+    pub(super) fn balancers_but(self, orders: &[BalancerCommand]) -> Option<Step> {
         let mut on = self.waiting_balancers();
         on.retain(|host| !orders.iter().any(|(is, _)| is == host));
         let title = format!("wait until the load balancers use {} again", self.node);

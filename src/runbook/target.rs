@@ -1,5 +1,5 @@
-//! Owns what a planner is given: the action with what is known about the cluster, and the member that
-//! it changes, through which other member.
+//! Owns a planner's input: the action, the known state of the cluster, the member to change, and
+//! the member to send commands through.
 
 use super::checks::Checks;
 use super::membership;
@@ -17,7 +17,7 @@ use crate::model::reading::Reading;
 pub struct Asked<'a> {
     /// The requested action.
     pub action: &'a Action,
-    /// What is known.
+    /// The known state of the cluster.
     pub model: &'a Model,
     /// This moment.
     pub now: Moment,
@@ -115,8 +115,8 @@ impl<'a> Asked<'a> {
         }
         Checks::new(self.action).refuse(
             format!(
-                "{via} does not say who its members are: a silent peer delays its answer for about \
-                a minute"
+                "{via} does not list its members: a silent peer delays its answer for about a \
+                minute"
             ),
             "try again when it answers in full",
         )
@@ -162,7 +162,7 @@ impl<'a> Asked<'a> {
                     ("cannot do this to itself", "name another member")
                 }
                 Some(_) => (
-                    "is not running, does not answer, or is out of reach for commands",
+                    "is not running, does not answer, or cannot be reached for commands",
                     "name another member, or none",
                 ),
                 None => (
@@ -183,7 +183,8 @@ impl<'a> Asked<'a> {
                 "no other member runs and answers, and this needs one: {}",
                 self.silences(but)
             ),
-            "bring another member up first, with the plugin rabbitmq_management and the user of your configuration",
+            "bring another member up first, with the plugin rabbitmq_management and the configured \
+             user",
         )
     }
 

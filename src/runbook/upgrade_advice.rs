@@ -13,9 +13,9 @@ use crate::model::subject::Subject;
 pub(super) static UPGRADE_ADVICE: RunbookSpec = RunbookSpec {
     name: "upgrade-advice",
     known_as: &["apt upgrade", "enable_feature_flag"],
-    words: "how to get to a newer release; sends nothing",
-    details: "Which releases come in between, with which Erlang, what stands in the way, and in which \
-        order the members are upgraded.",
+    words: "show the upgrade path; changes nothing",
+    details: "Lists the releases in between, the Erlang version for each, any obstacles, and the \
+        order in which to upgrade the members.",
     args: &[Arg {
         key: "to",
         takes: Takes::Text(|text| fault(text.parse::<Series>())),
@@ -101,15 +101,15 @@ fn releases(model: &Model, now: Moment) -> Vec<(Series, Version)> {
 /// What is to be done by hand, in order.
 fn advice(target: Target<'_>, version: &Version, steps: &[&Upgrade]) -> Vec<String> {
     let mut lines = vec![
-        "enable every feature flag first (`rabbitmqctl enable_feature_flag all`): without one that it \
-         requires, a newer node does not start"
+        "enable every feature flag first (`rabbitmqctl enable_feature_flag all`): a newer node \
+         does not start if a required flag is disabled"
             .to_owned(),
     ];
     lines.extend(stages(version, steps));
     let order = and(rolling_restart::order(target.model, &[], target.now));
     lines.push(format!(
-        "each time, one after the other ({order}): drain NODE, stop-node NODE, copy its data directory, install \
-         the packages, start-node NODE"
+        "for each release, one node at a time ({order}): drain NODE, stop-node NODE, copy its data \
+         directory, install the packages, start-node NODE"
     ));
     lines.push("after each release, enable its feature flags: the next one needs them".to_owned());
     lines.push("the copies are the only way back: RabbitMQ cannot be downgraded".to_owned());
@@ -195,7 +195,7 @@ fn kept(model: &Model, version: &Version, to: Series, now: Moment) -> Answer {
     }
     match model.policies.last() {
         None => unknown("the policies are not known"),
-        Some(_) => yes("no policy that this user may see sets anything that is gone"),
+        Some(_) => yes("no policy visible to this user uses a removed key"),
     }
 }
 
@@ -206,20 +206,20 @@ mod tests {
     use crate::model::series::{NEWEST, Series, way};
 
     #[test]
-    fn each_release_on_the_way_is_a_line_with_what_it_needs() {
-        let told = |from: &str| {
+    fn each_intermediate_release_is_listed_with_its_requirements() {
+        let advice = |from: &str| {
             let version = Version::parse(from);
             let (major, minor) = version.series();
             stages(&version, &way(Series(major, minor), NEWEST).unwrap())
         };
-        let lines = told("3.11.5");
+        let lines = advice("3.11.5");
         assert_eq!(lines[0], "upgrade to 3.11.18 or a later 3.11");
         assert_eq!(lines[1], "upgrade to the latest 3.12, with Erlang 25 or 26");
         assert!(lines[3].contains("ha-mode"), "{lines:#?}");
         assert_eq!(lines[4], "upgrade to the latest 4.2, with Erlang 27");
         assert!(lines[5].contains("khepri_db"), "{lines:#?}");
         assert_eq!(lines.len(), 7);
-        assert!(!told("4.0.5").concat().contains("ha-mode"));
-        assert_eq!(told("4.3.1"), ["upgrade to the latest 4.3"]);
+        assert!(!advice("4.0.5").concat().contains("ha-mode"));
+        assert_eq!(advice("4.3.1"), ["upgrade to the latest 4.3"]);
     }
 }

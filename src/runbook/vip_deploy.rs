@@ -4,7 +4,7 @@
 
 use super::checks::{FRONT_SERVES, VRRP_AGREED};
 use super::contained;
-use super::deploy::{Files, HOSTS, Theirs, UNDO, Wanted, forbidden, meant, runs, undoing};
+use super::deploy::{FileChange, Files, HOSTS, Theirs, UNDO, forbidden, meant, runs, undoing};
 use super::judge::front;
 use super::lb_deploy;
 use super::prelude::*;
@@ -22,8 +22,8 @@ pub(super) static VIP_DEPLOY: RunbookSpec = RunbookSpec {
     known_as: &["keepalived.conf"],
     group: Group::Front,
     words: "write the VIP into keepalived.conf",
-    details: "With a check that HAProxy works. The rest of the file stays as it is; if anything \
-        fails, the old files are put back.",
+    details: "Includes a health check for HAProxy. The rest of the file stays as it is; if \
+        anything fails, the old files are restored.",
     args: &[
         Arg {
             help: "by default every host that may hold the VIP",
@@ -118,7 +118,7 @@ pub(super) fn interruption(holder: &HostName) -> String {
     )
 }
 
-/// What becomes of the files.
+/// The planned changes to the files.
 pub(super) struct Draft<'a> {
     pub(super) files: Files<'a>,
     /// The host that has the VIP afterwards.
@@ -221,7 +221,7 @@ fn not_by_hand(asked: Asked<'_>, held: Option<&HostName>) -> Result<(), Refusal>
 /// A host that takes part in VRRP.
 struct Speaker<'a> {
     host: &'a HostEntry,
-    /// As it should be there.
+    /// The instance as it should be on that host.
     instance: Instance,
     file: &'a Content,
     placed: Placed,
@@ -257,7 +257,7 @@ impl<'a> Speaker<'a> {
         gone.any(|line| line.ends_with(end))
     }
 
-    fn wanted(self, asked: Asked<'_>, holder: &HostName) -> Wanted<'a> {
+    fn wanted(self, asked: Asked<'_>, holder: &HostName) -> FileChange<'a> {
         let vips = asked.model.inventory.vips.iter();
         let served = vips.flat_map(|address| {
             [
@@ -265,7 +265,7 @@ impl<'a> Speaker<'a> {
                 Question::vip_ready(*address, &self.host.name),
             ]
         });
-        Wanted {
+        FileChange {
             host: self.host,
             program: Front::Keepalived,
             file: self.file,
@@ -284,7 +284,7 @@ fn obstacle(host: &HostEntry, why: &Obstacle) -> Answer {
         Obstacle::Managed(_) => "leave out --adopt".to_owned(),
         Obstacle::Missing(_) => "see its instances: rmqtop status".to_owned(),
         Obstacle::Strict => "remove `vrrp_strict` there first".to_owned(),
-        Obstacle::Taken(..) => "remove it if it is the example of the package; otherwise give \
+        Obstacle::Taken(..) => "remove it if it is the package's example; otherwise give \
              `virtual_router_id` in `[clusters.….blueprint]` of the configuration"
             .to_owned(),
         Obstacle::Lacks(..) => "put all VIPs of the cluster into one instance first".to_owned(),
@@ -411,7 +411,7 @@ fn agreed(asked: Asked<'_>, all: &[Speaker<'_>], held: Option<&HostName>) -> Ans
             "{a} and {b} would not hear each other, and both take the VIP: {}",
             language.differences(&other.placed.language)
         );
-        return no(words).instead("write the same into the VRRP instance of both first");
+        return no(words).instead("give both VRRP instances the same settings first");
     }
     // A host whose file stays as it is does not send adverts to a new host.
     let mut read = all.iter().filter(|it| !it.is_written);
@@ -421,8 +421,9 @@ fn agreed(asked: Asked<'_>, all: &[Speaker<'_>], held: Option<&HostName>) -> Ans
     };
     if let Some(deaf) = read.find(is_deaf) {
         let name = &deaf.host.name;
-        let words =
-            format!("keepalived on {name} does not speak to every host: two would hold the VIP");
+        let words = format!(
+            "keepalived on {name} does not send adverts to every host: two would hold the VIP"
+        );
         return no(words).instead("write all hosts in one run: vip-deploy");
     }
     let up = all.iter();
@@ -447,14 +448,14 @@ fn agreed(asked: Asked<'_>, all: &[Speaker<'_>], held: Option<&HostName>) -> Ans
     };
     if all.iter().any(sends) && up.iter().any(is_unread) {
         return warning(
-            "the adverts have a password already, which rmqtop cannot read: if your configuration has \
-             another one, two hosts will hold the VIP",
+            "a VRRP password is already set, and rmqtop cannot read it: if the configured one \
+             differs, two hosts will hold the VIP",
         );
     }
-    yes("every host hears the adverts of the others")
+    yes("every host receives the others' adverts")
 }
 
-/// What changes for hosts that hear each other now, so that they would not while only some know it.
+/// A change that would stop the hosts from hearing each other while only some of them have it.
 fn change(asked: Asked<'_>, up: &[&Speaker<'_>], wanted: &Language) -> Option<String> {
     let is_new = |it: &&Speaker<'_>| {
         let known = live(asked, it.host).and_then(|instance| instance.router_id);
@@ -465,13 +466,13 @@ fn change(asked: Asked<'_>, up: &[&Speaker<'_>], wanted: &Language) -> Option<St
         return Some(format!("the virtual router id changes to {id}"));
     }
     if wanted.has_password && up.iter().any(|it| it.had(OTHER_PASSWORD)) {
-        return Some("the password of the adverts changes".to_owned());
+        return Some("the VRRP password changes".to_owned());
     }
     let had = |it: &&Speaker<'_>| it.placed.had_password == Some(!wanted.has_password);
     let words = if wanted.has_password {
-        "the adverts get a password"
+        "a VRRP password is added"
     } else {
-        "the adverts lose their password"
+        "the VRRP password is removed"
     };
     up.iter().any(had).then(|| words.to_owned())
 }

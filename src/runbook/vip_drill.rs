@@ -17,8 +17,8 @@ pub(super) static VIP_DRILL: RunbookSpec = RunbookSpec {
     name: "vip-drill",
     known_as: &["failover test"],
     group: Group::Front,
-    words: "try whether another host takes the VIP in time",
-    details: "Breaks something on purpose where the VIP is, measures how long clients are \
+    words: "test whether another host takes the VIP in time",
+    details: "Causes a fault on the host that holds the VIP, measures how long clients are \
         affected, and repairs it.",
     args: &[Arg {
         key: "mode",
@@ -30,7 +30,7 @@ pub(super) static VIP_DRILL: RunbookSpec = RunbookSpec {
         ]),
         value: "MODE",
         label: "what fails",
-        help: "what fails where the VIP is: keepalived, haproxy, hang or host",
+        help: "what fails on the VIP holder: keepalived, haproxy, hang or host",
         default: Some("keepalived"),
         ..OPTION
     }],
@@ -47,14 +47,14 @@ pub(super) static VIP_DRILL: RunbookSpec = RunbookSpec {
 
 /// Members count each other as gone after 45 seconds at the earliest, unless `net_ticktime` is changed.
 const LONGEST_CUT: Duration = Duration::from_secs(40);
-/// Within this time another host must have the VIP, whatever the forecast says.
+/// Another host must have the VIP within this time, regardless of the forecast.
 const PATIENCE: Duration = Duration::from_secs(20);
 /// The time for a host to come back, and for its checks to pass.
 const BACK: Duration = Duration::from_secs(90);
 /// A VIP that comes and goes would do so within this time.
 const SETTLED: Duration = Duration::from_secs(6);
 
-/// What a drill is about.
+/// The hosts and the fault of a drill.
 struct Scene<'a> {
     from: &'a HostEntry,
     held: Vec<VipView>,
@@ -89,7 +89,7 @@ pub(super) fn plan(asked: Asked<'_>, mode: Failing) -> Result<Plan, Refusal> {
     }
     let Some((vip, port)) = held.first().zip(port(asked, from)) else {
         return checks.refuse(
-            "at which port clients connect to the VIP is not known",
+            "the client port on the VIP is not known",
             "add `amqp_port` to the cluster in your configuration",
         );
     };
@@ -135,7 +135,7 @@ fn possible(asked: Asked<'_>, from: &HostEntry, mode: Failing) -> Result<(), Ref
     Ok(())
 }
 
-/// Where clients connect: by the configuration, or by that of HAProxy.
+/// The client port, from rmqtop's configuration or else from HAProxy's.
 fn port(asked: Asked<'_>, on: &HostEntry) -> Option<u16> {
     asked.model.inventory.amqp_port.or_else(|| {
         let balancer = on.balancer.as_ref()?;
@@ -157,7 +157,7 @@ fn foreseen(takeover: &Takeover, mode: Failing) -> Answer {
 }
 
 impl Scene<'_> {
-    /// The host ends the fault by itself, if nobody else does.
+    /// How long the fault lasts if nobody ends it earlier.
     fn lasts(&self) -> Duration {
         match self.mode {
             Failing::Host => self.patience.min(LONGEST_CUT),
@@ -239,7 +239,8 @@ impl Scene<'_> {
             lasts,
         };
         let seconds = lasts.as_secs();
-        let title = format!("{title}, for at most {seconds} s, and see another host take the VIP");
+        let title =
+            format!("{title}, for at most {seconds} s, and wait for another host to take the VIP");
         let node = self.from.node.iter().filter(|_| self.mode == Failing::Host);
         let quorum = node.map(Question::not_quorum_critical);
         let quorum: Vec<Question> = quorum.collect();
@@ -259,15 +260,15 @@ impl Scene<'_> {
             return vec![self.begin(), back.done_when(whole).steady_for(SETTLED)];
         }
         let title = match self.after {
-            After::Stopped => format!("put it right, and see the VIP come back to {on}"),
-            After::Standby => format!("put it right: {on} is the standby"),
+            After::Stopped => format!("repair the fault, and wait for the VIP to return to {on}"),
+            After::Standby => format!("repair the fault: {on} is the standby"),
         };
         let verb = DrillVerb::End;
         let end = Change::Drill { verb };
-        let mend = step("mend", title).sends(end.clone()).done_when(whole);
-        let undo = step("undo", format!("put it right on {on}")).sends(end);
+        let repair = step("mend", title).sends(end.clone()).done_when(whole);
+        let undo = step("undo", format!("repair the fault on {on}")).sends(end);
         let undo = undo.done_when(self.runs()).taking_back(0);
-        vec![self.begin(), mend.steady_for(SETTLED), undo]
+        vec![self.begin(), repair.steady_for(SETTLED), undo]
     }
 
     /// What clients notice, in sentences.
@@ -283,12 +284,16 @@ impl Scene<'_> {
         let breaks = format!(
             "every connection through {addresses} breaks, and clients cannot connect {without}"
         );
-        let back = format!("{addresses} comes back to {on} afterwards, which breaks them again");
+        let back = format!(
+            "{addresses} comes back to {on} afterwards, which breaks the connections again"
+        );
         let back = (self.after == After::Stopped).then_some(back);
         let node = self.from.node.iter().filter(|_| self.mode == Failing::Host);
         let node = node.map(|node| {
             let seconds = self.lasts().as_secs();
-            format!("{node} is cut off for {seconds} s too, and queues that it leads choose other leaders")
+            format!(
+                "{node} is cut off for {seconds} s too, and the queues it leads elect new leaders"
+            )
         });
         std::iter::once(breaks).chain(back).chain(node).collect()
     }

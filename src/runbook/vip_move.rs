@@ -11,12 +11,13 @@ pub(super) static VIP_MOVE: RunbookSpec = RunbookSpec {
     known_as: &["failover"],
     group: Group::Front,
     words: "let another host take the VIP",
-    details: "keepalived stops where the VIP is, and starts again unless it would take the VIP back.",
+    details: "Stops keepalived on the VIP holder, and starts it again unless it would take the VIP \
+        back.",
     args: &[Arg {
         key: "to",
         takes: Takes::Text(|text| fault(HostName::parse(text))),
         value: "HOST",
-        help: "the host that takes it; without it the one that keepalived prefers",
+        help: "the host to move it to; by default the one that keepalived prefers",
         ask: Some(standbys),
         ..OPTION
     }],
@@ -67,7 +68,7 @@ pub(super) fn plan(asked: Asked<'_>, to: Option<&HostName>) -> Result<Plan, Refu
     let to = to.or_else(|| standbys.first());
     let Some(to) = to.and_then(|to| model.inventory.host(to)) else {
         return checks.refuse(
-            "no host is known to be able to take the VIP",
+            "no host is known to be ready to take the VIP",
             "bring a standby up first",
         );
     };
@@ -99,10 +100,10 @@ pub(super) fn ready(held: &[VipView], to: Option<&HostName>) -> Answer {
         let can = |host: &HostName| vip.standbys.contains(host);
         match (to, vip.standbys.as_slice()) {
             (Some(to), _) if can(to) => yes(format!("{to} can take {address}")),
-            (Some(to), _) => no(format!("{to} is not known to be able to take {address}"))
+            (Some(to), _) => no(format!("{to} is not known to be ready to take {address}"))
                 .instead("see what keepalived says there: rmqtop status"),
             (None, []) => no(format!(
-                "no other host is known to be able to take {address}"
+                "no other host is known to be ready to take {address}"
             ))
             .instead("bring a standby up first"),
             (None, standbys) => yes(format!("{} can take {address}", and(standbys))),
@@ -173,9 +174,7 @@ fn steps(from: &HostEntry, to: &HostEntry, held: &[VipView], after: After) -> Ve
 /// What clients notice when the VIPs move, in a sentence.
 pub(super) fn moves(held: &[VipView], to: &HostName) -> String {
     let addresses = and(held.iter().map(|vip| vip.address));
-    format!(
-        "{addresses} moves to {to}: every connection through it breaks, and clients connect again"
-    )
+    format!("{addresses} moves to {to}: every connection through it breaks, and clients reconnect")
 }
 
 /// What clients notice, in sentences.

@@ -13,7 +13,7 @@ pub(super) static WIPE: RunbookSpec = RunbookSpec {
     group: Group::Membership,
     words: "move the data of a node aside; it starts blank",
     details: "The node must not be a member. Nothing is deleted: the copy stays on its host until \
-        a person removes it.",
+        you remove it.",
     begins: &[
         NodeState::Running,
         NodeState::AppStopped,
@@ -21,7 +21,7 @@ pub(super) static WIPE: RunbookSpec = RunbookSpec {
         NodeState::Starting,
         NodeState::Restarting,
     ],
-    takes_down: Down::InHand,
+    takes_down: Down::Current,
     asks: &[
         Ask::Queues,
         Ask::Of(SourceKind::NodeStatus),

@@ -135,9 +135,9 @@ impl Observe for HostLink {
     fn lines<'a>(&'a self, _read: &'a Read) -> BoxFuture<'a, Result<Lines, RemoteError>> {
         async move {
             self.reach(NO_ROUTE).await?;
-            let (tell, lines) = mpsc::channel(QUEUED);
+            let (sender, lines) = mpsc::channel(QUEUED);
             let lost = self.fault(FailureKind::Lost, "the connection was lost");
-            tokio::spawn(follow_addresses(self.stage.clone(), self.at, tell, lost));
+            tokio::spawn(follow_addresses(self.stage.clone(), self.at, sender, lost));
             Ok(lines)
         }
         .boxed()
@@ -148,25 +148,29 @@ impl Observe for HostLink {
 async fn follow_addresses(
     stage: Stage,
     at: usize,
-    tell: mpsc::Sender<Result<String, RemoteError>>,
+    sender: mpsc::Sender<Result<String, RemoteError>>,
     lost: RemoteError,
 ) {
     let look = || stage.with(|world| (world.is_on(at), world.holders().any(|holder| holder == at)));
     let (_, mut held) = look();
     loop {
         tokio::select! {
-            () = tell.closed() => return,
+            () = sender.closed() => return,
             () = sleep(LOOK) => {}
         }
         let (is_on, holds) = look();
         if !is_on {
-            drop(tell.send(Err(lost)).await);
+            drop(sender.send(Err(lost)).await);
             return;
         }
         if holds != held {
             held = holds;
             let mark = if holds { "" } else { "Deleted " };
-            drop(tell.send(Ok(format!("{mark}{}", shell::vip_line()))).await);
+            drop(
+                sender
+                    .send(Ok(format!("{mark}{}", shell::vip_line())))
+                    .await,
+            );
         }
     }
 }

@@ -89,7 +89,7 @@ impl Handshake {
             };
             all.extend(inventory.vips.iter().filter_map(at_vip));
         }
-        // Of two brokers at one address, nobody could say which one answered.
+        // If two brokers share an address, there is no way to tell which one answered.
         let is_alone = |host: &HostEntry| {
             let mut same = inventory
                 .nodes()
@@ -180,7 +180,8 @@ impl Handshake {
             Ok(host) => return Ok(host),
             Err(fault) => fault,
         };
-        // The socket accepts every connection, and a closed port only cuts it: so the host looks.
+        // The local socket accepts every connection and merely drops it if the port is closed, so
+        // ask the host.
         if matches!(kind, FailureKind::Lost | FailureKind::Tls)
             && let Err(fault) = self.way.knock(&self.at).await
         {
@@ -232,7 +233,7 @@ fn explain(ended: &Ended) -> (FailureKind, String) {
             (kind, format!("{code} {words}"))
         }
         Ended::Strange => {
-            let words = "what answers there is no broker, or expects TLS";
+            let words = "the service on that port is not a broker, or expects TLS";
             (FailureKind::Malformed, words.to_owned())
         }
     }
@@ -271,7 +272,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_layer_that_fails_is_told() {
+    async fn the_failing_layer_is_reported() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         let handshake = to(port);
@@ -336,7 +337,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_failure_of_ssh_is_none_of_the_broker() {
+    async fn an_ssh_failure_is_not_blamed_on_the_broker() {
         let mut handshake = to(5672);
         handshake.way = Tunnel {
             socket: Err(ssh_fault(FailureKind::Forward)),

@@ -39,7 +39,7 @@ const TOKEN_IN_USE: Duration = Duration::from_secs(10);
 /// Limits of one request.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Limits {
-    /// From the request to the last byte.
+    /// The time limit from the request to the last byte.
     pub(crate) time: Duration,
     /// Bytes of the (decompressed) body.
     pub(crate) bytes: usize,
@@ -75,7 +75,7 @@ pub(crate) struct Client {
 #[derive(Debug, Default)]
 struct State {
     ready: Option<Arc<Ready>>,
-    /// By scheme, host and port, because a node that left its cluster has its own users.
+    /// Keyed by scheme, host and port, because a node that left its cluster has its own users.
     rejected: BTreeMap<String, (SourceFailure, Instant)>,
 }
 
@@ -101,7 +101,7 @@ impl Ready {
 }
 
 impl Client {
-    /// For the management API.
+    /// A client for the management API.
     pub(crate) fn for_management(management: Management, limits: Limits) -> Self {
         let trust = Trust::from(&management);
         let whoami = format!("{}/api/whoami", management.path_prefix);
@@ -112,7 +112,7 @@ impl Client {
         Self::new(trust, Some(login), Some(whoami), limits)
     }
 
-    /// For one statistics page, at `url`.
+    /// A client for the statistics page at `url`.
     pub(crate) fn for_page(url: &str, page: Page, limits: Limits) -> Self {
         let trust = Trust {
             scheme: if url.starts_with("https://") {
@@ -126,7 +126,7 @@ impl Client {
         Self::new(trust, page.login, None, limits)
     }
 
-    /// For another port of the host of `home`: reached the same way, but without the login.
+    /// A client for another port on the host of `home`: the same route, but without the login.
     pub(crate) fn beside(&self, home: &str, url: &str) -> Self {
         let ca_file = self.trust.ca_file.clone();
         let page = Page {
@@ -351,7 +351,7 @@ impl Client {
         failure
     }
 
-    /// What is ready, unless its token has aged.
+    /// The prepared client, unless its token is too old.
     fn usable(&self) -> Option<Arc<Ready>> {
         let ready = self.state().ready.clone()?;
         let has_aged = self.has_token() && ready.since.elapsed() >= TOKEN_AGE;
@@ -426,7 +426,7 @@ async fn http_client(
     match made.await {
         Ok(made) => Ok(made?),
         Err(_ended) => {
-            let text = "the HTTP client could not be made";
+            let text = "the HTTP client could not be created";
             Err(SourceFailure::new(FailureKind::Local, text))
         }
     }

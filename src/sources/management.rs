@@ -137,13 +137,13 @@ fn failure_of(answer: &Answer) -> SourceFailure {
         // The broker explains it in JSON; an HTML page comes from something in front of it.
         403 if wire::reason(answer).is_none() => (
             FailureKind::Server,
-            "refused, and not by RabbitMQ: something in front of it answers",
+            "refused by something in front of RabbitMQ",
         ),
         403 => (
             FailureKind::Forbidden,
-            "the user may not see this; it needs the tag monitoring",
+            "the user is not allowed to see this; it needs the tag monitoring",
         ),
-        404 | 405 => (FailureKind::Absent, "not offered there"),
+        404 | 405 => (FailureKind::Absent, "not supported there"),
         500..=599 => (FailureKind::Server, "the server failed"),
         _ => (FailureKind::Server, "the request was refused"),
     };

@@ -53,7 +53,7 @@ pub(crate) enum Pace {
 
 /// The control signals of a running actor.
 #[derive(Debug, Clone)]
-pub(crate) struct Control {
+pub(crate) struct PollControl {
     /// Has it ask at once. Any number of calls before the next poll are one.
     pub(super) now: Arc<Notify>,
     pub(super) pace: watch::Receiver<Pace>,
@@ -74,7 +74,7 @@ impl Neighbours {
     }
 }
 
-impl Control {
+impl PollControl {
     /// Reports an observation; `false` if nobody listens any more.
     pub(super) async fn report(&self, observation: Observation) -> bool {
         tokio::select! {
@@ -177,7 +177,7 @@ fn sharers(answer: &Payload) -> u32 {
 }
 
 /// Asks `source` until it is told to end.
-pub(super) async fn poll<S: Source + ?Sized>(source: Arc<S>, mut control: Control) {
+pub(super) async fn poll<S: Source + ?Sized>(source: Arc<S>, mut control: PollControl) {
     // Some sources only begin when somebody looks.
     if *control.pace.borrow() == Pace::Paused && !control.wait(Instant::now()).await {
         return;

@@ -6,7 +6,7 @@ mod addresses;
 #[cfg(test)]
 mod tests;
 
-use super::poller::{Control, Pace};
+use super::poller::{Pace, PollControl};
 use super::{HostAccess, Source, seen};
 use crate::invocation::Read;
 use crate::model::host::{AddressReport, AddressVia};
@@ -23,7 +23,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, interval, timeout};
 
-/// From connecting to the last line of a listing, or to an open stream.
+/// The time limit from connecting to the last line of a listing, or to an open stream.
 const LIMIT: Duration = Duration::from_secs(4);
 /// A working stream confirms its state this often, so that the age of the reading is correct.
 const CONFIRM: Duration = Duration::from_secs(2);
@@ -76,13 +76,13 @@ impl Addresses {
         Ok(table)
     }
 
-    async fn report(&self, control: &Control, table: &Table, begun: Instant) -> bool {
+    async fn report(&self, control: &PollControl, table: &Table, begun: Instant) -> bool {
         let payload = payload(AddressVia::Stream, table.clone());
         control.report(seen(self.id(), begun, Ok(payload))).await
     }
 
-    /// Watches until it is told to end.
-    async fn follow_changes(self: Arc<Self>, mut control: Control) {
+    /// Watches until it is cancelled.
+    async fn follow_changes(self: Arc<Self>, mut control: PollControl) {
         let mut failures = 0_u32;
         loop {
             let begun = Instant::now();
@@ -118,7 +118,7 @@ impl Addresses {
 
     /// Opens the stream, lists the addresses, and follows the changes. Resets `failures` once it
     /// works.
-    async fn stream(&self, control: &mut Control, failures: &mut u32) -> End {
+    async fn stream(&self, control: &mut PollControl, failures: &mut u32) -> End {
         let begun = Instant::now();
         let opened = async {
             let link = self.reach.link()?;
@@ -155,7 +155,7 @@ impl Addresses {
         SourceFailure::new(FailureKind::Timeout, text)
     }
 
-    async fn follow(&self, control: &mut Control, mut lines: Lines, mut table: Table) -> End {
+    async fn follow(&self, control: &mut PollControl, mut lines: Lines, mut table: Table) -> End {
         let mut confirm = interval(CONFIRM);
         confirm.reset();
         // The first audit follows soon: `ip monitor` may have started to listen only after the
@@ -220,7 +220,7 @@ impl Addresses {
     }
 
     /// Lists every second for a while.
-    async fn poll(&self, control: &mut Control) -> End {
+    async fn poll(&self, control: &mut PollControl) -> End {
         let until = Instant::now() + REFUSED_FOR;
         while Instant::now() < until {
             let begun = Instant::now();
@@ -282,7 +282,7 @@ impl Source for Addresses {
         .boxed()
     }
 
-    fn watch(self: Arc<Self>, control: Control) -> BoxFuture<'static, ()> {
+    fn watch(self: Arc<Self>, control: PollControl) -> BoxFuture<'static, ()> {
         self.follow_changes(control).boxed()
     }
 }

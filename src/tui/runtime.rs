@@ -200,7 +200,7 @@ where
                 () = &mut timer => (Some(Msg::Ticked), Urgency::Soon),
             };
             if !is_intact() {
-                bail!("a part of the program failed; the terminal was given back");
+                bail!("part of the program failed; the terminal was restored");
             }
             let Some(msg) = msg else { continue };
             has_ticked = matches!(msg, Msg::Ticked);

@@ -117,7 +117,7 @@ fn connections_are_listed_with_their_route() {
         };
         let rows: &[&[&str]] = &[
             &[tab],
-            &["▌Connections 4", "▲ 2 past"],
+            &["▌Connections 4", "▲ 2 bypassing"],
             &[
                 "▌ shop",
                 "checkout",
@@ -236,7 +236,7 @@ fn a_list_without_states_says_why() {
     shows(&text(&scene), &[&["the broker keeps no statistics"]]);
 }
 
-/// Clients that connect anew for each message are a common fault.
+/// Clients that reconnect for each message are a common fault.
 #[test]
 fn the_overview_says_how_often_clients_come_and_go() {
     let of = |begun, ended| Turnover {
@@ -267,7 +267,7 @@ fn the_overview_says_how_often_clients_come_and_go() {
 }
 
 #[test]
-fn clients_are_asked_for_only_while_somebody_looks() {
+fn connections_are_polled_only_while_they_are_on_screen() {
     let mut stage = Stage::on(&Scene::healthy("4.0.5"));
     let looks = |kind| Effect::LookAt(Vec::from_iter(kind));
     assert!(stage.press("3").is_empty());
@@ -325,7 +325,7 @@ fn a_connection_leads_to_its_channels() {
     shows(&stage.text(120, 40), &[&["prefetch per consumer", "50"]]);
 }
 
-/// From the selected connection to every one of its user.
+/// Goes from the selected connection to all connections of its user.
 #[test]
 fn all_connections_of_a_user_are_closed_from_one_of_them() {
     let mut stage = pane();

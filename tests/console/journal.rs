@@ -83,7 +83,7 @@ fn the_runs_are_listed_with_what_the_selected_one_is_about() {
 }
 
 #[test]
-fn what_is_under_way_comes_first_and_then_the_latest() {
+fn active_runs_come_first_and_then_the_latest() {
     let stage = runs();
     let ids: Vec<String> = stage.listed().iter().map(Subject::to_string).collect();
     assert_eq!(
@@ -150,7 +150,7 @@ fn the_effects_of_another_process_s_run_are_expected_and_no_run_is_started() {
     assert!(stage.text(120, 40).contains("another run is under way"));
     stage.press("esc");
     let effects = stage.reads(vec![kept(&run_events(12), Writer::Gone)]);
-    assert_eq!(effects, [Effect::PollNow], "what it mended is seen at once");
+    assert_eq!(effects, [Effect::PollNow], "what it fixed is seen at once");
     assert!(stage.app.findings.iter().all(|finding| !finding.expected));
 }
 
@@ -186,7 +186,7 @@ fn an_interrupted_run_is_reviewed_confirmed_and_resumed() {
     });
     stage.passes(Duration::from_secs(1));
     let text = stage.text(120, 40);
-    assert!(text.contains("What is left of run"), "{text}");
+    assert!(text.contains("Remaining steps of run"), "{text}");
     assert!(stage.press("enter").is_empty(), "enter alone does nothing");
     stage.types("rabbit@rabbit-node3");
     let effects = stage.press("enter");
@@ -207,7 +207,7 @@ fn an_interrupted_run_is_reviewed_confirmed_and_resumed() {
 }
 
 #[test]
-fn an_interrupted_run_is_closed_for_good_with_a_yes_alone() {
+fn a_simple_yes_abandons_an_interrupted_run() {
     let mut stage = Stage::on(&healthy());
     look(
         &mut stage,

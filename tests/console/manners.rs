@@ -61,7 +61,7 @@ fn a_filter_that_cannot_be_used_says_why_and_hides_nothing() {
     stage.press("ctrl-u");
     stage.types("ready:>many");
     assert_eq!(names(&stage).len(), 4);
-    assert!(stage.text(120, 40).contains("\"many\" is no number"));
+    assert!(stage.text(120, 40).contains("\"many\" is not a number"));
 }
 
 /// A healthy cluster, then a node whose app is stopped, ten seconds apart.
@@ -158,7 +158,7 @@ fn a_click_selects_a_row_and_a_second_one_opens_it() {
 }
 
 #[test]
-fn columns_and_sorting_are_there_again_in_the_next_session() {
+fn columns_and_sorting_persist_to_the_next_session() {
     let mut stage = queues::pane();
     let kept = |effects: Vec<Effect>| match effects.as_slice() {
         [Effect::Keep(views)] => views.clone(),
@@ -294,7 +294,7 @@ fn the_bell_rings_once_for_a_critical_finding_and_only_by_choice() {
 }
 
 #[test]
-fn a_plan_is_put_aside_taken_up_and_undone() {
+fn a_plan_is_closed_reopened_and_undone() {
     let mut stage = Stage::on(&healthy());
     let back = Action::StartCluster;
     let plan = Plan {

@@ -181,7 +181,7 @@ fn the_details_say_who_consumes_and_where_each_setting_comes_from() {
 }
 
 #[test]
-fn a_user_who_may_not_see_a_queue_is_told_why() {
+fn a_queue_hidden_from_the_user_shows_why() {
     let mut scene = Scene::healthy("4.0.5");
     scene.sees(0, Payload::Queues(page()));
     let failure = SourceFailure::new(FailureKind::Absent, "404");
@@ -197,7 +197,7 @@ fn a_user_who_may_not_see_a_queue_is_told_why() {
 
 /// The queues exist; this user has no permission in their vhost.
 #[test]
-fn hidden_queues_are_not_said_to_be_none() {
+fn hidden_queues_are_not_reported_as_no_queues() {
     let mut scene = Scene::healthy("4.3.6");
     let hidden = QueuePage {
         exist: Some(20_000),
@@ -223,7 +223,7 @@ fn an_action_is_for_every_queue_that_is_marked() {
     let offers = stage.app.offers(None, stage.now);
     let offer = |name| offers.iter().find(|offer| offer.spec.name == name).unwrap();
     assert_eq!(offer("queue-purge").availability, Availability::Enabled);
-    let one = "it is for one queue at a time, and 2 are marked".to_owned();
+    let one = "it works on one queue at a time, but 2 are marked".to_owned();
     assert_eq!(
         offer("queue-move").availability,
         Availability::Disabled(one)
@@ -273,7 +273,7 @@ fn with_ready(queues: &[(&str, u64)]) -> QueuePage {
 }
 
 #[test]
-fn of_very_many_queues_only_those_on_screen_are_asked_for() {
+fn with_very_many_queues_only_those_on_screen_are_fetched() {
     let mut stage = Stage::on(&many(100_000));
     stage.draw(200, 50);
     for key in ["3", "pagedown", "pagedown", "shift-g"] {

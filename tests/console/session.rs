@@ -39,7 +39,7 @@ struct Scripted {
     log: Log,
     /// Notified when a run has ended, so that a test need not guess when to continue.
     ran: mpsc::Sender<()>,
-    /// Who follows the runs.
+    /// The channel to the follower of the runs.
     news: Option<mpsc::Sender<RunNews>>,
 }
 
@@ -256,7 +256,7 @@ async fn what_sources_see_is_drawn_and_a_lost_terminal_ends_the_console() {
 }
 
 #[tokio::test]
-async fn a_terminal_given_back_by_a_panic_elsewhere_ends_the_console_with_an_error() {
+async fn a_panic_elsewhere_restores_the_terminal_and_ends_the_console_with_an_error() {
     let mut bench = bench();
     let (_see, observations) = mpsc::channel::<Observation>(1);
     let input = stream::iter([Ok(key(KeyCode::Char('j')))]);
@@ -266,5 +266,5 @@ async fn a_terminal_given_back_by_a_panic_elsewhere_ends_the_console_with_an_err
         .run(input, observations, signals, || false)
         .await
         .unwrap_err();
-    assert!(error.to_string().contains("given back"), "{error}");
+    assert!(error.to_string().contains("was restored"), "{error}");
 }

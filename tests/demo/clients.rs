@@ -29,7 +29,7 @@ async fn until(model: &mut Model, seen: &mut Receiver<Observation>, kinds: &[Sou
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn clients_are_listed_as_soon_as_somebody_looks(
+async fn connections_are_listed_as_soon_as_the_pane_opens(
     #[values(Release::R310, Release::R43)] release: Release,
 ) {
     let demo = begin(Scenario::MemoryAlarm, release).await;
@@ -63,7 +63,7 @@ async fn clients_are_listed_as_soon_as_somebody_looks(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn some_of_thousands_come_past_the_load_balancers() {
+async fn a_few_of_thousands_of_clients_bypass_the_load_balancers() {
     let demo = begin(Scenario::Busy, Release::R43).await;
     let engine = demo.engine();
     let (tell, mut seen) = mpsc::channel(1024);

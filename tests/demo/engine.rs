@@ -121,10 +121,10 @@ async fn followed(mut news: Receiver<RunNews>, run: &RunId) -> Vec<RunEvent> {
     }
 }
 
-/// Everybody gets each event once, and the journal of a run of this process is read only once it is
-/// over.
+/// Every follower gets each event once, and this process reads the journal of its own run only
+/// after the run has ended.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn all_who_follow_a_run_get_what_its_journal_has() {
+async fn every_follower_of_a_run_gets_the_events_of_its_journal() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
     let engine = demo.engine();
     let (first, second) = (engine.follow(), engine.follow());
@@ -203,7 +203,10 @@ async fn a_run_is_finished_by_another_machine() {
     };
     let found = colleague.copies(None).await;
     assert_eq!(found.runs.keys().collect::<Vec<_>>(), [&run]);
-    assert_eq!((found.told.len(), found.runs[&run].copies.len()), (3, 3));
+    assert_eq!(
+        (found.answered.len(), found.runs[&run].copies.len()),
+        (3, 3)
+    );
     assert!(!found.runs[&run].goes_on);
     assert_eq!(journals(&colleague), 0);
 

@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_happens_is_logged_once_by_everybody_who_saw_it(
+async fn each_event_is_logged_once_by_every_program_that_saw_it(
     #[values(Release::R310, Release::R43)] release: Release,
 ) {
     let demo = begin(Scenario::Healthy, release).await;

@@ -83,7 +83,7 @@ async fn every_host_reboots_in_turn(#[values(Release::R310, Release::R43)] relea
 #[case(Release::R40, "4.0 → 4.2 → 4.3", false)]
 #[case(Release::R43, "4.3", false)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_way_to_a_newer_release(
+async fn the_upgrade_path_to_a_newer_release_is_shown(
     #[case] release: Release,
     #[case] way: &str,
     #[case] loses_mirrors: bool,
@@ -367,7 +367,7 @@ async fn a_queue_is_purged_and_deleted(#[values(Release::R310, Release::R43)] re
     all_well(&demo).await;
 }
 
-/// The messages that a look shows.
+/// The messages that `queue-look` shows.
 async fn shown(demo: &Demo, queue: &str) -> Arc<Looked> {
     let look = Action::QueueLook {
         vhost: VhostName::new("/"),

@@ -140,8 +140,8 @@ fn without_the_line_of_the_backend_its_servers_decide() {
 }
 
 #[rstest]
-#[case(all_are("MAINT (resolution)"), &["no name of a server resolves on rabbit-node1: DNS or its resolver fails"])]
-#[case(all_are("MAINT"), &["every server is disabled, by somebody or by `disabled` in haproxy.cfg"])]
+#[case(all_are("MAINT (resolution)"), &["no server name resolves on rabbit-node1: DNS or its resolver fails"])]
+#[case(all_are("MAINT"), &["every server is disabled, manually or by `disabled` in haproxy.cfg"])]
 #[case(all_are("DRAIN"), &["somebody took every server out of use"])]
 #[case(all_are("DOWN (agent)"), &["every server's agent says that it is down", CUT_OFF])]
 #[case(all_are("DOWN"), &[CUT_OFF])]

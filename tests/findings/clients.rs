@@ -55,7 +55,7 @@ fn the_cluster_without_its_vip_holder_is_served_by_the_other_host() {
     says(
         &effects,
         Severity::Info,
-        "2 of 3 members would run: a majority; no other may fail then",
+        "2 of 3 members would run: a majority; no further member could fail",
     );
     says(
         &effects,
@@ -105,7 +105,7 @@ fn members_that_do_not_see_each_other_make_no_majority() {
 }
 
 #[test]
-fn nothing_is_foretold_of_members_that_are_not_known() {
+fn what_if_makes_no_prediction_for_unknown_members() {
     let scene = Scene::unseen();
     let effects = without(&scene, "rabbit-node1");
     let critical = effects
@@ -120,7 +120,7 @@ fn nothing_is_foretold_of_members_that_are_not_known() {
     "mq-node3",
     "clients can connect: HAProxy on rabbit-node1 has 2 of 3 brokers"
 )]
-fn doors_can_be_taken_away(#[case] thing: &str, #[case] words: &str) {
+fn what_if_can_remove_load_balancers_and_vips(#[case] thing: &str, #[case] words: &str) {
     let effects = without(&healthy(), thing);
     assert!(
         effects.iter().any(|(_, line)| line == words),
@@ -129,7 +129,7 @@ fn doors_can_be_taken_away(#[case] thing: &str, #[case] words: &str) {
 }
 
 #[test]
-fn only_what_exists_can_be_taken_away() {
+fn what_if_accepts_only_things_that_exist() {
     let scene = healthy();
     assert_eq!(named(&scene.model, "rabbit-node9"), None);
     assert_eq!(named(&scene.model, "192.168.0.201"), None);
@@ -172,7 +172,7 @@ fn an_accepted_finding_does_not_count(
 }
 
 #[test]
-fn what_is_critical_is_never_accepted() {
+fn a_critical_finding_is_never_accepted() {
     let mut scene = healthy();
     scene.app_stopped(2);
     scene.model.inventory.accepted.push(Accepted {
@@ -186,7 +186,7 @@ fn what_is_critical_is_never_accepted() {
     let last = found[0].evidence.last().unwrap();
     assert_eq!(
         last,
-        "your configuration accepts it (known), but never what is critical"
+        "your configuration accepts it (known), but critical findings cannot be accepted"
     );
 }
 
@@ -237,8 +237,7 @@ fn clients_that_avoid_the_load_balancers_are_counted(
     };
     scene.sees(0, Payload::Connections(page));
     let found = found(&scene);
-    let direct =
-        (direct > 0).then(|| format!("{direct} clients are connected past the load balancers"));
+    let direct = (direct > 0).then(|| format!("{direct} clients are bypassing the load balancers"));
     assert_eq!(found.first().map(|finding| finding.title.clone()), direct);
     assert_eq!(findings::worst(&found), direct.map(|_| Severity::Info));
 }

@@ -23,7 +23,7 @@ fn named_only() -> (Scene, BalancerReport) {
     (cluster, report)
 }
 
-/// The same servers as those of a database, all DOWN.
+/// The same servers in a database backend, all DOWN.
 fn database(report: &BalancerReport, names: [&str; 3]) -> Backend {
     let mut database = report.backends[0].clone();
     database.name = Shown::new("mysql_cluster");
@@ -49,7 +49,7 @@ fn names_alone_never_make_two_backends_belong_to_the_brokers() {
     report.backends.insert(0, databases);
     both(&mut cluster, &report);
     let found = finding(&cluster, "D1", "rabbit-node1");
-    let line = "only the names of its servers match mysql_cluster to the nodes; set `backend` in your \
+    let line = "mysql_cluster is matched to the nodes only by server names; set `backend` in your \
                 configuration to be sure";
     assert!(found.evidence.contains(&line.to_owned()), "{found:#?}");
 }
@@ -59,7 +59,7 @@ fn a_match_by_name_only_is_noted_on_its_findings() {
     let (mut cluster, mut report) = named_only();
     row(&mut report, 1).status = ServerStatus::Down(None);
     both(&mut cluster, &report);
-    let line = "only the names of its servers match rabbitmq_cluster to the nodes; set `backend` in \
+    let line = "rabbitmq_cluster is matched to the nodes only by server names; set `backend` in \
                 your configuration to be sure";
     let down = finding(&cluster, "D1", "mq-node2");
     assert!(down.evidence.contains(&line.to_owned()), "{down:#?}");

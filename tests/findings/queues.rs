@@ -231,7 +231,10 @@ fn a_queue_that_grows_after_its_last_consumer_left_is_named() {
     };
     let found = grows(&[(0, 1, 3), (5, 0, 12), (60, 0, 40)]).unwrap();
     assert_eq!(found.severity, Severity::Warning);
-    assert_eq!(found.title, "orders has had no consumer for 1m, and grows");
+    assert_eq!(
+        found.title,
+        "orders has had no consumer for 1m and is growing"
+    );
     assert_eq!(
         found.evidence,
         ["orders: 40 messages, 12 when its last consumer left"]

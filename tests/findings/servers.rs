@@ -96,7 +96,7 @@ fn a_backup_gets_no_clients_while_others_are_left() {
 
 /// A node that left, behind a backup: no clients are sent there.
 #[test]
-fn a_stranger_behind_a_backup_gets_no_clients() {
+fn a_non_member_behind_a_backup_server_gets_no_clients() {
     let mut cluster = healthy();
     for by in 0..2 {
         let mut report = view(by, VERSION, &[]);
@@ -202,7 +202,7 @@ fn a_running_member_in_no_backend_is_reported_unless_a_line_could_not_be_read() 
     both(&mut cluster, &lacking);
     assert_eq!(
         found(&cluster)[0].title,
-        "rabbit@rabbit-node3 runs, but is behind no load balancer"
+        "rabbit@rabbit-node3 runs, but is not behind any load balancer"
     );
     let mut unread = lacking;
     unread.unread.push(UnreadLine::default());
@@ -233,7 +233,7 @@ fn the_only_other_server_may_be_on_a_line_that_could_not_be_read() {
 }
 
 #[test]
-fn an_unreadable_row_of_the_nodes_makes_no_node_a_stranger() {
+fn an_unreadable_node_row_does_not_make_a_node_a_non_member() {
     let mut cluster = healthy();
     for by in 0..2 {
         let mut report = view(by, VERSION, &[]);

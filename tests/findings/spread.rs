@@ -17,7 +17,7 @@ fn with(counts: [u64; 3]) -> Scene {
 #[case::after_a_restart([150, 148, 2], true)]
 #[case::spread([120, 100, 90], false)]
 #[case::few([40, 40, 0], false)]
-fn a_member_without_clients_is_worth_knowing(#[case] counts: [u64; 3], #[case] is_told: bool) {
+fn a_member_without_clients_is_reported(#[case] counts: [u64; 3], #[case] is_told: bool) {
     let found = found(&with(counts));
     if !is_told {
         assert_eq!(found, Vec::new());

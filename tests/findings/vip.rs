@@ -233,7 +233,7 @@ fn both_hold_it(#[case] pair: Pair, #[case] causes: &[&str]) {
 }
 
 #[rstest]
-#[case::no_check(Pair::well(), "VI_1 on lb1 does not track a check of HAProxy")]
+#[case::no_check(Pair::well(), "VI_1 on lb1 does not track an HAProxy check")]
 #[case::weight_too_small(
     Pair::well().config(0, |i| i.checks = weighed(-50)),
     "with every check failed lb1 still has priority 50, not below 50: the weights (chk -50) are too small"
@@ -363,7 +363,7 @@ fn doubt_about_a_third_host_does_not_hide_a_known_standby(
     pair.mute.push(1);
     pair
 }, "lb2 cannot be asked over SSH")]
-fn doubt_is_no_fault(#[case] pair: Pair, #[case] cause: &str) {
+fn an_uncertain_standby_is_not_a_fault(#[case] pair: Pair, #[case] cause: &str) {
     assert_eq!(pair.verdict(), VipVerdict::Unknown);
     let causes = vec![cause.to_owned()];
     assert_eq!(
@@ -417,7 +417,7 @@ fn a_host_that_its_peers_miss_too_cannot_take_over() {
         "{:?}",
         vip.evidence
     );
-    // Before net_ticktime is over the peers cannot report it, but they wait for somebody.
+    // Until net_ticktime expires, the peers cannot report it, but they are waiting for a member.
     let mut cluster = super::healthy();
     cluster.host_silent(1);
     for number in [0, 2] {

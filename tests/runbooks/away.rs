@@ -145,6 +145,7 @@ fn a_server_that_is_not_checked_is_named() {
     cluster.odd_rows = vec![(2, "no check", 1)];
     let plan = plan(&stop(), &cluster);
     assert!(!plan.steps.iter().any(|step| order(step).is_some()));
-    let line = "HAProxy on rabbit-node1 does not check mq-node3: clients that it sends there meanwhile are refused";
+    let line =
+        "HAProxy on rabbit-node1 does not check mq-node3: clients sent there meanwhile are refused";
     assert!(plan.blast_radius.iter().any(|it| it == line), "{plan:#?}");
 }

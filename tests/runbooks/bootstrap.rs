@@ -113,8 +113,8 @@ fn missing_packages_are_refused_or_installed_first() {
 
 #[rstest]
 #[case::another_series(Some("4.0.5-6"), "the releases differ: ")]
-#[case::no_candidate(None, "apt on rabbit-node3 knows no package rabbitmq-server")]
-fn what_would_not_fit_is_not_installed(#[case] candidate: Option<&str>, #[case] why: &str) {
+#[case::no_candidate(None, "apt on rabbit-node3 cannot find the package rabbitmq-server")]
+fn incompatible_packages_are_not_installed(#[case] candidate: Option<&str>, #[case] why: &str) {
     let refusal = plan(&without_broker(candidate), PackageManner::Install).unwrap_err();
     assert!(refusal.reason.starts_with(why), "{refusal}");
 }
@@ -125,7 +125,7 @@ fn what_would_not_fit_is_not_installed(#[case] candidate: Option<&str>, #[case] 
 #[case(
     "3.10.8",
     QueueDefault::Quorum,
-    Err("the default type of queues can be changed from RabbitMQ 3.12 on")
+    Err("the default queue type can be changed from RabbitMQ 3.12 on")
 )]
 #[case("4.3.6", QueueDefault::Quorum, Ok("--default-queue-type quorum"))]
 fn new_queues_have_copies_as_the_release_allows(

@@ -89,12 +89,12 @@ async fn a_copy_that_ends_in_the_middle_of_a_line_can_be_continued() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_no_journal_of_this_run_is_not_used() {
+async fn a_copy_that_is_not_this_runs_journal_is_ignored() {
     let ran = a_run().await;
     let whole = text(&ran);
     for (bad, why) in [
         (whole.replace("ops@desk", "eve@desk"), "line 1 is damaged"),
-        (String::new(), "announces no plan"),
+        (String::new(), "contains no plan"),
     ] {
         let refused = told(&ran, &bad).unwrap_err();
         assert!(refused.contains(why), "{refused}");

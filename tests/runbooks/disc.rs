@@ -187,7 +187,7 @@ fn a_running_member_keeps_its_cookie() {
     refused(
         &first,
         &model,
-        "rabbit@rabbit-node1 runs",
+        "rabbit@rabbit-node1 is a running member",
         "leave rabbit@rabbit-node1 out",
     );
 }
@@ -201,7 +201,7 @@ fn join() -> Action {
 }
 
 #[test]
-fn what_keeps_a_node_from_joining_is_named() {
+fn the_reason_a_node_cannot_join_is_named() {
     let mut cluster = Cluster::healthy();
     cluster.strangers = vec![2];
     cluster.odd_cookies = vec![2];
@@ -228,7 +228,7 @@ fn what_keeps_a_node_from_joining_is_named() {
     cluster.lives[2] = Life::AppStopped;
     let mut model = cluster.model(Moment::ORIGIN);
     model.apply(seen);
-    refused(&join(), &model, "does not find the name", "/etc/hosts");
+    refused(&join(), &model, "cannot resolve", "/etc/hosts");
 }
 
 /// One port is enough, in one direction; a closed port of another kind only warns.
@@ -240,7 +240,7 @@ fn a_closed_port_keeps_a_node_from_joining() {
     cluster.cut = vec![(0, 2, PortKind::Erlang)];
     let model = cluster.model(Moment::ORIGIN);
     let why = "rabbit-node1 gets no answer at port 25672 of rabbit-node3 (Erlang)";
-    refused(&join(), &model, why, "reach each other at these ports");
+    refused(&join(), &model, why, "open these ports");
 
     let mut cluster = Cluster::healthy();
     cluster.strangers = vec![2];
@@ -305,7 +305,8 @@ fn a_member_without_its_data_is_not_started() {
     assert_eq!(
         plan.blast_radius,
         [
-            "rabbit@rabbit-node3 stays away, because its data directory is gone, so that it would start blank: what only it holds is not available"
+            "rabbit@rabbit-node3 stays down, because its data directory is gone, so it would start \
+             blank: data held only there is unavailable"
         ]
     );
 

@@ -124,7 +124,10 @@ async fn a_command_that_may_still_work_has_not_failed(#[case] reply: Reply, #[ca
 #[case("?--", 1)]
 #[case("+?-", 2)]
 #[tokio::test(start_paused = true)]
-async fn what_cannot_be_observed_is_unknown(#[case] marks: &str, #[case] commands: usize) {
+async fn an_effect_that_cannot_be_observed_is_unknown(
+    #[case] marks: &str,
+    #[case] commands: usize,
+) {
     let mut world = World::healthy([Act::works(), Act::works()]);
     world.blind_after = Some(commands);
     let ran = restart(world).await;

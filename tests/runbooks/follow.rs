@@ -116,7 +116,10 @@ async fn the_command_line_follows_until_the_end() {
     drop(lock);
     let rest: Vec<String> = told.map(Result::unwrap).collect();
     let last = rest.last().unwrap();
-    assert!(last.contains("done: every step is confirmed"), "{last}");
+    assert!(
+        last.contains("done: the cluster confirmed every step"),
+        "{last}"
+    );
     assert!(child.wait().unwrap().success());
 }
 

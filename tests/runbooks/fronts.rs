@@ -80,7 +80,7 @@ async fn a_refusal_by_one_is_undone_on_the_others(#[case] reply: Reply) {
 
 /// Undoing fails too: the run says so, and what is left to do.
 #[tokio::test(start_paused = true)]
-async fn what_is_not_undone_is_reported() {
+async fn a_change_that_could_not_be_undone_is_reported() {
     let refuses = Act::new(None, Reply::Exit(69));
     let world = World::new(Cluster::healthy(), [Act::works(), refuses, refuses]);
     let ran = act(world, &tell("mq-node3", "drain")).await;
@@ -106,7 +106,7 @@ async fn what_is_not_undone_is_reported() {
     stranger(),
     "rabbit@rabbit-node3 is not a member: clients would reach another cluster's broker"
 )]
-#[case::weightless("mq-node3", "weight=5", Cluster { maint: vec![2], ..Cluster::healthy() }, "mq-node3 is MAINT on rabbit-node1: no weight brings it clients")]
+#[case::weightless("mq-node3", "weight=5", Cluster { maint: vec![2], ..Cluster::healthy() }, "mq-node3 is MAINT on rabbit-node1: it gets no clients, whatever its weight")]
 fn a_server_is_left_as_it_is(
     #[case] server: &str,
     #[case] to: &str,
@@ -132,7 +132,7 @@ fn every_load_balancer_must_take_commands() {
     assert!(
         refusal
             .reason
-            .starts_with("HAProxy on rabbit-node2 takes no commands"),
+            .starts_with("HAProxy on rabbit-node2 accepts no commands"),
         "{refusal}"
     );
 }
@@ -145,9 +145,8 @@ async fn sessions_that_stay_are_shut_at_the_deadline() {
     let plan = runbook::plan(&action, &busy().model(now), now).unwrap();
     assert_eq!(
         plan.blast_radius[0],
-        "mq-node3 gets no new clients; its 4 sessions can continue for 1m30s, and those that are \
-         left then are shut: their clients connect again, and what they had not acknowledged is \
-         delivered again"
+        "mq-node3 gets no new clients; its 4 sessions can continue for 1m30s, then the rest are \
+         closed: their clients reconnect, and unacknowledged messages are redelivered"
     );
     // One load balancer's clients are all that the scripted cluster counts: the other has none left.
     let ran = twice(&action, busy(), 3).await;
@@ -192,6 +191,6 @@ fn sessions_are_not_shut_without_a_socket() {
     assert!(drained.is_ok(), "{drained:?}");
     assert_eq!(
         refusal(&empty("mq-node3", "10m"), &cluster).reason,
-        "HAProxy on rabbit-node2 takes no commands: your configuration has no `socket` for it"
+        "HAProxy on rabbit-node2 accepts no commands: your configuration has no `socket` for it"
     );
 }

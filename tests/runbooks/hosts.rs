@@ -22,7 +22,7 @@ fn words(run: &str) -> String {
 #[case("y", "ops@desk runs restart-app rabbit@rabbit-node3 since ")]
 #[case("", "another run holds it")]
 #[tokio::test(start_paused = true)]
-async fn the_second_operator_is_told_who_holds_the_lock(#[case] run: &str, #[case] expected: &str) {
+async fn the_second_operator_sees_who_holds_the_lock(#[case] run: &str, #[case] expected: &str) {
     let held = if run.is_empty() {
         "{\u{1b}[2J".to_owned()
     } else {

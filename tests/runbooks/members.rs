@@ -177,7 +177,11 @@ async fn a_drain_that_complains_may_have_worked() {
 #[case("stop-node", Life::HostDead, "restore rabbit-node3")]
 #[case("drain", Life::AppStopped, "start-app rabbit@rabbit-node3")]
 #[case("revive", Life::AppStopped, "start-app rabbit@rabbit-node3")]
-fn a_state_it_cannot_start_from(#[case] name: &str, #[case] life: Life, #[case] first: &str) {
+fn an_unsuitable_starting_state_is_refused(
+    #[case] name: &str,
+    #[case] life: Life,
+    #[case] first: &str,
+) {
     let refusal = plan(name, &Cluster::untold().with_life(2, life)).unwrap_err();
     let instead = refusal.instead.unwrap();
     assert!(instead.contains(first), "{instead}");

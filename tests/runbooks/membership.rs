@@ -1,5 +1,5 @@
-//! The runbooks on who is a member, of which type, and where replicas are: their plans, version
-//! gates, refusals, a fault at every step, and that the second run sends nothing.
+//! The runbooks for membership, node types and replicas: their plans, version gates, refusals, a
+//! fault at every step, and that the second run sends nothing.
 
 use crate::cluster::{Cluster, Life, node};
 use crate::doubles::{Outlines, commands, faulted, overtaken, twice};
@@ -196,7 +196,7 @@ fn joining_follows_the_version(
     Some(true),
     "RAM nodes were removed in RabbitMQ 4.3; this is RabbitMQ 4.3.6 · khepri"
 )]
-fn what_this_version_cannot_do_is_refused(
+fn actions_that_this_version_does_not_support_are_refused(
     #[case] name: &str,
     #[case] version: &str,
     #[case] khepri: Option<bool>,
@@ -229,7 +229,7 @@ fn refused(name: &str, cluster: &Cluster) -> String {
 /// The only disc member must stay one. A member with a replica must not become a RAM member. The
 /// last member neither leaves nor is forgotten. Shrinking leaves no queue without a majority.
 #[test]
-fn what_would_lose_data_is_refused() {
+fn actions_that_would_lose_data_are_refused() {
     let mut outlines = Outlines::default();
     let mut refused = |what: &str, name: &str, cluster: &Cluster| {
         outlines.refusal(what, &plan(name, cluster).expect_err(what));
@@ -309,7 +309,7 @@ fn a_member_named_for_a_join_must_be_usable() {
     };
     assert_eq!(
         refused(node(1)),
-        "rabbit@rabbit-node2 is not running, does not answer, or is out of reach for commands"
+        "rabbit@rabbit-node2 is not running, does not answer, or cannot be reached for commands"
     );
     assert_eq!(
         refused(node(2)),
@@ -343,7 +343,7 @@ fn an_answer_that_covers_one_node_removes_nobody() {
     for name in ["forget-dead", "rejoin", "leave", "join"] {
         let refusal = runbook::plan(&action(name), &model, now).unwrap_err();
         assert!(
-            refusal.reason.contains("does not say who its members are"),
+            refusal.reason.contains("does not list its members"),
             "{name}: {}",
             refusal.reason
         );
@@ -364,7 +364,7 @@ fn a_member_is_kept_while_the_replicas_of_a_stream_are_unknown(#[case] name: &st
     let cluster = Cluster::healthy().with_queue("new", QueueType::Stream, &[]);
     let now = Moment::ORIGIN;
     let refusal = runbook::plan(&action(name), &cluster.model(now), now).unwrap_err();
-    assert_eq!(refusal.reason, "who has a replica of new is not known");
+    assert_eq!(refusal.reason, "the replicas of new are not known");
     assert!(refusal.may_pass);
     let plain = Cluster::healthy().with_queue("old", QueueType::Stream, &[0, 1]);
     assert!(runbook::plan(&action(name), &plain.model(now), now).is_ok());

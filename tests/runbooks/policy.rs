@@ -161,7 +161,7 @@ fn without_mirrors_the_single_copies_are_named() {
 }
 
 #[test]
-fn a_user_without_permission_is_told_which_tag_is_missing() {
+fn a_missing_user_tag_is_named() {
     let mut cluster = with_queues();
     cluster.tags = vec!["monitoring".to_owned()];
     let refusal = planned(&cluster, &set(ha_all())).unwrap_err();
@@ -185,7 +185,7 @@ fn an_unknown_answer_is_not_a_passed_check() {
     cluster.mute = vec![(SourceKind::User, 0)];
     let refusal = planned(&cluster, &set(ha_all())).unwrap_err();
     assert!(
-        refusal.reason.contains("does not say what the user may do"),
+        refusal.reason.contains("does not report the user's rights"),
         "{refusal}"
     );
     cluster.mute = vec![(SourceKind::Policies, 0)];
@@ -215,10 +215,10 @@ fn patterns_that_match_too_much_or_cannot_be_checked_are_reported() {
     assert_eq!(evidence("^orders$"), "it is a regular expression");
     assert_eq!(
         evidence("orders"),
-        "it has no ^ in front: it matches anywhere in a name"
+        "it does not start with ^, so it matches anywhere in a name"
     );
     assert!(evidence("^ha.").contains("character 4"));
-    assert!(evidence("^(?!amq)").contains("only the broker can judge it"));
+    assert!(evidence("^(?!amq)").contains("only the broker can evaluate it"));
     assert!(evidence("^(").starts_with("refused: the pattern is not a regular expression"));
 }
 
@@ -318,7 +318,7 @@ async fn a_node_that_says_otherwise_fails_the_run_and_a_silent_one_leaves_it_unk
     let RunOutcome::Unknown { reason } = &ran.outcome else {
         panic!("{:?}", ran.outcome);
     };
-    assert!(reason.contains("rabbit-node2 does not say"), "{reason}");
+    assert!(reason.contains("rabbit-node2 does not list"), "{reason}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -411,5 +411,5 @@ fn queues_without_mirrors_have_nothing_to_synchronise() {
     assert!(reason("paid").contains("not a classic queue"));
     assert_eq!(reason("nope"), "vhost / has no queue nope");
     let dots = planned(&with_queues(), &sync("..")).unwrap_err();
-    assert!(dots.reason.contains("has no address"), "{dots}");
+    assert!(dots.reason.contains("has no URL"), "{dots}");
 }

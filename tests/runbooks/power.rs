@@ -53,7 +53,7 @@ fn down() -> Cluster {
     cluster
 }
 
-/// As `down`, and the third member's host is gone.
+/// Like `down`, but the third member's host is gone.
 fn lost() -> Cluster {
     down().with_life(2, Life::HostDead)
 }
@@ -206,7 +206,7 @@ fn sending(ran: &Ran, nth: usize) -> usize {
 }
 
 #[test]
-fn what_cannot_work_is_refused_with_a_reason() {
+fn an_impossible_action_is_refused_with_a_reason() {
     let offline = |lost, on| Action::ForgetOffline {
         node: node(lost),
         on: node(on),
@@ -304,7 +304,7 @@ async fn a_member_that_comes_back_is_not_forgotten(#[case] name: &str, #[case] a
     assert!(reason.contains(words), "{reason}");
 }
 
-/// The same if the run is resumed: the command had no effect, and is not sent again.
+/// A resumed run does not forget it either: the command had no effect, and is not sent again.
 #[rstest]
 #[case("forget-offline")]
 #[case("recover-lost-node")]
@@ -348,7 +348,7 @@ fn a_member_lost_before_the_last_one_is_left_out() {
     let sends = plan.steps.iter().filter(|step| step.change.is_some());
     let hosts: Vec<_> = sends.map(|step| step.host.clone()).collect();
     assert_eq!(hosts, [host(2), host(1)]);
-    assert!(plan.blast_radius[0].contains("rabbit@rabbit-node1 stays away"));
+    assert!(plan.blast_radius[0].contains("rabbit@rabbit-node1 stays down"));
 }
 
 /// The journal of the stop is found again, and compared with what the disks record.
@@ -385,7 +385,7 @@ async fn the_journal_remembers_the_stop() {
     reversed.stopped.reverse();
     let otherwise = judged(reversed);
     assert_eq!(same_stop(&otherwise), Verdict::Warning);
-    // The disks decide; only the number of queues differs from that of this stop.
+    // The disks decide; only the queue count differs from the one recorded for this stop.
     let started = |plan: &Plan| {
         let acts = plan.steps.iter().filter(|step| step.change.is_some());
         acts.map(|step| step.host.clone()).collect::<Vec<_>>()

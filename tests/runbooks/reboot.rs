@@ -57,7 +57,7 @@ fn the_action_in_words() {
 
 /// Whatever would not come back, or would go with the host, is named with the answer.
 #[test]
-fn what_it_refuses() {
+fn unsafe_reboots_are_refused() {
     let mut outlines = Outlines::default();
     let mut refused = |what: &str, only: &[usize], model: &Model| {
         outlines.refusal(what, &plan_on(model, only).expect_err(what));
@@ -99,7 +99,7 @@ fn a_host_without_a_member_stays() {
     front.keepalived = Keepalived::Absent;
     model.inventory.hosts.push(front);
     let plan = plan_on(&model, &[]).unwrap();
-    let words = "only hosts of members reboot: rabbit-node8 stays as it is".to_owned();
+    let words = "only the members' hosts reboot: rabbit-node8 stays as it is".to_owned();
     assert!(plan.blast_radius.contains(&words), "{plan:#?}");
     assert!(plan.steps.iter().all(|step| step.host != host(7)));
 }
@@ -120,7 +120,7 @@ async fn every_host_reboots_once() {
 
 /// The connection always breaks with the host: its next boot is the proof.
 #[tokio::test(start_paused = true)]
-async fn a_lost_connection_is_no_failure() {
+async fn a_lost_connection_is_not_a_failure() {
     let late = Act::new(Some(Duration::from_secs(200)), Reply::Lost);
     let acts = [vec![Act::works(); 3], vec![late], vec![Act::works(); 3]].concat();
     let ran = act(World::new(cluster(), acts), &reboots(&[2])).await;
@@ -131,7 +131,7 @@ async fn a_lost_connection_is_no_failure() {
 /// A host that never comes back ends the run, before another one is touched; a resumed run does not
 /// reboot it again.
 #[tokio::test(start_paused = true)]
-async fn a_host_that_does_not_come_back_is_the_last() {
+async fn the_run_stops_at_a_host_that_does_not_come_back() {
     let gone = Act::new(None, Reply::Lost);
     let acts = [vec![Act::works(); 3], vec![gone]].concat();
     let ran = act(World::new(cluster(), acts), &reboots(&[])).await;

@@ -77,7 +77,7 @@ fn ids(plan: &Plan) -> Vec<&str> {
 #[case::waiting(Life::Starting)]
 #[case::given_up(Life::Down)]
 #[case::cut_off_and_back(Life::Running)]
-fn a_forgotten_member_is_stopped_begins_blank_and_joins(#[case] life: Life) {
+fn a_forgotten_member_is_stopped_wiped_and_joined(#[case] life: Life) {
     let plan = planned(&rejoin(), &forgotten(life)).unwrap();
     // HAProxy sends no clients to a blank node.
     let mut expected = vec!["lb-out-rabbit-node1", "lb-out-rabbit-node2"];
@@ -94,7 +94,7 @@ fn a_forgotten_member_is_stopped_begins_blank_and_joins(#[case] life: Life) {
     assert!(
         plan.blast_radius
             .iter()
-            .any(|line| line.contains("mnesia.bak-") && line.contains("only you can remove that")),
+            .any(|line| line.contains("mnesia.bak-") && line.contains("until you delete it")),
         "{:?}",
         plan.blast_radius
     );
@@ -216,7 +216,7 @@ fn a_node_that_does_not_know_that_it_was_forgotten_neither_joins_nor_leaves() {
     }
 }
 
-/// A member that boots waits for its peers; that does not make it a stranger.
+/// A booting member waits for its peers; that does not make it a non-member.
 #[test]
 fn a_member_that_boots_is_not_wiped() {
     let booting = Cluster::healthy().with_life(2, Life::Starting);

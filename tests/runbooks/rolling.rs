@@ -129,7 +129,7 @@ fn the_action_in_words() {
 
 /// Only a complete cluster can do without a member; the refusal names what to do first.
 #[test]
-fn what_it_refuses() {
+fn unsafe_restarts_are_refused() {
     let mut outlines = Outlines::default();
     let mut refused = |what: &str, only: &[usize], cluster: &Cluster| {
         let refusal = plan(only, cluster).expect_err(what);

@@ -220,7 +220,7 @@ fn a_member_server_that_a_person_took_out_stays_out() {
 /// The server of a node that is not a member stays out too, unless an earlier run took it out. The
 /// plan says so.
 #[test]
-fn a_stranger_server_that_a_person_took_out_stays_out() {
+fn a_non_member_server_that_a_person_took_out_stays_out() {
     let rejoin = Action::Rejoin {
         node: node(2),
         to: None,
@@ -233,7 +233,8 @@ fn a_stranger_server_that_a_person_took_out_stays_out() {
         let words = plan.blast_radius.join("\n");
         for on in ["rabbit-node1", "rabbit-node2"] {
             let line = format!(
-                "HAProxy on {on} keeps mq-node3 of rabbit@rabbit-node3 in MAINT (no run in the journal of this machine took it out)"
+                "HAProxy on {on} keeps mq-node3 of rabbit@rabbit-node3 in MAINT (no run in the \
+                 local journal took it out)"
             );
             assert!(words.contains(&line), "{words}");
         }
@@ -305,7 +306,10 @@ fn a_load_balancer_without_a_socket_is_named() {
         assert_eq!(out, ["lb-out-rabbit-node1"]);
         let words = plan.blast_radius.join("\n");
         assert!(
-            words.contains("HAProxy on rabbit-node2 takes no commands (your configuration has no `socket` for it): it may send clients to rabbit@rabbit-node3"),
+            words.contains(
+                "HAProxy on rabbit-node2 accepts no commands (your configuration has no \
+                `socket` for it): it may send clients to rabbit@rabbit-node3"
+            ),
             "{words}"
         );
         assert!(
@@ -359,7 +363,7 @@ async fn a_run_that_fails_early_says_how_to_undo_it() {
 
 /// A node that runs as a member but does not serve a virtual host has not joined completely.
 #[tokio::test(start_paused = true)]
-async fn a_join_is_over_when_every_virtual_host_runs() {
+async fn a_join_is_complete_when_every_virtual_host_runs() {
     let mut cluster = stranger();
     cluster.vhosts_down = vec![(2, "orders".to_owned())];
     let acts = (0..8).map(|_| Act::works());

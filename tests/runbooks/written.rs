@@ -189,7 +189,7 @@ fn a_pair_that_runs_gets_no_password() {
         ..BlueprintEntry::default()
     };
     let refusal = written(&deploy, &model(blueprint)).unwrap_err();
-    let words = "the adverts get a password: until every host has it, several would hold the VIP";
+    let words = "a VRRP password is added: until every host has it, several would hold the VIP";
     assert_eq!(refusal.reason, words);
     let instead = refusal.instead.unwrap();
     assert_eq!(instead, "stop keepalived on rabbit-node2 first");

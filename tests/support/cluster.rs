@@ -129,7 +129,7 @@ pub(crate) struct Cluster {
     pub(crate) ran: BTreeMap<usize, Vec<usize>>,
     /// Members whose service systemd considers failed, and does not start before a reset.
     pub(crate) failed: Vec<usize>,
-    /// Members that were told to start without waiting for peers.
+    /// Members that were forced to start without waiting for peers.
     pub(crate) forced: Vec<usize>,
     /// Members whose data directory is gone.
     pub(crate) wiped: Vec<usize>,
@@ -298,7 +298,7 @@ impl Cluster {
         let runs = self.lives.contains(&Life::Running);
         let outcome = match row {
             _ if !runs => Err((FailureKind::Timeout, "no answer within 4 s")),
-            None => Err((FailureKind::Absent, "404: not offered there")),
+            None => Err((FailureKind::Absent, "404: not supported there")),
             Some(row) => Ok(Payload::Queue(Box::new(QueueReport {
                 facts: QueueFacts::clone(row),
                 figures: row.figures(),

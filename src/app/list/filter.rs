@@ -50,7 +50,7 @@ impl Filter {
             None => (None, typed.to_owned()),
         };
         let figure = |than: fn(&f64, &f64) -> bool, digits: &str| {
-            let limit = figure(digits.trim()).ok_or_else(|| format!("{digits:?} is no number"));
+            let limit = figure(digits.trim()).ok_or_else(|| format!("{digits:?} is not a number"));
             limit.map(|limit| Test::Figure(than, limit))
         };
         let lower = |text: &str| text.trim_start().to_lowercase();

@@ -82,8 +82,8 @@ impl Palette {
             } else if spec.name.contains(&wanted) {
                 Some(1)
             } else {
-                let told = wanted.len() > 2 && spec.doc.to_lowercase().contains(&wanted);
-                told.then_some(2).or_else(|| gapped(spec.name, &wanted))
+                let in_doc = wanted.len() > 2 && spec.doc.to_lowercase().contains(&wanted);
+                in_doc.then_some(2).or_else(|| gapped(spec.name, &wanted))
             }
         };
         // There are many forms of `save`, and they are listed only once it is typed.

@@ -2,7 +2,7 @@
 
 use super::millis;
 use crate::model::Model;
-use crate::model::canary::{Greeting, Way};
+use crate::model::canary::{CanaryPath, Greeting};
 use crate::model::moment::Moment;
 use crate::model::text::Shown;
 use serde::Serialize;
@@ -34,7 +34,7 @@ enum Ended {
 }
 
 impl CanaryPart {
-    pub(super) fn of(model: &Model, way: &Way, now: Moment) -> Option<Self> {
+    pub(super) fn of(model: &Model, way: &CanaryPath, now: Moment) -> Option<Self> {
         let (greeting, at) = model.last_greeting(way)?;
         let (result, report) = match greeting {
             Greeting::Served(report) => (Ended::Served, Some(report)),

@@ -1,5 +1,5 @@
-//! Owns `rmqtop runs --hosts`: the runs of which the hosts of a cluster keep copies, for a colleague
-//! who goes on where another machine was lost.
+//! Owns `rmqtop runs --hosts`: lists the journal copies on a cluster's hosts, so that a colleague
+//! can resume a run whose machine was lost.
 
 use super::{Row, RunsArgs, cells, print_one, print_rows};
 use crate::cli::output::{Out, announce, failed, say};
@@ -40,19 +40,17 @@ pub(super) async fn run(
         bail!(engine.only_here());
     }
     for (host, why) in &found.silent {
-        say(format_args!(
-            "{host} does not say which runs it keeps: {why}"
-        ));
+        say(format_args!("{host} does not list its runs: {why}"));
     }
-    if found.told.is_empty() {
-        bail!("no host of {} says which runs it keeps", cluster.name);
+    if found.answered.is_empty() {
+        bail!("no host of {} lists its runs", cluster.name);
     }
     match id {
         None => list(&found, args, out)?,
         Some(id) => match found.runs.get(id).map(Abroad::record) {
             Some(Ok(record)) => print_one(common, &record, args.format, out)?,
             Some(Err(why)) => bail!(why),
-            None => bail!("{} has no journal of {id}", and(&found.told)),
+            None => bail!("{} has no journal of {id}", and(&found.answered)),
         },
     }
     Ok(0)
@@ -75,7 +73,7 @@ fn list(found: &HostCopies, args: &RunsArgs, out: &Out) -> anyhow::Result<()> {
         }
     });
     let rows: Vec<KeptRow<'_>> = rows.collect();
-    let nothing = format!("no runs on {} yet", and(&found.told));
+    let nothing = format!("no runs on {} yet", and(&found.answered));
     print_rows(&rows, KeptRow::cells, &nothing, args.format, out)
 }
 

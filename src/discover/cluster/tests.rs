@@ -193,7 +193,7 @@ fn hosts_of_other_clusters_are_left_out_with_a_reason() {
     let has_gap = |words: &str| found.gaps.iter().any(|gap| gap.contains(words));
     for words in [
         "rabbit@mq7 belongs to another cluster, theirs",
-        "mq9: no proxy of its HAProxy has the members as servers",
+        "mq9: none of its HAProxy proxies has the members as servers",
         "mq9: left out, because it has neither a broker of this cluster nor a load balancer",
     ] {
         assert!(has_gap(words), "{words} in {:?}", found.gaps);

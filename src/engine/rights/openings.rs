@@ -22,7 +22,7 @@ use tokio::time::timeout;
 const LIMIT: Duration = Duration::from_secs(3);
 /// The usual port of AMQP.
 const AMQP: u16 = 5672;
-/// The usual port between Erlang VMs: that of AMQP plus 20000.
+/// The usual port between Erlang VMs: the AMQP port plus 20000.
 const CLUSTERING: u16 = 25672;
 
 /// A port to which this machine connects.
@@ -32,7 +32,7 @@ pub(super) struct Opening {
     pub(super) to: String,
     address: String,
     port: u16,
-    /// What listens there.
+    /// The service on that port.
     what: &'static str,
     /// The runbooks that need it; `None`: watching does.
     of: Option<Group>,
@@ -41,11 +41,11 @@ pub(super) struct Opening {
 /// What came of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Knocked {
-    /// It was accepted.
+    /// The connection was accepted.
     Open,
     /// It was refused at once.
     Refused,
-    /// Nobody answered.
+    /// The connection timed out.
     Silent,
     /// The name has no address.
     Nameless,
@@ -79,7 +79,7 @@ pub(super) fn doors(cluster: &Cluster, model: &Model) -> Vec<Opening> {
                 name,
                 address,
                 amqp,
-                "AMQP of the broker, for messages",
+                "the broker's AMQP port, for messages",
                 Some(Group::Queues),
             );
         }
@@ -177,7 +177,7 @@ impl Known<'_> {
         ssh.chain(doors).collect()
     }
 
-    /// That of the destination; the ssh configuration may name another.
+    /// The port in the SSH destination; the ssh configuration may override it.
     fn ssh_port(&self, host: &HostName) -> u16 {
         let url = self.cluster.ssh.get(host);
         let place = url.and_then(|url| url.strip_prefix("ssh://")?.rsplit_once(':'));
@@ -220,7 +220,7 @@ impl Known<'_> {
         let mut logins = self.logins.iter();
         let by_ssh = logins.any(|(host, login)| host.as_str() == to && is_alive(login));
         if by_ssh || self.doors.iter().any(answers) {
-            let reason = "no answer there, while the host answers elsewhere";
+            let reason = "no answer on this port, though the host answers on others";
             (State::Missing, Some(reason.to_owned()))
         } else {
             unknown("the host does not answer at all")
@@ -351,7 +351,9 @@ impl Known<'_> {
         if !vips.is_empty() && vips.iter().all(is_heard) {
             (State::There, None)
         } else {
-            unknown("it is proved only while one host holds the VIP and another could take it")
+            unknown(
+                "this can be verified only while one host holds the VIP and another could take it",
+            )
         }
     }
 }

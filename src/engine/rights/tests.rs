@@ -104,7 +104,7 @@ fn the_line_of_sudoers_names_the_login_and_the_paths_of_its_host() {
 }
 
 #[test]
-fn root_needs_no_line_and_silence_is_not_a_right() {
+fn root_needs_no_sudoers_line_and_no_answer_grants_nothing() {
     let root = Login::read("login 0 root\nend\n");
     let half = Login::read("login 0 root\n");
     let needs = sudo_for_watching([("a", Ok(root)), ("b", Ok(half))]);
@@ -177,11 +177,11 @@ fn a_silent_port_is_closed_only_if_its_host_answers_elsewhere() {
         let needs = said(&model, &logins, &knocks, |known| {
             known.openings_from_here(None)
         });
-        let told: Vec<String> = needs
+        let lines: Vec<String> = needs
             .iter()
             .map(|need| format!("{} {} {}", need.of[0], need.what, need.state))
             .collect();
-        told
+        lines
     };
     assert_eq!(
         states(Knocked::Silent, FailureKind::Login),
@@ -197,10 +197,10 @@ fn a_silent_port_is_closed_only_if_its_host_answers_elsewhere() {
         (Knocked::Silent, FailureKind::Timeout),
         (Knocked::Refused, FailureKind::Refused),
     ] {
-        let told = states(knocked, ssh);
+        let lines = states(knocked, ssh);
         assert!(
-            told.iter().all(|line| line.ends_with("not known")),
-            "{told:#?}"
+            lines.iter().all(|line| line.ends_with("not known")),
+            "{lines:#?}"
         );
     }
 }
@@ -229,7 +229,7 @@ fn a_host_whose_ports_are_reached_through_ssh_needs_no_other_opening() {
 }
 
 #[test]
-fn the_same_need_of_two_hosts_is_told_once() {
+fn a_need_shared_by_two_hosts_is_listed_once() {
     let root = || Ok(Login::read("login 0 root\nend\n"));
     let needs = merged(sudo_for_watching([("a", root()), ("b", root())]));
     assert_eq!(needs.len(), 1);

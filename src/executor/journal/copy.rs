@@ -11,7 +11,7 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 
-/// What a host says of the runs that touched it.
+/// A host's records of the runs that touched it.
 #[derive(Debug, Default)]
 pub struct HostRuns {
     /// The run that has locked the host now.
@@ -23,12 +23,12 @@ pub struct HostRuns {
 impl HostRuns {
     /// Reads the answer to `Read::Journals`; `None` if it is not complete.
     pub fn read(text: &str) -> Option<Self> {
-        let mut told = Self::default();
+        let mut runs = Self::default();
         let mut copies: Vec<(Option<RunId>, String)> = Vec::new();
         let lines = text.strip_suffix("end\n")?;
         for line in lines.split_inclusive('\n') {
             if let Some(words) = line.strip_prefix("holder ") {
-                told.holder = serde_json::from_str(words).ok();
+                runs.holder = serde_json::from_str(words).ok();
             } else if let Some(name) = line.strip_prefix("journal ") {
                 copies.push((RunId::parse(name.trim_end()), String::new()));
             } else if let Some((_, copy)) = copies.last_mut() {
@@ -40,10 +40,10 @@ impl HostRuns {
             text.pop();
             if let Some(run) = run {
                 let copy = JournalCopy::read(&run, text);
-                told.copies.push((run, copy));
+                runs.copies.push((run, copy));
             }
         }
-        Some(told)
+        Some(runs)
     }
 }
 
@@ -69,7 +69,7 @@ impl JournalCopy {
         match events.first() {
             Some(first) if first.run == *run => Ok(Self { text, events }),
             Some(_) => Err("it is the journal of another run".to_owned()),
-            None => Err("it announces no plan".to_owned()),
+            None => Err("it contains no plan".to_owned()),
         }
     }
 

@@ -92,9 +92,9 @@ impl Run<'_> {
                 reason: format!("{words}; {reason}"),
             }),
             (StepOutcome::Failed { reason }, None) => {
-                self.tell(RunEventKind::Waiting {
+                self.emit(RunEventKind::Waiting {
                     step: index,
-                    words: format!("what was sent before had no effect: {reason}"),
+                    words: format!("the earlier command had no effect: {reason}"),
                 });
                 None
             }
@@ -116,19 +116,19 @@ impl Run<'_> {
         step: &Step,
         Earlier {
             sendings,
-            printed: told,
+            printed: so_far,
             patience,
         }: Earlier,
     ) -> Option<Leftover> {
         let link = self.setting.links.get(&step.host).cloned()?;
-        self.tell(RunEventKind::Waiting {
+        self.emit(RunEventKind::Waiting {
             step: index,
             words: format!("asking {} for the result of its command", step.host),
         });
         let unit = UnitName::new(&self.id.0, index, sendings);
         let permit = Arc::clone(&self.permit);
         let (printed, heard) = watch::channel(String::new());
-        self.printed = told;
+        self.printed = so_far;
         let collecting = async {
             let found = link.collect(&permit, &unit, patience, &printed).await;
             if found == Leftover::Running {

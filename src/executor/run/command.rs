@@ -83,12 +83,12 @@ fn why_nothing(change: &Change, output: &Output) -> String {
     } else if matches!(change, Change::Drill { .. }) {
         "systemd refuses it".to_owned()
     } else {
-        "the program that reads the file refuses the new one".to_owned()
+        "the program rejects the new file".to_owned()
     }
 }
 
-/// For a change that the cluster does not show: what a failure of its command means, and what is not
-/// known if its end was not seen.
+/// Words for a change that the cluster does not show: what a failed command means, and what stays
+/// unknown if its result is lost.
 fn hidden(change: &Change) -> Option<(&'static str, String)> {
     if let Change::Service {
         name,
@@ -108,7 +108,7 @@ fn hidden(change: &Change) -> Option<(&'static str, String)> {
     None
 }
 
-/// Whether the command itself says that it left everything as it was.
+/// Whether the command itself reports that it changed nothing.
 pub(super) fn did_nothing(change: &Change, outcome: &CommandOutcome) -> bool {
     let is_edit = matches!(
         change,

@@ -35,12 +35,12 @@ pub(super) struct Copies {
     at_work: JoinSet<()>,
 }
 
-/// What is known of the copy on one host.
+/// The state of the copy on one host.
 #[derive(Debug)]
 struct HostCopy {
     tried: watch::Receiver<Tried>,
-    /// Whether the journal says that it is missing.
-    is_told: bool,
+    /// Whether the journal already records that the copy is missing.
+    is_reported: bool,
 }
 
 /// The last attempt to bring a copy up to date.
@@ -69,7 +69,7 @@ impl Copies {
             let Some(link) = setting.links.get(host) else {
                 continue;
             };
-            let (tell, tried) = watch::channel(Tried::default());
+            let (sender, tried) = watch::channel(Tried::default());
             let courier = Courier {
                 run: run.clone(),
                 journal: setting.audit.kept().0.to_owned(),
@@ -80,11 +80,11 @@ impl Copies {
             };
             copies
                 .at_work
-                .spawn(courier.works(copies.grown.subscribe(), tell));
-            let is_told = false;
+                .spawn(courier.works(copies.grown.subscribe(), sender));
+            let is_reported = false;
             copies
                 .hosts
-                .insert(host.clone(), HostCopy { tried, is_told });
+                .insert(host.clone(), HostCopy { tried, is_reported });
         }
         copies
     }
@@ -113,10 +113,10 @@ impl Copies {
     fn missed(&mut self) -> Vec<(HostName, String)> {
         let mut missed = Vec::new();
         for (host, copy) in &mut self.hosts {
-            let was_told = copy.is_told;
+            let was_reported = copy.is_reported;
             let tried = copy.tried.borrow();
-            copy.is_told = matches!(tried.end, End::Missed(_));
-            if let (End::Missed(reason), false) = (&tried.end, was_told) {
+            copy.is_reported = matches!(tried.end, End::Missed(_));
+            if let (End::Missed(reason), false) = (&tried.end, was_reported) {
                 missed.push((host.clone(), reason.clone()));
             }
         }
@@ -147,12 +147,12 @@ struct Courier {
 
 impl Courier {
     /// Works until the run ends, or another machine has taken it over.
-    async fn works(mut self, mut grown: watch::Receiver<u64>, tell: watch::Sender<Tried>) {
+    async fn works(mut self, mut grown: watch::Receiver<u64>, sender: watch::Sender<Tried>) {
         while grown.changed().await.is_ok() {
             let upto = *grown.borrow_and_update();
             let end = self.brings(upto).await;
             let is_taken = end == End::Taken;
-            tell.send_replace(Tried { upto, end });
+            sender.send_replace(Tried { upto, end });
             if is_taken {
                 return;
             }
@@ -242,7 +242,7 @@ impl Run<'_> {
             ));
         }
         for (host, reason) in self.copies.missed() {
-            self.tell(RunEventKind::Uncopied { host, reason });
+            self.emit(RunEventKind::Uncopied { host, reason });
         }
         Ok(())
     }

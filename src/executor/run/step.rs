@@ -24,10 +24,10 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
-/// The time limit of one look, whatever the observer promises.
+/// The time limit for one check of the cluster, regardless of the observer's own limits.
 const LOOK_LIMIT: Duration = Duration::from_secs(15);
-/// The same if the nodes themselves are asked, which starts an Erlang VM on each host, or if queues
-/// are listed.
+/// The time limit for a check that lists queues or queries the nodes directly, which starts an
+/// Erlang VM on each host.
 const COSTLY_LOOK_LIMIT: Duration = Duration::from_secs(35);
 /// The shortest and the longest pause between two checks; in between it is as long as the last
 /// check took, so that a slow cluster is not asked constantly.
@@ -62,9 +62,9 @@ pub(super) enum Answer {
     CannotTell(String),
 }
 
-/// The result of a check, and how long the broker is spared after it.
+/// The result of a check, and how long to pause before the next one.
 struct Seen {
-    /// On the heap, because it is held while the run waits.
+    /// Boxed, because it is held while the run waits.
     model: Box<Model>,
     rest: Duration,
 }
@@ -91,7 +91,7 @@ impl Run<'_> {
     pub(super) async fn listen(&mut self, step: usize, mut heard: watch::Receiver<String>) {
         while heard.changed().await.is_ok() {
             let text = heard.borrow_and_update().clone();
-            self.tell_printed(step, &text);
+            self.report_printed(step, &text);
         }
         std::future::pending::<()>().await;
     }
@@ -103,9 +103,9 @@ impl Run<'_> {
         step: &Step,
         outcome: &CommandOutcome,
     ) -> CommandEnd {
-        self.tell_output(index, outcome);
+        self.report_output(index, outcome);
         let words = end_words(outcome, step.deadline);
-        self.tell(RunEventKind::CommandEnded {
+        self.emit(RunEventKind::CommandEnded {
             step: index,
             words: words.clone(),
         });
@@ -134,7 +134,7 @@ impl Run<'_> {
         }
         let left = LEFT_BEFORE;
         let begun = Instant::now();
-        let mut told = String::new();
+        let mut last_words = String::new();
         loop {
             let Some(Seen { model, rest }) = self.look(probes(), &also).await else {
                 return not_run(left.to_owned());
@@ -167,10 +167,10 @@ impl Run<'_> {
                 Answer::CannotTell(words) if begun.elapsed() >= UNSEEN_FOR => {
                     return not_run(format!("it is no longer known: {words}"));
                 }
-                Answer::CannotTell(words) if words == told => {}
+                Answer::CannotTell(words) if words == last_words => {}
                 Answer::CannotTell(words) => {
-                    told.clone_from(&words);
-                    self.tell(RunEventKind::Waiting { step: index, words });
+                    last_words.clone_from(&words);
+                    self.emit(RunEventKind::Waiting { step: index, words });
                 }
             }
             tokio::select! {
@@ -197,7 +197,7 @@ impl Run<'_> {
             .map_or(0, |earlier| earlier.sendings)
             + 1;
         let unit = UnitName::new(&self.id.0, index, nth);
-        self.tell(RunEventKind::Sending {
+        self.emit(RunEventKind::Sending {
             step: index,
             command: link.line(change).to_string(),
         });
@@ -284,13 +284,13 @@ impl Run<'_> {
         if kinds.iter().any(|kind| kind.is_costly()) {
             return self.listen(index, heard).await;
         }
-        let mut told = String::new();
+        let mut last_words = String::new();
         let mut pause = PAUSE.1;
         loop {
             tokio::select! {
                 Ok(()) = heard.changed() => {
                     let text = heard.borrow_and_update().clone();
-                    self.tell_printed(index, &text);
+                    self.report_printed(index, &text);
                     continue;
                 }
                 () = sleep(pause) => {}
@@ -301,12 +301,12 @@ impl Run<'_> {
                 return;
             };
             if let Answer::Not(words) = ask(&step.after, &model, (self.setting.clock)())
-                && words != told
+                && words != last_words
             {
-                told.clone_from(&words);
-                self.tell(RunEventKind::Waiting { step: index, words });
+                last_words.clone_from(&words);
+                self.emit(RunEventKind::Waiting { step: index, words });
             }
-            // A slow cluster is spared for as long as it took to answer.
+            // Give a slow cluster a pause as long as it took to answer.
             pause = look_begun.elapsed().max(PAUSE.1).max(rest);
         }
     }
@@ -320,7 +320,7 @@ impl Run<'_> {
         limit: Duration,
     ) -> StepOutcome {
         let begun = Instant::now();
-        let (mut told, mut holds_since) = (String::new(), None);
+        let (mut last_words, mut holds_since) = (String::new(), None);
         loop {
             let look_begun = Instant::now();
             let Some(Seen { model, rest }) = self.look(step.after.iter(), &BTreeSet::new()).await
@@ -336,7 +336,7 @@ impl Run<'_> {
                     if since.elapsed() >= step.steady || remaining.is_zero() {
                         return done(proof.clone(), command);
                     }
-                    "the goal is reached, and is watched for a few seconds"
+                    "the goal is reached; watching it for a few seconds"
                 }
                 Answer::Not(words) | Answer::CannotTell(words) => {
                     holds_since = None;
@@ -346,9 +346,9 @@ impl Run<'_> {
             if remaining.is_zero() {
                 return given_up(step, &answer, command, begun.elapsed());
             }
-            if words != told {
-                words.clone_into(&mut told);
-                self.tell(RunEventKind::Waiting {
+            if words != last_words {
+                words.clone_into(&mut last_words);
+                self.emit(RunEventKind::Waiting {
                     step: index,
                     words: words.to_owned(),
                 });
@@ -431,31 +431,31 @@ impl Run<'_> {
     }
 
     /// Reports the output that was not reported while the command ran.
-    fn tell_output(&mut self, step: usize, outcome: &CommandOutcome) {
+    fn report_output(&mut self, step: usize, outcome: &CommandOutcome) {
         let CommandOutcome::Ended(output) = outcome else {
             return;
         };
         let mut lines = shown_lines(&output.stdout);
         lines.extend(shown_lines(&output.stderr));
         let more = lines.len().saturating_sub(OUTPUT_LINES);
-        self.tell_lines(step, lines);
+        self.report_lines(step, lines);
         if more > 0 {
             let line = Shown::new(&format!("({more} more lines)"));
-            self.tell(RunEventKind::Output { step, line });
+            self.emit(RunEventKind::Output { step, line });
         }
     }
 
     /// Reports the complete lines that a command has printed so far.
-    fn tell_printed(&mut self, step: usize, text: &str) {
+    fn report_printed(&mut self, step: usize, text: &str) {
         let whole = text.rsplit_once('\n').map_or("", |(whole, _)| whole);
-        self.tell_lines(step, shown_lines(whole));
+        self.report_lines(step, shown_lines(whole));
     }
 
     /// Reports those lines of a command that were not reported yet.
-    fn tell_lines(&mut self, step: usize, lines: Vec<Shown>) {
+    fn report_lines(&mut self, step: usize, lines: Vec<Shown>) {
         for line in lines.into_iter().take(OUTPUT_LINES).skip(self.printed) {
             self.printed += 1;
-            self.tell(RunEventKind::Output { step, line });
+            self.emit(RunEventKind::Output { step, line });
         }
     }
 }

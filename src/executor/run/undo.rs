@@ -33,7 +33,7 @@ impl Run<'_> {
                 continue;
             };
             back.push(sent);
-            self.tell(RunEventKind::StepStarted { step: index });
+            self.emit(RunEventKind::StepStarted { step: index });
             let outcome = self.step(index, step).await;
             if !matches!(
                 outcome,
@@ -41,7 +41,7 @@ impl Run<'_> {
             ) {
                 left.push(format!("{}: {outcome}", step.id));
             }
-            self.tell(RunEventKind::StepEnded {
+            self.emit(RunEventKind::StepEnded {
                 step: index,
                 outcome,
             });

@@ -51,7 +51,7 @@ impl Witness {
         knock: Arc<dyn Knock>,
         clock: fn() -> Moment,
     ) -> Self {
-        let (tell, news) = mpsc::unbounded_channel();
+        let (sender, news) = mpsc::unbounded_channel();
         let (listens, mut all_listen) = mpsc::channel::<()>(1);
         let is_served = Arc::new(AtomicBool::new(true));
         let mut at_work = JoinSet::new();
@@ -61,7 +61,7 @@ impl Witness {
                     host: host.clone(),
                     link: Arc::clone(link),
                     vip: drill.at.ip(),
-                    tell: tell.clone(),
+                    sender: sender.clone(),
                     clock,
                 };
                 at_work.spawn(ear.listens(listens.clone()));
@@ -75,7 +75,7 @@ impl Witness {
             knock,
             is_served: Arc::clone(&is_served),
         };
-        at_work.spawn(client.tries(clock, tell));
+        at_work.spawn(client.tries(clock, sender));
         Self {
             news,
             is_served,
@@ -89,7 +89,7 @@ struct Ear {
     host: HostName,
     link: Arc<dyn Operate>,
     vip: IpAddr,
-    tell: UnboundedSender<News>,
+    sender: UnboundedSender<News>,
     clock: fn() -> Moment,
 }
 
@@ -115,7 +115,7 @@ impl Ear {
             }
             was_away = true;
             sleep(AGAIN).await;
-            // A host that never answered may refuse the login, and is spared.
+            // Do not retry a host that never answered: it may be refusing the login.
             if was_open {
                 self.link.retry_now();
             }
@@ -139,7 +139,7 @@ impl Ear {
     }
 
     fn tells(&self, noticed: Noticed) {
-        self.tell.send(((self.clock)(), noticed)).ok();
+        self.sender.send(((self.clock)(), noticed)).ok();
     }
 }
 
@@ -151,9 +151,9 @@ struct Client {
 }
 
 impl Client {
-    async fn tries(self, clock: fn() -> Moment, tell: UnboundedSender<News>) {
+    async fn tries(self, clock: fn() -> Moment, sender: UnboundedSender<News>) {
         let knock = |answered| timeout(LIMIT, self.knock.knock(self.at, answered));
-        // On a TLS port the broker's greeting cannot be heard.
+        // A TLS port does not send the broker's greeting in plain text.
         let first = self.knock.knock(self.at, Answered::ByBroker);
         let hears_broker = timeout(BEGIN, first).await == Ok(true);
         let mut pace = interval(PACE);
@@ -169,7 +169,7 @@ impl Client {
                         continue;
                     }
                     if let Some(noticed) = felt.tried(begun, end) {
-                        tell.send(noticed).ok();
+                        sender.send(noticed).ok();
                     }
                     self.is_served.store(end == End::Served, Ordering::Relaxed);
                 }
@@ -295,14 +295,14 @@ mod tests {
     }
 
     #[test]
-    fn an_outage_begins_and_ends_with_the_first_attempt_of_its_kind() {
+    fn an_outage_lasts_from_the_first_failure_to_the_first_success() {
         let all = noticed(&format!("++{}{}", "-".repeat(12), "+".repeat(12)));
         assert_eq!(all, [(3, Noticed::Refused), (15, Noticed::Served)]);
     }
 
     /// One of three servers is gone, and the load balancer does not know it yet.
     #[test]
-    fn some_clients_are_neither_all_nor_none() {
+    fn a_partial_outage_is_reported_as_partial() {
         let all = noticed(&format!(
             "{}{}{}",
             "-".repeat(10),

@@ -19,7 +19,7 @@ pub(super) enum CommandEnd {
 /// The outcome if the operator leaves before a step has sent anything.
 pub(super) const LEFT_BEFORE: &str = "the operator stopped the run before this step sent anything";
 
-/// For a command sent by an earlier process that is still running.
+/// The outcome if a command that an earlier process sent is still running.
 pub(super) fn still_runs(step: &Step) -> String {
     format!(
         "its command, sent before the run was resumed, still runs on {}",
@@ -27,7 +27,7 @@ pub(super) fn still_runs(step: &Step) -> String {
     )
 }
 
-/// For a command sent by an earlier process whose host does not report its result.
+/// The outcome if an earlier process sent a command and the host does not report its result.
 pub(super) fn may_still_run(step: &Step, error: &RemoteError) -> String {
     format!(
         "its command, sent before the run was resumed, may still run on {}: {error}",
@@ -89,7 +89,7 @@ pub(super) fn end_words(outcome: &CommandOutcome, deadline: Duration) -> String 
         }) => format!("exit {code} ({})", sysexit_words(*code)),
         CommandOutcome::Ended(Output { code: None, .. }) => "ended by a signal".to_owned(),
         CommandOutcome::Answered(response) => response.words(),
-        CommandOutcome::Looked(_) => "the messages are in their queue again".to_owned(),
+        CommandOutcome::Looked(_) => "the messages are back in their queue".to_owned(),
         CommandOutcome::NotSent(error) => format!("not sent: {error}"),
         CommandOutcome::Lost(error) => {
             format!("connection lost after it was sent, it may have run: {error}")

@@ -45,7 +45,7 @@ pub(super) fn of_none_left(
         (
             all(&|server| server.status == ServerStatus::MaintByResolution),
             format!(
-                "no name of a server resolves on {}: DNS or its resolver fails",
+                "no server name resolves on {}: DNS or its resolver fails",
                 on.name
             ),
         ),
@@ -81,7 +81,7 @@ pub(super) fn of_none_left(
 fn taken_out(servers: &[ServerRow]) -> String {
     let mut all = servers.iter();
     if all.any(|server| server.status == ServerStatus::Maint) {
-        "every server is disabled, by somebody or by `disabled` in haproxy.cfg".to_owned()
+        "every server is disabled, manually or by `disabled` in haproxy.cfg".to_owned()
     } else {
         "somebody took every server out of use".to_owned()
     }

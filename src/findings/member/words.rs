@@ -30,7 +30,7 @@ pub(super) fn stopped(model: &Model, node: &NodeView<'_>, now: Moment) -> Findin
     let kind = node.known.door_fault.as_ref().map(|failure| failure.kind);
     let is_login = kind.is_some_and(FailureKind::is_of_login);
     // A wrong password affects every member: it is a single fault, and not one of theirs.
-    let finding = if is_login && matches!(node.ground, StateRule::Serves | StateRule::Undecided) {
+    let finding = if is_login && matches!(node.rule, StateRule::Serves | StateRule::Undecided) {
         finding.follows(Root::new("S1", model.subject()))
     } else {
         finding
@@ -154,16 +154,16 @@ fn starting(node: &NodeView<'_>) -> (Severity, String) {
 fn unknown(node: &NodeView<'_>, host: &str) -> (Severity, String) {
     let name = &node.name;
     let door = door(node, host);
-    if node.ground == StateRule::Serves {
-        let title = format!("{host} accepts clients, but {door}: what {name} does is not known");
+    if node.rule == StateRule::Serves {
+        let title = format!("{host} accepts clients, but {door}: the state of {name} is not known");
         (Severity::Warning, title)
-    } else if node.ground == StateRule::Shunned {
+    } else if node.rule == StateRule::Shunned {
         let title = format!("no load balancer reaches {name}, and {door}");
         (Severity::Critical, title)
-    } else if node.ground == StateRule::NothingAnswers {
+    } else if node.rule == StateRule::NothingAnswers {
         let title = format!("no host answers this machine, including {host}");
         (Severity::Unknown, title)
-    } else if node.ground == StateRule::Disputed {
+    } else if node.rule == StateRule::Disputed {
         let (up, down) = (&node.known.up, &node.known.down);
         let title = format!(
             "{} {} {name} running, {} {} not",
@@ -193,14 +193,14 @@ fn door(node: &NodeView<'_>, host: &str) -> String {
             format!("the management API of {host} refuses the user or the password")
         }
         (_, Some(FailureKind::Forbidden)) => {
-            format!("the management API of {host} does not let this user see enough")
+            format!("the management API of {host} denies this user access")
         }
         (Response::Speaks, _) => format!("the management API of {host} gives no usable answer"),
         (Response::OtherUsers, _) => {
             format!("the management API of {host} refuses a login that other members accept")
         }
         (_, Some(FailureKind::Secret)) => {
-            format!("the management API of {host} cannot be asked without a password")
+            format!("the management API of {host} needs a password")
         }
         (Response::Unknown, Some(_)) => format!("the management API of {host} cannot be asked"),
         (Response::Unknown | Response::Open, _) => {
@@ -231,7 +231,7 @@ fn fault<'n>(node: &'n NodeView<'_>) -> Option<(StartFault, &'n Shown)> {
     read.filter(|(fault, _)| !(fault.waits() && node.known.others_run))
 }
 
-/// Whether it ended once and is starting again: that needs nobody's help.
+/// Whether it exited once and is restarting, which needs no intervention.
 fn is_first_restart(node: &NodeView<'_>) -> bool {
     let service = node.known.service.as_ref();
     service.is_some_and(|service| service.boots() && service.restarts <= 1)
@@ -259,8 +259,9 @@ fn causes(model: &Model, node: &NodeView<'_>, now: Moment) -> Vec<String> {
         NodeState::Unreachable => vec![unreachable(node, host)],
         NodeState::NotRunning => vec![unseen(node, host)],
         NodeState::Starting | NodeState::Restarting if is_forgotten(node) => vec![
-            "no other member lists it: it was forgotten or reset, and waits for a cluster to which \
-            it does not belong".to_owned(),
+            "no other member lists it: it was forgotten or reset, and waits for a cluster it does \
+            not belong to"
+                .to_owned(),
             StartFault::Forgotten.advice().to_owned(),
         ],
         NodeState::Starting | NodeState::Restarting => match fault(node) {
@@ -387,10 +388,11 @@ fn of_unknown(node: &NodeView<'_>, host: &str) -> Vec<String> {
     let kind = node.known.door_fault.as_ref().map(|failure| failure.kind);
     let line = match (node.known.door, kind) {
         _ if node.known.silence == Silence::Everything => {
-            "this machine is cut off, or all hosts are down: it is not known which".to_owned()
+            "either this machine is cut off, or all hosts are down".to_owned()
         }
         (Response::Refused, _) if node.known.by_host(Service::takes_clients) || !node.known.served_by.is_empty() => {
-            "the plugin rabbitmq_management is off there, or listens on another port than `port` in your configuration".to_owned()
+            "the plugin rabbitmq_management is off there, or listens on a port other than the \
+             configured `port`".to_owned()
         }
         (Response::Refused, _) => {
             let usual = ServiceNames::default();
@@ -405,17 +407,17 @@ fn of_unknown(node: &NodeView<'_>, host: &str) -> Vec<String> {
             "its certificate is not trusted: `ca_file` in your configuration names the authority that signed it".to_owned()
         }
         (_, Some(FailureKind::Forbidden)) => {
-            "the user of your configuration lacks the tag `monitoring`".to_owned()
+            "the configured user lacks the tag `monitoring`".to_owned()
         }
         (_, Some(FailureKind::Unauthorized)) => {
-            "the user or the password of your configuration is wrong".to_owned()
+            "the configured user or password is wrong".to_owned()
         }
         _ => return Vec::new(),
     };
     vec![line]
 }
 
-/// The runbook for a state in which it can start.
+/// The runbook that applies to the node's state.
 fn answer(node: &NodeView<'_>) -> Option<&'static str> {
     let fault = fault(node).map(|(fault, _)| fault);
     match node.state {

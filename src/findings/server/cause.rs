@@ -51,7 +51,9 @@ pub(super) fn of_still_up(up: &[Sight<'_>]) -> Vec<String> {
     [
         unchecked.map(|hosts| format!("HAProxy on {hosts} does not check it (no `check`)")),
         failing.map(|hosts| {
-            format!("its checks on {hosts} fail already, but not often enough yet (`fall`)")
+            format!(
+                "its checks on {hosts} are failing, but have not reached the limit yet (`fall`)"
+            )
         }),
         passed.map(|hosts| {
             format!(

@@ -231,7 +231,7 @@ fn stays(model: &Model, vip: &VipView, own: &VrrpInstance, now: Moment) -> Optio
     let holder = vip.holders.first()?;
     if own.checks.is_empty() {
         return Some(format!(
-            "{} on {holder} does not track a check of HAProxy",
+            "{} on {holder} does not track an HAProxy check",
             own.name
         ));
     }
@@ -250,7 +250,7 @@ fn stays(model: &Model, vip: &VipView, own: &VrrpInstance, now: Moment) -> Optio
     })
 }
 
-/// For a VIP that accepts no clients and whose holder is unknown.
+/// The cause to report for a VIP that accepts no clients and has no known holder.
 pub(super) fn of_shut(model: &Model) -> String {
     let hosts = and(model.inventory.vrrp_hosts().map(|host| &host.name));
     let mut services = model.inventory.vrrp_hosts().map(|host| &host.services);

@@ -51,20 +51,20 @@ pub enum Response {
 /// Which hosts do not answer at all.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Silence {
-    /// This one answers, or that is not known.
+    /// This host answers, or its state is not known.
     #[default]
     Nobody,
-    /// This one, while others answer.
+    /// This host is silent, while others answer.
     Host,
     /// All of them.
     Everything,
 }
 
-/// What is known about one member now, by source.
+/// The current evidence about one member, by source.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[expect(
     clippy::struct_excessive_bools,
-    reason = "each is a fact of its own, and none excludes another"
+    reason = "each is a separate fact, and none excludes another"
 )]
 pub struct Evidence {
     /// Its own API reports that it runs.
@@ -157,8 +157,8 @@ impl Evidence {
         if self.silence != Silence::Nobody {
             lines.extend(self.silent_words.iter().cloned());
         }
-        let mut told = BTreeSet::new();
-        lines.retain(|line| told.insert(line.clone()));
+        let mut seen = BTreeSet::new();
+        lines.retain(|line| seen.insert(line.clone()));
         lines
     }
 
@@ -180,7 +180,7 @@ impl Evidence {
             let words = match self.listed {
                 Some(false) => "the other members do not list it",
                 Some(true) => "the other members do not say whether it runs",
-                // Until net_ticktime is over for a silent peer (a minute by default).
+                // This lasts until net_ticktime expires for a silent peer (a minute by default).
                 None if self.has_peers => "the other members do not say yet whether it runs",
                 None => "no other member can be asked",
             };
@@ -335,8 +335,8 @@ impl Model {
     /// The AMQP ports of `name`: its last reported ones, or else those in the load balancers and
     /// the default ones.
     pub(in crate::model) fn broker_ports(&self, name: &NodeName) -> BTreeSet<u16> {
-        if let Some(told) = self.amqp_ports(name) {
-            return told.into_iter().collect();
+        if let Some(ports) = self.amqp_ports(name) {
+            return ports.into_iter().collect();
         }
         let mut ports = BTreeSet::new();
         for (host, _) in self.inventory.balancers() {

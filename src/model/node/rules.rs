@@ -1,5 +1,5 @@
-//! Owns the table that judges a member: ordered rows, of which the first match decides. Each row
-//! uses only the evidence; `findings` words the state.
+//! Owns the rules that decide a member's state: the first matching row wins. Each row uses only the
+//! evidence; `findings` describes the state.
 
 use super::NodeState;
 use super::evidence::{Evidence, Response, Silence};
@@ -45,17 +45,13 @@ pub enum StateRule {
 
 /// A row: its condition, and the resulting state.
 struct Rule {
-    ground: StateRule,
+    name: StateRule,
     state: NodeState,
     fits: fn(&Evidence) -> bool,
 }
 
-const fn row(ground: StateRule, state: NodeState, fits: fn(&Evidence) -> bool) -> Rule {
-    Rule {
-        ground,
-        state,
-        fits,
-    }
+const fn row(name: StateRule, state: NodeState, fits: fn(&Evidence) -> bool) -> Rule {
+    Rule { name, state, fits }
 }
 
 const RULES: [Rule; 20] = [
@@ -134,7 +130,7 @@ const RULES: [Rule; 20] = [
 pub(super) fn judge(seen: &Evidence) -> (NodeState, StateRule) {
     let rule = RULES.iter().find(|rule| (rule.fits)(seen));
     rule.map_or((NodeState::Unknown, StateRule::Undecided), |rule| {
-        (rule.state, rule.ground)
+        (rule.state, rule.name)
     })
 }
 

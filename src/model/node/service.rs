@@ -38,7 +38,7 @@ impl Service {
         self.in_loop
     }
 
-    /// What an operator calls it.
+    /// The operator's term for it.
     pub fn noun(&self) -> &'static str {
         if self.is_container {
             "container"
@@ -129,7 +129,7 @@ impl Service {
         }
         let runtime = match self.runtime {
             Some(true) => "its Erlang VM is up",
-            Some(false) => "no Erlang VM of its name is registered",
+            Some(false) => "no Erlang VM is registered under its name",
             None => "epmd could not be asked",
         };
         words.push(runtime.to_owned());

@@ -11,9 +11,9 @@ use serde_json::Value;
 pub struct Key {
     /// Its name.
     pub name: &'static str,
-    /// What it is for.
+    /// The queue types that support the key.
     pub of: &'static [Kind],
-    /// What it takes.
+    /// The values that the key accepts.
     pub takes: Takes,
     /// The first release that has it.
     since: (u16, u16),
@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_the_release_and_the_kind_have_is_offered() {
+    fn only_keys_that_the_release_and_queue_type_support_are_offered() {
         assert_eq!(offered(r#"{"ha-m"#, ApplyTo::Queues, "3.10.8").len(), 1);
         assert!(offered(r#"{"ha-m"#, ApplyTo::Queues, "4.0.5").is_empty());
         assert!(offered(r#"{"ha-m"#, ApplyTo::QuorumQueues, "3.13.1").is_empty());
@@ -339,23 +339,26 @@ mod tests {
 
     #[test]
     fn doubts_about_a_key_are_reported() {
-        let told = |text: &str, apply_to| {
+        let doubts_of = |text: &str, apply_to| {
             let definition = Definition::parse(text).unwrap();
             doubts(&definition, apply_to, Some(&Version::parse("4.0.5"))).join("; ")
         };
         let all = ApplyTo::All;
-        assert_eq!(told(r#"{"max-length":5,"overflow":"drop-head"}"#, all), "");
-        assert!(told(r#"{"max-lenght":5}"#, all).ends_with("Is it max-length?"));
-        assert!(told(r#"{"shards-per-node":5}"#, all).ends_with("unless a plugin adds it"));
         assert_eq!(
-            told(r#"{"max-length":"5"}"#, all),
+            doubts_of(r#"{"max-length":5,"overflow":"drop-head"}"#, all),
+            ""
+        );
+        assert!(doubts_of(r#"{"max-lenght":5}"#, all).ends_with("Is it max-length?"));
+        assert!(doubts_of(r#"{"shards-per-node":5}"#, all).ends_with("unless a plugin adds it"));
+        assert_eq!(
+            doubts_of(r#"{"max-length":"5"}"#, all),
             "max-length takes a whole number"
         );
         assert_eq!(
-            told(r#"{"delivery-limit":5}"#, ApplyTo::ClassicQueues),
+            doubts_of(r#"{"delivery-limit":5}"#, ApplyTo::ClassicQueues),
             "delivery-limit is only for quorum"
         );
-        let gone = told(r#"{"ha-mode":"all"}"#, all);
+        let gone = doubts_of(r#"{"ha-mode":"all"}"#, all);
         assert_eq!(gone, "RabbitMQ 4.0.5 has no ha-mode");
     }
 }

@@ -13,7 +13,7 @@ const STRANGERS: [&[u8]; 4] = [b"a", b"amq.gen-Xy_0", b"/ 7%", b"\x01\xff"];
 /// Operators in character classes that have another meaning in PCRE.
 const CLASS_OPERATORS: [&str; 3] = ["&&", "--", "~~"];
 
-/// What is known about a pattern.
+/// The result of parsing a pattern.
 #[derive(Debug, Clone)]
 pub enum Pattern {
     /// It can be evaluated here.
@@ -55,7 +55,7 @@ impl Pattern {
         match RegexBuilder::new(text).unicode(false).build() {
             Ok(regex) => Self::Known(Box::new(regex)),
             Err(_too_large_or_unicode) => {
-                Self::Beyond("it is too large, or names classes of Unicode".to_owned())
+                Self::Beyond("it is too large, or uses Unicode classes".to_owned())
             }
         }
     }

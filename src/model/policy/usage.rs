@@ -1,5 +1,5 @@
-//! Owns how each policy is used: to how many queues it applies, on how many it is in force, and
-//! with which others it conflicts. Pure; computed once for each new answer.
+//! Owns the usage of each policy: how many queues it matches, how many it is in force on, and which
+//! policies it conflicts with. Pure; computed once for each new answer.
 
 use super::effect::{Conflict, Policies, Ready, conflict};
 use super::{PolicyName, PolicyRule};
@@ -22,11 +22,11 @@ pub struct PolicyUse {
     pub matching: Option<usize>,
     /// Listed queues on which the broker reports it as in force.
     pub in_force: usize,
-    /// What is worth noting about it.
+    /// Any problem with the policy.
     pub standing: Standing,
 }
 
-/// What is worth noting about a policy.
+/// Whether a policy has a problem, and which.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Standing {
     /// Nothing.
@@ -47,7 +47,7 @@ impl Standing {
         matches!(self, Self::Well | Self::Idle)
     }
 
-    /// In words.
+    /// Describes it for the operator.
     pub fn words(&self) -> String {
         match self {
             Self::Well => String::new(),
@@ -89,9 +89,9 @@ pub fn of(model: &Model, now: Moment) -> Vec<PolicyUse> {
         .into_iter()
         .flat_map(|vhost| {
             let known = Policies::of(policies, vhost);
-            let field = Field::new(&known, rows);
+            let matches = Matches::new(&known, rows);
             let own = policies.iter().filter(move |policy| policy.vhost == *vhost);
-            own.map(|policy| field.one(policy, mirrors))
+            own.map(|policy| matches.one(policy, mirrors))
                 .collect::<Vec<_>>()
         })
         .collect();
@@ -114,12 +114,12 @@ fn place(it: &PolicyUse) -> (&VhostName, Reverse<i64>, &Shown) {
 }
 
 /// The policies of a virtual host and all its queues: each pair is evaluated once.
-struct Field<'a> {
+struct Matches<'a> {
     rows: &'a [QueueRow],
     policies: Vec<(&'a Ready, Vec<Option<bool>>)>,
 }
 
-impl<'a> Field<'a> {
+impl<'a> Matches<'a> {
     fn new(policies: &'a Policies, rows: &'a [QueueRow]) -> Self {
         let judged = |ready: &'a Ready| {
             let is_for = rows.iter().map(|row| ready.is_for(row)).collect();
@@ -183,7 +183,7 @@ impl<'a> Field<'a> {
         }
     }
 
-    /// Queues to which both apply, and on which nothing outranks `own`.
+    /// Queues that both policies match and where no policy outranks `own`.
     fn open(&self, own: &Ready, one: &[Option<bool>], other: &[Option<bool>]) -> Vec<QueueName> {
         let judged = self.rows.iter().zip(one.iter().zip(other)).enumerate();
         judged

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 /// Keys with their values.
 pub type Keys = BTreeMap<String, Value>;
 
-/// Settings for which the argument counts, whatever a policy says.
+/// Settings where the queue argument wins over any policy.
 const ARGUMENT_FIRST: [&str; 5] = [
     "dead-letter-exchange",
     "dead-letter-routing-key",
@@ -139,9 +139,9 @@ mod tests {
     }
 
     /// Each as `key value origin`, with `!` if it does not count and `?` if that is not known.
-    fn told(model: &Model, kind: &QueueType, report: &QueueReport) -> Vec<String> {
+    fn described(model: &Model, kind: &QueueType, report: &QueueReport) -> Vec<String> {
         let settings = model.settings(&VhostName::new("/"), Some(kind), report);
-        let told = settings.iter().map(|it| {
+        let lines = settings.iter().map(|it| {
             let origin = match &it.origin {
                 Origin::Argument => "argument",
                 Origin::Policy(name) | Origin::OperatorPolicy(name) => name.as_str(),
@@ -154,7 +154,7 @@ mod tests {
             };
             format!("{} {} {origin}{sign}", it.key, it.value)
         });
-        told.collect()
+        lines.collect()
     }
 
     fn limited() -> QueueReport {
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn each_setting_names_where_it_comes_from_and_the_one_that_counts() {
+    fn each_setting_names_its_origin_and_which_value_wins() {
         let mut model = Model::new(Inventory::default());
         let definition = r#"{"max-length":50,"overflow":"reject-publish","delivery-limit":5}"#;
         let policy = Policy {
@@ -186,7 +186,7 @@ mod tests {
         };
         model.policies.succeed(vec![policy], Moment::ORIGIN);
         assert_eq!(
-            told(&model, &QueueType::Quorum, &limited()),
+            described(&model, &QueueType::Quorum, &limited()),
             [
                 "delivery-limit 5 orders",
                 "max-length 40 limits",
@@ -196,17 +196,17 @@ mod tests {
                 "queue-type quorum argument",
             ]
         );
-        let classic = told(&model, &QueueType::Classic, &limited());
+        let classic = described(&model, &QueueType::Classic, &limited());
         assert!(classic.contains(&"overflow drop-head argument".to_owned()));
     }
 
     #[test]
-    fn what_is_not_known_of_policies_is_not_claimed() {
+    fn unknown_policy_settings_are_not_guessed() {
         let model = Model::new(Inventory::default());
         let mut report = limited();
         report.arguments = keys(r#"{"x-max-age":"1D"}"#);
         report.effective = keys(r#"{"max-age":"2D"}"#);
-        let told = told(&model, &QueueType::Stream, &report);
-        assert_eq!(told, ["max-age 2D policies?", "max-age 1D argument?"]);
+        let lines = described(&model, &QueueType::Stream, &report);
+        assert_eq!(lines, ["max-age 2D policies?", "max-age 1D argument?"]);
     }
 }

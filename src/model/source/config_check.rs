@@ -63,7 +63,7 @@ pub(super) const SCRIPT: Script = Script {
     read: |text| read(text).map(Payload::ConfigCheck),
 };
 
-/// What each installed program says about its own files.
+/// The result of each installed program's own configuration check.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConfigCheck(Vec<Checked>);
 
@@ -77,11 +77,11 @@ struct Checked {
 /// Whether a program would start with its files.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fit {
-    /// It would.
+    /// The program would start.
     Fits,
-    /// It would not, for the reasons that it gives.
+    /// The program would not start, for these reasons.
     Refused(String),
-    /// It did not say.
+    /// The check gave no result.
     Unknown(String),
 }
 
@@ -136,7 +136,7 @@ mod tests {
         checked keepalived 2\nsaid keepalived Unable to find configuration file\nend\n";
 
     #[test]
-    fn a_refused_file_is_refused_in_the_words_of_the_program() {
+    fn a_rejected_file_is_reported_with_the_programs_own_message() {
         let report = read(BROKEN).unwrap();
         let Fit::Refused(said) = report.of(Front::Haproxy) else {
             panic!("{report:?}");
@@ -154,7 +154,7 @@ mod tests {
     #[case("haproxy 0", Front::Haproxy, true)]
     #[case("haproxy 127", Front::Haproxy, false)]
     #[case("haproxy 0", Front::Keepalived, false)]
-    fn what_a_program_corrects_does_not_keep_it_from_starting(
+    fn errors_that_a_program_tolerates_do_not_fail_the_check(
         #[case] line: &str,
         #[case] program: Front,
         #[case] fits: bool,

@@ -89,7 +89,7 @@ pub enum Manager {
     Yum,
 }
 
-/// What a host says about the packages.
+/// A host's report about the packages.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PackageReport {
     /// `None` if it has none that is known here.
@@ -176,7 +176,7 @@ mod tests {
     #[rstest]
     #[case("dnf", "--available", Manager::Dnf)]
     #[case("yum", "available", Manager::Yum)]
-    fn red_hat_is_asked_in_its_own_words(
+    fn red_hat_hosts_are_queried_with_their_own_package_manager(
         #[case] program: &str,
         #[case] option: &str,
         #[case] manager: Manager,

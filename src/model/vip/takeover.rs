@@ -32,7 +32,7 @@ pub enum Failing {
 pub enum Takeover {
     /// Another host takes it.
     By(HostName, Duration),
-    /// It stays on a host that serves nobody; and why.
+    /// The VIP stays on a host that serves no clients, for this reason.
     Never(String),
     /// It is not known, and why.
     Unknown(String),
@@ -79,7 +79,7 @@ impl Model {
         });
         let Some((priority, next, instance)) = standbys.max_by_key(|(priority, ..)| *priority)
         else {
-            let no_host = "no other host is known to be able to take it".to_owned();
+            let no_host = "no other host is known to be ready to take it".to_owned();
             let is_certain = view.standbys.is_empty() && view.verdict == VipVerdict::NoStandby;
             return if is_certain {
                 Takeover::Never(no_host)

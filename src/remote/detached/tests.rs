@@ -179,9 +179,9 @@ fn printed(code: i32) -> CommandOutcome {
 #[case::unit_refused(vec![ended(1, ""), no_unit(), ended(0, ""), printed(0)], printed(0), &["start", "look", "clear", "plain"])]
 #[case::not_executable(vec![ended(1, ""), unit_is("failed", 203), ended(0, ""), printed(127)], printed(127), &["start", "look", "clear", "plain"])]
 #[case::not_shown_at_first(vec![ended(0, ""), no_show(), no_show(), unit_is("active", 0)], printed(0), &["start", "look", "look", "look", "clear"])]
-#[case::started_and_gone(vec![ended(0, ""), no_unit()], lost("the unit in which it ran is gone"), &["start", "look"])]
-#[case::failed_and_reset(vec![ended(1, ""), begun_and_gone()], lost("the unit in which it ran is gone"), &["start", "look"])]
-#[case::started_and_no_units(vec![ended(0, ""), ended(127, "")], lost("the unit in which it ran is gone"), &["start", "look"])]
+#[case::started_and_gone(vec![ended(0, ""), no_unit()], lost("its systemd unit is gone"), &["start", "look"])]
+#[case::failed_and_reset(vec![ended(1, ""), begun_and_gone()], lost("its systemd unit is gone"), &["start", "look"])]
+#[case::started_and_no_units(vec![ended(0, ""), ended(127, "")], lost("its systemd unit is gone"), &["start", "look"])]
 #[tokio::test(start_paused = true)]
 async fn a_change_is_started_once(
     #[case] answers: Vec<CommandOutcome>,
@@ -195,7 +195,7 @@ async fn a_change_is_started_once(
     assert_eq!(host.sent(), sent);
 }
 
-/// The unit is looked for until the step's time is over; nothing is sent again.
+/// The unit is polled until the step's deadline; nothing is sent again.
 #[tokio::test(start_paused = true)]
 async fn a_host_that_stays_away_is_a_loss() {
     let away = std::iter::repeat_with(|| CommandOutcome::NotSent(error())).take(1000);
@@ -225,7 +225,7 @@ async fn the_outcome_is_lost_if_systemctl_never_shows_the_unit(#[case] start: i3
     assert!(sent.iter().skip(1).all(|word| *word == "look"), "{sent:?}");
 }
 
-/// A unit that still runs when the time is over has not failed.
+/// A unit that is still running at the deadline has not failed.
 #[tokio::test(start_paused = true)]
 async fn a_unit_that_still_runs_is_reported_as_running() {
     let runs = || std::iter::repeat_with(|| unit_is("activating", 0)).take(1000);

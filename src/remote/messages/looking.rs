@@ -82,7 +82,7 @@ pub(super) async fn restore(
         let copy = channel.basic_publish("".into(), queue, options, &delivery.data, properties);
         if !matches!(copy.await?.await?, Confirmation::Ack(None)) {
             put_back(delivery).await?;
-            let words = "a message had one delivery left, and the queue takes no copy of it: it was \
+            let words = "a message had one delivery left, and the queue rejected its copy: it was \
                          put back, and the broker dropped or dead-lettered it";
             return Err(Ended::Refused(words.to_owned()));
         }

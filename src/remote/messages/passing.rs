@@ -19,11 +19,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
 
-/// The time in which a window of messages should be moved.
+/// The time limit for moving one window of messages.
 const ANSWER: Duration = Duration::from_secs(30);
 /// The shortest and the longest time between two lines about the progress. It grows, because a run
 /// keeps 200 lines and may take an hour.
-const TOLD: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
+const REPORT_PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
 /// At most this many messages that cannot be moved are held, for at most this long:
 /// `consumer_timeout` is 30 minutes.
 const HELD: usize = 1000;
@@ -36,12 +36,12 @@ const DEATH: &str = "x-death";
 const DEATHS: [&str; 2] = ["x-first-death-", "x-last-death-"];
 
 /// The messages on their way.
-pub(super) struct Way<'a> {
+pub(super) struct Transfer<'a> {
     call: &'a MessageMove,
     user: &'a str,
     moved: u64,
     /// How many of them were reported.
-    told: u64,
+    reported: u64,
     /// Published, and not yet acknowledged where they came from.
     unsettled: usize,
     /// Those that cannot be moved. They are held until the end, or they would be taken again and
@@ -53,7 +53,7 @@ pub(super) struct Way<'a> {
     out: Option<Channel>,
     printed: &'a Printed,
     begun: Instant,
-    told_at: Instant,
+    reported_at: Instant,
 }
 
 /// Where one message goes, and with which properties.
@@ -63,20 +63,20 @@ struct Parcel {
     properties: BasicProperties,
 }
 
-impl<'a> Way<'a> {
+impl<'a> Transfer<'a> {
     pub(super) fn new(call: &'a MessageMove, user: &'a str, printed: &'a Printed) -> Self {
         Self {
             call,
             user,
             moved: 0,
-            told: 0,
+            reported: 0,
             unsettled: 0,
             stay: Vec::new(),
             exchanges: BTreeMap::new(),
             out: None,
             printed,
             begun: Instant::now(),
-            told_at: Instant::now(),
+            reported_at: Instant::now(),
         }
     }
 
@@ -105,9 +105,9 @@ impl<'a> Way<'a> {
             }
             // If several were published at once, it would be unknown which one came back.
             window = if is_one_queue { WINDOW } else { 1 };
-            let pause = (self.begun.elapsed() / 5).clamp(TOLD.0, TOLD.1);
-            if self.told_at.elapsed() >= pause {
-                self.tell();
+            let pause = (self.begun.elapsed() / 5).clamp(REPORT_PAUSE.0, REPORT_PAUSE.1);
+            if self.reported_at.elapsed() >= pause {
+                self.report();
             }
         }
         let stay = self.stay.iter().map(|(delivery, _)| delivery);
@@ -310,11 +310,11 @@ impl<'a> Way<'a> {
     }
 
     /// Reports how many have moved since the last report.
-    pub(super) fn tell(&mut self) {
-        if self.told == self.moved {
+    pub(super) fn report(&mut self) {
+        if self.reported == self.moved {
             return;
         }
-        (self.told_at, self.told) = (Instant::now(), self.moved);
+        (self.reported_at, self.reported) = (Instant::now(), self.moved);
         let line = format!("{} of {} moved\n", self.moved, self.call.count);
         self.printed.send_modify(|text| text.push_str(&line));
     }
@@ -347,12 +347,12 @@ fn reason_of(confirmation: &Confirmation) -> Option<String> {
             Some(returned.reply_text.to_string())
         }
         Confirmation::Nack(None) => Some("the queue does not accept it: it may be full".to_owned()),
-        Confirmation::NotRequested => Some("the broker confirms nothing".to_owned()),
+        Confirmation::NotRequested => Some("the broker sends no publisher confirms".to_owned()),
     }
 }
 
-/// The properties without those that would have an effect again. A broker refuses a user name other
-/// than that of the publisher, `user`; with `None` the name is always removed.
+/// Removes the properties that would take effect again. A broker refuses any user name other than
+/// the publisher's, `user`; with `None` the name is always removed.
 pub(super) fn unspent(properties: &BasicProperties, user: Option<&str>) -> BasicProperties {
     let mut kept = without(properties, |name| SPENT.contains(&name));
     let named = kept.user_id().as_ref().map(ShortString::as_str);
@@ -368,7 +368,7 @@ fn reborn(properties: &BasicProperties) -> BasicProperties {
     without(properties, |name| name == DEATH || is_of_death(name))
 }
 
-/// With the other queues to which it was addressed.
+/// Adds the other queues that the message was addressed to.
 fn copied(properties: BasicProperties, death: &Death) -> BasicProperties {
     let others: Vec<AMQPValue> = death
         .keys
@@ -397,7 +397,7 @@ fn without(properties: &BasicProperties, unwanted: impl Fn(&str) -> bool) -> Bas
     properties.clone().with_headers(kept)
 }
 
-/// The same without a user's name, which cannot be taken out of properties.
+/// Copies the properties without the user name, because a property cannot be unset.
 fn nameless(from: &BasicProperties) -> BasicProperties {
     let mut to = BasicProperties::default();
     macro_rules! keep {

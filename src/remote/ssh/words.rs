@@ -72,8 +72,8 @@ pub(super) fn why_closed(log: &str) -> Option<(FailureKind, String)> {
     let Some(reason) = reason.strip_prefix("connect failed: ") else {
         // "administratively prohibited: open failed"
         let text = format!(
-            "its SSH server forwards no connection there ({reason}); see AllowTcpForwarding and \
-             PermitOpen in its sshd_config"
+            "its SSH server refuses to forward the connection ({reason}); see AllowTcpForwarding \
+             and PermitOpen in its sshd_config"
         );
         return Some((FailureKind::Forward, text));
     };
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn a_port_that_refuses_is_told_from_a_server_that_forwards_nothing() {
+    fn a_refused_port_is_distinguished_from_disabled_forwarding() {
         let cases = [
             (
                 "channel 2: open failed: connect failed: Connection refused\r\n",

@@ -21,7 +21,8 @@ pub(super) struct Broker<'a> {
     pub(super) release: &'a Version,
 }
 
-/// Every declared broker with what its host reports, or with what it will be once it is installed.
+/// Every declared broker, with its reported state or, if it is not installed yet, its expected
+/// state.
 pub(super) fn all<'a>(asked: Asked<'a>, lacks: &'a [Lack<'_>]) -> Result<Vec<Broker<'a>>, Refusal> {
     let (model, now) = (asked.model, asked.now);
     let mut brokers = Vec::new();
@@ -106,7 +107,7 @@ impl Broker<'_> {
             return None;
         }
         let from = first.host.name.clone();
-        let title = format!("give {host} the Erlang cookie of {from}; the old one stays beside it");
+        let title = format!("give {host} the Erlang cookie of {from}; the old one is kept");
         let verb = CookieVerb::Take {
             from,
             service: self.host.services.broker.clone(),

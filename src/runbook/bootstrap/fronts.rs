@@ -1,7 +1,7 @@
 //! Owns what clients reach first: HAProxy and keepalived, with the files that `lb-deploy` and `vip-deploy` write.
 
 use super::SHORT;
-use crate::runbook::deploy::{Files, Theirs, Wanted};
+use crate::runbook::deploy::{FileChange, Files, Theirs};
 use crate::runbook::prelude::*;
 use crate::runbook::{lb_deploy, vip_deploy};
 
@@ -16,7 +16,7 @@ pub(super) fn add(
     let inventory = &asked.model.inventory;
     let balancers: Vec<&HostEntry> = inventory.balancers().map(|(host, _)| host).collect();
     let proxies = lb_deploy::files(asked, &balancers, None, Theirs::Stays, all)?;
-    checks.found(&FILE_PLACE, yes("each file has one"));
+    checks.found(&FILE_PLACE, yes("no file prevents it"));
     let mut evidence = proxies.evidence.clone();
     let mut changes = !proxies.wanted.is_empty();
     steps.extend(forth(asked, &proxies, Front::Haproxy, steps.len()));
@@ -46,7 +46,7 @@ pub(super) fn add(
 /// The steps for the files of a program, after `before` others. The program is enabled at boot
 /// first: a run that is started again would not notice that this is missing.
 fn forth(asked: Asked<'_>, files: &Files<'_>, program: Front, before: usize) -> Vec<Step> {
-    let enable = |it: &Wanted<'_>| {
+    let enable = |it: &FileChange<'_>| {
         let (host, name) = (it.host.name.clone(), it.host.services.of(program).clone());
         let starts = Question::starts_with_host(&host, program);
         let title = format!("enable {program} at boot on {host}");

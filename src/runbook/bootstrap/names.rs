@@ -31,7 +31,7 @@ pub(super) fn steps(asked: Asked<'_>, brokers: &[Broker<'_>]) -> Result<Vec<Step
         }
         if table.len() < brokers.len() {
             let why =
-                "a host is not found by its name, and the configuration has no IP address for it";
+                "a host name does not resolve, and the configuration has no IP address for it";
             return Err(forbidden(asked, no(why).instead("give its `address`")));
         }
         let content = file(asked, broker.host, ConfigKind::Hosts)?;

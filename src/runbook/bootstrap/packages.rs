@@ -93,7 +93,9 @@ impl<'a> Lack<'a> {
     fn new(asked: Asked<'a>, host: &'a HostEntry, packages: &[Package]) -> Result<Self, Answer> {
         let on = &host.name;
         let Some(report) = packages::report(asked.model, on, asked.now) else {
-            return Err(unknown(format!("what {on} could install is not known")));
+            return Err(unknown(format!(
+                "the packages available on {on} are not known"
+            )));
         };
         let Some(manager) = report.manager else {
             let words = format!("{on} has neither apt nor dnf nor yum");
@@ -109,7 +111,10 @@ impl<'a> Lack<'a> {
                         Manager::Apt => "add its repository there, and run apt-get update",
                         Manager::Dnf | Manager::Yum => "add its repository there",
                     };
-                    no(format!("{manager} on {on} knows no package {package}")).instead(instead)
+                    no(format!(
+                        "{manager} on {on} cannot find the package {package}"
+                    ))
+                    .instead(instead)
                 })
         };
         let packages = packages
@@ -166,7 +171,7 @@ pub(super) fn answer(lacks: &[Lack<'_>], brokers: &[Broker<'_>]) -> Answer {
         let releases = brokers.iter();
         let releases = releases.map(|it| format!("{} on {}", it.release, it.host.name));
         return no(format!("the releases differ: {}", and(releases)))
-            .instead("give every host the packages of one series first");
+            .instead("install the same series on every host first");
     }
     if lacks.is_empty() {
         return yes("RabbitMQ, HAProxy and keepalived are installed where they belong");

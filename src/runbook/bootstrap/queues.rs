@@ -41,12 +41,12 @@ pub(super) fn step(
         }
         // `update_vhost_metadata` came later than the setting itself.
         Some(QueueDefault::Quorum) if release.series() < (3, 12) => Err(
-            "the default type of queues can be changed from RabbitMQ 3.12 on; until then clients must ask for \
-             quorum queues (x-queue-type)"
+            "the default queue type can be changed from RabbitMQ 3.12 on; until then clients must \
+             ask for quorum queues (x-queue-type)"
                 .to_owned(),
         ),
         Some(QueueDefault::Quorum) => {
-            let title = format!("make new queues of vhost {vhost} quorum queues");
+            let title = format!("make quorum the default queue type of vhost {vhost}");
             let step = first.step("queues", title, super::SHORT);
             let step = step.ctl(first.node, CtlVerb::QuorumByDefault);
             Ok(Some(step.proved_by([Question::QuorumByDefault])))

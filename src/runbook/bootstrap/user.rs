@@ -37,7 +37,7 @@ pub(super) fn step(asked: Asked<'_>, first: &Broker<'_>) -> Result<Option<Step>,
         return Checks::new(asked.action).refuse(reason, instead);
     }
     let title = if name == "guest" {
-        format!("give the user guest the password of the configuration on {node}")
+        format!("set the configured password for the user guest on {node}")
     } else {
         format!(
             "create the administrator {name} on {node}, delete guest, and enable the management API"

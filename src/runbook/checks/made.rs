@@ -2,8 +2,8 @@
 //! that follows from them.
 
 use super::{
-    BACKUP, CAPABILITY, COMPANY, Check, DISC, FRESH, LOSSES, MAJORITY, PARTITION, STOPPING,
-    Severity, TOLD,
+    BACKUP, CAPABILITY, COMPANY, Check, DISC, DRAINABLE, FRESH, LOSSES, MAJORITY, PARTITION,
+    STOPPING, Severity,
 };
 use crate::runbook::answer::gravity;
 use crate::runbook::plan::Preflight;
@@ -102,7 +102,7 @@ impl<'a> Checks<'a> {
     /// Checks whether the load balancers can be drained before a running member stops.
     pub(in crate::runbook) fn of_balancers(&mut self, target: Target<'_>) {
         if target.is_running() {
-            self.make(&TOLD, target);
+            self.make(&DRAINABLE, target);
         }
     }
 
@@ -136,7 +136,7 @@ impl<'a> Checks<'a> {
     /// be known.
     pub(in crate::runbook) fn of_nothing(&mut self, target: Target<'_>, idle: &str) {
         let idle = if target.state == NodeState::Unknown {
-            "not made: the state of the member is not known"
+            "not checked: the member's state is not known"
         } else {
             idle
         };
@@ -182,7 +182,8 @@ impl<'a> Checks<'a> {
     ///
     /// # Errors
     ///
-    /// The refusal. Its reason names first what failed, then what is not known.
+    /// Refuses if any check forbids the plan. The reason lists failed checks first, then unknown
+    /// ones.
     pub(in crate::runbook) fn verdict(&mut self) -> Result<(), Refusal> {
         let first = |verdict| {
             self.made
@@ -232,8 +233,8 @@ impl<'a> Checks<'a> {
         })
     }
 
-    /// Refuses unless the state of the target fits; `otherwise` ends the sentence that names the
-    /// actual state.
+    /// Refuses unless the target is in an allowed state; `otherwise` ends the sentence that names
+    /// the actual state.
     pub(in crate::runbook) fn require<'t>(
         &mut self,
         target: Target<'t>,
@@ -287,7 +288,7 @@ impl<'a> Checks<'a> {
 }
 
 /// Why checks of a stop are skipped.
-pub(in crate::runbook) const NOT_RUNNING: &str = "it is not running: nothing is taken away";
+pub(in crate::runbook) const NOT_RUNNING: &str = "it is not running: clients lose nothing";
 
 /// Whether a line names the member that it is about, or its host.
 fn names(line: &str, target: Target<'_>) -> bool {

@@ -34,7 +34,7 @@ pub(crate) fn all_used(model: &Model, node: &NodeName, on: &[HostName], now: Mom
     for name in on {
         let servers = servers(model, node, name, now);
         if servers.is_empty() {
-            gaps.push(format!("HAProxy on {name} cannot be asked about {node}"));
+            gaps.push(format!("HAProxy on {name} cannot be queried about {node}"));
         }
         let other = servers.iter().filter(|server| !server.takes_clients());
         not.extend(other.map(|server| format!("{} is {} on {name}", server.name, server.state())));
@@ -90,9 +90,9 @@ pub(crate) fn checked(
     no(states)
 }
 
-/// What a run wants of a server.
+/// Whether a server should get clients.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Wanted {
+pub(crate) enum Admission {
     /// It gets clients.
     Used,
     /// It gets no new ones.
@@ -101,26 +101,26 @@ pub(crate) enum Wanted {
     Down,
 }
 
-/// Holds if one server is treated as wanted. It is found by its names, because HAProxy was addressed
-/// by them; the plan determined to which node it belongs.
+/// Holds if one server is in the wanted state. It is looked up by the names that were sent to
+/// HAProxy; the plan has already matched it to a node.
 pub(crate) fn row(
     model: &Model,
     node: &NodeName,
     row: &BalancerServer,
     now: Moment,
-    usage: Wanted,
+    usage: Admission,
 ) -> Answer {
     let on = &row.on;
     let Some(server) = found(model, row, now) else {
-        return unknown(format!("HAProxy on {on} cannot be asked about {node}"));
+        return unknown(format!("HAProxy on {on} cannot be queried about {node}"));
     };
     let (is_so, sends) = match usage {
-        Wanted::Used => (server.takes_clients(), format!("clients to {node}")),
-        Wanted::Spared => {
+        Admission::Used => (server.takes_clients(), format!("clients to {node}")),
+        Admission::Spared => {
             let is_so = server.status.is_set_aside();
             (is_so, format!("no new clients to {node}"))
         }
-        Wanted::Down => {
+        Admission::Down => {
             let sends = format!("no clients to {node} until its checks succeed");
             (server.status.is_down(), sends)
         }
@@ -148,7 +148,7 @@ pub(crate) fn is_set(
 ) -> Answer {
     let on = &row.on;
     let Some(server) = found(model, row, now) else {
-        return unknown(format!("HAProxy on {on} cannot be asked about {row}"));
+        return unknown(format!("HAProxy on {on} cannot be queried about {row}"));
     };
     let words = match wanted {
         ServerState::Weight(_) => {
@@ -168,7 +168,7 @@ pub(crate) fn is_set(
 pub(crate) fn is_idle(model: &Model, row: &BalancerServer, now: Moment) -> Answer {
     let on = &row.on;
     let Some(server) = found(model, row, now) else {
-        return unknown(format!("HAProxy on {on} cannot be asked about {row}"));
+        return unknown(format!("HAProxy on {on} cannot be queried about {row}"));
     };
     let is_idle = server.status.is_set_aside() || server.status.is_down();
     so(is_idle, format!("{row} is {} on {on}", server.state()))
@@ -182,7 +182,7 @@ pub(crate) fn sessions_over(model: &Model, rows: &[BalancerServer], now: Moment)
         match found(model, row, now).and_then(|server| server.sessions) {
             Some(0) => {}
             Some(some) => left.push(format!("{} of {row} left on {on}", count(some, "session"))),
-            None => gaps.push(format!("HAProxy on {on} cannot be asked about {row}")),
+            None => gaps.push(format!("HAProxy on {on} cannot be queried about {row}")),
         }
     }
     Answer::weighed(&left, &gaps, "no session is left".to_owned())
@@ -199,7 +199,7 @@ pub(crate) fn fits(server: &ServerRow, wanted: ServerState) -> bool {
     }
 }
 
-/// Whether every load balancer on which `rows` are keeps another server for new clients.
+/// Whether every load balancer that has one of `rows` keeps another server for new clients.
 pub(crate) fn without(model: &Model, rows: &[BalancerServer], now: Moment) -> Answer {
     let answers = rows.iter().map(|row| {
         let on = &row.on;
@@ -308,8 +308,8 @@ pub(crate) fn vip(target: Target<'_>) -> Answer {
     so(is_away, if is_away { elsewhere } else { held })
 }
 
-/// Whether HAProxy accepts the command to spare a member before it stops.
-pub(crate) fn told(target: Target<'_>) -> Answer {
+/// Whether HAProxy accepts the command that drains a member before it stops.
+pub(crate) fn drainable(target: Target<'_>) -> Answer {
     let seen = seen(target);
     if seen.is_empty() {
         return moot("no load balancer is declared");
@@ -325,7 +325,7 @@ pub(crate) fn told(target: Target<'_>) -> Answer {
                 server.name,
                 server.state()
             )),
-            Seen::Server(_, Ok(set)) => good.push(format!("{on} takes commands over {}", set.socket)),
+            Seen::Server(_, Ok(set)) => good.push(format!("{on} accepts commands on {}", set.socket)),
             Seen::Server(_, Err(why)) => bad.push(format!(
                 "HAProxy on {on} cannot drain the member ({why}): until its checks find it down, new clients sent there are refused"
             )),

@@ -1,5 +1,5 @@
-//! Owns whether the cluster is well: release and store, partitions, alarms, virtual hosts, which
-//! members run; and whether a stop loses a quorum.
+//! Owns the checks of cluster health: release and store, partitions, alarms, virtual hosts, running
+//! members, and whether a stop would lose a quorum.
 
 use super::disk;
 use crate::model::impact::{QuorumMember, QuorumVerdict};
@@ -29,7 +29,7 @@ pub(crate) fn partition(Target { model, now, .. }: Target<'_>) -> Answer {
     let disagreed = model.disagreements.keys();
     split.extend(disagreed.map(|name| format!("the members disagree on whether {name} runs")));
     if split.is_empty() {
-        return yes("the members agree on who runs");
+        return yes("the members agree on which nodes are running");
     }
     no(split).instead("wait until they agree; after a partition, see recover-partition")
 }
@@ -81,7 +81,7 @@ pub(crate) fn no_alarms(model: &Model, now: Moment) -> Answer {
             names(silent)
         ))
     } else if clear.is_empty() {
-        unknown("no member says whether an alarm is in force")
+        unknown("no member reports whether an alarm is active")
     } else {
         yes(format!(
             "no alarm on {}, according to the statistics",
@@ -198,7 +198,7 @@ pub(crate) fn whole(target: Target<'_>) -> Answer {
     Answer { instead, ..answer }
 }
 
-/// What to do first about a member that is away.
+/// The first step to take for a member that is down.
 fn first(target: Target<'_>, view: &NodeView<'_>) -> String {
     let (node, state) = (&view.name, view.state);
     view.host.map_or_else(
@@ -258,10 +258,10 @@ pub(crate) fn majority(target: Target<'_>) -> Answer {
     let (model, node, now) = (target.model, target.node, target.now);
     let (left, members) = model.running_without(node, now);
     if members <= 1 {
-        return moot("it is the only member: the whole cluster is away while it is stopped");
+        return moot("it is the only member: the whole cluster is down while it is stopped");
     }
     let least = members / 2 + 1;
-    let count = format!("{left} of {members} members would keep running, {least} are a majority");
+    let count = format!("{left} of {members} members would keep running; a majority needs {least}");
     if left >= least {
         return yes(count);
     }

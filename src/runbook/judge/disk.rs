@@ -7,8 +7,8 @@ use crate::model::source::cookie::CookieReport;
 use crate::runbook::prelude::*;
 
 /// How a person gives a broker in a container an empty disk.
-pub(crate) const VOLUME_BY_HAND: &str = "stop-node, move what is in its volume by hand, and start-node; \
-    `docker inspect` or `podman inspect` shows where the volume is";
+pub(crate) const VOLUME_BY_HAND: &str = "stop-node, move the contents of its volume by hand, and \
+    start-node; `docker inspect` or `podman inspect` shows where the volume is";
 
 /// The current report of this kind from a node's host, or why it is missing.
 pub(crate) fn own_word<'a, T>(
@@ -50,9 +50,9 @@ pub(crate) fn cookie_shared(
     Ok(match (&own.digest, &other.digest) {
         (_, None) => unknown(format!("there is no cookie on the host of {with}")),
         (None, _) => no(format!("there is no cookie on the host of {node}")),
-        (own, other) if own != other => no(format!("{its} is not that of {with}")),
+        (own, other) if own != other => no(format!("{its} differs from that of {with}")),
         _ if !own.is_private => no(format!(
-            "{its} is that of {with}, but the file is not private to rabbitmq (mode 400)"
+            "{its} matches that of {with}, but the file is not private to rabbitmq (mode 400)"
         )),
         _ => yes(format!(
             "{node} and {with} have the same Erlang cookie on their hosts"
@@ -63,7 +63,7 @@ pub(crate) fn cookie_shared(
 pub(crate) fn cookie_can_move(target: Target<'_>) -> Answer {
     let Target { model, now, .. } = target;
     let Some(via) = target.via else {
-        return unknown("no host is known from which to copy the cookie");
+        return unknown("there is no known host to copy the cookie from");
     };
     let node = target.node;
     let (own, other) = match (cookie(model, node, now), cookie(model, via, now)) {
@@ -81,7 +81,7 @@ pub(crate) fn cookie_can_move(target: Target<'_>) -> Answer {
     if !faults.is_empty() {
         return no(faults).instead("correct that on the host first");
     }
-    yes("openssl is there, and nothing overrides the file; the value is neither shown nor kept")
+    yes("openssl is installed, and nothing overrides the file; the value is neither shown nor kept")
 }
 
 pub(crate) fn data_free(data: &DataReport, node: &NodeName, dir: &DataPath) -> Answer {
@@ -90,7 +90,7 @@ pub(crate) fn data_free(data: &DataReport, node: &NodeName, dir: &DataPath) -> A
         no(format!("the data of {node} is at {} now", data.dir))
     } else if runtimes > 0 {
         no(format!(
-            "Erlang VMs of rabbitmq that still run on its host: {runtimes}"
+            "Erlang VMs of the user rabbitmq still running on its host: {runtimes}"
         ))
     } else if data.state == DataState::Directory {
         yes(format!("{dir} is a plain directory that nobody uses"))
@@ -126,7 +126,7 @@ fn words(state: DataState) -> &'static str {
         DataState::Absent => "not there",
         DataState::Empty => "empty",
         DataState::Directory => "a plain directory",
-        DataState::Link => "a symbolic link, or is reached through one",
+        DataState::Link => "a symbolic link, or lies behind one",
         DataState::Mount => "a file system of its own",
         DataState::Other => "not a directory",
     }
@@ -135,7 +135,7 @@ fn words(state: DataState) -> &'static str {
 pub(crate) fn data_there(target: Target<'_>) -> Answer {
     let (model, node, now) = (target.model, target.node, target.now);
     if target.state != NodeState::Down {
-        return moot("it is not down: nothing is read from its disk");
+        return moot("it is not down, so its disk is not checked");
     }
     let report = match data(model, node, now) {
         Ok(report) => report,
@@ -197,13 +197,13 @@ pub(crate) fn data_movable(target: Target<'_>) -> Answer {
             ))
         }
         DataState::Directory => no(format!("{place} holds data of another node: {strange}"))
-            .instead("move what belongs to the node by hand, with the service stopped"),
+            .instead("move the node's files by hand, with the service stopped"),
         state @ (DataState::Absent | DataState::Empty) => {
             yes(format!("{place} is {}", words(state)))
         }
         state @ (DataState::Link | DataState::Mount | DataState::Other) => {
             no(format!("{place} is {}", words(state)))
-                .instead("move what is in it by hand, with the service stopped")
+                .instead("move its contents by hand, with the service stopped")
         }
     }
 }

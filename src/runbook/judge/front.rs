@@ -1,4 +1,5 @@
-//! Owns whether HAProxy and keepalived run, would start, and can be spared for a moment.
+//! Owns the checks of HAProxy and keepalived: whether they run, would start, and can stop briefly
+//! without harm.
 
 use crate::model::source::config_check::Fit;
 use crate::model::vip::{Outlook, VipView};
@@ -39,7 +40,7 @@ pub(crate) fn runs(model: &Model, host: &HostName, program: Front, now: Moment) 
     }
 }
 
-/// By its own check of its files.
+/// Whether the program's own check accepts its files.
 pub(crate) fn accepts(model: &Model, host: &HostName, program: Front, now: Moment) -> Answer {
     let report = Model::report(&model.config_checks, host, SourceKind::ConfigCheck, now);
     let why = match report.map(|report| report.of(program)) {
@@ -187,7 +188,7 @@ fn keeps(model: &Model, vip: &VipView, host: &HostEntry, now: Moment) -> Answer 
     let ready: Vec<&HostName> = vip.standbys.iter().filter(has_balancer).collect();
     if ready.is_empty() {
         return no(format!(
-            "no other host is known to be able to take {address} over and serve there"
+            "no other host is known to be ready to take over {address} and serve clients"
         ))
         .instead("bring a standby up first, with its HAProxy");
     }

@@ -34,8 +34,8 @@ pub(crate) fn holdings(target: Target<'_>) -> Answer {
         .is_some_and(|via| model.is_forgotten_by(via, target.node, now))
     {
         return warning(format!(
-            "it considers itself a member with {with}, which has forgotten it: whatever it \
-            received since then is lost"
+            "it still thinks it is clustered with {with}, which has forgotten it: everything it \
+            has received since is lost"
         ));
     }
     if is_member {
@@ -55,14 +55,14 @@ pub(crate) fn holdings(target: Target<'_>) -> Answer {
             "{words}; all of it is destroyed; the cluster holds {cluster} queues"
         )),
         Some(cluster) => no(format!(
-            "{words}, the cluster only {cluster} queues: joining destroys those of the node"
+            "{words}, the cluster only {cluster} queues: joining destroys the node's queues"
         ))
         .instead("join the other way round, or delete its queues first"),
         None => unknown(format!("{words}; how many the cluster holds is not known")),
     }
 }
 
-/// What `judge` says of the target and the member through which it joins.
+/// Applies `judge` to the target and the member that it joins through.
 pub(crate) fn between(target: Target<'_>, judge: fn(Target<'_>, &NodeName) -> Answer) -> Answer {
     match target.via {
         Some(via) => judge(target, via),
@@ -75,12 +75,13 @@ pub(crate) fn copies(target: Target<'_>, via: &NodeName) -> Answer {
     if target.state == NodeState::Running {
         let copied = copied(" of both");
         return yes(format!(
-            "those of {node} are destroyed, those of {via} stay; {copied}"
+            "the definitions of {node} are destroyed, those of {via} stay; {copied}"
         ));
     }
     let copied = copied(&format!(" of those of {via}"));
     warning(format!(
-        "those of {node} are destroyed, and not copied, because it is not running; {copied}"
+        "the definitions of {node} are destroyed without a backup, because it is not running; \
+         {copied}"
     ))
 }
 
@@ -126,7 +127,7 @@ pub(crate) fn cookie(target: Target<'_>, via: &NodeName) -> Answer {
 pub(crate) fn handshake(target: Target<'_>, via: &NodeName) -> Answer {
     if target.state != NodeState::Running {
         return warning(format!(
-            "it is not running, so whether it reaches {via} was not tried"
+            "it is not running, so its connection to {via} was not tested"
         ));
     }
     let status = status(target).ok();
@@ -183,11 +184,15 @@ fn found(model: &Model, by: &NodeName, of: &NodeName, now: Moment) -> Answer {
     let here = &here.name;
     let report = match own_word(model, by, &model.names, SourceKind::Names, now) {
         Ok(report) => report,
-        Err(why) => return unknown(format!("whether {here} finds {of} is not known: {why}")),
+        Err(why) => {
+            return unknown(format!(
+                "whether {here} can resolve {of} is not known: {why}"
+            ));
+        }
     };
     let (name, declared) = (of.host_part(), &there.addresses);
     match report.finds(of, declared) {
-        Found::Nowhere => no(format!("{here} does not find the name {name}")),
+        Found::Nowhere => no(format!("{here} cannot resolve {name}")),
         Found::There(at) => yes(format!("{here} finds {name} at {at}")),
         Found::Elsewhere(at) => no(format!(
             "{here} resolves {name} to {at}, but rmqtop's configuration says {}",
@@ -254,13 +259,13 @@ pub(crate) fn reached<'a>(
             good.push(format!("{here} reaches {there}, where nothing listens yet"));
         } else if report.ports.is_empty() {
             doubts.push(format!(
-                "{here} cannot try the ports of {there}: it has no bash"
+                "{here} cannot test the ports of {there}: it has no bash"
             ));
         }
     }
     if !bad.is_empty() {
         return no([bad, doubts, good].concat())
-            .instead("let the hosts of all members reach each other at these ports");
+            .instead("open these ports between all members' hosts");
     }
     if doubts.is_empty() {
         yes(good)

@@ -1,4 +1,5 @@
-//! Owns what is lost when a member is removed for good, and whether it may go.
+//! Owns the checks before a member is removed permanently: what is lost, and whether that is
+//! allowed.
 
 use super::disk::own_word;
 use super::joining::copied;
@@ -7,7 +8,7 @@ use crate::model::impact::RemovalImpact;
 use crate::runbook::prelude::*;
 
 /// What to do if the list of queues is incomplete.
-const SEE_ALL: &str = "make all queues visible: a user only sees those of virtual hosts for which \
+const SEE_ALL: &str = "make all queues visible: a user sees only the queues in virtual hosts where \
     it has permissions (`rabbitmqctl set_permissions -p VHOST USER '^$' '^$' '^$'`)";
 
 pub(crate) fn losses(target: Target<'_>) -> Answer {
@@ -63,7 +64,8 @@ pub(crate) fn replicas(target: Target<'_>) -> Answer {
     let impact = model.removal_impact(target.node, now);
     if !impact.stranded.is_empty() {
         return no(format!(
-            "without its replica on {} these queues would keep no majority, or have none now: {}",
+            "without its replica on {} these queues would lose their majority, or have already \
+             lost it: {}",
             target.node,
             some(&impact.stranded)
         ))
@@ -80,8 +82,7 @@ pub(crate) fn replicas(target: Target<'_>) -> Answer {
         return yes(words);
     }
     let even = format!(
-        "left with an even number of replicas, which tolerates no more losses than one replica \
-         fewer: {}",
+        "left with an even number of replicas, which is no safer than one replica fewer: {}",
         impact.even
     );
     warning(vec![words, even])
@@ -109,12 +110,8 @@ fn unseen(impact: &RemovalImpact) -> Option<String> {
     if let Some(gap) = &impact.gap {
         return Some(format!("where the replicas are is not known: {gap}"));
     }
-    (!impact.unplaced.is_empty()).then(|| {
-        format!(
-            "who has a replica of {} is not known",
-            some(&impact.unplaced)
-        )
-    })
+    (!impact.unplaced.is_empty())
+        .then(|| format!("the replicas of {} are not known", some(&impact.unplaced)))
 }
 
 pub(crate) fn death(target: Target<'_>) -> Answer {
@@ -127,14 +124,14 @@ pub(crate) fn death(target: Target<'_>) -> Answer {
         NodeState::Unreachable => {
             let peers = model.peers_say(node, now);
             let away = peers.iter().filter(|(_, runs)| !runs).count();
-            let told = format!(
+            let count_words = format!(
                 "{away} of {} members that answer do not see it",
                 peers.len()
             );
             if away > 0 && away == peers.len() {
-                yes([evidence, vec![told]].concat())
+                yes([evidence, vec![count_words]].concat())
             } else {
-                no(told).instead("wait, and check it again")
+                no(count_words).instead("wait, and check it again")
             }
         }
         NodeState::Down => {
@@ -169,13 +166,14 @@ pub(crate) fn stranger(target: Target<'_>) -> Answer {
     // What the node believes only counts while it runs: it may belong to another cluster.
     let status = status.filter(|status| status.running.contains(node));
     let mates = status.into_iter().flat_map(NodeStatus::members);
-    // A node that does not list it has forgotten it, whatever it believes itself.
+    // A node that does not list the member has forgotten it, even if the member disagrees.
     let mates = mates.filter(|mate| *mate != node && model.lists(mate, node, now) != Some(false));
-    lists.extend(mates.map(|mate| format!("{node} itself runs as a member with {mate}")));
+    lists.extend(mates.map(|mate| format!("{node} reports that it is clustered with {mate}")));
     if !lists.is_empty() {
         no(lists).instead(format!("take it out first: leave {node}, or forget {node}"))
     } else if denies.is_empty() {
-        unknown(format!("no member says whether {node} is one")).instead("bring a member up first")
+        unknown(format!("no member reports whether {node} is a member"))
+            .instead("bring a member up first")
     } else {
         yes(denies)
     }

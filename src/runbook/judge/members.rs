@@ -150,7 +150,7 @@ fn lists<'a>(
 }
 
 fn silent(by: &NodeName) -> Answer {
-    unknown(format!("{by} does not say who its members are"))
+    unknown(format!("{by} does not list its members"))
 }
 
 pub(crate) fn member(model: &Model, node: &NodeName, by: &NodeName, now: Moment) -> Answer {
@@ -190,10 +190,10 @@ pub(crate) fn forgotten(model: &Model, node: &NodeName, on: &NodeName, now: Mome
     let files = host.and_then(|host| model.files_of(&host.name, now));
     match files.map(|files| files.patience) {
         Some(Patience::Forced) => yes(format!(
-            "{on} is marked to boot without waiting for the others, as the removal leaves it"
+            "{on} is marked to boot without waiting for the others, as expected after the removal"
         )),
         Some(Patience::Waits) => no(format!("{on} would still wait for {node}")),
-        None => unknown(format!("what {on} left on its disk is not known")),
+        None => unknown(format!("the state on the disk of {on} is not known")),
     }
 }
 
@@ -209,7 +209,7 @@ fn solitude(node: &NodeName, status: Result<&NodeStatus, String>) -> Answer {
     };
     let mut others = status.members().filter(|member| *member != node).peekable();
     if others.peek().is_some() {
-        no(format!("{node} knows {} as members", and(others)))
+        no(format!("{node} lists {} as members", and(others)))
     } else if status.running.contains(node) {
         yes(format!("{node} runs as a cluster of its own"))
     } else {
@@ -240,7 +240,7 @@ pub(crate) fn type_is(model: &Model, node: &NodeName, kind: NodeType, now: Momen
     let says = views.filter_map(|(host, report)| Some((host, report.node(node)?.node_type?)));
     let (same, other): (Vec<_>, Vec<_>) = says.partition(|(_, says)| *says == kind);
     if same.is_empty() && other.is_empty() {
-        return unknown(format!("no other member says what {node} is"));
+        return unknown(format!("no other member reports the type of {node}"));
     }
     let words = |(host, says): &(&HostName, NodeType)| format!("{says} according to {host}");
     if other.is_empty() {
@@ -262,7 +262,7 @@ pub(crate) fn cluster_named(model: &Model, name: &ClusterName, now: Moment) -> A
     if !other.is_empty() {
         no(other.join("; "))
     } else if so.is_empty() {
-        unknown("no node says what the cluster is called")
+        unknown("no node reports the cluster name")
     } else {
         yes(format!("according to {}, it is called {name}", and(so)))
     }

@@ -1,5 +1,5 @@
-//! Owns what became of a policy: every member that answers must know the same one. Where it is in
-//! force is read from queues, as reported by members to which nothing was sent.
+//! Owns the checks after a policy change: every member that answers must have the same policy.
+//! Where it is in force is read from the queues, as reported by members that got no command.
 
 use crate::model::broker::PolicyView;
 use crate::model::policy::effect::{InForce, Policies, sets_all};
@@ -46,12 +46,9 @@ fn unanimous(
     if !other.is_empty() {
         no(other.join("; "))
     } else if said.is_empty() {
-        unknown("no node says which policies it knows")
+        unknown("no node lists its policies")
     } else if !silent.is_empty() {
-        unknown(format!(
-            "{} does not say which policies it knows",
-            and(silent)
-        ))
+        unknown(format!("{} does not list its policies", and(silent)))
     } else {
         yes(format!("{so}, as reported by {}", hosts_of(&said)))
     }
@@ -90,8 +87,8 @@ pub(crate) fn none(model: &Model, vhost: &VhostName, name: &PolicyName, now: Mom
     unanimous(model, now, differs, &format!("there is no policy {name}"))
 }
 
-/// The reports of members to which nothing was sent, and who they are, as text; if there is no
-/// other member, the report of the only one.
+/// The reports of the members that got no command, with their names as text. In a cluster of one,
+/// that member's report.
 pub(crate) fn others<'a>(
     model: &'a Model,
     through: &NodeName,
@@ -149,7 +146,7 @@ impl<'a> Held<'a> {
         let queues = |number| count(number, "queue");
         let mut words = match (self.with, Pattern::new(rule.pattern.raw())) {
             (0, Pattern::Beyond(_)) => format!(
-                "only the broker can tell to which queues {name} applies, and it reports none yet"
+                "only the broker can tell which queues {name} applies to, and it reports none yet"
             ),
             (0, Pattern::Known(_) | Pattern::Invalid(_)) => format!("no queue listed needs {name}"),
             (with, _) => format!("{name} is in force on {}", queues(with)),
@@ -177,7 +174,7 @@ pub(crate) fn in_force(Others { said, by }: &Others<'_>, rule: &PolicyRule) -> A
         if !held.without.is_empty() {
             let (name, without) = (&rule.name, some(held.without));
             return no(format!(
-                "{host} does not say yet that {name} is in force on {without}"
+                "{host} does not yet report that {name} is in force on {without}"
             ));
         }
         words = held.words(rule);
@@ -224,8 +221,8 @@ pub(crate) fn in_sync(
         let mut rows = view.queues.rows.iter();
         let Some(row) = rows.find(|row| row.vhost == *vhost && row.name == *queue) else {
             return match view.queues.gap("queues") {
-                None => no(format!("{host} knows no queue {queue}")),
-                Some(gap) => unknown(format!("{queue} is not among what {host} lists: {gap}")),
+                None => no(format!("{host} has no queue {queue}")),
+                Some(gap) => unknown(format!("{host} does not list {queue}: {gap}")),
             };
         };
         copies = row.members.len();

@@ -1,4 +1,4 @@
-//! Owns what is asked about a single queue before and after it is purged or deleted. Figures are the
+//! Owns the checks on a single queue before and after it is purged or deleted. Figures are the
 //! broker's last statistics, which may be a few seconds old.
 
 use crate::model::policy::DEFAULT_VHOST;
@@ -18,7 +18,7 @@ fn row(
     let row = model.queue_at(vhost, queue, now);
     row.map_err(|fault| match fault {
         NoQueue::Absent => no(format!("vhost {vhost} has no queue {queue}"))
-            .instead("name a queue as `rabbitmqctl list_queues` does"),
+            .instead("use a name that `rabbitmqctl list_queues` shows"),
         NoQueue::Unknown(why) => unknown(format!(
             "whether vhost {vhost} has a queue {queue} is not known: {why}"
         )),
@@ -39,7 +39,7 @@ pub(crate) fn of(
     }
 }
 
-/// By the list of the virtual hosts.
+/// Reads the default queue type from the list of virtual hosts.
 pub(crate) fn quorum_by_default(model: &Model) -> Answer {
     let kind = Resource::Vhosts;
     let column = |id: &str| kind.spec().fields.iter().position(|field| field.id == id);
@@ -55,7 +55,7 @@ pub(crate) fn quorum_by_default(model: &Model) -> Answer {
     match found.and_then(|row| word(row, "queue_type")) {
         Some(kind) if kind.raw() == "quorum" => yes("a new queue is a quorum queue"),
         Some(kind) => no(format!("a new queue is a {kind} queue")),
-        None => unknown("the broker does not say of which type a new queue is"),
+        None => unknown("the broker does not report its default queue type"),
     }
 }
 

@@ -32,7 +32,7 @@ pub(crate) fn no_replicas(page: &QueuePage, node: &NodeName) -> Answer {
     if let Some(left) = names(quorum(page).filter(|row| row.members.contains(node))) {
         no(format!("{node} still has replicas of {left}"))
     } else if let Some(open) = names(quorum(page).filter(|row| row.members.is_empty())) {
-        unknown(format!("who has a replica of {open} is not known"))
+        unknown(format!("the replicas of {open} are not known"))
     } else {
         yes(format!("no quorum queue has a replica on {node}"))
     }
@@ -75,9 +75,9 @@ pub(crate) fn replicas_online(model: &Model, node: &NodeName, now: Moment) -> An
         Ok(listed) => listed,
         Err(gap) => return unknown(gap),
     };
-    let is_told_whole = |row: &QueueRow| doubtful.is_empty() && row.members.len() <= WHOLE_IF_SAFE;
+    let is_known_whole = |row: &QueueRow| doubtful.is_empty() && row.members.len() <= WHOLE_IF_SAFE;
     let here = || quorum(page).filter(move |row| row.members.contains(node));
-    let offline = here().filter(|row| !row.online.contains(node) && !is_told_whole(row));
+    let offline = here().filter(|row| !row.online.contains(node) && !is_known_whole(row));
     if let Some(offline) = names(offline) {
         return no(format!(
             "the replicas on {node} of {offline} are not online"
@@ -101,8 +101,8 @@ pub(crate) fn replicas_online(model: &Model, node: &NodeName, now: Moment) -> An
     }
 }
 
-/// Classic queues with fewer copies than their policy wants on the running members: the mirror on a
-/// member that just started is made anew, a moment after its API is up.
+/// Classic queues with fewer copies on the running members than their policy requires. A member
+/// that just started recreates its mirrors shortly after its API is up.
 fn without_mirrors<'a>(model: &Model, page: &'a QueuePage, now: Moment) -> Vec<&'a QueueRow> {
     if model.capability(now).has_mirroring() == Some(false) {
         return Vec::new();
@@ -228,16 +228,16 @@ pub(crate) fn mirrors_follow(Target { model, now, .. }: Target<'_>) -> Answer {
     };
     if by_hand.is_empty() {
         return match model.all_queues(now) {
-            Ok(_) => yes("every mirror does"),
+            Ok(_) => yes("all mirrors synchronise automatically"),
             Err(gap) => warning(format!(
-                "{gap}: whether the mirrors of the others do is not known"
+                "{gap}: the sync mode of the other queues is not known"
             )),
         };
     }
     if by_hand.len() > MOST_BY_HAND {
         let count = by_hand.len();
         return no(format!(
-            "the mirrors of {count} queues synchronise only when told to (ha-sync-mode)"
+            "the mirrors of {count} queues synchronise only on request (ha-sync-mode)"
         ))
         .instead(
             "set \"ha-sync-mode\":\"automatic\" in their policy for the time being: \
@@ -246,8 +246,9 @@ pub(crate) fn mirrors_follow(Target { model, now, .. }: Target<'_>) -> Answer {
     }
     let words = |row: &&QueueRow| {
         format!(
-            "the mirrors of {} in vhost {} synchronise only when told to (ha-sync-mode): the run \
-            starts that after each member, and the queue accepts and delivers nothing meanwhile",
+            "the mirrors of {} in vhost {} synchronise only on request (ha-sync-mode): the run \
+            synchronises them after each member, and the queue accepts and delivers nothing \
+            meanwhile",
             row.name, row.vhost
         )
     };
@@ -353,7 +354,7 @@ pub(crate) fn back(model: &Model, at_least: u64, now: Moment) -> Answer {
     let recorded = format!("{at_least} that survive a restart were recorded at the stop");
     match model.queue_count(now) {
         None => unknown("how many queues there are is not known"),
-        Some(total) if total >= at_least => yes(format!("{total} queues are there; {recorded}")),
-        Some(total) => no(format!("{total} queues are there, but {recorded}")),
+        Some(total) if total >= at_least => yes(format!("{total} queues exist; {recorded}")),
+        Some(total) => no(format!("{total} queues exist, but {recorded}")),
     }
 }

@@ -23,7 +23,7 @@ pub(crate) fn rights(Target { model, now, .. }: Target<'_>, tags: &[&str]) -> An
     let Some(user) = model.user.current(now, freshness_limit(SourceKind::User)) else {
         let why = model.user.failure();
         let why = why.map_or_else(String::new, |failure| format!(": {failure}"));
-        return unknown(format!("the broker does not say what the user may do{why}"));
+        return unknown(format!("the broker does not report the user's rights{why}"));
     };
     let (name, has) = (
         &user.name,
@@ -46,7 +46,7 @@ pub(crate) fn rights(Target { model, now, .. }: Target<'_>, tags: &[&str]) -> An
         "the user {name} lacks the tag {wanted}: it has {has}"
     ))
     .instead(format!(
-        "configure a user that has it, or give it: rabbitmqctl set_user_tags {quoted} {tag}"
+        "configure a user with that tag, or add it: rabbitmqctl set_user_tags {quoted} {tag}"
     ))
 }
 
@@ -62,7 +62,7 @@ fn release(target: Target<'_>, rule: &PolicyRule) -> Answer {
             "{} are not recognised policy settings: mirrored classic queues were removed in RabbitMQ 4.0, and this is {words}",
             mirroring.join(", ")
         ))
-        .instead("declare quorum queues, whose replicas follow by themselves (x-queue-type quorum)");
+        .instead("declare quorum queues, which replicate automatically (x-queue-type quorum)");
     }
     if !rule.apply_to.exists_in(version) {
         let apply_to = &rule.apply_to;
@@ -89,7 +89,8 @@ fn pattern(ready: &Ready) -> Answer {
         }
         Pattern::Beyond(why) => {
             return warning(format!(
-                "only the broker can judge it, so the list of queues below may be incomplete: {why}"
+                "only the broker can evaluate it, so the list of queues below may be incomplete: \
+                 {why}"
             ));
         }
         Pattern::Known(_) => {}
@@ -98,7 +99,7 @@ fn pattern(ready: &Ready) -> Answer {
     if ready.pattern.matches_everything() == Some(true) {
         lines.push("it matches every name".to_owned());
     } else if !text.starts_with('^') && !text.starts_with("\\A") {
-        lines.push("it has no ^ in front: it matches anywhere in a name".to_owned());
+        lines.push("it does not start with ^, so it matches anywhere in a name".to_owned());
     }
     let dots = lone_dots(text);
     if !dots.is_empty() {
@@ -144,7 +145,7 @@ fn conflicts(target: Target<'_>, rule: &PolicyRule) -> Answer {
 fn mirrors(target: Target<'_>, rule: &PolicyRule) -> Answer {
     let keys = rule.definition.keys();
     if rule.definition.mirroring().is_empty() {
-        return moot("it is not about mirrors");
+        return moot("it has no mirror settings");
     }
     let capability = target.model.capability(target.now);
     if capability.has_mirroring() == Some(false) {
@@ -158,9 +159,9 @@ fn mirrors(target: Target<'_>, rule: &PolicyRule) -> Answer {
             Some(copies) if copies > members as u64 => lines.push(format!(
                 "ha-params asks for {copies} copies, and there are {members} members"
             )),
-            Some(1) => lines.push("ha-params 1 is the queue alone, without a mirror".to_owned()),
+            Some(1) => lines.push("ha-params 1 means one copy and no mirror".to_owned()),
             Some(_) => {}
-            None => lines.push("ha-mode exactly wants a number in ha-params".to_owned()),
+            None => lines.push("ha-mode exactly needs a number in ha-params".to_owned()),
         }
     }
     if text("ha-mode") == Some("all") && members > 3 {
@@ -171,8 +172,7 @@ fn mirrors(target: Target<'_>, rule: &PolicyRule) -> Answer {
     }
     if text("ha-sync-mode") == Some("automatic") {
         lines.push(
-            "ha-sync-mode automatic: a queue accepts and delivers nothing while it copies a mirror"
-                .to_owned(),
+            "ha-sync-mode automatic: a queue is blocked while a mirror synchronises".to_owned(),
         );
     }
     if lines.is_empty() {

@@ -47,8 +47,8 @@ fn typed(typing: Typing<'_>) -> PolicyRule {
     }
 }
 
-/// Whether it is a new one, and before it is typed, which there are; the help of the question says
-/// what happens to an old one.
+/// Hints for the name: whether it is new or, before anything is typed, which names exist. The
+/// question's help explains replacement.
 pub(super) fn of_name(typing: Typing<'_>) -> Vec<Hint> {
     let name = typing.answers.shown("name");
     let Some(known) = typing.model.policies.last() else {
@@ -198,13 +198,13 @@ pub(super) fn completions(before: &str, typing: Typing<'_>) -> Vec<Completion> {
     all.collect()
 }
 
-/// Who gains and loses what, if the policy were set now.
+/// Previews which queues would gain and lose which keys if the policy were set now.
 pub(super) fn foretells(asked: Asked<'_>) -> Vec<Hint> {
     let Action::PolicySet { rule } = asked.action else {
         return Vec::new();
     };
     let (Some(policies), Some(_)) = (asked.model.policies.last(), asked.model.queues.last()) else {
-        let words = "policies and queues are not known yet: the plan asks for them";
+        let words = "policies and queues are not known yet: the plan fetches them";
         return vec![Hint::Fact(words.to_owned())];
     };
     let (rows, is_cut) = queues(asked.model);
@@ -214,15 +214,15 @@ pub(super) fn foretells(asked: Asked<'_>) -> Vec<Hint> {
         .iter()
         .map(|conflict| Hint::Doubt(words::conflict(conflict, rule)));
     let (after, ready) = (before.with(rule), Ready::new(rule.clone()));
-    let told = words::effects(&preview(&before, &after, &ready, rows));
-    let mut hints: Vec<Hint> = doubts.chain(told.into_iter().map(Hint::Fact)).collect();
+    let effects = words::effects(&preview(&before, &after, &ready, rows));
+    let mut hints: Vec<Hint> = doubts.chain(effects.into_iter().map(Hint::Fact)).collect();
     if hints.is_empty() {
         hints.push(Hint::Fact("no queue changes".to_owned()));
     }
     let more = hints.len().saturating_sub(SENTENCES);
     hints.truncate(SENTENCES);
     if more > 0 || is_cut {
-        hints.push(Hint::Fact("the plan says the rest".to_owned()));
+        hints.push(Hint::Fact("the plan shows the rest".to_owned()));
     }
     hints
 }

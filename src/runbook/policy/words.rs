@@ -13,7 +13,8 @@ use serde_json::Value;
 pub(super) fn of_set(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -> Vec<String> {
     let mut sentences = effects(preview);
     if sentences.is_empty() && rule.apply_to != ApplyTo::Exchanges {
-        sentences.push("no existing queue changes; queues declared later may".to_owned());
+        sentences
+            .push("no existing queue changes; it may apply to queues declared later".to_owned());
     }
     sentences.extend(dropped(target, rule, preview));
     sentences.extend(not_listed(target));
@@ -65,7 +66,7 @@ pub(super) fn effects(preview: &Preview) -> Vec<String> {
     if !preview.unmoved.is_empty() {
         let unmoved = queues(preview.unmoved.len());
         sentences.push(format!(
-            "nothing changes for {unmoved} on which it is already in force"
+            "nothing changes for {unmoved} where it already applies"
         ));
     }
     for (over, under) in &preview.beaten {
@@ -171,8 +172,8 @@ fn blocked(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -> Option<S
         .map(|row| row.figures().messages)
         .collect();
     Some(format!(
-        "with ha-sync-mode automatic a queue accepts and delivers nothing while a new mirror \
-         copies it: {} are in the queues above",
+        "with ha-sync-mode automatic a queue is blocked while a new mirror synchronises: {} are in \
+         the queues above",
         messages.of("message")
     ))
 }
@@ -188,7 +189,7 @@ pub(super) fn undo(target: Target<'_>, back: Option<&Action>, name: &PolicyName)
     format!("to undo: rmqtop run {back} --cluster {cluster} --execute")
 }
 
-/// For a policy that is removed but cannot be restored from here.
+/// The warning for removing a policy that rmqtop cannot restore.
 pub(super) fn unread(known: &[Policy], name: &PolicyName) -> String {
     let found = known.iter().find(|policy| policy.name == name.0);
     let definition = found.map_or("", |policy| policy.definition.as_str());

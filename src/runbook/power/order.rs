@@ -17,10 +17,10 @@ pub(super) struct Account<'a> {
 
 /// The start order.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Order {
+pub(super) enum StartOrder {
     /// In groups: the members of a group saw each other running to the end, and start together.
     Known(Vec<Vec<NodeName>>),
-    /// Those that ran last cannot be started: the lost ones, and the remaining one that ran
+    /// The members that ran last cannot be started. Holds the lost ones, and the survivor that ran
     /// longest.
     Blocked {
         lost: Vec<NodeName>,
@@ -59,9 +59,11 @@ impl Account<'_> {
             (Patience::Forced, _) => {
                 format!("{node} is marked to boot without waiting for the others")
             }
-            (Patience::Waits, None) => format!("{node} did not record who ran when it stopped"),
+            (Patience::Waits, None) => {
+                format!("{node} did not record which members were running when it stopped")
+            }
             (Patience::Waits, Some(_)) if others.is_empty() => {
-                format!("{node} stopped when no other ran{when}")
+                format!("{node} stopped when no other member was running{when}")
             }
             (Patience::Waits, Some(_)) => {
                 format!("{node} stopped while {} ran{when}", and(others))
@@ -71,18 +73,19 @@ impl Account<'_> {
 }
 
 /// The order according to `accounts`, where `lost` are members that cannot be started.
-pub(super) fn of(accounts: &[Account<'_>], lost: &BTreeSet<NodeName>) -> Order {
+pub(super) fn of(accounts: &[Account<'_>], lost: &BTreeSet<NodeName>) -> StartOrder {
     let is_silent = |account: &&Account<'_>| {
         account.files.ran.is_none() && account.files.patience == Patience::Waits
     };
     if let Some(silent) = accounts.iter().find(is_silent) {
-        return Order::Unknown(silent.words());
+        return StartOrder::Unknown(silent.words());
     }
     for (index, one) in accounts.iter().enumerate() {
         for other in accounts.iter().skip(index + 1) {
             if !one.saw(other.node) && !other.saw(one.node) {
-                return Order::Unknown(format!(
-                    "{} and {} each say that the other did not run at the end: which of them has the right data is not known",
+                return StartOrder::Unknown(format!(
+                    "{} and {} each recorded that the other was already down: either may have the \
+                     right data",
                     one.node, other.node
                 ));
             }
@@ -110,9 +113,9 @@ pub(super) fn of(accounts: &[Account<'_>], lost: &BTreeSet<NodeName>) -> Order {
         |lost: &&NodeName| !newest.is_empty() && newest.iter().all(|account| account.saw(lost));
     let blocking: Vec<NodeName> = lost.iter().filter(blocks).cloned().collect();
     if blocking.is_empty() {
-        Order::Known(waves.into_iter().map(|(_, wave)| wave).collect())
+        StartOrder::Known(waves.into_iter().map(|(_, wave)| wave).collect())
     } else {
-        Order::Blocked {
+        StartOrder::Blocked {
             lost: blocking,
             newest: newest.iter().map(|account| account.node.clone()).collect(),
         }
@@ -148,8 +151,8 @@ pub(super) fn compared(
         };
         if by_host.duration_since(*at).unsigned_abs() > SAME_STOP {
             let line = format!(
-                "{run} stopped {node} at {}, but its host says that it ended at {}: the journal records \
-                another stop; rmqtop goes by the disks",
+                "{run} stopped {node} at {}, but its host says that it ended at {}: the journal \
+                describes a different stop; rmqtop trusts the disks",
                 at.strftime("%Y-%m-%d %H:%M:%SZ"),
                 by_host.strftime("%Y-%m-%d %H:%M:%SZ"),
             );
@@ -165,7 +168,8 @@ pub(super) fn compared(
     } else {
         let by_disc = and(waves.iter().rev().flatten());
         let line = format!(
-            "{run} stopped, in this order: {by_journal}; the disks say: {by_disc}; rmqtop goes by the disks"
+            "{run} stopped, in this order: {by_journal}; the disks say: {by_disc}; rmqtop trusts \
+             the disks"
         );
         warning(line)
     }

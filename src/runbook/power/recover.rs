@@ -2,8 +2,8 @@
 //! that stopped last is lost. On Mnesia the survivor with the newest data forgets it while nothing
 //! runs; on Khepri a majority of survivors starts without it.
 
-use super::order::Order;
-use super::standing::{self, Standing};
+use super::order::StartOrder;
+use super::standing::{self, Roster};
 use super::{OFFLINE, id, run_together, standalone, start};
 use crate::model::shutdown::Patience;
 use crate::runbook::prelude::*;
@@ -67,7 +67,7 @@ fn without(survivor: Target<'_>, lost: &[NodeName]) -> Vec<Step> {
 }
 
 /// Refuses if the tool would do nothing: `not_supported`, and nothing is removed (3.13 on).
-fn mnesia_only(standing: &Standing<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
+fn mnesia_only(standing: &Roster<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
     if standing.store != Some(MetadataStore::Khepri) {
         return Ok(());
     }
@@ -81,7 +81,7 @@ fn mnesia_only(standing: &Standing<'_>, checks: &mut Checks<'_>) -> Result<(), R
     )
 }
 
-fn all_down(standing: &Standing<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
+fn all_down(standing: &Roster<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
     let mut up = standing.present.clone();
     up.retain(|target| target.state != NodeState::Down);
     let Some(one) = up.first() else {
@@ -101,7 +101,7 @@ fn all_down(standing: &Standing<'_>, checks: &mut Checks<'_>) -> Result<(), Refu
 
 /// The survivor must be a disc member, and have the newest data of all that are left.
 fn is_the_newest(
-    standing: &Standing<'_>,
+    standing: &Roster<'_>,
     lost: &NodeName,
     on: Target<'_>,
     checks: &mut Checks<'_>,
@@ -116,17 +116,17 @@ fn is_the_newest(
     forced(standing, on, checks)?;
     let known = standing.files(on).map(|files| &files.members);
     if let Some(known) = known.filter(|known| !known.is_empty() && !known.contains(lost)) {
-        let reason = format!("{node} knows no member {lost} on its disk");
+        let reason = format!("{node} has no record of the member {lost} on its disk");
         return checks.refuse(reason, format!("it knows {}", and(known)));
     }
     let mut newest = match standing.order(checks) {
-        Order::Unknown(_) => return Ok(()),
-        Order::Known(_) if !standing.lost_names().contains(lost) => {
+        StartOrder::Unknown(_) => return Ok(()),
+        StartOrder::Known(_) if !standing.lost_names().contains(lost) => {
             let reason = format!("{lost} is not lost: its host answers");
             return checks.refuse(reason, "start-cluster starts it with the others");
         }
-        Order::Known(waves) => waves.into_iter().next().unwrap_or_default(),
-        Order::Blocked { newest, .. } => newest,
+        StartOrder::Known(waves) => waves.into_iter().next().unwrap_or_default(),
+        StartOrder::Blocked { newest, .. } => newest,
     };
     newest.retain(|node| standing.is_ram(node) != Some(true));
     match newest.first() {
@@ -141,9 +141,9 @@ fn is_the_newest(
     }
 }
 
-/// A survivor that is already set to start by itself has either forgotten a member, or got
-/// `force_boot`: nothing would show whether the command had been run again.
-fn forced(standing: &Standing<'_>, on: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
+/// A survivor that is already set to start alone has either forgotten a member or received
+/// `force_boot`. Nothing would show whether a repeated command took effect.
+fn forced(standing: &Roster<'_>, on: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
     let files = standing.files(on);
     if files.is_none_or(|files| files.patience != Patience::Forced) {
         return Ok(());
@@ -175,7 +175,7 @@ fn forget_step(on: Target<'_>, lost: &NodeName, given_up: &[NodeName]) -> Step {
     Step { already, ..step }
 }
 
-fn blast(standing: &Standing<'_>, lost: &[NodeName], survivor: Target<'_>) -> Vec<String> {
+fn blast(standing: &Roster<'_>, lost: &[NodeName], survivor: Target<'_>) -> Vec<String> {
     let mut sentences = Vec::new();
     for node in lost {
         sentences.push(format!(
@@ -194,7 +194,7 @@ fn blast(standing: &Standing<'_>, lost: &[NodeName], survivor: Target<'_>) -> Ve
                     let names: Vec<_> = queues.iter().map(ToString::to_string).collect();
                     format!("{deleted}: {}", names.join(", "))
                 }
-                None => format!("{deleted}; which ones is not known while nothing runs"),
+                None => format!("{deleted}; they cannot be listed while the cluster is down"),
             },
         );
     }
@@ -230,7 +230,7 @@ pub(in crate::runbook) fn recover_lost(asked: Asked<'_>) -> Result<Plan, Refusal
 
 /// Some members run: either it is already done, or `forget` is the right runbook.
 fn with_some_running(
-    standing: &Standing<'_>,
+    standing: &Roster<'_>,
     first: Target<'_>,
     mut checks: Checks<'_>,
 ) -> Result<Plan, Refusal> {
@@ -243,17 +243,17 @@ fn with_some_running(
     checks.plan(first, Vec::new(), steps)
 }
 
-fn by_newest(standing: &Standing<'_>, mut checks: Checks<'_>) -> Result<Plan, Refusal> {
+fn by_newest(standing: &Roster<'_>, mut checks: Checks<'_>) -> Result<Plan, Refusal> {
     let (lost, newest) = match standing.order(&mut checks) {
-        Order::Unknown(why) => {
+        StartOrder::Unknown(why) => {
             checks.verdict()?;
             return Err(checks.refused(why));
         }
-        Order::Known(_) => {
-            let reason = "no member is missing for which the others would wait";
+        StartOrder::Known(_) => {
+            let reason = "the others are not waiting for a missing member";
             return checks.refuse(reason, "start-cluster");
         }
-        Order::Blocked { lost, newest } => (lost, newest),
+        StartOrder::Blocked { lost, newest } => (lost, newest),
     };
     let mut present = standing.present.iter().copied();
     let survivor = present
@@ -280,7 +280,7 @@ fn by_newest(standing: &Standing<'_>, mut checks: Checks<'_>) -> Result<Plan, Re
 }
 
 /// The survivor starts without the lost ones, then the others.
-fn after_the_newest(standing: &Standing<'_>, survivor: Target<'_>, lost: &[NodeName]) -> Vec<Step> {
+fn after_the_newest(standing: &Roster<'_>, survivor: Target<'_>, lost: &[NodeName]) -> Vec<Step> {
     let mut steps = without(survivor, lost);
     let others = standing.present.iter().copied();
     let others = others.filter(|target| target.node != survivor.node);
@@ -298,7 +298,7 @@ fn after_the_newest(standing: &Standing<'_>, survivor: Target<'_>, lost: &[NodeN
 
 /// On Khepri a majority of survivors can start by itself, and then forgets the lost members.
 fn by_majority(
-    standing: &Standing<'_>,
+    standing: &Roster<'_>,
     first: Target<'_>,
     mut checks: Checks<'_>,
 ) -> Result<Plan, Refusal> {

@@ -3,18 +3,18 @@
 //! up. Seen on 4.0.5 and 4.3.6: the command ends the wait for a leader at boot, and also works on a
 //! running member; users, virtual hosts, policies and queues are those of the survivor.
 
-use super::standing::Standing;
+use super::standing::Roster;
 use super::{balancers_use, id};
 use crate::model::broker::Version;
 use crate::runbook::prelude::*;
 
-/// From the command until the member serves clients, including its boot.
+/// The time limit from the command until the member serves clients, including its boot.
 const DEADLINE: Duration = Duration::from_secs(300);
 /// The first release with Khepri.
 const SINCE: (u16, u16) = (3, 13);
 
 pub(super) fn plan(
-    standing: &Standing<'_>,
+    standing: &Roster<'_>,
     first: Target<'_>,
     mut checks: Checks<'_>,
 ) -> Result<Plan, Refusal> {
@@ -49,7 +49,8 @@ pub(super) fn plan(
     let evidence = vec![
         format!("{count} of {size} members can be started: no majority"),
         format!(
-            "if {} can be brought back within reach so that a majority answers, do that and use start-cluster: nothing is lost then",
+            "if {} can be brought back to form a majority, do that and use start-cluster: nothing \
+             is lost then",
             and(&others)
         ),
     ];
@@ -66,11 +67,11 @@ pub(super) fn plan(
 }
 
 /// The survivor whose service ended last, by its host's clock; the first one if that is unknown.
-fn latest<'a>(standing: &Standing<'a>, first: Target<'a>) -> Target<'a> {
+fn latest<'a>(standing: &Roster<'a>, first: Target<'a>) -> Target<'a> {
     let ended = |target: &Target<'a>| standing.files(*target).and_then(|files| files.ended);
     let present = standing.present.iter().copied();
-    let told = present.filter(|target| ended(target).is_some());
-    told.min_by_key(ended).unwrap_or(first)
+    let dated = present.filter(|target| ended(target).is_some());
+    dated.min_by_key(ended).unwrap_or(first)
 }
 
 fn force(survivor: Target<'_>, others: &[NodeName], down: Vec<NodeName>) -> Step {
@@ -84,7 +85,7 @@ fn force(survivor: Target<'_>, others: &[NodeName], down: Vec<NodeName>) -> Step
         Question::none_runs(others.to_vec()),
     ];
     before.extend((!down.is_empty()).then(|| Question::stopped(down)));
-    let title = format!("let {node} continue alone; every other member is given up");
+    let title = format!("let {node} continue alone; every other member is dropped");
     let step = survivor.step(&id("force-standalone", node), title, DEADLINE);
     let (node, limit) = (node.clone(), step.limit());
     step.sends(Change::ForceStandalone { node, limit })
@@ -94,12 +95,19 @@ fn force(survivor: Target<'_>, others: &[NodeName], down: Vec<NodeName>) -> Step
 
 fn blast(survivor: &NodeName, others: &[NodeName]) -> Vec<String> {
     vec![
-        format!("{} are given up as members, with all that only they hold", and(others)),
         format!(
-            "{survivor} continues with its own data: what the others agreed on without it is lost"
+            "{} are dropped from the cluster, and data held only there is lost",
+            and(others)
+        ),
+        format!(
+            "{survivor} continues with its own data: changes that the others made without it are \
+             lost"
         ),
         "quorum queues and streams with most of their replicas on the others stay without a \
-        majority: they can only be deleted and declared again".to_owned(),
-        "before the service of any of the others starts again, its data must be moved aside: wipe NODE, then join NODE".to_owned(),
+        majority: they can only be deleted and declared again"
+            .to_owned(),
+        "move the data of each other node aside before its service starts again: wipe NODE, then \
+         join NODE"
+            .to_owned(),
     ]
 }

@@ -1,17 +1,17 @@
 //! Owns the state of a cluster before it is started: which members run, are down, or cannot be
 //! started, the metadata store, and who must start first. Pure; makes the checks on the way.
 
-use super::order::{self, Account, Order};
+use super::order::{self, Account, StartOrder};
 use crate::model::broker::Version;
 use crate::model::shutdown::{DataDirectory, NodeFiles};
 use crate::runbook::judge::disk::own_word;
 use crate::runbook::prelude::*;
 
-const DATA_GONE: &str = "its data directory is gone, so that it would start blank";
+const DATA_GONE: &str = "its data directory is gone, so it would start blank";
 
 /// The state of a cluster.
 #[derive(Debug)]
-pub(super) struct Standing<'a> {
+pub(super) struct Roster<'a> {
     pub(super) model: &'a Model,
     pub(super) now: Moment,
     /// Members that run, are starting, or can be started, in the order of the configuration.
@@ -31,12 +31,12 @@ pub(super) struct Standing<'a> {
 /// # Errors
 ///
 /// A refusal if the state of one is unknown, or nothing is declared.
-pub(super) fn of<'a>(asked: Asked<'a>, checks: &mut Checks<'_>) -> Result<Standing<'a>, Refusal> {
+pub(super) fn of<'a>(asked: Asked<'a>, checks: &mut Checks<'_>) -> Result<Roster<'a>, Refusal> {
     let members = super::members(asked)?;
     if let Some(first) = members.first() {
         checks.make(&FRESH_EVERYWHERE, *first);
     }
-    let mut standing = Standing {
+    let mut standing = Roster {
         model: asked.model,
         now: asked.now,
         present: Vec::new(),
@@ -83,7 +83,7 @@ fn with_reason(nodes: &[Target<'_>], why: &str) -> Vec<(NodeName, String)> {
         .collect()
 }
 
-impl<'a> Standing<'a> {
+impl<'a> Roster<'a> {
     pub(super) fn running(&self) -> impl Iterator<Item = Target<'a>> {
         let present = self.present.iter().copied();
         present.filter(|target| target.state == NodeState::Running)
@@ -103,7 +103,9 @@ impl<'a> Standing<'a> {
             let (model, node) = (self.model, target.node);
             let files = own_word(model, node, &model.files, SourceKind::NodeFiles, self.now);
             let why = files.err()?;
-            Some(format!("what {node} left on its disk is not known: {why}"))
+            Some(format!(
+                "the state on the disk of {node} is not known: {why}"
+            ))
         };
         self.present.iter().filter_map(why).collect()
     }
@@ -243,30 +245,30 @@ impl<'a> Standing<'a> {
 
     /// The order on Mnesia: from the disks; if they cannot be read, from the journal. Records what
     /// each of them shows.
-    pub(super) fn order(&self, checks: &mut Checks<'_>) -> Order {
+    pub(super) fn order(&self, checks: &mut Checks<'_>) -> StartOrder {
         let accounts = self.accounts();
         let words: Vec<_> = accounts.iter().map(Account::words).collect();
         let unread = self.unread().into_iter().next();
         let by_journal = unread.as_ref().and_then(|_| self.by_journal());
-        let order = unread.map_or_else(|| self.by_disks(), Order::Unknown);
-        let Order::Unknown(why) = order else {
+        let order = unread.map_or_else(|| self.by_disks(), StartOrder::Unknown);
+        let StartOrder::Unknown(why) = order else {
             checks.found(&LAST_STOPPED, yes(words));
-            if let Order::Known(waves) = &order {
+            if let StartOrder::Known(waves) = &order {
                 checks.found(&SAME_STOP, self.compared(waves, &accounts));
             }
             return order;
         };
         if let Some((by, waves)) = by_journal {
-            let line = format!("{why}; so the journal of this machine decides: {by}");
+            let line = format!("{why}; so the local journal decides: {by}");
             checks.found(&LAST_STOPPED, warning(line));
-            return Order::Known(waves);
+            return StartOrder::Known(waves);
         }
         let lines = [vec![why.clone()], words].concat();
         checks.found(&LAST_STOPPED, unknown(lines).instead("start the member whose data you trust: start-node NODE, which waits up to 300 s for the others; then start-cluster"));
-        Order::Unknown(why)
+        StartOrder::Unknown(why)
     }
 
-    fn by_disks(&self) -> Order {
+    fn by_disks(&self) -> StartOrder {
         order::of(&self.accounts(), &self.lost_names())
     }
 
@@ -303,7 +305,7 @@ impl<'a> Standing<'a> {
     /// Whether nothing runs, and only RAM members ran at the very end.
     pub(super) fn ram_ran_last(&self) -> bool {
         let is_ram = |node: &NodeName| self.is_ram(node) == Some(true);
-        let Order::Known(waves) = self.by_disks() else {
+        let StartOrder::Known(waves) = self.by_disks() else {
             return false;
         };
         !self.runs() && waves.first().is_some_and(|last| last.iter().all(is_ram))
@@ -313,8 +315,8 @@ impl<'a> Standing<'a> {
     pub(super) fn recorded(&self) -> Option<&'a crate::model::shutdown::StopRecord> {
         let record = self.model.remembered.as_ref()?;
         let waves = match self.by_disks() {
-            Order::Known(waves) => waves,
-            Order::Blocked { .. } | Order::Unknown(_) => Vec::new(),
+            StartOrder::Known(waves) => waves,
+            StartOrder::Blocked { .. } | StartOrder::Unknown(_) => Vec::new(),
         };
         let compared = order::compared(record, &waves, &self.accounts(), self.now);
         (compared.verdict == Verdict::Passed).then_some(record)

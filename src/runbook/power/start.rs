@@ -2,8 +2,8 @@
 //! together. No step waits for an app that may wait for others: each step only waits for the Erlang
 //! VM, and at the end all must run.
 
-use super::order::Order;
-use super::standing::{self, Standing};
+use super::order::StartOrder;
+use super::standing::{self, Roster};
 use super::{balancers_use, queues_well, run_together};
 use crate::runbook::prelude::*;
 
@@ -19,14 +19,14 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>) -> Result<Plan, Refusal> {
     let durable = recorded.and_then(|record| record.planned.durable_queues);
     let steps = steps(&standing, &order, durable);
     let lost = standing.lost.iter().map(|(node, why)| {
-        format!("{node} stays away, because {why}: what only it holds is not available")
+        format!("{node} stays down, because {why}: data held only there is unavailable")
     });
     checks.plan(first, lost.collect(), steps)
 }
 
 /// All members that can be started, in order.
 fn in_order<'a>(
-    standing: &Standing<'a>,
+    standing: &Roster<'a>,
     checks: &mut Checks<'_>,
 ) -> Result<Vec<Target<'a>>, Refusal> {
     let present = standing.present.clone();
@@ -61,30 +61,31 @@ fn in_order<'a>(
 }
 
 fn by_discs<'a>(
-    standing: &Standing<'a>,
+    standing: &Roster<'a>,
     checks: &mut Checks<'_>,
 ) -> Result<Vec<Target<'a>>, Refusal> {
     let waves = match standing.order(checks) {
         // The recorded check refuses.
-        Order::Unknown(_) => return Ok(Vec::new()),
-        Order::Blocked { lost, newest } => {
+        StartOrder::Unknown(_) => return Ok(Vec::new()),
+        StartOrder::Blocked { lost, newest } => {
             let (lost, newest) = (and(lost), and(newest));
             return checks.refuse(
                 format!(
-                    "{lost} ran longer than {newest}, and cannot be started: the others would wait for it in vain"
+                    "{lost} ran longer than {newest}, and cannot be started: the others would wait \
+                     for it and time out"
                 ),
                 format!(
                     "bring {lost} back and try again; if it is lost for good: recover-lost-node"
                 ),
             );
         }
-        Order::Known(waves) => waves,
+        StartOrder::Known(waves) => waves,
     };
     if standing.ram_ran_last() {
         let last = and(waves.iter().flatten().take(1));
         checks.found(&DISC_STOPPED_LAST, warning(format!(
-            "{last} stopped last and is a RAM member: what only it received meanwhile is lost; the \
-            disc members start before it, and wait for it"
+            "{last} stopped last and is a RAM member: changes that reached only this member are \
+            lost; the disc members start before it, and wait for it"
         )));
     }
     let of = |node| {
@@ -96,7 +97,7 @@ fn by_discs<'a>(
 }
 
 /// A RAM member needs a running disc member.
-fn disc_first<'a>(standing: &Standing<'a>, order: Vec<Target<'a>>) -> Vec<Target<'a>> {
+fn disc_first<'a>(standing: &Roster<'a>, order: Vec<Target<'a>>) -> Vec<Target<'a>> {
     let is_ram = |target: &Target<'a>| standing.is_ram(target.node) == Some(true);
     let (ram, mut order): (Vec<_>, Vec<_>) = order.into_iter().partition(is_ram);
     order.extend(ram);
@@ -105,7 +106,7 @@ fn disc_first<'a>(standing: &Standing<'a>, order: Vec<Target<'a>>) -> Vec<Target
 
 /// Starts all of `order`, and waits until the cluster is complete.
 pub(super) fn steps(
-    standing: &Standing<'_>,
+    standing: &Roster<'_>,
     order: &[Target<'_>],
     durable: Option<u64>,
 ) -> Vec<Step> {

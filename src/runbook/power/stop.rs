@@ -17,7 +17,7 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>) -> Result<Plan, Refusal> {
     };
     checks.make(&FRESH_EVERYWHERE, first);
     for target in &order {
-        let unseen = "so what would be stopped is not known";
+        let unseen = "so rmqtop cannot tell what it would stop";
         checks.require(*target, Target::is_seen, unseen)?;
     }
     let running: Vec<_> = running(&order).collect();
@@ -82,8 +82,7 @@ fn check(checks: &mut Checks<'_>, first: Target<'_>, order: &[Target<'_>], runni
     checks.make(&CAPABILITY, first);
     checks.advise(&PARTITION, first);
     for check in [&QUORUM, &MAJORITY] {
-        let why =
-            "every member is stopped on purpose: no quorum is kept, and none is lost for good";
+        let why = "every member is stopped on purpose: quorums return when the members start";
         checks.skip(check, why);
     }
     let last = order.last().unwrap_or(last_to_run).node;
@@ -101,7 +100,7 @@ fn check(checks: &mut Checks<'_>, first: Target<'_>, order: &[Target<'_>], runni
     let connections = match model.connection_count(now) {
         Some(0) => yes("none"),
         Some(count) => no(format!("connections that close: {count}")),
-        None => unknown("how many close is not known"),
+        None => unknown("the number of connections that close is not known"),
     };
     checks.found(&CONNECTIONS, connections);
 }

@@ -7,10 +7,10 @@ use crate::runbook::prelude::*;
 use crate::runbook::service::{has, returning};
 use crate::runbook::vip_move::{After, afterwards, gives_up, moves, ready};
 
-/// From the command until the host answers with another boot: a server tests its memory and its disks
-/// for minutes.
+/// The time limit from the command until the host reports a new boot: a server may test its memory
+/// and disks for minutes.
 const BOOTED: Duration = Duration::from_secs(900);
-/// From then until everything runs: a node waits up to 300 s for its peers.
+/// The time limit from the boot until everything runs: a node waits up to 300 s for its peers.
 const BACK: Duration = Duration::from_secs(360);
 
 /// The host of a member, which reboots.
@@ -30,7 +30,7 @@ pub(super) struct Machine<'a> {
 ///
 /// # Errors
 ///
-/// A refusal if one of them cannot be spared, or would not come back as it is.
+/// Refuses if one of the hosts is indispensable, or would not come back in its current state.
 pub(super) fn machines<'a>(
     checks: &mut Checks<'_>,
     targets: &[Target<'a>],
@@ -86,7 +86,7 @@ fn possible(checks: &mut Checks<'_>, target: Target<'_>) -> Result<(), Refusal> 
         return checks.refuse(reason, "restart their services one by one: rolling-restart");
     }
     if target.host.access == Access::Local {
-        let reason = format!("rmqtop runs on {on}, and would end with its reboot");
+        let reason = format!("rmqtop runs on {on}, so the reboot would kill it");
         return checks.refuse(reason, "run it on another machine");
     }
     Ok(())
@@ -189,7 +189,7 @@ pub(super) fn others(targets: &[Target<'_>]) -> Option<String> {
     let others: Vec<&HostName> = others.map(|entry| &entry.name).collect();
     (!others.is_empty()).then(|| {
         format!(
-            "only hosts of members reboot: {} stays as it is",
+            "only the members' hosts reboot: {} stays as it is",
             and(others)
         )
     })
@@ -277,7 +277,7 @@ impl Machine<'_> {
             if afterwards(self.target.into(), self.target.host, &self.held) == After::Stopped {
                 let name = self.name();
                 sentences.push(format!(
-                    "once {name} is back it takes the VIP again, which breaks them once more"
+                    "once {name} is back it takes the VIP again, which breaks the connections again"
                 ));
             }
         }

@@ -204,10 +204,15 @@ impl Balancer {
     }
 }
 
-/// What an operator tells it on its socket.
+/// The commands of HAProxy's runtime socket.
 impl World {
     /// The number of a server, if this HAProxy runs and has it.
-    fn told(&self, on: usize, backend: &HaproxyName, server: &HaproxyName) -> Result<usize, Reply> {
+    fn server_place(
+        &self,
+        on: usize,
+        backend: &HaproxyName,
+        server: &HaproxyName,
+    ) -> Result<usize, Reply> {
         let balancer = self.host(on).and_then(|host| host.balancer.as_ref());
         let Some(balancer) = balancer.filter(|balancer| balancer.runs()) else {
             return Err(Reply::fails(1, "socat: connect: Connection refused\n"));
@@ -226,7 +231,7 @@ impl World {
     }
 
     pub(super) fn set_server(&mut self, on: usize, set: &SetServer) -> Progress {
-        let place = match self.told(on, &set.backend, &set.server) {
+        let place = match self.server_place(on, &set.backend, &set.server) {
             Ok(place) => place,
             Err(reply) => return Progress::Ended(reply),
         };
@@ -243,7 +248,7 @@ impl World {
 
     /// Their clients connect again.
     pub(super) fn shut_sessions(&mut self, through: usize, shut: &ShutSessions) -> Progress {
-        let on = match self.told(through, &shut.backend, &shut.server) {
+        let on = match self.server_place(through, &shut.backend, &shut.server) {
             Ok(place) => place,
             Err(reply) => return Progress::Ended(reply),
         };

@@ -6,7 +6,7 @@ use crate::model::observation::{Observation, SourceId, SourceKind};
 use crate::model::source::Demand;
 use crate::model::subject::Subject;
 use crate::sources::Source;
-use crate::sources::poller::{Control, Neighbours, Pace};
+use crate::sources::poller::{Neighbours, Pace, PollControl};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Notify, mpsc, watch};
@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-/// What scrolls past faster than this is never asked about.
+/// Rows that scroll past faster than this are never queried.
 const SETTLED: Duration = Duration::from_millis(500);
 
 /// The running pollers of a fleet. Dropping it ends them.
@@ -24,7 +24,7 @@ pub struct Watch {
     out: mpsc::Sender<Observation>,
     calls: Vec<Call>,
     pace: Pace,
-    /// The sources that are only asked while somebody looks, and are on screen now.
+    /// The on-demand sources that are on screen now.
     shown: Vec<SourceKind>,
     /// When somebody last turned to another thing.
     turned_at: Option<Instant>,
@@ -52,8 +52,8 @@ impl Call {
         self.id.kind.spec().demand == Demand::Always
     }
 
-    fn control(&self, out: &mpsc::Sender<Observation>, neighbours: Neighbours) -> Control {
-        Control {
+    fn control(&self, out: &mpsc::Sender<Observation>, neighbours: Neighbours) -> PollControl {
+        PollControl {
             now: Arc::clone(&self.now),
             pace: self.pace.subscribe(),
             end: self.end.clone(),
@@ -134,7 +134,7 @@ impl Watch {
         self.steer();
     }
 
-    /// Somebody looks at the details of this thing, and no longer at those of another one.
+    /// Switches the on-demand polling of details to this thing.
     pub fn look_into(&mut self, thing: Option<&Subject>) {
         for call in self.calls.extract_if(.., |call| call.id.about.is_some()) {
             call.end.cancel();

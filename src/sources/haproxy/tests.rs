@@ -88,9 +88,9 @@ async fn a_slow_page_still_gets_its_addresses() {
     let mut source = haproxy(&script, Some(format!("{}/stats", server.uri())));
     source.patience = Duration::ZERO;
     // Learnt while the page was fast; the socket no longer answers.
-    let mut told = csv::parse(SOCKET, StatsVia::Socket, "socket").unwrap();
+    let mut stats = csv::parse(SOCKET, StatsVia::Socket, "socket").unwrap();
     let mut known = csv::parse(PAGE, StatsVia::Http, "page").unwrap();
-    source.learn(&mut known, Some(&mut told));
+    source.learn(&mut known, Some(&mut stats));
     let report = ask(&source).await.unwrap();
     let expected = [Some("192.168.0.12:5672"), Some("192.168.0.14:5672")];
     assert_eq!(
@@ -308,7 +308,7 @@ fn recorded_statistics_show_which_servers_get_clients(
     }
 }
 
-/// As HAProxy 3.2 answers with the configuration that Debian installs.
+/// The answer is from HAProxy 3.2 with Debian's default configuration.
 #[test]
 fn without_any_proxy_the_socket_gives_the_header_alone() {
     let header = SOCKET.lines().next().unwrap();

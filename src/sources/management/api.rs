@@ -16,7 +16,7 @@ use std::time::Duration;
 use tokio::sync::mpsc::Sender;
 use tokio::time::timeout;
 
-/// A path that a node answers by itself.
+/// A path that a node answers without asking its peers.
 const OWN_WORD: &str = "whoami";
 /// 100,000 queues with statistics are about 60 MB; anything above this is not an answer to our question.
 const BODY_LIMIT: usize = 128 << 20;
@@ -214,7 +214,8 @@ impl Api {
     pub(super) fn check(&self, host: &HostName, declared: &NodeName) -> Result<(), SourceFailure> {
         if self.is_shared() {
             let text = format!(
-                "the address of {host} leads to other members too, so {declared} cannot be asked about itself"
+                "the address of {host} also leads to other members, so {declared} cannot be \
+                 queried directly"
             );
             return Err(SourceFailure::new(FailureKind::NotConfigured, text));
         }
@@ -271,8 +272,8 @@ impl Api {
         self.client.get_within(&url, limit, into).await
     }
 
-    /// The answer to `whole`; or to `less`, which a node can answer by itself, if that is ready and
-    /// the other one is late.
+    /// The answer to `whole`. If that is late, the answer to `less`, which a node can give without
+    /// its peers, if it is ready.
     pub(super) async fn patiently<T>(
         &self,
         whole: impl Future<Output = Result<T, SourceFailure>>,

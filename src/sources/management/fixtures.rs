@@ -162,7 +162,7 @@ fn totals_count_the_message(#[values("3.10", "4.0", "4.3")] release: &str) {
     let recorded = known(release, "healthy", "overview.json");
     assert!(
         rows::totals(&recorded).is_err(),
-        "it names no node, so the owner of the figures is unknown"
+        "it names no node, so the figures cannot be assigned to one"
     );
     // Recorded without the name of the answering node, which is now requested.
     let named = Answer {

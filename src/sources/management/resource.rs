@@ -7,7 +7,9 @@ use super::{Api, expect_ok, lists, wire};
 use crate::model::name::HostName;
 use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceKind};
 use crate::model::queue::depths::FEW;
-use crate::model::resource::{Cell, Field, Holds, ResourcePage, ResourceRow, ResourceSpec, Shape};
+use crate::model::resource::{
+    Cell, Holds, ResourceField, ResourcePage, ResourceRow, ResourceSpec, Shape,
+};
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
 use serde::de::IgnoredAny;
@@ -94,8 +96,8 @@ impl AllOf {
         match (spec.holds, count) {
             (Holds::Definitions, Some(count)) if !has_few => {
                 let text = format!(
-                    "{count} queues are too many to ask for their definitions while you look; \
-                     rabbitmqctl export_definitions writes them into a file"
+                    "{count} queues are too many to fetch the definitions live; rabbitmqctl \
+                     export_definitions writes them into a file"
                 );
                 Err(SourceFailure::new(FailureKind::TooLarge, text))
             }
@@ -119,7 +121,7 @@ fn counted(parts: &BTreeMap<String, &RawValue>) -> impl Iterator<Item = Value> {
     })
 }
 
-fn cell(row: &Value, field: &Field) -> Cell {
+fn cell(row: &Value, field: &ResourceField) -> Cell {
     let Some(value) = row.pointer(field.from) else {
         return Cell::Unknown;
     };

@@ -53,7 +53,7 @@ fn bench(urls: &[&str]) -> Bench {
     within(urls, Duration::from_secs(60))
 }
 
-/// The same, for nodes that are late, or never answer.
+/// Like `bench`, for nodes that answer late or never.
 fn hasty(urls: &[&str]) -> Bench {
     within(urls, Duration::from_millis(500))
 }
@@ -238,7 +238,7 @@ async fn every_bad_answer_has_its_kind_and_its_message() {
             200,
             r#"{"items":[{"name":"q""#,
             FailureKind::Malformed,
-            "breaks off",
+            "is truncated",
         ),
         (
             200,
@@ -264,7 +264,7 @@ async fn every_bad_answer_has_its_kind_and_its_message() {
 }
 
 #[tokio::test]
-async fn after_a_401_nothing_is_sent_to_that_node_until_it_is_forgiven() {
+async fn after_a_401_nothing_is_sent_to_that_node_until_the_pause_ends() {
     let server = stranger(Duration::ZERO).await;
     let second = stranger(Duration::ZERO).await;
     let bench = bench(&[&server.uri(), &second.uri()]);
@@ -419,9 +419,9 @@ async fn network_failures_are_distinguished() {
             FailureKind::Mute,
             "no complete answer within 0.5 s",
         ),
-        (cut, FailureKind::Lost, "the answer broke off"),
-        (silent, FailureKind::Lost, "the answer broke off"),
-        (garbage, FailureKind::Lost, "the answer broke off"),
+        (cut, FailureKind::Lost, "the response was cut off"),
+        (silent, FailureKind::Lost, "the response was cut off"),
+        (garbage, FailureKind::Lost, "the response was cut off"),
     ];
     for (url, kind, words) in cases {
         let failure = hasty(&[&url]).failure().await;

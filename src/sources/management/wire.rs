@@ -197,7 +197,7 @@ impl<'de, T, F: FnMut(Raw<'_>) -> Option<T>> DeserializeSeed<'de> for List<T, F>
     }
 }
 
-/// What is wrong with a list that was parsed while it arrived.
+/// The failure for a list that was parsed as it arrived.
 pub(super) fn broken(subject: &str, beginning: String, error: &serde_json::Error) -> SourceFailure {
     let answer = Answer {
         status: StatusCode::OK,
@@ -211,7 +211,7 @@ fn not_json(answer: &Answer, error: &serde_json::Error) -> SourceFailure {
     let words = if answer.body.trim().is_empty() {
         "an empty answer".to_owned()
     } else if error.is_eof() {
-        "the JSON breaks off".to_owned()
+        "the JSON is truncated".to_owned()
     } else {
         format!("not the JSON expected ({error}): {}", start(answer))
     };

@@ -1,6 +1,6 @@
 //! Proves the actor on virtual time: pace, limit, back-off, calls, pause and end.
 
-use super::{BACKOFF_CAP, Cadence, Control, Neighbours, Pace, pause_after, poll};
+use super::{BACKOFF_CAP, Cadence, Neighbours, Pace, PollControl, pause_after, poll};
 use crate::model::host::ServiceReport;
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
@@ -78,7 +78,7 @@ fn run(acts: impl IntoIterator<Item = Act>) -> Bench {
     let (pace, paces) = watch::channel(Pace::Running);
     let (now, neighbour) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
     let end = CancellationToken::new();
-    let control = Control {
+    let control = PollControl {
         now: Arc::clone(&now),
         pace: paces,
         end: end.clone(),
@@ -124,7 +124,7 @@ async fn a_source_that_hangs_is_a_timeout_and_the_actor_lives_on() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn after_a_failure_for_a_person_to_fix_it_asks_rarely_or_on_demand() {
+async fn a_failure_that_needs_a_person_is_retried_rarely_or_on_demand() {
     let mut bench = run([Act::Fail(FailureKind::Unauthorized); 2]);
     bench.next().await;
     assert_eq!(bench.next().await, (Some(FailureKind::Unauthorized), 60));

@@ -6,7 +6,7 @@ use crate::model::host::AddressVia;
 use crate::model::observation::{FailureKind, Observation, Payload};
 use crate::remote::outcome::RemoteError;
 use crate::sources::Source;
-use crate::sources::poller::{Control, Neighbours, Pace};
+use crate::sources::poller::{Neighbours, Pace, PollControl};
 use crate::sources::scripted::Script;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -31,7 +31,7 @@ fn watch_on(script: Script) -> Bench {
     let (out, observations) = mpsc::channel(16);
     let (pace, paces) = watch::channel(Pace::Running);
     let end = CancellationToken::new();
-    let control = Control {
+    let control = PollControl {
         now: Arc::new(Notify::new()),
         pace: paces,
         end: end.clone(),
@@ -165,7 +165,7 @@ async fn a_pause_ends_the_stream_and_resuming_opens_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_watch_ends_when_told_to() {
+async fn the_watch_ends_when_cancelled() {
     let script = script();
     let stream = script.stream();
     let mut bench = watch_on(script);

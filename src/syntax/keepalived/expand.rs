@@ -94,7 +94,10 @@ impl Reader<'_> {
 
     fn line(&mut self, code: &Code, at: &Place, depth: usize) {
         if self.lines == LINES || depth > DEPTH {
-            return self.fault(at, "too much is included or expanded");
+            return self.fault(
+                at,
+                "includes or definitions are too long or nested too deeply",
+            );
         }
         self.lines += 1;
         if let Some(name) = self.open.clone() {
@@ -126,7 +129,7 @@ impl Reader<'_> {
             match self.replace(&text, &mut after) {
                 None => break,
                 Some(longer) if longer.len() > LINE => {
-                    return self.fault(at, "a definition grows without end");
+                    return self.fault(at, "a definition expands without end");
                 }
                 Some(replaced) => text = decomment(&lex(&replaced), &replaced).text,
             }

@@ -77,7 +77,7 @@ fn drawn(statements: &[Statement]) -> String {
 #[case::list("~LST(X, eth0, eth1) i $X\n", "i eth0; i eth1")]
 #[case::unknown_definition("a ${NOT} $_ENV", "a ${NOT} $_ENV")]
 #[case::no_final_line_end("a 1", "a 1")]
-fn statements_are_those_that_keepalived_sees(#[case] text: &str, #[case] expected: &str) {
+fn statements_are_parsed_as_keepalived_parses_them(#[case] text: &str, #[case] expected: &str) {
     let config = of(text);
     assert_eq!(drawn(&config.body), expected);
     assert_eq!(config.faults, []);
@@ -159,7 +159,7 @@ fn a_file_that_includes_itself_ends() {
 
 proptest! {
     #[test]
-    fn tokens_are_the_file(text in "([ \\t\\r\\n{}\"!#\\\\$@~,()=é]|[a-zA-Z_0-9]{1,3}|include |~SEQ\\(|\\$\\{){0,120}") {
+    fn the_tokens_add_up_to_the_whole_file(text in "([ \\t\\r\\n{}\"!#\\\\$@~,()=é]|[a-zA-Z_0-9]{1,3}|include |~SEQ\\(|\\$\\{){0,120}") {
         let tokens = lex(&text);
         let again: String = tokens.iter().map(|token| token.text(&text)).collect();
         prop_assert_eq!(&again, &text);

@@ -73,7 +73,7 @@ fn shown(scene: &Scene<'_>, confirm: &Confirm, columns: usize) -> Lines {
         Purpose::Run => plan::lines(scene, &confirm.plan, columns),
         Purpose::Resume(review) => {
             let mut lines = vec![heading(format!(
-                "What is left of run {}",
+                "Remaining steps of run {}",
                 review.record.run
             ))];
             for line in &review.left {

@@ -17,7 +17,7 @@ use super::super::words;
 use super::{Lines, scrolled};
 use crate::app::modal::Scroll;
 use crate::model::balancer::ServerRow;
-use crate::model::canary::Way;
+use crate::model::canary::CanaryPath;
 use crate::model::format;
 use crate::model::host::AddressFlaw;
 use crate::model::name::HostName;
@@ -216,7 +216,7 @@ impl Page<'_> {
                 &format!("listed on {host}, not usable: it is {why}"),
             );
         }
-        self.canary(&[("through the VIP", Way::Vip(address))]);
+        self.canary(&[("through the VIP", CanaryPath::Vip(address))]);
         self.findings_about(|it| *it == Subject::Vip(address));
         self.lints_about(&Subject::Vip(address));
         self.without(&Subject::Vip(address));
@@ -250,8 +250,8 @@ impl Page<'_> {
         self.reach(host);
         self.vrrp(host);
         self.canary(&[
-            ("through HAProxy", Way::Balancer(host.clone())),
-            ("with the broker itself", Way::Broker(host.clone())),
+            ("through HAProxy", CanaryPath::Balancer(host.clone())),
+            ("with the broker itself", CanaryPath::Broker(host.clone())),
         ]);
         self.findings_about(|it| {
             matches!(

@@ -28,8 +28,8 @@ const KNOWN_AS: usize = 26;
 pub fn actions(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, menu: &ActionMenu) -> Drawn {
     let columns = width(body, 104);
     let room = usize::from(columns.saturating_sub(6));
-    let told = description(menu, room);
-    let bottom = u16::try_from(told.len()).unwrap_or(1).max(1) + 2;
+    let about = description(menu, room);
+    let bottom = u16::try_from(about.len()).unwrap_or(1).max(1) + 2;
     let rows = menu.rows();
     // As high as the complete menu, so that typing does not move it.
     let all = u16::try_from(whole(menu)).unwrap_or(u16::MAX);
@@ -42,7 +42,7 @@ pub fn actions(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, menu: &ActionMen
     };
     draw_rows(buf, list, scene, menu, &rows);
     let below = paint::below(inside, inside.height.saturating_sub(bottom - 1));
-    for ((role, line), row) in told.into_iter().zip(paint::lines(below)) {
+    for ((role, line), row) in about.into_iter().zip(paint::lines(below)) {
         paint::left(buf, indented(row), vec![scene.span(role, line)]);
     }
     let hint = match menu.selected().map(|offer| &offer.availability) {
@@ -127,7 +127,7 @@ fn draw_rows(
                 let mut offers = menu.offers.iter().map(|offer| offer.spec);
                 let is_of_nodes = offers.any(|it| it.group == *group && it.is_on_node());
                 if menu.node.is_none() && is_of_nodes {
-                    words.push_str(", for a node to be chosen");
+                    words.push_str(", for a node you choose");
                 }
                 paint::left(buf, at, vec![scene.span(Role::Dim, words)]);
             }
@@ -196,8 +196,8 @@ fn description(menu: &ActionMenu, room: usize) -> Vec<(Role, String)> {
         }
     };
     let does = format!("{}: {}", offer.spec.name, offer.spec.words);
-    let told = [(Role::Text, does), (role, words)];
-    let wrapped = told.into_iter().flat_map(|(role, words)| {
+    let parts = [(Role::Text, does), (role, words)];
+    let wrapped = parts.into_iter().flat_map(|(role, words)| {
         let lines = text::wrap(&words, room).into_iter();
         lines.map(move |line| (role, line))
     });

@@ -247,9 +247,9 @@ fn step_lines(
 
 /// What a step has reported so far.
 fn description(step: &Step, record: &StepRecord) -> Vec<(Role, String)> {
-    let mut told = Vec::new();
+    let mut details = Vec::new();
     if let Some(command) = &record.command {
-        told.push((Role::Info, format!("{}: {command}", step.host)));
+        details.push((Role::Info, format!("{}: {command}", step.host)));
     }
     let tail = if record.outcome().is_none() {
         LIVE_TAIL
@@ -258,22 +258,22 @@ fn description(step: &Step, record: &StepRecord) -> Vec<(Role, String)> {
     };
     let skipped = record.output.len().saturating_sub(tail);
     for line in record.output.iter().skip(skipped) {
-        told.push((Role::Dim, line.to_string()));
+        details.push((Role::Dim, line.to_string()));
     }
     if let Some(words) = &record.command_end {
-        told.push((Role::Dim, words.clone()));
+        details.push((Role::Dim, words.clone()));
     }
     match (record.outcome(), &record.waiting) {
-        (None, Some(waiting)) => told.push((Role::Expected, format!("waiting: {waiting}"))),
+        (None, Some(waiting)) => details.push((Role::Expected, format!("waiting: {waiting}"))),
         (None, None) => {}
         (Some(StepOutcome::Done { proof } | StepOutcome::AlreadySo { proof }), _) => {
-            told.extend(proof.iter().map(|line| (Role::Dim, line.clone())));
+            details.extend(proof.iter().map(|line| (Role::Dim, line.clone())));
         }
-        (Some(StepOutcome::Failed { reason }), _) => told.push((Role::Crit, reason.clone())),
-        (Some(StepOutcome::Unknown { reason }), _) => told.push((Role::Unknown, reason.clone())),
-        (Some(StepOutcome::NotRun { reason }), _) => told.push((Role::Dim, reason.clone())),
+        (Some(StepOutcome::Failed { reason }), _) => details.push((Role::Crit, reason.clone())),
+        (Some(StepOutcome::Unknown { reason }), _) => details.push((Role::Unknown, reason.clone())),
+        (Some(StepOutcome::NotRun { reason }), _) => details.push((Role::Dim, reason.clone())),
     }
-    told
+    details
 }
 
 #[cfg(test)]

@@ -33,7 +33,7 @@ pub static PANE: PaneSpec = PaneSpec {
         command: CommandSpec::pane(
             "connections",
             &["4"],
-            "Every connection: whose it is, through which load balancer it came, and its state.",
+            "Every connection: its user, its load balancer, and its state.",
         ),
         hint: "<details> shows a connection, and again its channels; <actions> closes it",
         list: &Connections,
@@ -111,7 +111,7 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let direct = scene.app.model.direct_connections;
     if direct > 0 {
         notes.push(Span::raw("  "));
-        let words = format!("{direct} past the load balancers");
+        let words = format!("{direct} bypassing load balancers");
         notes.extend(scene.mark(&words::direct(words)));
     }
     let first = listed(scene.app).first();
@@ -195,8 +195,8 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
         Some(Route::Through(host)) => page.figure("through HAProxy on", Some(host.to_string())),
         Some(Route::Direct) => page.say(
             Role::Warn,
-            "directly, past the load balancers: it stays on this node, and if the node fails, it \
-             has to find another one itself",
+            "directly, bypassing the load balancers: it stays on this node, and if the node fails, \
+             it has to find another one itself",
         ),
         None => page.figure("through HAProxy on", None),
     }
@@ -211,7 +211,7 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
         page.figure("blocked for", since.map(format::age));
         page.say(
             Role::Warn,
-            "an alarm is in force on a member: nobody can publish until it is over",
+            "a member has an alarm: nobody can publish until it clears",
         );
     }
     page.figure("received", row.received.map(format::byte_rate));

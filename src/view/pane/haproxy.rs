@@ -96,9 +96,9 @@ impl Listing for Servers {
     fn loaded(app: &App) -> Loaded {
         let all = app.model.inventory.balancers();
         let readings = all.map(|(host, _)| app.model.balancers.get(&host.name).map(Loaded::by));
-        let told: Vec<Loaded> = readings.map(|it| it.unwrap_or(Loaded::NotYet)).collect();
+        let states: Vec<Loaded> = readings.map(|it| it.unwrap_or(Loaded::NotYet)).collect();
         // Each load balancer says for itself why it does not answer.
-        let is_known = told.is_empty() || told.contains(&Loaded::Rows);
+        let is_known = states.is_empty() || states.contains(&Loaded::Rows);
         if is_known {
             Loaded::Rows
         } else {

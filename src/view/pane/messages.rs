@@ -139,7 +139,7 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
         page.figure(name.as_str(), Some(value.to_string()));
     }
     for death in &message.deaths {
-        tell_death(page, death);
+        add_death(page, death);
     }
     if !message.headers.is_empty() {
         page.heading("Headers");
@@ -161,7 +161,7 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
     }
 }
 
-fn tell_death(page: &mut Page<'_>, death: &Death) {
+fn add_death(page: &mut Page<'_>, death: &Death) {
     let times = match death.count {
         1 => String::new(),
         more => format!(", {more} times"),

@@ -83,10 +83,10 @@ impl Listing for Nodes {
         let members = app.model.nodes(at).into_iter().map(|view| {
             let host = view.host;
             // Without a host of its own, what another member says counts.
-            let teller = || Some(app.model.views_on(&view.name, at).next()?.0);
-            let teller = host.map(|host| &host.name).or_else(teller);
-            let told = teller.and_then(|teller| app.model.brokers.get(teller));
-            let seen = told.and_then(|reading| reading.age(at));
+            let reporter = || Some(app.model.views_on(&view.name, at).next()?.0);
+            let reporter = host.map(|host| &host.name).or_else(reporter);
+            let report = reporter.and_then(|reporter| app.model.brokers.get(reporter));
+            let seen = report.and_then(|reading| reading.age(at));
             Member { view, seen }
         });
         members.collect()

@@ -34,7 +34,8 @@ pub static PANE: PaneSpec = PaneSpec {
             &["1"],
             "The live path from the clients to the nodes, with the findings beside it.",
         ),
-        hint: "<next-list> goes to the findings, <details> shows their evidence, <actions> what answers them",
+        hint: "<next-list> goes to the findings, <details> shows their evidence, <actions> offers \
+            fixes",
         list: &Path,
         beside: Some(&Findings),
         runbook: None,

@@ -33,7 +33,7 @@ pub static PANE: PaneSpec = PaneSpec {
         command: CommandSpec::pane(
             "policies",
             &["5"],
-            "Every policy: what it is for, on how many queues, and where chance decides.",
+            "Every policy: what it is for, on how many queues, and where priorities tie.",
         ),
         hint: "<details> shows which queues a policy matches; <actions> edits it",
         list: &PolicyList,

@@ -47,7 +47,7 @@ pub static PANE: PaneSpec = PaneSpec {
 };
 
 /// Rows below the table: a rule and the details of the selected run.
-const TOLD: u16 = 4;
+const SUMMARY_ROWS: u16 = 4;
 
 /// A run in the list.
 #[derive(Debug, Clone, Copy)]
@@ -136,7 +136,7 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         return;
     }
     let upper = Rect {
-        height: body.height.saturating_sub(TOLD),
+        height: body.height.saturating_sub(SUMMARY_ROWS),
         ..body
     };
     table::draw::<Runs>(buf, upper, scene);

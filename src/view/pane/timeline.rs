@@ -106,7 +106,7 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
     };
     let mut entries = page.scene.app.changes.entries();
     let Some(entry) = entries.find(|entry| entry.number == *number).cloned() else {
-        return page.say(Role::Text, "this change is too long ago");
+        return page.say(Role::Text, "this change is too old");
     };
     page.heading("Change");
     page.say(Role::Text, &entry.words());

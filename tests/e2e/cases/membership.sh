@@ -114,7 +114,7 @@ case_a_member_is_kicked_out_and_rejoins() {
     declare_queue fresh stream
     rmqtop plan leave "$THIRD"
     expect_code 2
-    expect "the stream that counts on node3" says 'on which streams depend: fresh'
+    expect "the stream that counts on node3" says 'that streams depend on: fresh'
     api rabbit-node1 queues/%2F/fresh -X DELETE
     fill
     rmqtop plan leave "$THIRD"
@@ -125,7 +125,7 @@ case_a_member_is_kicked_out_and_rejoins() {
     expect "the queue that is lost, with its messages" grep -q '1 queue.*sessions; 3 messages lost' "$out"
     destroy forget "$THIRD"
     expect_code 0
-    expect "a private copy of what was defined" is_a_copy "$(sed -n 's/.* definitions before it are saved in //p' "$out")"
+    expect "a private copy of what was defined" is_a_copy "$(sed -n 's/.* previous definitions are saved in //p' "$out")"
     expect_members "$TWO" node1 node2
     expect_same "replicas of orders" "node1 node2" "$(replicas orders)"
     # 3.10.8 keeps listing the replica of a stream, also in its own rabbitmqctl; the reason is not

@@ -57,7 +57,7 @@ with_new_passwords() {
     expect_code 0
     sends_nothing rmqtop run lb-deploy --execute --confirm lab
     rmqtop plan vip-deploy
-    expect "why the adverts keep their password" says 'the password of the adverts changes'
+    expect "why the adverts keep their password" says 'the VRRP password changes'
     grep -o '[0-9a-f]\{16\}' "$CASE_DIR/page" >> "$CASE_DIR/secrets"
     cat "$CASE_DIR/vrrp" >> "$CASE_DIR/secrets"
     rmqtop status --format json

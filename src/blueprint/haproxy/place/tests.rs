@@ -57,7 +57,7 @@ fn lines(text: &str) -> Vec<String> {
     text.lines().map(str::to_owned).collect()
 }
 
-/// What the script on a host does.
+/// Applies an edit as the script on a host would.
 fn edited(lines: &[String], edit: &Edit) -> Vec<String> {
     let mut new = Vec::new();
     for (number, line) in (1..).zip(lines) {
@@ -75,7 +75,7 @@ fn edited(lines: &[String], edit: &Edit) -> Vec<String> {
 }
 
 #[test]
-fn a_proxy_of_somebody_else_is_only_touched_when_it_is_adopted() {
+fn a_foreign_proxy_is_changed_only_if_it_is_adopted() {
     let before = lines(ARTICLE);
     assert_eq!(
         edit(&before, &proxy(), None),
@@ -113,15 +113,15 @@ fn a_proxy_of_somebody_else_is_only_touched_when_it_is_adopted() {
         assert!(after.iter().any(|it| it == line), "{line} of\n{text}");
     }
     assert!(!text.contains("roundrobin"), "{text}");
-    let told = changes(&before, &wanted);
-    assert!(!told.concat().contains("canary"), "{told:?}");
+    let diff = changes(&before, &wanted);
+    assert!(!diff.concat().contains("canary"), "{diff:?}");
     assert!(
-        told.contains(&"-     balance roundrobin".to_owned()),
-        "{told:?}"
+        diff.contains(&"-     balance roundrobin".to_owned()),
+        "{diff:?}"
     );
     assert!(
-        told.contains(&"+     balance leastconn".to_owned()),
-        "{told:?}"
+        diff.contains(&"+     balance leastconn".to_owned()),
+        "{diff:?}"
     );
     // It is ours now, and as it should be.
     assert_eq!(edit(&after, &proxy(), None), Ok(None), "{text}");
@@ -202,7 +202,7 @@ fn each_cluster_has_its_own_part() {
 
 /// A proxy to a web page on a broker's host is not a proxy for the brokers.
 #[test]
-fn only_the_amqp_port_of_a_broker_makes_a_server_of_the_cluster() {
+fn a_server_belongs_to_the_cluster_only_if_it_uses_a_brokers_amqp_port() {
     let before = lines("listen ui\n    bind :80\n    server n1 rabbit-node1:15672\n");
     assert_eq!(
         edit(&before, &proxy(), Some("ui")),
@@ -249,7 +249,7 @@ fn two_proxies_on_one_port_are_refused() {
 proptest! {
     /// All other lines of a file stay there, in order, and a second edit finds nothing to do.
     #[test]
-    fn lines_of_others_are_kept(
+    fn foreign_lines_are_kept(
         words in proptest::collection::vec(
             prop_oneof![
                 Just("listen a"), Just("backend b"), Just("defaults"), Just("# note"), Just(""),
@@ -283,7 +283,7 @@ fn clients_come_in_at_the_frontend_of_the_servers() {
 }
 
 #[test]
-fn clients_get_tls_and_the_page_a_login_where_that_is_asked_for() {
+fn tls_and_a_statistics_login_are_added_on_request() {
     let wanted = Proxy {
         certificate: Some("/etc/haproxy/mq.pem".to_owned()),
         page: Some(Page {

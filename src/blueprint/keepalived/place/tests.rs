@@ -80,7 +80,7 @@ fn edited(lines: &[String], edit: &Edit) -> Vec<String> {
     all.cloned().collect()
 }
 
-/// The file afterwards, in which nothing is left to do.
+/// The edited file, which needs no further edit.
 fn after(before: &[String], instance: &Instance, adopt: Option<&str>) -> Vec<String> {
     let placed = edit(before, instance, adopt).unwrap();
     let after = edited(before, &placed.edit.unwrap());
@@ -97,20 +97,20 @@ fn a_file_without_one_gets_one_at_its_end() {
 }
 
 #[test]
-fn an_instance_of_somebody_else_is_only_touched_when_it_is_adopted() {
+fn a_foreign_instance_is_changed_only_if_it_is_adopted() {
     let before = lines(ARTICLE);
     let refused = edit(&before, &instance(), None);
     assert_eq!(refused, Err(Obstacle::Holds("VI_1".to_owned())));
     let missing = edit(&before, &instance(), Some("VI_2"));
     assert_eq!(missing, Err(Obstacle::Missing("VI_2".to_owned())));
     let Placed { edit: wanted, .. } = edit(&before, &instance(), Some("VI_1")).unwrap();
-    let told = changes(&before, &wanted.unwrap());
+    let diff = changes(&before, &wanted.unwrap());
     for line in [
         "-     state MASTER",
         "-         chk_haproxy",
         "+     nopreempt",
     ] {
-        assert!(told.iter().any(|it| it == line), "{line} of {told:#?}");
+        assert!(diff.iter().any(|it| it == line), "{line} of {diff:#?}");
     }
     let after = after(&before, &instance(), Some("VI_1"));
     let end = after.iter().position(|line| line == "# rmqtop: end prod");
@@ -138,7 +138,7 @@ fn an_instance_of_somebody_else_is_only_touched_when_it_is_adopted() {
 }
 
 #[test]
-fn what_hosts_must_agree_on_is_reported() {
+fn settings_that_hosts_must_share_are_reported() {
     let adopted = edit(&lines(ARTICLE), &instance(), Some("VI_1")).unwrap();
     let fresh = edit(&[], &new(), None).unwrap();
     assert_ne!(adopted.language, fresh.language);
@@ -147,7 +147,7 @@ fn what_hosts_must_agree_on_is_reported() {
 }
 
 #[test]
-fn what_would_not_work_is_refused() {
+fn an_instance_that_would_not_work_is_refused() {
     let article = lines(ARTICLE);
     let other = Instance {
         addresses: vec!["192.168.0.201".parse().unwrap()],
@@ -186,7 +186,7 @@ proptest! {
 }
 
 #[test]
-fn adverts_get_a_password_unless_somebody_else_gave_them_one() {
+fn a_vrrp_password_is_added_unless_one_is_already_set() {
     let with_password = |instance| Instance {
         password: Some("<password>".to_owned()),
         ..instance

@@ -188,7 +188,7 @@ fn refused() -> Seen {
 fn the_first_matching_row_decides(
     #[case] seen: Seen,
     #[case] state: NodeState,
-    #[case] ground: StateRule,
+    #[case] rule: StateRule,
 ) {
-    assert_eq!(judge(&seen.0), (state, ground));
+    assert_eq!(judge(&seen.0), (state, rule));
 }

@@ -16,7 +16,7 @@ const TALLEST: usize = 100;
 /// The longest time between the two copies of a message that `HAProxy` logs.
 const AGAIN: SignedDuration = SignedDuration::from_secs(1);
 
-/// What the lines say, as far as they are read.
+/// The state of the parser for the lines read so far.
 #[derive(Debug, Default)]
 struct Reader {
     page: LogPage,
@@ -50,7 +50,7 @@ pub(super) fn read(text: &str) -> Option<LogPage> {
             "until" => reader.until = time_of(rest),
             "gap" => {
                 let program = rest.parse().ok()?;
-                let words = "more was logged here than is read at once: see the log itself";
+                let words = "more was logged here than rmqtop reads at once: see the log itself";
                 reader.push(None, program, Level::Warning, words);
             }
             "file" => {

@@ -1,6 +1,6 @@
 //! Which member stopped last, for every way in which three members can go down.
 
-use super::{Account, Order, compared, of, of_journal};
+use super::{Account, StartOrder, compared, of, of_journal};
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::shutdown::{NodeFiles, Patience, StopRecord, WholeStop};
@@ -38,13 +38,13 @@ fn accounts(files: &[(NodeName, NodeFiles)]) -> Vec<Account<'_>> {
         .collect()
 }
 
-fn judged(texts: &[&str], lost: &str) -> Order {
+fn judged(texts: &[&str], lost: &str) -> StartOrder {
     let files = files(texts);
     of(&accounts(&files), &nodes(lost).into_iter().collect())
 }
 
-fn waves(texts: &[&str]) -> Order {
-    Order::Known(texts.iter().map(|wave| nodes(wave)).collect())
+fn waves(texts: &[&str]) -> StartOrder {
+    StartOrder::Known(texts.iter().map(|wave| nodes(wave)).collect())
 }
 
 #[test]
@@ -68,22 +68,25 @@ fn members_that_lost_power_together_start_together() {
 
 #[test]
 fn two_members_that_were_each_alone_have_no_order() {
-    assert!(matches!(judged(&["a a", "b b"], ""), Order::Unknown(_)));
+    assert!(matches!(
+        judged(&["a a", "b b"], ""),
+        StartOrder::Unknown(_)
+    ));
     assert!(matches!(
         judged(&["a abc", "b b", "c c"], ""),
-        Order::Unknown(_)
+        StartOrder::Unknown(_)
     ));
 }
 
 #[test]
 fn a_lost_member_blocks_only_those_that_saw_it_running_at_the_end() {
-    let blocked = Order::Blocked {
+    let blocked = StartOrder::Blocked {
         lost: nodes("c"),
         newest: nodes("b"),
     };
     assert_eq!(judged(&["a abc", "b bc"], "c"), blocked);
     assert_eq!(judged(&["a abc", "b b"], "c"), waves(&["b", "a"]));
-    let both = Order::Blocked {
+    let both = StartOrder::Blocked {
         lost: nodes("bc"),
         newest: nodes("a"),
     };
@@ -100,7 +103,10 @@ fn a_forced_member_waits_for_nobody() {
     files[1].1.patience = Patience::Waits;
     files[0].1.patience = Patience::Forced;
     files[1].1.ran = Some(nodes("b"));
-    assert!(matches!(of(&accounts(&files), &lost), Order::Unknown(_)));
+    assert!(matches!(
+        of(&accounts(&files), &lost),
+        StartOrder::Unknown(_)
+    ));
 }
 
 #[test]
@@ -108,7 +114,7 @@ fn without_a_record_the_order_is_not_guessed() {
     let mut files = files(&["a abc", "b b"]);
     files[0].1.ran = None;
     let order = of(&accounts(&files), &BTreeSet::new());
-    assert!(matches!(order, Order::Unknown(_)));
+    assert!(matches!(order, StartOrder::Unknown(_)));
 }
 
 fn record(stopped: &str) -> StopRecord {
@@ -133,20 +139,20 @@ fn the_disks_count_if_the_journal_differs() {
     let answer = known(&files, "cba");
     assert_eq!(answer.verdict, Verdict::Warning);
     assert!(
-        answer.words().contains("rmqtop goes by the disks"),
+        answer.words().contains("rmqtop trusts the disks"),
         "{answer:?}"
     );
     // The same order, but its host says that it stopped ten minutes later.
     files[2].1.ended = Some(Duration::from_secs(5));
     let answer = known(&files, "abc");
     assert_eq!(answer.verdict, Verdict::Warning);
-    assert!(answer.words().contains("another stop"), "{answer:?}");
+    assert!(answer.words().contains("a different stop"), "{answer:?}");
 }
 
 #[test]
 fn the_journal_is_only_used_if_it_covers_all_members() {
     let (a, b, c) = (node('a'), node('b'), node('c'));
     let known = of_journal(&record("abc"), &[&a, &b, &c]).unwrap();
-    assert_eq!(Order::Known(known), waves(&["c", "b", "a"]));
+    assert_eq!(StartOrder::Known(known), waves(&["c", "b", "a"]));
     assert_eq!(of_journal(&record("ab"), &[&a, &b, &c]), None);
 }

@@ -57,7 +57,7 @@ async fn the_server_sees_the_name_of_its_real_address() {
     FailureKind::Refused,
     "connection refused"
 )]
-#[case::hung_up(Found::Open, FailureKind::Lost, "broke off")]
+#[case::hung_up(Found::Open, FailureKind::Lost, "was cut off")]
 #[tokio::test]
 async fn a_connection_that_is_cut_is_explained_by_the_host(
     #[case] found: Found,
@@ -92,7 +92,7 @@ async fn a_server_that_says_nothing_is_mute() {
 }
 
 #[tokio::test]
-async fn a_failure_of_ssh_is_none_of_the_server() {
+async fn an_ssh_failure_is_not_blamed_on_the_server() {
     let refused = Tunnel {
         socket: Err(ssh_fault(FailureKind::Forward)),
         found: Found::Open,

@@ -14,7 +14,7 @@ async fn view(overview: &str, nodes: &str) -> Result<BrokerReport, SourceFailure
 }
 
 #[tokio::test]
-async fn the_five_keys_of_a_stopped_node_are_no_statistics() {
+async fn the_five_keys_of_a_stopped_node_do_not_count_as_statistics() {
     let report = view(
         r#"{"node":"rabbit@node1","cluster_name":"c","rabbitmq_version":"4.3.6"}"#,
         r#"[{"name":"rabbit@node1","type":"disc","running":true,"mem_used":5},
@@ -156,12 +156,12 @@ async fn stopped_virtual_hosts_are_named() {
     ];
     for (status, body, expected) in cases {
         let server = serve_as("rabbit@node1", check, json(status, body)).await;
-        let told = bench(&[&server.uri()]).vhosts_down().await;
-        let told = told.map_err(|failure| failure.kind).map(|names| {
+        let down = bench(&[&server.uri()]).vhosts_down().await;
+        let down = down.map_err(|failure| failure.kind).map(|names| {
             let names: Vec<String> = names.into_iter().map(|name| name.0.to_string()).collect();
             names.join(", ")
         });
-        assert_eq!(told, expected.map(str::to_owned), "{status} {body}");
+        assert_eq!(down, expected.map(str::to_owned), "{status} {body}");
     }
 }
 
@@ -202,7 +202,7 @@ async fn answers_of_another_node_never_count_for_the_declared_one() {
 }
 
 #[tokio::test]
-async fn a_verdict_counts_if_the_node_name_is_hidden_but_not_if_nobody_could_ask_for_it() {
+async fn a_verdict_counts_if_the_node_name_is_hidden_but_not_if_the_query_failed() {
     let check = "/api/health/checks/node-is-quorum-critical";
     let safe = json(200, r#"{"status":"ok"}"#);
     let server = serve_as("", check, safe.clone()).await;

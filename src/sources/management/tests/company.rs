@@ -79,7 +79,7 @@ async fn the_only_address_may_lead_to_any_member() {
         assert!(
             quorum
                 .to_string()
-                .contains("rabbit@node1 cannot be asked about itself"),
+                .contains("rabbit@node1 cannot be queried directly"),
             "{quorum}"
         );
     }

@@ -88,7 +88,7 @@ impl Tree {
 
     fn enter(&mut self, at: &Place) {
         if self.open.len() == NESTING {
-            return self.complain(at, "too many blocks within blocks");
+            return self.complain(at, "blocks are nested too deeply");
         }
         let owner = self.level().pop_if(|last| last.block.is_none());
         if owner.is_none() {

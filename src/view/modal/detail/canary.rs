@@ -2,14 +2,14 @@
 //! took, and who answered.
 
 use super::Page;
-use crate::model::canary::{Greeting, Way};
+use crate::model::canary::{CanaryPath, Greeting};
 use crate::model::format;
 use crate::model::host::CanaryReport;
 use crate::view::theme::Role;
 
 impl Page<'_> {
     /// The latest handshake on each of these ways; nothing if the canary is off.
-    pub(super) fn canary(&mut self, ways: &[(&str, Way)]) {
+    pub(super) fn canary(&mut self, ways: &[(&str, CanaryPath)]) {
         let model = &self.scene.app.model;
         let tried: Vec<_> = ways
             .iter()

@@ -34,7 +34,7 @@ impl Page<'_> {
             );
         }
         if !finding.impact.is_empty() {
-            self.heading("What clients feel");
+            self.heading("Effect on clients");
             for line in &finding.impact {
                 self.say(Role::Text, line);
             }

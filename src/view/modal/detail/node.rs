@@ -3,7 +3,7 @@
 
 use super::Page;
 use crate::model::balancer::ServerRow;
-use crate::model::canary::Way;
+use crate::model::canary::CanaryPath;
 use crate::model::format;
 use crate::model::name::{HostName, NodeName};
 use crate::model::node::NodeState;
@@ -70,7 +70,7 @@ impl Page<'_> {
             .and_then(|s| s.uptime_ms)
             .map(|ms| format::age(std::time::Duration::from_millis(ms)));
         self.figure("uptime", uptime);
-        let on = view.host.map(|host| Way::Broker(host.name.clone()));
+        let on = view.host.map(|host| CanaryPath::Broker(host.name.clone()));
         self.canary(on.map(|way| ("with the broker itself", way)).as_slice());
         if view.state == NodeState::Running {
             self.listeners(name);
