@@ -51,7 +51,7 @@ pub enum Action {
         node: NodeName,
         /// The member through which it joins; `None` for any running one.
         to: Option<NodeName>,
-        /// As a disc or as a RAM member.
+        /// Whether it joins as a disc or a RAM member.
         #[serde(default)]
         kind: NodeType,
     },
@@ -148,7 +148,7 @@ pub enum Action {
         vhost: VhostName,
         /// The queue that holds them.
         queue: QueueName,
-        /// Where they go.
+        /// Where the messages are republished.
         into: ReplayInto,
         /// At most this many; 0 for all that are ready.
         limit: u64,
@@ -157,7 +157,7 @@ pub enum Action {
     QueueMove {
         /// The vhost of both.
         vhost: VhostName,
-        /// Where they are.
+        /// The queue that holds the dead letters.
         queue: QueueName,
         /// Where they go.
         to: QueueName,
@@ -291,7 +291,7 @@ pub enum Action {
     },
     /// Writes the VIP into the configuration of keepalived.
     VipDeploy {
-        /// On which hosts; empty for all.
+        /// The hosts to change; empty for all.
         hosts: Vec<HostName>,
         /// An instance that somebody else wrote, for rmqtop to take over.
         adopt: Option<Shown>,
@@ -305,7 +305,7 @@ pub enum Action {
     },
     /// Makes something fail where the VIP is, and measures how long clients are affected.
     VipDrill {
-        /// What fails.
+        /// The component that the drill breaks.
         mode: Failing,
     },
     /// Gives HAProxy and keepalived log files of their own.
@@ -315,11 +315,11 @@ pub enum Action {
     },
     /// Starts, stops or reloads what serves in front of the brokers.
     Service {
-        /// On which host.
+        /// The host to act on.
         host: HostName,
         /// Which program.
         program: Front,
-        /// What happens to it.
+        /// The operation on the service.
         order: ServiceOrder,
     },
 }
@@ -342,7 +342,7 @@ impl Action {
         Runbook::from(self).into()
     }
 
-    /// What it acts on.
+    /// The target of the action.
     pub fn acts_on(&self) -> ActsOn<'_> {
         match self {
             Self::StopApp { node }
@@ -429,7 +429,7 @@ impl Action {
     }
 }
 
-/// What an action acts on. Its name is what an operator types to confirm it.
+/// The target of an action. The operator types its name to confirm.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ActsOn<'a> {
     /// One node.

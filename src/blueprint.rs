@@ -20,7 +20,7 @@ pub struct Edit {
 }
 
 impl Edit {
-    /// Puts `text` in the place of the lines `drop`, or at the end. `None` if it is there already.
+    /// Replaces the lines `drop` with `text`, or appends it. `None` if the file already has it.
     fn of(lines: &[String], drop: Vec<usize>, text: Vec<String>) -> Option<Self> {
         let at = drop.first().copied().unwrap_or(lines.len() + 1);
         let same = drop.iter().copied().eq(at..at + text.len());

@@ -92,7 +92,7 @@ pub enum ColorChoice {
     Never,
 }
 
-/// What to do.
+/// The subcommands.
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// The console, read-only for the whole session
@@ -110,13 +110,13 @@ pub enum Command {
     Fleet(fleet::FleetArgs),
     /// The cluster without a host, a node, a server or a VIP: who can connect, which queues are lost
     WhatIf(what_if::WhatIfArgs),
-    /// The rights that this configuration needs, and which of them are there: lines of sudoers,
-    /// tags of the API user, openings of firewalls
+    /// The rights that this configuration needs, and which are granted: sudoers lines, API user
+    /// tags, firewall ports
     Rights(rights::RightsArgs),
     /// What is wrong in the files of RabbitMQ, HAProxy and keepalived, on their hosts and in the
     /// cluster; exits like check
     Lint(lint::LintArgs),
-    /// What a finding, a lint or a check means, what it needs to be found, and what to do
+    /// What a finding, a lint or a check means, how rmqtop detects it, and what to do
     Explain(explain::ExplainArgs),
     /// The rows of a pane.
     #[command(flatten)]
@@ -135,7 +135,7 @@ pub enum Command {
     Abandon(resume::AbandonArgs),
     /// Shell completions on standard output
     Completions {
-        /// For which shell
+        /// The shell to print completions for
         shell: clap_complete::Shell,
     },
     /// The manual: its first page on standard output, or all pages in a folder
@@ -253,7 +253,7 @@ async fn dispatch(cli: Cli) -> anyhow::Result<u8> {
     }
 }
 
-/// What this session may do on this cluster.
+/// Whether this session may change this cluster.
 fn mode(common: &Common, cluster: &Cluster) -> Mode {
     let requested = if common.read_only {
         Requested::Watch

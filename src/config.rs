@@ -26,7 +26,7 @@ pub struct Config {
 pub struct Cluster {
     /// Its name in the file.
     pub name: String,
-    /// Whether the cluster may only be watched, whatever the flags say.
+    /// Whether the cluster is read-only, regardless of the flags.
     pub access: AccessRule,
     /// The frame's colour, as written.
     pub color: Option<String>,
@@ -103,7 +103,7 @@ pub struct Management {
 }
 
 impl Management {
-    /// How it is addressed, without the secret.
+    /// The address of the API, without the secret.
     pub fn entry(&self) -> ApiEntry {
         let shown = |path: &PathBuf| path.to_string_lossy().into_owned();
         ApiEntry {
@@ -154,7 +154,7 @@ pub struct Amqp {
     pub ca_file: Option<PathBuf>,
     /// A client certificate with its key, PEM.
     pub client_cert: Option<PathBuf>,
-    /// The password of a user of its own; `None` for that of the management API.
+    /// The password of its own user; `None` to use the management API's.
     pub password: Option<SecretSource>,
 }
 

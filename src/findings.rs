@@ -127,8 +127,8 @@ pub struct Check {
     pub finds: &'static [Explanation],
 }
 
-/// What a finding means, for whoever meets it for the first time; the finding itself has the evidence
-/// of the moment.
+/// Explains a finding to somebody who sees it for the first time. The finding itself carries the
+/// current evidence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Explanation {
     /// Its id.
@@ -167,7 +167,7 @@ pub fn explanations() -> impl Iterator<Item = &'static Explanation> {
     CHECKS.iter().flat_map(|check| check.finds)
 }
 
-/// What the finding with this id means.
+/// The explanation of the finding with this id.
 pub fn explanation(id: &str) -> Option<&'static Explanation> {
     explanations().find(|known| known.id.eq_ignore_ascii_case(id))
 }
@@ -276,7 +276,7 @@ impl Finding {
     pub fn command(&self) -> Option<String> {
         let runbook = self.runbook.as_ref()?;
         let second = runbook.split(' ').nth(1);
-        // It names what it acts on, which is not always what the finding is about.
+        // The command names its own target, which may differ from the finding's subject.
         let is_whole = second.is_some_and(|word| !word.starts_with('-'));
         // These are for every VIP, wherever the fault is.
         let is_of_cluster =

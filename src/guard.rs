@@ -102,7 +102,7 @@ pub enum Denied {
     /// A name was typed, but another is needed.
     #[error("`{}` does not confirm this: needs {}", .given.escape_debug(), asked(.needs))]
     WrongName {
-        /// What was typed.
+        /// The text that the operator typed.
         given: String,
         /// The missing names.
         needs: Vec<Need>,

@@ -52,7 +52,7 @@ const WATCH_ADDRESSES: &str =
 pub enum Read {
     /// All addresses, one line each.
     Addresses,
-    /// Address changes, as they happen; does not end by itself.
+    /// Streams address changes until it is cancelled.
     WatchAddresses,
     /// The state of the broker's service and of HAProxy's, in this order, and the listening
     /// sockets.
@@ -101,7 +101,7 @@ pub enum Read {
     },
     /// The script that answers a source, by the table of sources.
     Script(ScriptCall),
-    /// What a node's log says about its latest start.
+    /// The log of a node's latest start.
     StartLog {
         /// The node.
         node: NodeName,
@@ -140,7 +140,7 @@ pub enum Read {
         /// The nodes.
         of: Vec<NodeName>,
     },
-    /// The same, and whether it reaches their ports.
+    /// Like `Names`, and also whether the host reaches their ports.
     Peers {
         /// The other nodes.
         of: Vec<peers::Peer>,
@@ -155,7 +155,7 @@ pub enum Read {
         /// The node's service.
         service: ServiceName,
     },
-    /// What is in the place of the node's data directory, and who uses it.
+    /// The state of the node's data directory, and the processes that use it.
     DataDirectory {
         /// The path.
         dir: DataPath,
@@ -307,7 +307,7 @@ pub enum Change {
     Install {
         /// Which manager.
         manager: Manager,
-        /// What it installs.
+        /// The packages to install.
         packages: Vec<Package>,
     },
     /// `systemctl reboot`: the host stops its services in order, and boots again.
@@ -329,7 +329,7 @@ pub enum Change {
     },
     /// A command to the `HAProxy` of the host, over its runtime socket.
     Haproxy(haproxy::SetServer),
-    /// The same, for the sessions of a server.
+    /// Closes the sessions of a server, over the runtime socket.
     ShutSessions(haproxy::ShutSessions),
     /// A configuration file of the host. The old one is kept beside it.
     File {
@@ -345,14 +345,14 @@ pub enum Change {
         /// What to do.
         verb: CookieVerb,
     },
-    /// A fault that a drill makes, and that ends by itself.
+    /// A drill's fault, which ends automatically.
     Drill {
         /// Which.
         verb: drill::DrillVerb,
     },
     /// Enables the plugin `rabbitmq_management`.
     EnableApi {
-        /// On which node.
+        /// The node to run it on.
         node: NodeName,
         /// How long the command itself may take.
         limit: Duration,

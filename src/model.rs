@@ -63,7 +63,7 @@ use std::time::Duration;
 /// All that is known. What the sources said reads as if it were the model's own: `model.brokers`.
 #[derive(Debug, Clone, Default)]
 pub struct Model {
-    /// What the operator declared.
+    /// The configured hosts and addresses.
     pub inventory: Inventory,
     readings: Box<Readings>,
     /// The latest stop of the whole cluster in the journal of this machine, if a plan asked for it.
@@ -247,7 +247,7 @@ impl Model {
         }
     }
 
-    /// Remembers of an answer what the next one will not say.
+    /// Records the parts of an answer that the next one will not repeat.
     fn note_changes(&mut self, kind: SourceKind, host: &HostName, at: Moment) {
         if kind == SourceKind::Vip {
             self.note_holders(at);
@@ -361,7 +361,7 @@ impl Model {
         Self::report(map, host, kind, now).ok()
     }
 
-    /// The same, or why there is none.
+    /// Like `current`, but fails with the reason if there is no current reading.
     pub(crate) fn report<'a, T>(
         map: &'a ByHost<T>,
         host: &HostName,

@@ -40,8 +40,8 @@ use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 use way::{Forward, Way};
 
-/// Lines of a command that does not end by itself. The channel closes when the connection or the
-/// command ends; the last item then gives the reason.
+/// The output lines of a command that runs until it is cancelled. The channel closes when the
+/// connection or the command ends; the last item then gives the reason.
 pub type Lines = mpsc::Receiver<Result<String, RemoteError>>;
 
 /// Everything a command has printed so far, up to 64 KiB, sent again whenever it grows.
@@ -159,7 +159,7 @@ pub fn with_api(
     managed(cluster, links, None)
 }
 
-/// The same; `mover` has the login with which messages are moved over AMQP.
+/// Like `with_api`; `mover` has the login for moving messages over AMQP.
 fn managed(
     cluster: &Cluster,
     mut links: BTreeMap<HostName, Arc<dyn Operate>>,

@@ -1,4 +1,4 @@
-//! Owns what this process asks of its operating system, in the way that Linux and macOS share.
+//! Owns this process's operating system calls, in a form that works on Linux and macOS.
 
 use rustix::process::{Resource, Rlimit, setrlimit};
 use rustix::system::uname;

@@ -68,7 +68,7 @@ pub trait Backend: Send {
     fn resume(&mut self);
     /// Polls these sources too, until others are named: only one pane shows what they know.
     fn look_at(&mut self, kinds: &[SourceKind]);
-    /// Polls what is asked about this thing alone, until another one is named.
+    /// Polls the details of this thing, until another one is selected.
     fn look_into(&mut self, thing: Option<&Subject>);
     /// Asks another cluster of the configuration for its state.
     fn glance(&mut self, cluster: &str) -> BoxFuture<'static, Result<ClusterLine, String>>;

@@ -200,7 +200,7 @@ fn a_running_runtime_alone_does_not_make_an_app_stopped() {
 }
 
 #[test]
-fn old_data_is_not_taken_for_health() {
+fn stale_data_is_not_taken_as_healthy() {
     let mut cluster = healthy();
     cluster.passes(Duration::from_secs(3600));
     assert!((0..3).all(|number| state(&cluster, number) == NodeState::Unknown));

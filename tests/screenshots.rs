@@ -60,7 +60,7 @@ fn shot(stage: &mut Stage, name: &str, (width, height): (u16, u16)) {
     );
 }
 
-/// The console after this recording of the embedded cluster, with its clients at work (`tests/demo`).
+/// The console after this recording of the embedded cluster, with active clients (`tests/demo`).
 fn recorded(names: &[&str]) -> Stage {
     let mut stage = Stage::on(&Scene::unseen());
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/recorded");
@@ -77,7 +77,7 @@ fn recorded(names: &[&str]) -> Stage {
     stage
 }
 
-/// Each pane with clients at work, as wide as it is usually seen, and at its least.
+/// Each pane with active clients, at its usual width and at the smallest.
 #[test]
 fn every_pane() {
     let mut stage = recorded(&["healthy"]);

@@ -52,7 +52,7 @@ pub enum ReplayInto {
     Queue,
 }
 
-/// What of a member is restarted.
+/// Whether a member's service or its whole host restarts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RestartManner {
@@ -74,10 +74,10 @@ impl RestartManner {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum PackageManner {
-    /// They must be there.
+    /// The packages must already be installed.
     #[default]
     Present,
-    /// They are installed.
+    /// Missing packages are installed.
     Install,
 }
 
@@ -103,7 +103,7 @@ impl Patience {
     }
 }
 
-/// As an operator writes it: `90s`, `10m`, `1h30m`.
+/// Formats it as an operator writes it: `90s`, `10m`, `1h30m`.
 impl fmt::Display for Patience {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let printer = SpanPrinter::new().spacing(Spacing::None);

@@ -79,7 +79,7 @@ mod tests {
     ];
 
     #[test]
-    fn rules_are_written_once_and_follow_what_others_set_up() {
+    fn rules_are_written_once_and_respect_existing_ones() {
         let first = rsyslog(&[], &LOGS, Input::Loopback).unwrap();
         assert!(first.text.iter().any(|line| line.contains("127.0.0.1")));
         assert_eq!(rsyslog(&first.text, &LOGS, Input::Loopback), None);

@@ -1,5 +1,5 @@
-//! Owns the command that `watch --on-critical` runs: once when something critical has lasted for a moment,
-//! and once when it is over.
+//! Owns the command that `watch --on-critical` runs: once when a critical finding has lasted for a
+//! moment, and once when it clears.
 
 use super::output::say;
 use crate::findings::criticals::Alert;

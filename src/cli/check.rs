@@ -24,13 +24,13 @@ use std::time::Duration;
 /// Options of `check`.
 #[derive(Debug, Args)]
 pub struct CheckArgs {
-    /// How to print
+    /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub format: Format,
     /// Also read the files of RabbitMQ, HAProxy and keepalived, and count what `lint` says
     #[arg(long)]
     pub lint: bool,
-    /// Every cluster of your configuration; the exit code is that of the worst
+    /// Check every configured cluster; the worst one sets the exit code
     #[arg(long)]
     pub all: bool,
     /// Also warn of what happened within this time (10m, 2h): findings that ended, as far as earlier checks
@@ -39,22 +39,22 @@ pub struct CheckArgs {
     pub since: Option<Duration>,
 }
 
-/// How to print.
+/// The output formats.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// For people and monitoring systems; the first line says it all
+    /// Text for people and monitoring systems; the first line is the summary
     Text,
-    /// For programs
+    /// Machine-readable JSON
     Json,
 }
 
-/// What was found in one cluster.
+/// The result of checking one cluster.
 struct Checked {
     cluster: String,
     model: Model,
     now: Moment,
     findings: Vec<Finding>,
-    /// What is over.
+    /// Findings that have cleared.
     past: Vec<Past>,
     lints: Option<Linted>,
 }

@@ -42,7 +42,7 @@ pub async fn run(common: Common, rotate: Option<Duration>) -> anyhow::Result<u8>
     open(cluster, common, rotate).await.map(|_left| 0)
 }
 
-/// The same for this cluster, or another one that is chosen meanwhile; returns how it was left.
+/// Opens the console on this cluster, or on another one chosen meanwhile; returns how it was left.
 pub async fn open(
     mut cluster: Cluster,
     mut common: Common,

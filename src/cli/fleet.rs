@@ -23,9 +23,10 @@ use tokio::sync::{Notify, mpsc};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-/// How long a cluster is left alone between two looks.
+/// The pause between two polls of a cluster.
 const PAUSE: Duration = Duration::from_secs(30);
-/// Lines that may wait for the screen; while a console is open, the looks stop when these are used up.
+/// How many lines may queue for the screen; while a console is open, polling stops once the queue
+/// is full.
 const QUEUED: usize = 1;
 
 /// Options of `fleet`.
@@ -115,7 +116,7 @@ async fn show(clusters: Vec<Cluster>, common: &Common) -> anyhow::Result<u8> {
     ended
 }
 
-/// Looks at a cluster again and again, until told to end.
+/// Polls a cluster until it is cancelled.
 async fn watch(
     cluster: Cluster,
     seen: mpsc::Sender<ClusterLine>,

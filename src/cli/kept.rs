@@ -26,7 +26,7 @@ pub fn write(path: &Path, content: &impl Serialize) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// What the file says; the default if it does not exist.
+/// Parses the file; the default if it does not exist.
 ///
 /// # Errors
 ///

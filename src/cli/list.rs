@@ -40,15 +40,15 @@ pub struct ListArgs {
     /// Only rows with a fault
     #[arg(long)]
     pub faults: bool,
-    /// How to print
+    /// Output format
     #[arg(long, value_enum, default_value_t = Format::Table)]
     pub format: Format,
 }
 
-/// How to print.
+/// The output formats.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// For people
+    /// Human-readable text
     Table,
     /// One array of objects, a row on each line; what is not known is null
     Json,

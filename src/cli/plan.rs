@@ -12,10 +12,10 @@ use clap::{Args, ValueEnum};
 /// Options of `plan`.
 #[derive(Debug, Args)]
 pub struct PlanArgs {
-    /// Which runbook
+    /// The runbook
     #[command(subcommand)]
     pub runbook: Given,
-    /// How to print
+    /// Output format
     #[arg(long, global = true, value_enum, default_value_t = Format::Text)]
     pub format: Format,
 }
@@ -23,11 +23,11 @@ pub struct PlanArgs {
 /// How to print a plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// For people
+    /// Human-readable text
     Text,
-    /// For programs
+    /// Machine-readable JSON
     Json,
-    /// For a ticket
+    /// Markdown for a ticket
     Markdown,
     /// A shell script that does the same without rmqtop
     Sh,

@@ -26,7 +26,7 @@ pub struct ResumeArgs {
     /// with the node's name, and with the cluster's
     #[arg(long, value_name = "NAME")]
     pub confirm: Vec<String>,
-    /// How to print
+    /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub format: Format,
 }

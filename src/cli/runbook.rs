@@ -129,7 +129,8 @@ fn typed(arg: &Arg, given: &ArgMatches) -> Vec<String> {
     }
 }
 
-/// The node that is meant: `rabbit@host` as it is, a bare name if exactly one host or node has it.
+/// Resolves a node name: `rabbit@host` is taken as it is, and a bare name must match exactly one
+/// host or node.
 fn node_called(inventory: &Inventory, text: &str) -> anyhow::Result<NodeName> {
     if text.contains('@') {
         return Ok(NodeName::parse(text)?);

@@ -26,17 +26,17 @@ const SECOND_LOOK: Duration = Duration::from_secs(2);
 /// Options of `status`.
 #[derive(Debug, Args)]
 pub struct StatusArgs {
-    /// How to print
+    /// Output format
     #[arg(long, value_enum, default_value_t = Format::Table)]
     pub format: Format,
 }
 
-/// How to print.
+/// The output formats.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// For people
+    /// Human-readable text
     Table,
-    /// For programs; fields are only ever added
+    /// Machine-readable JSON; fields are only ever added
     Json,
 }
 
@@ -74,7 +74,7 @@ pub async fn survey(cluster: &Cluster) -> Model {
     model
 }
 
-/// The same, over the open connections of `engine`.
+/// Like `survey`, over the open connections of `engine`.
 pub async fn look(engine: &Engine) -> Model {
     let thresholds = &engine.cluster.inventory.thresholds;
     let reads_disks = thresholds.disk_free_percent.is_some();

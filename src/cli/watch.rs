@@ -26,7 +26,7 @@ const LAST_CALL: std::time::Duration = std::time::Duration::from_secs(5);
 #[derive(Debug, Args)]
 #[expect(clippy::doc_markdown, reason = "the comments are the help text")]
 pub struct WatchArgs {
-    /// How to print
+    /// Output format
     #[arg(long, value_enum, default_value_t = Format::Jsonl)]
     pub format: Format,
     /// Run this command with `sh -c` once when a critical finding has lasted for three seconds, and once
@@ -36,12 +36,12 @@ pub struct WatchArgs {
     pub on_critical: Option<String>,
 }
 
-/// How to print.
+/// The output formats.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
     /// One JSON object a line
     Jsonl,
-    /// For people
+    /// Human-readable text
     Text,
 }
 

@@ -16,7 +16,7 @@ pub struct WhatIfArgs {
     /// A host, a node (rabbit@host), a server of HAProxy, or a VIP
     #[arg(value_name = "HOST|NODE|SERVER|VIP")]
     pub thing: String,
-    /// How to print
+    /// Output format
     #[arg(long, value_enum, default_value_t = Format::Table)]
     pub format: Format,
 }

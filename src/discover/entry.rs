@@ -12,7 +12,7 @@ use crate::model::inventory::HostEntry;
 use std::path::{Path, PathBuf};
 use toml_edit::{DocumentMut, InlineTable, Value};
 
-/// What the discovery cannot know.
+/// The settings that discovery cannot find out.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Choices {
     /// The cluster's name in the configuration.

@@ -39,7 +39,7 @@ pub(super) struct HostFacts {
     pub(super) gaps: Vec<String>,
 }
 
-/// What a broker knows about its cluster.
+/// A broker's view of its cluster.
 #[derive(Debug, Clone)]
 pub(super) struct BrokerFacts {
     pub(super) node: NodeName,
@@ -348,7 +348,7 @@ mod tests {
         assert_eq!(users("Error: no"), None);
     }
 
-    /// As 3.10.8 printed it, except for the ports.
+    /// The output is from 3.10.8, except for the ports.
     #[test]
     fn the_plain_port_is_preferred() {
         let api = |listeners: &str| {

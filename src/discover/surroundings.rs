@@ -1,5 +1,5 @@
-//! Owns what is learned first of a host: the user we are on it, its names, and which programs run
-//! there, in which units or containers.
+//! Owns the first facts discovered about a host: our user, its names, and which programs run in
+//! which units or containers.
 
 use crate::model::inventory::Containers;
 use crate::model::name::ServiceName;
@@ -10,7 +10,7 @@ pub(super) const BROKER: &str = "beam.smp";
 pub(super) const HAPROXY: &str = "haproxy";
 pub(super) const KEEPALIVED: &str = "keepalived";
 
-/// Their keys in the configuration, their names, and those of their usual units.
+/// Each program's configuration key, name and usual unit.
 const PROGRAMS: [(&str, &str, &str); 3] = [
     ("broker", BROKER, "rabbitmq-server"),
     ("haproxy", HAPROXY, "haproxy"),
@@ -107,7 +107,7 @@ impl Surroundings {
         ServiceName::parse(name).ok()
     }
 
-    /// Those of all programs, as commands need them.
+    /// The containers of all programs, in the form that commands need.
     pub(super) fn containers(&self) -> Containers {
         Containers {
             broker: self.container(BROKER),
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_container_stands_for_a_unit() {
+    fn a_container_replaces_a_unit() {
         let found = Surroundings::read(
             "uid 0\nname mq1\nunit beam.smp rabbitmq-server installed\ninside mq\nruntime rabbit\n\
              container beam.smp mq\ncontainer haproxy one\ncontainer haproxy two\nend\n",

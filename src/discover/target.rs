@@ -183,7 +183,7 @@ impl Destination {
         }
     }
 
-    /// As passed to `ssh`.
+    /// The destination as passed to `ssh`.
     pub fn as_str(&self) -> &str {
         &self.text
     }

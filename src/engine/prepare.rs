@@ -98,7 +98,7 @@ impl Engine {
 ///
 /// # Errors
 ///
-/// Those of `work`, or that it was stopped.
+/// Fails if `work` fails or the run is stopped.
 pub async fn unless_stopped<T>(
     control: &Control,
     work: impl Future<Output = Result<T, StartError>>,
@@ -114,7 +114,7 @@ pub async fn unless_stopped<T>(
 ///
 /// # Errors
 ///
-/// If somebody is running it, or its journal cannot be written.
+/// Fails if the run is active, or its journal cannot be written.
 pub fn abandon(state: &StatePlace, seen: &RunRecord) -> Result<(), StartError> {
     let state = state.open()?;
     let _lock = ClusterLock::take(&state, &seen.plan.cluster, &holder(seen))?;
@@ -201,7 +201,8 @@ pub(super) fn who() -> String {
     format!("{user}@{}", system::machine_name())
 }
 
-/// From the environment; if that has no name, as after `env -i` or under cron, from the system.
+/// Reads the user name from the environment, or from the system if it is not set, as after `env -i`
+/// or under cron.
 fn user(env: impl Fn(&str) -> Option<String>, system: impl FnOnce() -> Option<String>) -> String {
     ["SUDO_USER", "USER", "LOGNAME"]
         .into_iter()
@@ -210,7 +211,7 @@ fn user(env: impl Fn(&str) -> Option<String>, system: impl FnOnce() -> Option<St
         .unwrap_or_else(own_uid)
 }
 
-/// From the system's own list of users, wherever that is stored.
+/// Reads the user name from the system's user database.
 fn own_name() -> Option<String> {
     let output = std::process::Command::new("id").arg("-un").output().ok()?;
     let name = Shown::new(String::from_utf8(output.stdout).ok()?.trim());

@@ -38,26 +38,26 @@ pub struct Part {
     pub purpose: &'static str,
     /// The runbooks of the family.
     pub runbooks: Vec<&'static str>,
-    /// What it needs beyond what watching needs.
+    /// The rights that it needs in addition to those for watching.
     pub needs: Vec<Need>,
 }
 
-/// One thing that must be allowed.
+/// One required right.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Need {
-    /// Who allows it.
+    /// The system that grants this right.
     pub kind: Kind,
     /// The hosts, or the user.
     pub of: Vec<String>,
     /// The line of sudoers, the tag or permission, or the port.
     pub what: String,
-    /// Whether it is there.
+    /// Whether the right is granted.
     pub state: State,
     /// Why it is not, or why that is not known; or what else to know.
     pub reason: Option<String>,
 }
 
-/// Who allows something.
+/// The systems that grant rights.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {
@@ -75,13 +75,13 @@ pub enum Kind {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, strum::Display)]
 #[serde(rename_all = "snake_case")]
 pub enum State {
-    /// It is.
+    /// The right is granted.
     #[strum(serialize = "there")]
     There,
-    /// It is not.
+    /// The right is missing.
     #[strum(serialize = "missing")]
     Missing,
-    /// Nobody could say.
+    /// The right could not be checked.
     #[strum(serialize = "not known")]
     Unknown,
 }
@@ -177,7 +177,7 @@ impl Known<'_> {
     }
 }
 
-/// The same need of several hosts is one.
+/// Merges needs that several hosts share.
 fn merged(needs: Vec<Need>) -> Vec<Need> {
     let mut all: Vec<Need> = Vec::new();
     for need in needs {

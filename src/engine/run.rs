@@ -139,7 +139,7 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// Those of `start`.
+    /// Fails like `start`.
     pub fn resume(
         &self,
         record: RunRecord,

@@ -53,7 +53,7 @@ impl Chart {
 }
 
 impl RunRecord {
-    /// The times in which a host reported that it had the VIP.
+    /// The periods during which a host reported holding the VIP.
     fn held(&self, host: &HostName) -> Vec<(Duration, Duration)> {
         let holder = self.plan.steps.first().map(|step| &step.host);
         let mut since = (holder == Some(host)).then_some(Duration::ZERO);

@@ -17,7 +17,7 @@ pub struct RunEvent {
     pub run: RunId,
     /// When, by the wall clock.
     pub at: Timestamp,
-    /// Since the run started.
+    /// The time since the run started.
     pub elapsed: Duration,
     /// What happened.
     pub what: RunEventKind,
@@ -83,7 +83,7 @@ pub enum RunEventKind {
     Waiting {
         /// Index in the plan.
         step: usize,
-        /// What is still missing.
+        /// What the step is still waiting for.
         words: String,
     },
     /// A host keeps no copy of what follows, so another machine could not go on from there.
@@ -97,17 +97,17 @@ pub enum RunEventKind {
     Noticed {
         /// When, counted from the start of the run.
         after: Duration,
-        /// What.
+        /// The observed event.
         noticed: Noticed,
     },
-    /// The step is over.
+    /// The step has ended.
     StepEnded {
         /// Index in the plan.
         step: usize,
         /// How.
         outcome: StepOutcome,
     },
-    /// The run is over.
+    /// The run has ended.
     Ended {
         /// How.
         outcome: RunOutcome,
@@ -160,7 +160,7 @@ impl fmt::Display for Noticed {
 pub enum StepOutcome {
     /// Sent, and the cluster confirms.
     Done {
-        /// What the cluster reports.
+        /// The evidence from the cluster.
         proof: Vec<String>,
     },
     /// Nothing was sent, because the goal was already reached.

@@ -21,7 +21,7 @@ pub struct Holder {
     pub what: String,
     /// Which run.
     pub run: RunId,
-    /// Since when.
+    /// When the lock was taken.
     pub since: Timestamp,
     /// Process id.
     pub pid: u32,

@@ -1,5 +1,5 @@
-//! Owns when a critical finding wakes somebody: once when it has lasted for a moment, and once when it is
-//! over.
+//! Owns the alerts for critical findings: one when a finding has lasted for a moment, and one when
+//! it clears.
 
 use super::{Finding, Severity};
 use crate::model::moment::Moment;
@@ -13,14 +13,14 @@ const LASTS: Duration = Duration::from_secs(3);
 /// A finding that is missing for less time is not over yet: one answer may have been late.
 const STAYS_AWAY: Duration = Duration::from_secs(30);
 
-/// What is critical, and what was already reported.
+/// The critical findings, and which of them were already reported.
 #[derive(Debug, Clone, Default)]
 pub struct Criticals(BTreeMap<(String, String), Critical>);
 
 #[derive(Debug, Clone)]
 struct Critical {
     finding: Finding,
-    /// Whether the last look still found it.
+    /// Whether the last check still found it.
     is_there: bool,
     /// When it entered this state.
     since: Moment,
@@ -30,7 +30,7 @@ struct Critical {
 /// A critical finding that has begun or ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Alert {
-    /// As it was last seen.
+    /// The finding as last seen.
     pub finding: Finding,
     /// Which of the two.
     pub edge: Edge,
@@ -101,7 +101,7 @@ mod tests {
     use jiff::Timestamp;
     use std::time::Duration;
 
-    /// Looks once a second; `#` is a second in which the finding is there.
+    /// Checks once a second; `#` marks a second in which the finding is present.
     fn events(seconds: &str) -> Vec<(usize, &'static str)> {
         let mut alerts = Criticals::default();
         let looks = seconds.chars().enumerate();
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn an_alert_opens_once_it_lasts_and_closes_once_it_stays_away() {
+    fn an_alert_opens_once_it_lasts_and_closes_once_it_stays_clear() {
         assert_eq!(events("..##.."), [], "it was too short");
         assert_eq!(events("#########"), [(3, "opened")]);
         let away = |seconds| format!("#####{}", ".".repeat(seconds));

@@ -1,12 +1,12 @@
-//! Owns what is remembered of findings: since when each is known, how often it came back, and which are
-//! over.
+//! Owns the history of findings: when each first appeared, how often it came back, and which have
+//! cleared.
 
 use super::{Finding, Severity};
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// How long a finding that is over is remembered.
+/// How long a cleared finding is remembered.
 const KEPT: SignedDuration = SignedDuration::from_hours(24);
 
 /// A finding that began this many times within a day counts as one that comes and goes.
@@ -28,15 +28,15 @@ pub struct Known {
     pub subject: String,
     /// Its severity.
     pub severity: Severity,
-    /// Its sentence.
+    /// Its title.
     pub title: String,
     /// When it was seen last.
     pub last_seen: Timestamp,
     /// When it began, each time within a day.
     begun: Vec<Timestamp>,
-    /// Whether the last look still found it, or missed it only for a moment.
+    /// Whether the last check still found it, or missed it only briefly.
     is_open: bool,
-    /// Whether it alarmed: nobody accepted it, and it followed from no other.
+    /// Whether it raised an alarm: it was not accepted, and not a consequence of another finding.
     counted: bool,
 }
 
@@ -76,7 +76,7 @@ impl Seen {
         self.0.retain(|_, known| {
             let missing = now.duration_since(known.last_seen);
             known.is_open &= missing <= GAP;
-            // The last beginning is that of a finding which is still there.
+            // The latest start belongs to a finding that is still open.
             let is_recent = |begun: &Timestamp| now.duration_since(*begun) <= KEPT;
             let last = known.begun.last().copied();
             known
@@ -86,7 +86,8 @@ impl Seen {
         });
     }
 
-    /// Findings that alarmed, are over, and were still seen after `since`; the latest first.
+    /// Findings that raised an alarm, have cleared, and were last seen after `since`; the latest
+    /// first.
     pub fn over(&self, since: Timestamp) -> Vec<&Known> {
         let all = self.0.values();
         let over = all.filter(|it| it.counted && !it.is_open && it.last_seen >= since);
@@ -115,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn a_finding_keeps_its_first_time_until_it_is_over() {
+    fn a_finding_keeps_its_start_time_until_it_clears() {
         let mut seen = Seen::default();
         look(&mut seen, 1, true);
         assert_eq!(look(&mut seen, 5, true)[0].first_seen, Some(at(1)));
@@ -128,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_back_often_is_said_to_come_and_go() {
+    fn a_recurring_finding_is_marked_as_intermittent() {
         let mut seen = Seen::default();
         for minute in 1..6 {
             let found = look(&mut seen, minute, minute % 2 == 1);

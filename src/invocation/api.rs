@@ -78,14 +78,14 @@ pub enum ApiCall {
     CloseConnection {
         /// Its name.
         name: Shown,
-        /// What its client is told.
+        /// The reason sent to the client.
         reason: Shown,
     },
     /// Closes all connections of a user.
     CloseUser {
         /// The user.
         user: Shown,
-        /// What the clients are told.
+        /// The reason sent to the clients.
         reason: Shown,
     },
     /// Synchronises the mirrors of a classic queue (until 3.13).

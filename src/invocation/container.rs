@@ -2,8 +2,8 @@
 //! for a host without containers; here it is sent into the right container, or gets shell functions
 //! that answer for one in the place of `systemctl` and the other tools.
 //!
-//! The names of the containers are arguments. Which of the two engines has a container is found anew with
-//! every command, so an answer is never older than the question.
+//! Container names are passed as arguments. Every command looks up which of the two engines has the
+//! container, so the result is never stale.
 
 mod functions;
 
@@ -51,7 +51,7 @@ enum Seat {
     Host,
     /// On the host, with the functions.
     Beside,
-    /// The same. The files of the broker are below `$box_root`.
+    /// Like `Beside`, with the broker's files below `$box_root`.
     Below,
     /// In the container of this program.
     Inside(Program),
@@ -258,7 +258,8 @@ mod tests {
         }
     }
 
-    /// What a host says and does, on which Podman has `mq` in this state, and Docker has nothing.
+    /// Runs a command on a fake host where Podman has `mq` in this state and Docker has no
+    /// containers.
     fn run(argv: &Argv, state: &str) -> (Option<i32>, String) {
         let folder = tempfile::tempdir().unwrap();
         let tool = |name: &str, text: &str| {
@@ -304,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn the_engine_gets_the_orders_that_systemd_would_get() {
+    fn the_engine_gets_the_same_commands_as_systemd() {
         for (verb, expected) in [
             (ServiceVerb::Start, "podman start mq"),
             (ServiceVerb::StartAnew, "podman start mq"),

@@ -16,8 +16,9 @@ const FORCE_STANDALONE: &str = concat!(
     r#"if [ -n "$a" ]; then echo "$a"; fi; exit "$c""#,
 );
 
-/// As `close_all_connections` does it, 20 ms after each other. Its `--limit` counts the connections of
-/// all nodes, and its `--global`, which is for one node, has no limit.
+/// Closes connections 20 ms apart, like `close_all_connections`. That command does not fit: its
+/// `--limit` counts the connections of all nodes, and its `--global`, which is for one node, has no
+/// limit.
 const CLOSE_SOME: &str = "Some = lists:sublist(rabbit_connection_tracking:list_on_node(node()), COUNT), \
     rabbit_connection_tracking_handler:close_connections(Some, \"clients are spread over the cluster\", 20), \
     length(Some).";

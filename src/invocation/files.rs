@@ -103,15 +103,15 @@ const RESTORE: &str = concat!(
 /// A password in a configuration file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FilePassword {
-    /// That of HAProxy's statistics page.
+    /// The password of HAProxy's statistics page.
     Page,
-    /// That of keepalived's adverts.
+    /// The VRRP password.
     Vrrp,
 }
 
 impl ConfigKind {
-    /// A password as the file has it. The quotes of HAProxy are those of a shell; keepalived takes only
-    /// words that need none.
+    /// Formats a password for the file. HAProxy quotes like a shell; keepalived accepts only
+    /// passwords that need no quotes.
     pub(crate) fn word_of(self, password: &str) -> String {
         if self == Self::Haproxy {
             quoted(password)
@@ -127,7 +127,7 @@ impl ConfigKind {
 pub enum FileVerb {
     /// Some lines are replaced.
     Edit {
-        /// Which file it is; in older journals that of HAProxy.
+        /// Which file it is; haproxy.cfg in older journals.
         #[serde(default)]
         kind: ConfigKind,
         /// The digest of the file that the plan has seen.
@@ -205,7 +205,7 @@ mod tests {
     fn edit(kind: ConfigKind, line: &str) -> FileVerb {
         FileVerb::Edit {
             kind,
-            // That of an empty file.
+            // The digest of an empty file.
             digest: Digest::parse(
                 "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855",
             )
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn a_password_arrives_on_standard_input_and_is_then_for_few() {
+    fn a_password_arrives_on_standard_input_and_the_file_becomes_private() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("hosts");
         std::fs::write(&path, "").unwrap();

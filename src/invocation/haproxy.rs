@@ -38,7 +38,7 @@ pub enum ServerState {
     Weight(u16),
 }
 
-/// As an operator writes it: `drain`, `weight=50`.
+/// Formats it as an operator writes it: `drain`, `weight=50`.
 impl fmt::Display for ServerState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -57,7 +57,7 @@ echo end"#;
 /// A part of a journal, for the copy on a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JournalPart {
-    /// Whose journal.
+    /// The run that the journal belongs to.
     pub run: RunId,
     /// Where the part begins, in bytes.
     pub from: u64,
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_machine_learns_that_another_went_on() {
+    fn the_first_machine_learns_that_another_resumed_the_run() {
         let root = tempfile::tempdir().unwrap();
         let root = root.path();
         assert_eq!(add(root, 0, true, "a\n"), 0);

@@ -1,4 +1,4 @@
-//! Owns what a host is asked about keepalived: its files without their secrets, and its state. The
+//! Owns the queries about keepalived on a host: its files without their secrets, and its state. The
 //! scripts are constants and only read.
 //!
 //! Secrets are removed on the host, before anything is sent: the whole `authentication` block, the

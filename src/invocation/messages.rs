@@ -9,11 +9,11 @@ use std::fmt;
 /// How many messages are moved at once. If a move is killed, this many may be in both queues.
 pub const WINDOW: usize = 50;
 
-/// What is done to messages.
+/// An operation on messages.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum MessageCall {
-    /// They go elsewhere.
+    /// Moves messages elsewhere.
     Move(MessageMove),
     /// They are taken, shown and put back.
     Look(MessageLook),
@@ -59,8 +59,8 @@ pub struct MessageLook {
     pub count: u64,
     /// Where a stream is read; `None` for any other queue.
     pub stream: Option<Start>,
-    /// After how many deliveries the broker drops or dead-letters a message; `None` if a look does
-    /// not count as one.
+    /// The delivery count at which the broker drops or dead-letters a message; `None` if showing a
+    /// message does not count as a delivery.
     pub delivery_limit: Option<u64>,
 }
 

@@ -39,12 +39,12 @@ done
 wait
 echo end"#;
 
-/// Another node, as a host is asked about it.
+/// Another node, for a host to resolve and connect to.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Peer {
     /// Its name.
     pub node: NodeName,
-    /// Where it is tried if its name has no address.
+    /// The address to try if its name does not resolve.
     pub address: String,
     /// Its port for AMQP.
     pub amqp: u16,

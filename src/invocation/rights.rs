@@ -34,7 +34,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
     use std::process::Command;
 
-    /// With a `sudo` that allows `ls`, and lists `sh` but wants a password for it; and an `id` that is
+    /// Uses a fake `sudo` that allows `ls` and needs a password for `sh`, and a fake `id` that is
     /// not root.
     #[test]
     fn a_program_counts_as_allowed_only_without_a_password() {

@@ -1,5 +1,5 @@
-//! Owns what is wrong in a script with which keepalived checks HAProxy. The script is only read,
-//! never run: half of those in use start or stop services.
+//! Owns the lints for keepalived's HAProxy check script. The script is only read, never run: half
+//! of those in use start or stop services.
 
 use super::instance::last;
 use super::rules::{BAD_CHECK, NOT_EXECUTABLE};
@@ -58,7 +58,7 @@ fn used(source: &Source, configs: &[&Source]) -> Option<Use> {
         .then_some(Use::Notifies)
 }
 
-/// Whether one of these files runs it, or its name says that it is a check: many scripts only
+/// Whether one of these files runs the script, or its name suggests a check: many scripts only
 /// install something.
 pub(super) fn is_known(source: &Source, configs: &[&Source]) -> bool {
     let name = name(&source.name).to_lowercase();

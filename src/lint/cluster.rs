@@ -19,7 +19,7 @@ pub const ASKS: [SourceKind; 3] = [
     SourceKind::Machine,
 ];
 
-/// What is wrong, with what could not be judged.
+/// The defects, and the parts that could not be checked.
 #[derive(Debug, Clone, Default)]
 pub struct Linted {
     /// The files.
@@ -31,7 +31,7 @@ pub struct Linted {
 }
 
 impl Linted {
-    /// Judges files of which nothing else is known.
+    /// Checks files without any knowledge of their cluster.
     pub fn of_files(sources: Vec<Source>) -> Self {
         let defects = super::all(&sources);
         let unread = unknown(&sources);
@@ -110,7 +110,7 @@ impl Linted {
     fn files_of(&mut self, model: &Model, host: &HostEntry) {
         let name = &host.name;
         if host.access == Access::None {
-            // Nobody expects files from a host of which only the API is used.
+            // A host that is reached only through the API has no files to read.
             if host.balancer.is_none() && host.keepalived != Keepalived::Expected {
                 return;
             }

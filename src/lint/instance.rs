@@ -18,7 +18,7 @@ pub(super) struct Instance<'a> {
 /// A check that an instance names in its `track_script`.
 pub(super) struct Tracked<'a> {
     pub(super) name: &'a str,
-    /// Where it is named.
+    /// The statement that names it.
     pub(super) at: &'a Statement,
     /// Its definition above the instance.
     pub(super) script: Option<&'a Statement>,

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
 
-/// What is short.
+/// The resource that is running out.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Resource {
@@ -26,7 +26,7 @@ pub enum Resource {
 }
 
 impl Resource {
-    /// From the broker's name for it (`resource` of `/api/health/checks/alarms`).
+    /// Parses the broker's name for it (`resource` of `/api/health/checks/alarms`).
     pub fn from_word(word: &str) -> Self {
         match word {
             "memory" => Self::Memory,
@@ -76,7 +76,7 @@ const UNITS: [(&str, u64); 8] = [
 ];
 
 impl AlarmLimit {
-    /// What it limits.
+    /// The resource that it limits.
     pub fn resource(self) -> Resource {
         match self {
             Self::Memory(_) => Resource::Memory,

@@ -122,7 +122,7 @@ pub struct Frontend {
 /// Whether a frontend accepts new clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Entrance {
-    /// It accepts them.
+    /// It accepts clients.
     Open,
     /// It is at its limit; new clients wait until one leaves.
     Full,
@@ -293,7 +293,8 @@ mod tests {
         }
     }
 
-    /// The same if that row could not be read: with all servers readable, and with an unread line.
+    /// If the backend's row is unreadable, its servers decide: tested with and without an unread
+    /// line.
     #[test]
     fn the_table_of_a_backend_by_its_servers() {
         let rows: [(&'static [&'static str], Left, Left); 5] = [

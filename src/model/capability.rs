@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_packaged_release_can_do_what_its_numbers_say() {
+    fn capabilities_follow_the_release_number() {
         let of = |version: &str| {
             let known = Capability::new(Some(Version::parse(version)), Some(Some(false)));
             (

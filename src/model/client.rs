@@ -58,7 +58,7 @@ pub struct ConnectionRow {
 /// The two ends of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ends {
-    /// The client's, or that of the load balancer in between.
+    /// The address of the client, or of the load balancer in between.
     pub client: SocketAddr,
     /// The broker's.
     pub broker: SocketAddr,
@@ -119,7 +119,7 @@ pub struct ChannelRow {
     pub consumers: Option<u64>,
     /// How many messages a new consumer may hold unacknowledged; 0 for any number.
     pub prefetch: Option<u64>,
-    /// The same for all consumers of the channel together.
+    /// The prefetch limit that all consumers of the channel share.
     pub shared_prefetch: Option<u64>,
     /// Messages that were delivered and not yet acknowledged.
     pub unacknowledged: Option<u64>,

@@ -16,7 +16,7 @@ pub struct DataReport {
     pub dir: DataPath,
     /// What decides the path: the default, or a setting with its file.
     pub by: Shown,
-    /// What is there.
+    /// The state of the directory.
     pub state: DataState,
     /// The names in it, as far as they were listed.
     pub holds: Vec<Shown>,

@@ -91,7 +91,7 @@ enum Vip {
     Unknown,
 }
 
-/// What is known about a load balancer, apart from its figures.
+/// The evidence about a load balancer, apart from its figures.
 #[derive(Debug, Clone, Copy)]
 struct Evidence<'a> {
     sign: Sign,

@@ -89,7 +89,7 @@ pub enum Dad {
     /// It has finished, or was not needed.
     #[default]
     Settled,
-    /// It is still running.
+    /// Duplicate address detection is still running.
     Tentative,
     /// Another host has the address.
     Failed,
@@ -232,11 +232,11 @@ pub struct NameReport {
 pub struct PortTried {
     /// The other node.
     pub of: Shown,
-    /// What should listen there.
+    /// The service expected on that port.
     pub door: PortKind,
     /// The port.
     pub port: u16,
-    /// What came of it.
+    /// The result of the attempt.
     pub met: Met,
 }
 
@@ -257,7 +257,7 @@ pub struct PortTried {
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "lowercase")]
 pub enum PortKind {
-    /// Which Erlang VMs are there.
+    /// The registered Erlang VMs.
     Epmd,
     /// The Erlang VM, for other members.
     Erlang,
@@ -291,20 +291,20 @@ impl PortKind {
 pub enum Met {
     /// It was accepted.
     Open,
-    /// It was refused: nothing listens there, or a firewall says so.
+    /// The connection was refused: nothing listens there, or a firewall rejects it.
     Refused,
     /// No packet came back: a firewall drops them, or the host is off.
     Silent,
-    /// There is no way there, or a firewall says so.
+    /// There is no route, or a firewall reports that there is none.
     Rejected,
 }
 
 /// Where a host finds another by its name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Found {
-    /// At an address of the configuration.
+    /// The name resolves to a configured address.
     There(IpAddr),
-    /// At another address.
+    /// The name resolves to another address.
     Elsewhere(IpAddr),
     /// Nowhere.
     Nowhere,
@@ -335,7 +335,7 @@ impl NameReport {
     }
 }
 
-/// What `systemctl is-active` says.
+/// The output of `systemctl is-active`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum UnitState {

@@ -13,7 +13,7 @@ use super::path::Placed;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// What a node reports about its own shutdown (`node-is-quorum-critical`).
+/// Whether a node reports that stopping it would lose a quorum (`node-is-quorum-critical`).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum QuorumVerdict {
@@ -122,7 +122,7 @@ impl Model {
         for row in rows {
             let is_lost = loses_quorum(row, nodes);
             let leader = row.leader.as_ref().filter(|leader| nodes.contains(*leader));
-            // Without a majority nobody is elected.
+            // Without a majority, no leader is elected.
             if leader.is_some() && !is_lost {
                 impact.count_led(row, nodes);
             }
@@ -177,8 +177,8 @@ impl Model {
         (found || gap.is_none()).then_some(found)
     }
 
-    /// Load balancers on which `node`'s server is the last that accepts clients; and those for
-    /// which this is unknown.
+    /// The load balancers where `node` is the last server that accepts clients, and those where
+    /// this is unknown.
     pub fn last_server_on(&self, node: &NodeName, now: Moment) -> (Vec<HostName>, Vec<HostName>) {
         let (mut last, mut unknown) = (Vec::new(), Vec::new());
         for (host, _) in self.inventory.balancers() {

@@ -45,7 +45,7 @@ pub struct Thresholds {
     pub connections: Option<u64>,
     /// Seconds since the last answer of a source, at most.
     pub age_s: Option<u64>,
-    /// By how many percent one member may exceed an even share of the connections.
+    /// The percentage by which a member may exceed an even share of the connections.
     pub skew: Option<u64>,
 }
 
@@ -54,11 +54,11 @@ pub struct Thresholds {
 pub struct Accepted {
     /// Its rule.
     pub id: String,
-    /// What it is about; `None` for anything.
+    /// The subject that it applies to; `None` for any.
     pub subject: Option<String>,
     /// Why it is accepted.
     pub reason: String,
-    /// The last day on which it is.
+    /// The last day on which the finding is accepted.
     pub until: Option<Date>,
 }
 
@@ -77,8 +77,8 @@ pub struct ApiEntry {
     pub ca_file: Option<String>,
     /// A client certificate with its key.
     pub client_cert: Option<String>,
-    /// Whether the only address leads to several members, such as that of a load balancer. This is
-    /// not declared: the answers prove it.
+    /// Whether the only address leads to several members, as a load balancer's does. This is
+    /// detected from the answers, not configured.
     pub is_shared: bool,
 }
 
@@ -151,7 +151,7 @@ pub struct Containers {
 }
 
 impl Containers {
-    /// That of a program.
+    /// The container of a program.
     pub fn of(&self, program: Program) -> Option<&ServiceName> {
         match program {
             Program::Broker => self.broker.as_ref(),
@@ -168,7 +168,7 @@ impl Containers {
 }
 
 impl ServiceNames {
-    /// That of a program in front of the brokers.
+    /// The service of HAProxy or keepalived.
     pub fn of(&self, program: Front) -> &ServiceName {
         match program {
             Front::Haproxy => &self.haproxy,
@@ -181,7 +181,7 @@ impl ServiceNames {
         self.containers.has(service)
     }
 
-    /// Who starts and watches this service.
+    /// The supervisor that starts and watches this service.
     pub fn keeper_of(&self, service: &ServiceName) -> &'static str {
         if self.is_container(service) {
             "its container engine"
@@ -258,7 +258,7 @@ pub enum Access {
     Ssh,
     /// This machine.
     Local,
-    /// Not at all; whatever needs it reports that.
+    /// The host cannot be reached; features that need access report this.
     None,
 }
 
@@ -289,7 +289,7 @@ pub struct BalancerEntry {
 pub struct AmqpEntry {
     /// The port on every node.
     pub port: Option<u16>,
-    /// The user; `None` for that of the management API.
+    /// The user; `None` to use the management API's.
     pub user: Option<String>,
     /// Whether with TLS.
     pub tls: AmqpTls,

@@ -11,7 +11,7 @@ pub struct Page<T> {
     pub exist: Option<u64>,
     /// How many the user may see, according to the answer.
     pub total: Option<u64>,
-    /// Those that were read.
+    /// The rows that were read.
     pub rows: Vec<T>,
     /// Rows that could not be parsed.
     pub skipped_rows: usize,

@@ -61,7 +61,7 @@ pub enum Level {
 }
 
 impl Level {
-    /// By syslog's priority.
+    /// Converts a syslog priority.
     pub fn of_priority(priority: u8) -> Self {
         match priority {
             0..=2 => Self::Critical,
@@ -79,7 +79,7 @@ impl Level {
 pub struct LogEntry {
     /// When, by the clock of its host.
     pub at: Timestamp,
-    /// Who.
+    /// The program that logged it.
     pub program: Program,
     /// How serious it is.
     pub level: Level,
@@ -105,7 +105,7 @@ pub struct LogRow {
     pub host: HostName,
     /// Counts all entries of this session, so that an entry can be found again.
     pub number: u64,
-    /// What was logged.
+    /// The log entry.
     pub entry: LogEntry,
 }
 

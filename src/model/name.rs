@@ -238,8 +238,8 @@ impl DataPath {
         &self.0
     }
 
-    /// The path to which it is moved: next to itself, so that it stays on the same device. In its
-    /// folder logrotate reads every file but those that end with a tilde.
+    /// The path to move it to: a sibling, so that it stays on the same device. logrotate reads
+    /// every file in its folder except those that end with a tilde.
     pub fn aside(&self, stamp: &Stamp) -> String {
         let end = if self.0.starts_with("/etc/logrotate.d/") {
             "~"
@@ -394,7 +394,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_could_act_in_a_command_are_refused() {
+    fn names_that_could_inject_a_command_are_refused() {
         for bad in [
             "rabbit", "@h", "a@", "-n@h", "a@-h", "a b@h", "a@h;id", "a@$(id)", "a@h\n", "é@h",
         ] {
@@ -410,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_could_act_on_a_runtime_socket_are_refused() {
+    fn names_that_could_inject_a_socket_command_are_refused() {
         for good in ["mq-node1", "rabbitmq_cluster", "a.b:5672"] {
             assert_eq!(HaproxyName::parse(good).unwrap().as_str(), good);
         }

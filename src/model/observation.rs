@@ -1,5 +1,5 @@
-//! Owns the types in which sources report: which source, when, how long it took, and what it saw or
-//! why it failed. A failure is an observation like any other.
+//! Owns the observations that sources report: which source, when, how long it took, and what it saw
+//! or why it failed. A failure is an observation like any other.
 
 pub use super::source::{Payload, SourceKind};
 
@@ -18,7 +18,7 @@ pub struct SourceId {
     pub kind: SourceKind,
     /// The host that is asked.
     pub host: HostName,
-    /// The one thing that it is about, if its details are on screen.
+    /// The subject of an on-demand query for details.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub about: Option<Subject>,
 }
@@ -55,7 +55,7 @@ pub struct Observation {
     pub source: SourceId,
     /// When the answer was complete.
     pub at: Moment,
-    /// From asking to the complete answer.
+    /// The time from the request to the complete answer.
     pub took: Duration,
     /// What was seen, or why nothing was.
     pub outcome: Result<Payload, SourceFailure>,

@@ -28,12 +28,12 @@ pub enum MatchBasis {
     Name,
 }
 
-/// What is known about a member's server on one load balancer.
+/// The state of a member's server on one load balancer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Placed {
     /// It has a server.
     Served,
-    /// It has none.
+    /// The member has no server there.
     Missing,
     /// The readable lines do not show it.
     Unknown,
@@ -190,8 +190,8 @@ impl Model {
         (!ports.is_empty()).then_some(ports)
     }
 
-    /// The port on which `node` takes connections for its messages, and whether with TLS. `None` if it takes
-    /// them only with TLS, about which the configuration says nothing.
+    /// The AMQP port of `node`, and whether it uses TLS. `None` if the node accepts only TLS and
+    /// the configuration has no TLS settings.
     pub fn message_port(&self, node: &NodeName) -> Option<(u16, bool)> {
         let wanted = &self.inventory.amqp;
         let listed = self.listeners.get(node);
@@ -215,7 +215,7 @@ impl Model {
         Some((port.unwrap_or(usual), with_tls))
     }
 
-    /// Whether no address is known at which another host could reach it.
+    /// Whether the host has no known address that other hosts could reach.
     pub(super) fn is_unplaced(&self, host: &HostEntry) -> bool {
         host.addresses.iter().all(IpAddr::is_loopback) && self.last_addresses(host).is_none()
     }

@@ -127,7 +127,7 @@ impl PolicyName {
     ///
     /// # Errors
     ///
-    /// Those of `given_name`.
+    /// Fails like `given_name`.
     pub fn parse(text: &str) -> Result<Self, PolicyFault> {
         given_name(text, "a policy").map(Self)
     }
@@ -202,7 +202,7 @@ impl ApplyTo {
         }
     }
 
-    /// Whether it covers queues of this type; a row without a type is that of a classic queue.
+    /// Whether it covers queues of this type; a row without a type is a classic queue.
     pub fn takes(self, queue_type: Option<&QueueType>) -> bool {
         match self {
             Self::All | Self::Queues => true,
@@ -245,7 +245,7 @@ impl Definition {
     ///
     /// # Errors
     ///
-    /// Those of `parse`, and if it has no key.
+    /// Fails like `parse`, and also if it has no key.
     pub fn given(text: &str) -> Result<Self, PolicyFault> {
         let definition = Self::parse(text)?;
         if definition.keys().is_empty() {
@@ -278,7 +278,7 @@ impl Definition {
     }
 
     /// Whether queues of this type support all of its keys: a policy with any other key does not
-    /// apply to them. A row without a type is that of a classic queue.
+    /// apply to them. A row without a type is a classic queue.
     pub fn suits(&self, queue_type: Option<&QueueType>) -> bool {
         let unsupported: &[&str] = match queue_type {
             Some(QueueType::Classic) | None => &NOT_CLASSIC,
@@ -322,7 +322,7 @@ pub struct PolicyRule {
     pub apply_to: ApplyTo,
     /// Of the matching policies only the one with the highest priority is in force.
     pub priority: i64,
-    /// What it sets.
+    /// The keys that it sets.
     pub definition: Definition,
 }
 
@@ -368,7 +368,7 @@ mod tests {
         assert!(plain.mirroring().is_empty());
     }
 
-    /// As a cluster of 4.3.6 applied these policies to three queues that they matched.
+    /// The expected values are from a 4.3.6 cluster, where these policies matched three queues.
     #[test]
     fn one_unsupported_key_keeps_a_policy_off_a_queue() {
         let suited = |text: &str| {

@@ -59,7 +59,7 @@ impl Trouble {
 pub enum NoQueue {
     /// It does not exist.
     Absent,
-    /// It may exist; why that is not known, in words.
+    /// The queue may exist; the text says why this is not known.
     Unknown(String),
 }
 

@@ -95,7 +95,7 @@ impl<T> Reading<T> {
         if is_same != Some(true) {
             self.generation += 1;
         }
-        // A value that stayed the same is kept, so that copies go on sharing it.
+        // Keep an unchanged value, so that copies keep sharing it.
         let kept = self.value.take().filter(|_| is_same == Some(true));
         let value = kept.map_or_else(|| Arc::new(value), |(kept, _)| kept);
         self.value = Some((value, at));

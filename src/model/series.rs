@@ -21,7 +21,7 @@ pub struct Upgrade {
     pub to: Series,
     /// The series from which it is supported, each with the lowest patch release.
     from: &'static [(Series, u16)],
-    /// The releases of Erlang with which it runs.
+    /// The Erlang releases that it supports.
     pub erlang: &'static str,
     /// What must be done before it; empty: only what every upgrade needs.
     pub first: &'static str,

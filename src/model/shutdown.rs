@@ -24,7 +24,7 @@ pub struct NodeFiles {
     pub data: DataDirectory,
     /// The members it last knew, including itself; empty on Khepri.
     pub members: Vec<NodeName>,
-    /// Those of them that are disc members.
+    /// The disc members among them.
     pub disc: Vec<NodeName>,
     /// The running members when it last saw one of them come or go, including itself.
     pub ran: Option<Vec<NodeName>>,
@@ -45,7 +45,7 @@ pub enum DataDirectory {
     /// The expected directory is missing, so it would start blank.
     #[default]
     Absent,
-    /// It has one.
+    /// The node has a data directory.
     Present,
 }
 
@@ -80,11 +80,11 @@ impl NodeFiles {
 pub struct WholeStop {
     /// Members in the order in which they are stopped.
     pub order: Vec<NodeName>,
-    /// Those of them that ran.
+    /// The members among them that were running.
     pub running: Vec<NodeName>,
     /// Queues that survive a restart; `None` if they could not all be listed.
     pub durable_queues: Option<u64>,
-    /// Messages, ready and unacknowledged, of which only the persistent ones survive.
+    /// Ready and unacknowledged messages; only the persistent ones survive.
     pub messages: Option<u64>,
     /// Classic queues with a usable copy on only one member, grouped by that member.
     pub single: Vec<(NodeName, Vec<QueueName>)>,

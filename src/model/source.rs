@@ -85,7 +85,7 @@ pub enum Payload {
     OnScreen(QueuePage),
     /// One queue with its consumers and bindings, from `/api/queues/VHOST/NAME`.
     Queue(Box<QueueReport>),
-    /// Who uses the memory of a node, and its plugins, from `/api/nodes/NAME?memory=true`.
+    /// A node's memory use and plugins, from `/api/nodes/NAME?memory=true`.
     Inside(InsideReport),
     /// All exchanges, or all of another kind that is only listed.
     Resources(ResourcePage),
@@ -169,13 +169,13 @@ pub struct Readings {
     pub counts_apart: bool,
     /// Where the latest on-demand message count of a very long queue list came from.
     pub depths: Reading<SweptBy>,
-    /// The same for their other figures.
+    /// Where the latest on-demand count of their other figures came from.
     pub statistics: Reading<SweptBy>,
     /// The queues that were last on screen, out of very many.
     pub on_screen: Reading<QueuePage>,
     /// The queues that somebody last looked at, or changed.
     pub queue: OfFew<Box<QueueReport>, 64>,
-    /// The node that somebody last looked into.
+    /// The details of the node that was opened last.
     pub inside: OfFew<InsideReport, 1>,
     /// The list-only resources of the most recently viewed kind.
     pub resources: OfFew<ResourcePage, 1>,

@@ -67,7 +67,7 @@ pub enum Subject {
     Resource {
         /// Its kind.
         kind: Resource,
-        /// What distinguishes it from the others.
+        /// The key that identifies it.
         name: Shown,
     },
     /// A connection of a client, by its name.
@@ -81,9 +81,9 @@ pub enum Subject {
         /// What it is about.
         about: Box<Subject>,
     },
-    /// A message that somebody looked at, by its number.
+    /// A message that `queue-look` showed, by its number.
     Message(u64),
-    /// What a program logged.
+    /// A log entry.
     LogEntry {
         /// Its number in this session.
         number: u64,
@@ -212,7 +212,7 @@ impl Model {
         Subject::Cluster(self.inventory.cluster.clone())
     }
 
-    /// The host on which a subject is.
+    /// The host that a subject is on.
     pub fn host_behind(&self, subject: &Subject) -> Option<&HostName> {
         let host = if let Subject::Host(host)
         | Subject::Balancer(host)

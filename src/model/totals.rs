@@ -19,7 +19,7 @@ impl Shares {
         self.0.iter().map(|(_, count)| count).sum()
     }
 
-    /// Those of one member.
+    /// The count for one member.
     pub fn of(&self, node: &NodeName) -> u64 {
         let mut all = self.0.iter();
         all.find(|(name, _)| name == node)

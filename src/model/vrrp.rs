@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
-/// Everything that one host is asked about keepalived.
+/// A host's complete answer about keepalived.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct VrrpReport {
     /// Whether it runs.
@@ -45,7 +45,7 @@ pub enum Daemon {
 }
 
 impl Daemon {
-    /// From systemd's states and the number of keepalived processes.
+    /// Derives it from systemd's states and the number of keepalived processes.
     pub fn of(load: &str, active: &str, processes: usize) -> Self {
         match active {
             "active" | "reloading" | "refreshing" => Self::Active,
@@ -72,7 +72,7 @@ impl Daemon {
         }
     }
 
-    /// As a clause.
+    /// Describes it as a clause.
     pub fn on(&self, host: &HostName) -> String {
         match self {
             Self::ByHand => format!("keepalived runs on {host} outside its service"),
@@ -105,7 +105,7 @@ impl Daemon {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Link {
-    /// It does, or does not report it.
+    /// The interface is up, or its state is not reported.
     Up,
     /// It is switched off, or has no carrier.
     Down,
@@ -155,7 +155,7 @@ pub struct VrrpInstance {
     pub ignores_link: bool,
     /// Its addresses, including excluded ones.
     pub addresses: Vec<IpAddr>,
-    /// What it tracks.
+    /// The checks that it tracks.
     pub checks: Vec<Check>,
     /// Unicast peers; `None` if it uses multicast.
     pub peers: Option<Vec<IpAddr>>,
@@ -180,7 +180,7 @@ impl VrrpInstance {
         self.priorities_given(|_| None)
     }
 
-    /// The same, given the known results of some checks.
+    /// Like `priorities`, given the known results of some checks.
     ///
     /// The owner of the address (255) always has that priority (`vrrp.c`); members of a sync group
     /// have their weights set to 0 (keepalived.conf(5)).

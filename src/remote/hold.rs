@@ -57,7 +57,7 @@ impl Hold {
     pub async fn release(self) {
         let Self { mut lost, release } = self;
         drop(release);
-        // A host that does not answer releases it by itself.
+        // A host that does not answer releases the lock automatically.
         let _gone = timeout(ANSWER_LIMIT, async {
             while lost.changed().await.is_ok() {}
         })

@@ -232,7 +232,7 @@ mod tests {
         assert_eq!(output.code, Some(0));
         let socket = "/nonexistent/socket".to_owned();
         let read = Read::HaproxyStatistics { socket };
-        // With socat installed it fails, without it is missing; it never succeeds.
+        // The command fails if socat is installed and is missing otherwise; it never succeeds.
         match Local::default().read(&read, limit).await {
             Ok(output) => assert_ne!(output.code, Some(0)),
             Err(error) => assert_eq!(error.kind, FailureKind::Absent),

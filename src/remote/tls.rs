@@ -104,7 +104,7 @@ mod tests {
         TlsAcceptor::from(Arc::new(config.unwrap()))
     }
 
-    /// What a client that expects this name reads from the server.
+    /// Reads from the server as a client that expects this name.
     async fn reads(name: &str) -> Result<u8, FailureKind> {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let at = listener.local_addr().unwrap();

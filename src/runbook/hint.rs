@@ -21,7 +21,7 @@ pub struct Typing<'a> {
 pub enum Hint {
     /// A fact, which is only shown while the answer is edited.
     Fact(String),
-    /// What the answer means for the cluster, which is shown until everything is answered.
+    /// The answer's effect on the cluster, shown until the form is complete.
     Effect(String),
     /// What may be a mistake.
     Doubt(String),
@@ -34,6 +34,6 @@ pub enum Hint {
 pub struct Completion {
     /// The text before the cursor once it is accepted.
     pub text: String,
-    /// The word that is added, as it is offered.
+    /// The completion to offer.
     pub word: String,
 }

@@ -35,15 +35,15 @@ pub struct Plan {
     /// The nodes whose definitions are copied to this machine before anything is sent.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub definitions: Vec<NodeName>,
-    /// What is measured meanwhile, in a drill.
+    /// The measurements to take during a drill.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drill: Option<Drill>,
-    /// What restores the state before it, where one action does.
+    /// The action that restores the previous state, if a single one can.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undo: Option<Box<Action>>,
 }
 
-/// What is measured while a plan runs.
+/// The measurements to take while a plan runs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Drill {
     /// Where clients connect: at a VIP.
@@ -52,7 +52,7 @@ pub struct Drill {
     pub hosts: Vec<HostName>,
     /// What should become of the VIP.
     pub foretold: String,
-    /// The host puts everything right by itself after this time at the latest.
+    /// The host repairs the fault automatically after this time at the latest.
     pub lasts: Duration,
 }
 
@@ -121,7 +121,7 @@ impl Plan {
 pub struct Preflight {
     /// As in `checks::ALL`.
     pub id: String,
-    /// What is checked, as text.
+    /// The title of the check.
     pub title: String,
     /// The result.
     pub verdict: Verdict,
@@ -152,7 +152,7 @@ pub struct Step {
     pub id: String,
     /// What it does, as text.
     pub title: String,
-    /// Where it runs.
+    /// The host that it runs on.
     pub host: HostName,
     /// The command; `None` if the step only waits for its postcondition.
     pub change: Option<Change>,
@@ -166,7 +166,7 @@ pub struct Step {
     pub already: Vec<Question>,
     /// Must all hold before the step counts as done. Never empty.
     pub after: Vec<Question>,
-    /// From sending the command to the postcondition.
+    /// The time limit from sending the command until the postcondition holds.
     pub deadline: Duration,
     /// How long they must keep holding: some faults show only after a while.
     #[serde(default, skip_serializing_if = "Duration::is_zero")]
@@ -181,7 +181,7 @@ pub struct Step {
 }
 
 impl Step {
-    /// Has no command and no proof yet: add `done_when` or `proved_by`.
+    /// A step without a command or proof; add `done_when` or `proved_by`.
     pub(super) fn new(
         id: impl Into<String>,
         title: impl Into<String>,
@@ -209,7 +209,7 @@ impl Step {
         Self { steady, ..self }
     }
 
-    /// Lets the run continue when the deadline has passed, whatever was reached.
+    /// Lets the run continue after the deadline, even if the goal was not reached.
     pub(super) fn going_on(self) -> Self {
         let goes_on = true;
         Self { goes_on, ..self }
@@ -288,7 +288,7 @@ impl Step {
         Some(contained.unwrap_or_else(|| change.argv()))
     }
 
-    /// Where its change is sent, for its line in the plan: a request is sent from this machine.
+    /// Where the change runs, as shown in the plan; an API request is sent from this machine.
     pub fn place(&self) -> String {
         match &self.change {
             Some(change) if !change.is_command() => "from here".to_owned(),

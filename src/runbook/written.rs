@@ -35,7 +35,7 @@ impl Written {
     }
 }
 
-/// With a capital first letter, for a sentence that stands alone.
+/// Capitalises the first letter, for a sentence that stands alone.
 pub(crate) fn sentence(words: &str) -> String {
     let mut letters = words.chars();
     let first = letters.next().into_iter().flat_map(char::to_uppercase);

@@ -125,7 +125,7 @@ impl Scenario {
         world
     }
 
-    /// The events before anybody looks, each with the delay after the previous one.
+    /// The events before the console opens, each with the delay after the previous one.
     fn beginning(self, release: Release) -> Vec<(Duration, Event)> {
         let at = Duration::from_millis;
         let now = at(0);
@@ -159,7 +159,7 @@ impl Scenario {
         }
     }
 
-    /// The events while somebody looks, by the cluster's clock.
+    /// The events while the console is open, by the cluster's clock.
     fn story(self) -> Vec<(Duration, Event)> {
         if self != Self::Incident {
             return Vec::new();

@@ -1,4 +1,5 @@
-//! Owns the question where a host's node keeps its data, which setting says so, and who uses it.
+//! Owns the query for where a node keeps its data, which setting decides that, and which processes
+//! use it.
 
 use super::{AskOne, HostAccess};
 use crate::invocation::Read;
@@ -90,7 +91,7 @@ fn place(text: &str) -> Result<(DataPath, Shown), String> {
     }
 }
 
-/// `None` if it does not report what is there and who uses it.
+/// `None` if the output does not say what the directory contains and who uses it.
 fn parse(output: &Output, dir: DataPath, by: Shown) -> Option<DataReport> {
     let mut lines = output.stdout.lines();
     let mut state = match lines.next()? {
@@ -139,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn the_place_follows_the_settings() {
+    fn the_data_directory_follows_the_settings() {
         assert_eq!(
             found("Environment=\n"),
             "/var/lib/rabbitmq/mnesia by the default"

@@ -11,7 +11,7 @@ use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// From connecting to the last line.
+/// The time limit from connecting to the last line.
 const LIMIT: Duration = Duration::from_secs(63);
 
 /// The definitions of one node.
@@ -30,7 +30,7 @@ impl DefinitionsOf {
         match whole(&output.stdout) {
             Some(json) if output.code == Some(0) => Ok(json.to_owned().into()),
             _ => {
-                // What it printed is not quoted: it may hold password hashes.
+                // Do not quote its output: it may contain password hashes.
                 let words = output.stderr.lines().find(|line| {
                     let line = line.trim();
                     !line.is_empty() && line != "Error:"

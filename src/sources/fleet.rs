@@ -72,7 +72,7 @@ struct Site<'a> {
     /// How its ports are reached.
     way: Way,
     api: &'a Arc<Api>,
-    /// The same for all hosts, so that the digests of their secrets can be compared.
+    /// One salt for all hosts, so that the digests of their secrets can be compared.
     salt: &'a Salt,
 }
 

@@ -31,14 +31,14 @@ const LIMITS: Limits = Limits {
 };
 /// Longer than a healthy page takes.
 const STAGGER: Duration = Duration::from_secs(1);
-/// From connecting to the last line over the socket.
+/// The time limit from connecting to the last line over the socket.
 const SOCKET_LIMIT: Duration = Duration::from_secs(3);
 /// How long addresses learnt from the socket stay valid while the servers are the same.
 const ADDRESS_AGE: Duration = Duration::from_secs(60);
 /// Interval of requests for addresses after a failure.
 const ADDRESS_RETRY: Duration = Duration::from_secs(10);
 
-/// From connecting to the client port to its answer.
+/// The time limit from connecting to the client port to its answer.
 const KNOCK_LIMIT: Duration = Duration::from_secs(1);
 
 /// One HAProxy.

@@ -59,7 +59,7 @@ impl Services {
             node: node.clone(),
             service: self.names.broker.clone(),
         };
-        // If it cannot be read, that says nothing about the service.
+        // An unreadable log says nothing about the service.
         let output = self.read(&read).await.ok();
         let lines = output.iter().flat_map(|output| output.stdout.lines());
         lines

@@ -24,7 +24,7 @@ pub(crate) struct Scripted {
     /// The host's, if it has one.
     pub(crate) node: Option<NodeName>,
     pub(crate) services: ServiceNames,
-    /// The same for all hosts, so that their digests can be compared.
+    /// One salt for all hosts, so that their digests can be compared.
     pub(crate) salt: Salt,
     /// Where its last answer ended.
     pub(crate) place: Mutex<Place>,

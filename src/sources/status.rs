@@ -12,9 +12,9 @@ use futures_util::future::join_all;
 use serde_json::Value;
 use std::time::Duration;
 
-/// From connecting to the last line, of each of the two questions that may follow each other.
+/// The time limit for each of two consecutive queries, from connecting to the last line.
 const LIMIT: Duration = Duration::from_secs(13);
-/// The same where no question follows: a host that has just booted is busy.
+/// The time limit if no second query follows: a host that has just booted is busy.
 const ALONE: Duration = Duration::from_secs(25);
 
 /// What a node reports about its cluster.

@@ -20,7 +20,7 @@ pub struct Word {
 /// A line that is not empty.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Line {
-    /// From 1.
+    /// The line number, from 1.
     pub number: usize,
     /// Its words; empty for a comment.
     pub words: Vec<Word>,
@@ -261,7 +261,7 @@ mod tests {
 
     /// Expected values confirmed with HAProxy 3.2.26 (`.notice WORD`, `haproxy -c`).
     #[test]
-    fn words_are_those_that_haproxy_takes() {
+    fn words_are_split_as_haproxy_splits_them() {
         let rows: [(&str, &[&str]); 9] = [
             (
                 "  server a 10.0.0.1:5672 check",

@@ -55,7 +55,7 @@ pub struct Statement {
     pub words: Vec<String>,
     /// Its position.
     pub at: Place,
-    /// The line that ends it, in the same file: that of the closing brace, if it has a block.
+    /// Its last line in the same file: the closing brace, if it has a block.
     pub end: usize,
     /// Statements between the braces after it, if there are any.
     pub block: Option<Vec<Statement>>,

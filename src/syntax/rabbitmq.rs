@@ -4,7 +4,7 @@
 /// The placeholder for a value that was redacted on its host.
 pub const HIDDEN: &str = "…";
 
-/// The first parts of keys by which such a file is recognised.
+/// The key prefixes that identify such a file.
 const HEADS: [&str; 23] = [
     "auth_backends",
     "auth_mechanisms",
@@ -36,13 +36,13 @@ const HEADS: [&str; 23] = [
 pub struct Setting<'a> {
     /// From 1.
     pub line: usize,
-    /// As it is written: `listeners.tcp.default`.
+    /// The key as written: `listeners.tcp.default`.
     pub key: &'a str,
     /// Without the comment after it.
     pub value: &'a str,
 }
 
-/// What a file says.
+/// The parsed contents of a file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Config<'a> {
     /// Its settings; of several with the same key the last one counts.
@@ -71,7 +71,7 @@ pub fn read(text: &str) -> Config<'_> {
     config
 }
 
-/// Whether a file is one of RabbitMQ: kernel settings and others look the same.
+/// Whether this is a RabbitMQ file: kernel settings and others have the same syntax.
 pub fn is_one(text: &str) -> bool {
     let config = read(text);
     let mut heads = config.settings.iter().map(Setting::head);
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn kernel_settings_are_something_else() {
+    fn kernel_settings_are_not_mistaken_for_rabbitmq_conf() {
         assert!(is_one("listeners.tcp.default = 5672\n"));
         assert!(!is_one("net.ipv4.ip_nonlocal_bind = 1\n"));
         assert!(!is_one("local0.* /var/log/haproxy.log\n"));

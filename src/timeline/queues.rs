@@ -7,7 +7,7 @@ use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use std::collections::BTreeMap;
 
-/// The leader of every queue at the last look.
+/// The leader of every queue at the last poll.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Leaders {
     generation: u64,

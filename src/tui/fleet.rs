@@ -1,4 +1,4 @@
-//! Owns the loop of the screen with all clusters: like that of the console, and much smaller.
+//! Owns the loop of the screen with all clusters: a much smaller version of the console's loop.
 
 use super::runtime::Signals;
 use super::terminal::{self, Guard};

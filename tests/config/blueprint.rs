@@ -68,7 +68,7 @@ fn a_mistake_is_reported_with_its_line(#[case] keys: &str, #[case] message: &str
 }
 
 #[test]
-fn the_login_of_the_statistics_page_is_that_of_every_host_without_its_own() {
+fn the_shared_statistics_login_applies_to_hosts_without_their_own() {
     let keys = "stats_username = \"mon\"\nstats_password_env = \"STATS\"";
     let cluster = read(keys).unwrap();
     for (host, entry) in cluster.inventory.balancers() {

@@ -187,7 +187,7 @@ fn a_name_typed_whole_and_enter_opens_its_runbook() {
 }
 
 #[test]
-fn a_join_is_asked_through_whom_and_as_what() {
+fn the_join_form_asks_for_the_member_and_the_node_type() {
     let alone = |cluster: &mut Scene| {
         cluster.model.brokers.clear();
     };
@@ -292,7 +292,7 @@ fn a_rolling_restart_of_all_members_names_none() {
 }
 
 #[test]
-fn what_acts_on_a_node_asks_for_it_where_none_is_selected() {
+fn a_node_runbook_asks_for_the_node_if_none_is_selected() {
     let mut stage = Stage::on(&healthy());
     stage.press("1 g a");
     let text = stage.text(120, 40);

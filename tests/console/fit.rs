@@ -166,7 +166,7 @@ fn cut_words(rows: &[Vec<String>], others: &BTreeSet<&String>) -> Vec<String> {
 }
 
 #[test]
-fn nothing_is_cut_without_a_sign_of_it() {
+fn truncated_text_is_always_marked() {
     let mut faults = Vec::new();
     for (name, mut stage) in panes_in_every_state().into_iter().chain(modals()) {
         let shifted = SIZES.map(|(width, height)| (width + 5, height + 9));

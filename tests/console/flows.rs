@@ -224,7 +224,7 @@ fn a_run_that_stops_reporting_is_unknown_and_never_done() {
 }
 
 #[test]
-fn what_a_run_causes_is_expected_only_while_it_runs() {
+fn the_effects_of_a_run_are_expected_only_while_it_runs() {
     let mut stage = confirming();
     stage.types("rabbit@rabbit-node3");
     stage.press("enter");

@@ -108,7 +108,7 @@ fn the_actions_of_an_address_begin_with_its_move() {
 }
 
 #[test]
-fn a_host_is_only_asked_about_itself_while_somebody_looks() {
+fn host_details_are_polled_only_while_they_are_on_screen() {
     let mut stage = Stage::on(&healthy());
     let looks = Effect::LookAt(vec![SourceKind::Machine, SourceKind::Cookie]);
     assert_eq!(stage.press("8"), [looks]);

@@ -53,7 +53,7 @@ fn policies_are_listed_with_their_effect() {
 }
 
 #[test]
-fn a_policy_opens_with_the_queues_it_is_for() {
+fn a_policy_opens_with_the_queues_it_matches() {
     let mut stage = pane(&article("3.10.8"));
     stage.press("/");
     stage.types("ha-two");
@@ -147,7 +147,7 @@ fn the_action_menu_edits_and_clears_a_policy() {
 
 /// A new policy starts with hints, and not with an empty form.
 #[test]
-fn a_new_policy_is_told_what_it_may_say_and_whom_it_would_meet() {
+fn the_policy_form_shows_allowed_keys_and_matching_queues() {
     let mut stage = Stage::on(&article("4.0.5"));
     stage.press("a");
     stage.types("policy-set");

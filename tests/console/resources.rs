@@ -24,7 +24,7 @@ fn exchange(name: &str, rate: Option<f64>) -> ResourceRow {
 }
 
 #[test]
-fn every_kind_opens_by_its_name_and_is_asked_for_only_meanwhile() {
+fn every_resource_opens_by_name_and_is_polled_only_while_open() {
     for spec in &RESOURCES {
         let mut stage = Stage::on(&Scene::healthy("4.3.6"));
         let effects = open(&mut stage, spec.name);
@@ -74,7 +74,7 @@ fn rows_are_sorted_filtered_and_opened_like_all_others() {
 
 /// Some lists are only for administrators, which a console need not be.
 #[test]
-fn a_list_that_is_not_for_this_user_is_no_fault_of_the_cluster() {
+fn a_forbidden_list_is_not_a_cluster_fault() {
     let mut scene = Scene::healthy("4.3.6");
     let words = "the user mon lacks a tag: Not administrator user";
     let failure = SourceFailure::new(FailureKind::Forbidden, words);
@@ -108,7 +108,7 @@ fn definitions_are_shown_as_counts() {
 }
 
 #[test]
-fn what_a_broker_does_not_know_is_named() {
+fn a_list_that_the_broker_does_not_support_is_named() {
     let mut scene = Scene::healthy("3.10.8");
     let words = "this broker cannot list them: that needs RabbitMQ 3.13 or later";
     let failure = SourceFailure::new(FailureKind::Absent, words);

@@ -363,7 +363,7 @@ fn an_incomplete_answer_does_not_look_healthy() {
 
 /// A broker lists very many queues for seconds, while everything else has long answered.
 #[test]
-fn nothing_is_well_before_the_queues_are_listed() {
+fn nothing_looks_healthy_before_the_queues_are_listed() {
     let mut cluster = healthy();
     let mut stage = Stage::on(&cluster);
     let text = stage.text(120, 40);

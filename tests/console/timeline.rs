@@ -76,7 +76,7 @@ fn a_state_is_listed_once_with_its_cause() {
 /// It was listed when it began, so its end is listed too, even if its node changes its state at the
 /// same moment.
 #[test]
-fn a_finding_that_is_listed_is_also_listed_as_over() {
+fn a_listed_finding_is_also_listed_when_it_clears() {
     let mut alarm = healthy();
     let raised = Cluster {
         alarms: vec![2],

@@ -268,9 +268,10 @@ async fn a_drill_measures_what_clients_notice_and_leaves_no_trace(#[case] mode: 
     all_well(&demo).await;
 }
 
-/// With a weight smaller than the distance of the priorities the check cannot move the VIP.
+/// If the weight is smaller than the difference between the priorities, the check cannot move the
+/// VIP.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_drill_that_fails_puts_everything_right() {
+async fn a_failed_drill_repairs_its_fault() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
     let light = Event::Scripts(Script::Works, 2);
     demo.simulation.stage.with(|world| world.happen(&light));

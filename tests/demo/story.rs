@@ -184,8 +184,8 @@ async fn did(demo: &Demo, line: &str) -> Value {
     result
 }
 
-/// Waits until the state is that of the real cluster, and still is after a while, so that a passing
-/// state does not count.
+/// Waits until the state matches the real cluster's and stays that way for a while, so that a
+/// transient state does not count.
 async fn comes_to(demo: &Demo, wanted: &Value) -> Result<(), Value> {
     let deadline = Instant::now() + REST;
     loop {

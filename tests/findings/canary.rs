@@ -103,7 +103,7 @@ fn if_nothing_answers_no_layer_is_named() {
 }
 
 #[test]
-fn nothing_is_concluded_from_what_is_old_or_was_not_tried() {
+fn stale_or_untested_paths_prove_nothing() {
     let mut cluster = healthy();
     tried(&mut cluster, SourceKind::Canary, "vip", SILENT);
     assert!(
@@ -146,7 +146,7 @@ fn a_single_connection_that_was_cut_is_not_critical() {
 
 /// One fault is reported once: HAProxy is down on the holder.
 #[test]
-fn what_another_finding_explains_is_listed_below_it() {
+fn a_finding_that_another_explains_is_listed_below_it() {
     let mut cluster = after(REFUSED, [REFUSED, Ok(())], Ok(()));
     cluster.fails(0, SourceKind::Haproxy, FailureKind::Refused);
     let report = ServiceReport {
@@ -164,7 +164,7 @@ fn what_another_finding_explains_is_listed_below_it() {
 }
 
 #[test]
-fn status_has_the_times_of_each_way() {
+fn status_shows_the_latency_of_each_path() {
     let cluster = after(SILENT, [Ok(()); 2], Ok(()));
     let report = Report::new(&cluster.model, Vec::new(), cluster.now);
     let json = serde_json::to_value(&report).unwrap();

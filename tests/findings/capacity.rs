@@ -29,7 +29,7 @@ fn a_member_that_runs_out_of_file_descriptors(
 }
 
 #[test]
-fn an_unfinished_upgrade_is_worth_knowing() {
+fn an_unfinished_upgrade_is_reported() {
     let mut cluster = healthy();
     for number in 0..3 {
         let mut report = view(number, VERSION, &[]);

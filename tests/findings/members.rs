@@ -212,7 +212,7 @@ fn a_member_that_accepts_connections_but_does_not_answer_hangs() {
 /// While members restart one after the other, their peers notice at different times. Each denial is
 /// news then, and no partition that lasts.
 #[test]
-fn denials_that_change_from_look_to_look_are_not_a_lasting_partition() {
+fn denials_that_change_between_polls_are_not_a_lasting_partition() {
     let mut cluster = Scene::healthy("4.3.6");
     for denier in [0, 1, 0] {
         cluster.passes(Duration::from_secs(5));
@@ -349,9 +349,9 @@ fn hosts_that_are_unreachable_only_from_here_are_not_lost() {
     assert!(found(&cluster).iter().all(|finding| finding.id != "N1"));
 }
 
-/// Two that are each on their own: it is unknown which one left, so neither is called the stranger.
+/// Two nodes are each alone: it is unknown which one left, so neither is reported as a non-member.
 #[test]
-fn a_lone_member_does_not_make_another_a_stranger() {
+fn a_lone_node_does_not_make_another_a_non_member() {
     let alone = |cluster: &mut Scene, number: usize| {
         let mut own = view(number, VERSION, &[]);
         own.nodes.retain(|row| row.name == node(number));
@@ -362,7 +362,8 @@ fn a_lone_member_does_not_make_another_a_stranger() {
     alone(&mut cluster, 2);
     alone(&mut cluster, 0);
     assert_eq!(cluster.model.is_member(&node(0), cluster.now), None);
-    // The one that still counts two members is no stranger to the one that counts only itself.
+    // The node that still lists two members is not reported as a non-member because the other lists
+    // only itself.
     let mut two = view(0, VERSION, &[1]);
     two.nodes.retain(|row| row.name != node(2));
     cluster.sees(0, Payload::Management(two));

@@ -56,7 +56,7 @@ fn a_stopped_member_is_stopped_whoever_says_so() {
     }
 }
 
-/// What a member counts for itself is not that of the declared one.
+/// One member's own counts must not be attributed to the declared member.
 #[test]
 fn a_figure_of_one_member_is_not_given_to_another() {
     let mut cluster = managed();

@@ -52,9 +52,9 @@ fn a_filtered_ssh_port_does_not_mean_that_the_host_is_dead() {
     assert_eq!(state(&cluster, 2), NodeState::Unreachable);
 }
 
-/// The convention of monitoring systems: whoever sees no member says "unknown".
+/// Monitoring systems expect "unknown" from a check that sees no member.
 #[test]
-fn whoever_sees_no_member_does_not_warn() {
+fn a_check_that_sees_no_member_reports_unknown() {
     let mut cluster = healthy();
     for number in 0..3 {
         cluster.fails(number, SourceKind::Management, FailureKind::Unauthorized);
@@ -163,9 +163,9 @@ fn a_source_that_fails_because_of_this_machine_is_reported() {
     assert!(member.title.contains("cannot be asked"), "{}", member.title);
 }
 
-/// `rabbitmqctl` is asked while a member seems stopped; nobody asks it again when that is over.
+/// `rabbitmqctl` is queried while a member seems stopped, and not again afterwards.
 #[test]
-fn an_old_suspicion_is_no_fault_of_a_member_that_runs() {
+fn a_stale_rabbitmqctl_answer_is_not_a_fault_of_a_running_member() {
     let mut cluster = healthy();
     cluster.fails(2, SourceKind::NodeStatus, FailureKind::Timeout);
     assert_eq!(ids(&cluster), vec![]);

@@ -33,7 +33,7 @@ fn without_ssh(open: Option<bool>) -> Scene {
 }
 
 #[test]
-fn a_vip_that_accepts_clients_is_no_alarm() {
+fn a_vip_that_accepts_clients_raises_no_alarm() {
     let cluster = without_ssh(Some(true));
     assert_eq!(ids(&cluster), vec![is("V3", Severity::Info, VIP)]);
     let cluster = without_ssh(None);

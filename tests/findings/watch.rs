@@ -40,7 +40,7 @@ fn a_finding_that_becomes_more_severe_does_not_end() {
 }
 
 #[test]
-fn what_the_configuration_leaves_out_is_no_change() {
+fn omissions_in_the_configuration_are_not_changes() {
     let mut cluster = healthy();
     let mut news = |kind| {
         cluster.fails(2, SourceKind::Machine, kind);

@@ -1,5 +1,5 @@
-//! Programs in containers: what works is sent into them, and what cannot work is refused with what a
-//! person does instead.
+//! Programs in containers: commands that work are sent into the container, and the others are
+//! refused with manual instructions.
 
 use crate::cluster::{Cluster, node};
 use rmqtop::action::{Action, PackageManner};
@@ -22,7 +22,7 @@ fn contained() -> Model {
 }
 
 #[test]
-fn what_no_container_allows_is_refused_with_its_reason() {
+fn operations_that_containers_do_not_allow_are_refused_with_a_reason() {
     let model = contained();
     let first: HostName = model.inventory.hosts[0].name.clone();
     let deploy = |hosts: Vec<HostName>| Action::LbDeploy {

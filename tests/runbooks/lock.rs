@@ -15,7 +15,7 @@ fn state() -> (tempfile::TempDir, StateDir) {
 }
 
 #[tokio::test]
-async fn the_second_operator_is_told_who_holds_the_lock() {
+async fn the_second_operator_sees_who_holds_the_lock() {
     let (_home, state) = state();
     let mine = holder(&RunId("20261122-140231-7f3a".to_owned()));
     let lock = ClusterLock::take(&state, "prod", &mine).unwrap();

@@ -43,7 +43,7 @@ async fn the_output_of_a_command_is_reported_while_it_runs() {
     assert_eq!(ran.journal(), ran.events);
 }
 
-/// Of a command that prints without end only 200 lines are reported.
+/// If a command prints endlessly, only 200 lines are reported.
 #[tokio::test(start_paused = true)]
 async fn a_flood_is_bounded() {
     let mut world = World::healthy([Act::works(), Act::works()]);

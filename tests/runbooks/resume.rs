@@ -135,7 +135,7 @@ async fn a_run_killed_anywhere_is_resumed_to_success() {
 
 /// The effect of commands at the time of the kill is not guessed.
 #[tokio::test(start_paused = true)]
-async fn what_cannot_be_observed_stays_unknown_and_nothing_is_sent() {
+async fn an_unobservable_step_stays_unknown_and_nothing_is_sent() {
     let (ran, path, bytes) = a_good_run().await;
     cut_after(&path, &bytes, &ran.journal(), |what| {
         matches!(what, RunEventKind::Sending { step: 0, .. })

@@ -123,7 +123,7 @@ pub(crate) fn plan() -> Plan {
     }
 }
 
-/// The same, refused.
+/// The refusal of that restart.
 pub(crate) fn refusal() -> Refusal {
     let mut preflight = plan().preflight;
     preflight[2] = check(

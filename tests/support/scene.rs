@@ -33,7 +33,7 @@ fn with_stopped(version: &str, stopped: &[usize]) -> Cluster {
     cluster
 }
 
-/// What is known, and when.
+/// The model and the current time.
 #[derive(Debug, Clone)]
 pub(crate) struct Scene {
     /// What is known.

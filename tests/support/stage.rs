@@ -163,7 +163,7 @@ impl Stage {
         text(&self.draw(width, height))
     }
 
-    /// The same between tabs and footer, without the empty rows at its end.
+    /// The text between tabs and footer, without trailing empty rows.
     pub(crate) fn body(&mut self, width: u16, height: u16) -> String {
         let mut rows = rows(&self.draw(width, height));
         rows.pop();

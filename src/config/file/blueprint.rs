@@ -38,7 +38,7 @@ struct RawTls {
     key: Option<Spanned<String>>,
 }
 
-/// What the configuration says about files that runbooks write.
+/// The settings for the files that runbooks write.
 #[derive(Default)]
 pub(super) struct Blueprint {
     pub(super) entry: BlueprintEntry,
@@ -53,7 +53,7 @@ pub(super) struct PageDefaults {
     login: Option<Login>,
 }
 
-/// The same, for one host.
+/// The default statistics page for one host.
 pub(super) struct UsualPage {
     pub(super) url: Option<String>,
     pub(super) login: Option<Login>,

@@ -25,7 +25,7 @@ pub(super) struct RawContainers {
 }
 
 impl RawServices {
-    /// With the containers of the programs that `host` has.
+    /// Adds the containers of the programs that `host` runs.
     pub(super) fn joined(
         self,
         containers: RawContainers,
@@ -132,8 +132,8 @@ pub(super) struct Place {
     pub(super) keepalived: usize,
 }
 
-/// Sets the machine of every host: that of an earlier host with the same address or SSH
-/// destination, or else its own. `port` is the default for nodes without one.
+/// Assigns each host to a machine: hosts with the same address or SSH destination share one. `port`
+/// is the default for nodes without a port.
 pub(super) fn join(
     hosts: &mut [HostEntry],
     ssh: &BTreeMap<HostName, String>,

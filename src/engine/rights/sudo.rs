@@ -201,7 +201,7 @@ impl Known<'_> {
     }
 }
 
-/// The line of sudoers for a login that is not root, and whether it is there.
+/// The sudoers line for a login other than root, and whether it is in effect.
 fn judge(login: &Login, programs: &Programs, uses_sudo: bool) -> (String, State, Option<String>) {
     let name = login.name.as_ref().map_or("", Shown::as_str);
     let (mut paths, mut refused, mut absent) = (Vec::new(), Vec::new(), Vec::new());

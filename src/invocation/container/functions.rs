@@ -1,4 +1,4 @@
-//! Owns the shell functions with which scripts that ask about systemd's services ask about containers.
+//! Owns the shell functions that let scripts written for systemd services query containers too.
 //! They are constants, and change nothing.
 
 /// Answers the calls of `systemctl show`, `journalctl`, `socat` and the programs in our scripts.

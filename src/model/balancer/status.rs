@@ -75,7 +75,7 @@ impl ServerStatus {
         }
     }
 
-    /// Whether new sessions are kept from it whatever its checks say.
+    /// Whether it gets no new sessions, regardless of its checks.
     pub fn is_set_aside(&self) -> bool {
         matches!(
             self,
@@ -141,9 +141,9 @@ pub enum Usage {
     Usable,
     /// It is a backup and gets none while another server is left.
     Reserve,
-    /// It gets none: its checks or its agent took it out.
+    /// It gets no clients: its checks or its agent took it out.
     Down,
-    /// It gets none, whatever its checks say.
+    /// It gets no sessions, regardless of its checks.
     Aside,
     /// Its status is not known.
     Unknown,

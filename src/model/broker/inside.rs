@@ -1,9 +1,9 @@
-//! Owns what a node says about itself only when somebody looks: who uses its memory, and its plugins.
+//! Owns the node details that are fetched only on demand: memory use and plugins.
 
 use crate::model::text::Shown;
 use serde::{Deserialize, Serialize};
 
-/// What is inside a node.
+/// A node's memory use and plugins.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InsideReport {
     /// Bytes by who uses them, the most first; empty if the node could not say it in time.

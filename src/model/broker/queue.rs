@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn what_queues_share_is_written_once_and_shared_again() {
+    fn shared_queue_fields_are_serialised_once_and_shared_when_read() {
         let facts = Arc::new(QueueFacts::default());
         let row = |at: usize| QueueRow::new(QueueName::new(&format!("q{at}")), Arc::clone(&facts));
         let page = QueuePage {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 pub struct Digest(pub(super) Box<str>);
 
 impl Digest {
-    /// That of this text.
+    /// The digest of this text.
     pub fn of(text: &str) -> Self {
         let digest = ring::digest::digest(&ring::digest::SHA256, text.as_bytes());
         let digits = digest.as_ref().iter().map(|byte| format!("{byte:02x}"));

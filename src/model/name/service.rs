@@ -56,7 +56,7 @@ impl ServiceName {
         Self("keepalived".into())
     }
 
-    /// That of rsyslog, on every distribution.
+    /// The rsyslog service, which has the same name on every distribution.
     pub fn rsyslog() -> Self {
         Self("rsyslog".into())
     }

@@ -69,7 +69,7 @@ pub struct Policies {
 pub enum InForce<'p> {
     /// None.
     Nothing,
-    /// This one.
+    /// This policy is in force.
     One(&'p PolicyRule),
     /// One of these, which share the highest priority: which one is random.
     Chance(Vec<&'p PolicyRule>),
@@ -163,14 +163,14 @@ impl Shift {
 /// The effect of a policy change on the queues that could be listed.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Preview {
-    /// Queues for which something changes, by how.
+    /// The affected queues, grouped by kind of change.
     pub shifts: BTreeMap<Shift, Vec<QueueName>>,
-    /// Queues to which the changed policy applies, but for which nothing changes.
+    /// Queues that the changed policy applies to without changing anything.
     pub unmoved: Vec<QueueName>,
-    /// Queues to which the changed policy applies, but where another one has a higher priority; by
+    /// Queues that the changed policy matches but where another has a higher priority, grouped by
     /// that other policy.
     pub beaten: BTreeMap<PolicyName, Vec<QueueName>>,
-    /// Queues to which the changed policy may apply; whether it does is not known.
+    /// How many queues the changed policy may or may not apply to.
     pub unclear: usize,
 }
 
@@ -276,8 +276,8 @@ impl Policies {
     }
 }
 
-/// The conflict between `own` and another policy of the same priority, of which a random one is in
-/// force on `queues`; `None` if no conflict is known.
+/// The conflict between `own` and another policy of the same priority, where the broker picks one
+/// at random for `queues`; `None` if no conflict is known.
 pub(super) fn conflict(own: &Ready, rival: &Ready, queues: Vec<QueueName>) -> Option<Conflict> {
     let is_for_all = |ready: &&Ready| ready.pattern.matches_everything() == Some(true);
     let is_bound_to = [own, rival].iter().any(is_for_all) && overlap(&own.rule, &rival.rule);

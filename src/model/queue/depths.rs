@@ -17,13 +17,13 @@ pub const FEW: u64 = 2000;
 /// The messages of all queues, counted on purpose.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Sweep {
-    /// Who counted.
+    /// The source of the counts.
     pub by: SweptBy,
     /// The queues, in any order. A former leader may still report one too.
     pub page: QueuePage,
 }
 
-/// Who counted the messages of all queues.
+/// The source that counted the messages of all queues.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::Display)]
 pub enum SweptBy {
     /// The Prometheus plugin of each node.
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_counted_on_purpose_stays_while_queues_come_and_go() {
+    fn requested_counts_survive_while_queues_come_and_go() {
         let mut model = Model::new(Inventory::default());
         let mut sees = |payload: Payload| {
             model.apply(Observation {

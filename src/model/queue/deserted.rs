@@ -1,5 +1,5 @@
-//! Owns the memory of queues whose last consumer left while rmqtop was watching: a list only shows
-//! that there is none now.
+//! Owns the record of queues whose last consumer left while rmqtop was watching. A single list only
+//! shows that they have no consumer now.
 
 use crate::model::broker::{QueuePage, QueueRow};
 use crate::model::moment::Moment;
@@ -18,8 +18,8 @@ pub struct Deserted {
 /// Such queues, by virtual host and name.
 pub type DesertedQueues = BTreeMap<(VhostName, QueueName), Deserted>;
 
-/// Compares two lists that follow each other. A list that does not count consumers, as that of very
-/// many queues, ends the memory.
+/// Compares two consecutive lists. A list without consumer counts, as with very many queues, clears
+/// the record.
 pub(super) fn note(known: &mut DesertedQueues, before: &QueuePage, seen: &QueuePage, at: Moment) {
     fn with(page: &QueuePage, fits: fn(u64) -> bool) -> impl Iterator<Item = &QueueRow> {
         let rows = page.rows.iter();

@@ -21,11 +21,11 @@ pub struct QueueReport {
     pub figures: QueueFigures,
     /// The arguments with which it was declared.
     pub arguments: Keys,
-    /// What its policies set together.
+    /// The combined keys of its policies.
     pub effective: Keys,
     /// Whether it is deleted after its last consumer has gone.
     pub auto_delete: Option<bool>,
-    /// Who consumes it; `None` if the broker keeps no statistics.
+    /// Its consumers; `None` if the broker keeps no statistics.
     pub consumers: Option<Vec<Consumer>>,
     /// How messages get there.
     pub bindings: Vec<Binding>,
@@ -53,7 +53,7 @@ impl QueueReport {
 pub struct Consumer {
     /// Its tag, which is unique on its channel.
     pub tag: Shown,
-    /// The name of its channel: that of its connection, with a number in brackets.
+    /// The channel name: the connection name, with a number in brackets.
     pub channel: Option<Shown>,
     /// The user who logged in.
     pub user: Option<Shown>,

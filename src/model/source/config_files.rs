@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
-/// What stands for a password in our part of a file.
+/// The placeholder for a password in our part of a file.
 pub const PASSWORD: &str = "<password>";
 
-/// The same for a password that is not the one of the configuration.
+/// The placeholder for a password that differs from the configured one.
 pub const OTHER_PASSWORD: &str = "<other-password>";
 
 /// Prints `of KIND` for each kind of file, and `file PATH` for each file that the service passes to
@@ -171,11 +171,11 @@ pub(super) const SCRIPT: Script = Script {
 )]
 #[serde(rename_all = "snake_case")]
 pub enum ConfigKind {
-    /// What HAProxy reads.
+    /// HAProxy's configuration.
     #[default]
     #[strum(to_string = "haproxy.cfg", serialize = "haproxy")]
     Haproxy,
-    /// What keepalived reads.
+    /// keepalived's configuration.
     #[strum(to_string = "keepalived.conf", serialize = "keepalived")]
     Keepalived,
     /// The names of other hosts.
@@ -190,7 +190,7 @@ pub enum ConfigKind {
 }
 
 impl ConfigKind {
-    /// In one word, for the ids of steps.
+    /// A single word for it, used in step ids.
     pub fn word(self) -> &'static str {
         match self {
             Self::Haproxy => "haproxy",
@@ -223,7 +223,7 @@ pub struct ConfigFile {
 /// A file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Content {
-    /// Where it is, behind any link.
+    /// Its real path, with links resolved.
     pub path: DataPath,
     /// The digest of the whole file, secrets included. A missing file has the digest of an empty
     /// one.
@@ -374,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn of_keepalived_only_what_shows_its_instances_leaves_the_host() {
+    fn only_the_instances_in_keepalived_conf_leave_the_host() {
         let text = "$SECRET=canary\n$LONG= \\\n  canary\n! canary\nglobal_defs {\n  smtp_server canary\n}\n\
                     vrrp_script chk {\n  script \"/bin/haproxy-check canary {\"\n}\nvrrp_instance VI_1 {\n\
                     \x20 priority 100 # canary\n  authentication {\n    auth_pass canary\n  }\n\

@@ -81,7 +81,7 @@ pub enum Obstacle {
 }
 
 impl Obstacle {
-    /// As the end of a sentence about a host.
+    /// Describes it as the end of a sentence about a host.
     pub fn words(self) -> &'static str {
         match self {
             Self::Overridden => "sets a cookie in its configuration, so the file has no effect",

@@ -30,14 +30,14 @@ pub(super) const SCRIPT: Script = Script {
     read: |text| read(text).map(Payload::Machine),
 };
 
-/// What a host reports about itself. What it did not say is `None`.
+/// A host's report about itself. Missing values are `None`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct MachineReport {
     /// Its clock, in whole seconds.
     pub clock: Option<Timestamp>,
     /// The kernel's id of this boot: another one after each start.
     pub boot: Option<Shown>,
-    /// Since its start.
+    /// The time since the host booted.
     pub uptime: Option<Duration>,
     /// Processes that run or wait, over the last minute.
     pub load: Option<f64>,
@@ -71,7 +71,7 @@ impl Model {
         Self::current(&self.machines, host, SourceKind::Machine, now)
     }
 
-    /// The seconds by which the clock of a host is ahead of ours.
+    /// How many seconds the host's clock is ahead of ours.
     pub fn clock_ahead(&self, host: &HostName, now: Moment) -> Option<i64> {
         let seen = self.machines.get(host)?.seen_at()?;
         Some(self.machine(host, now)?.clock?.as_second() - seen.wall.as_second())
@@ -132,7 +132,7 @@ fn read(text: &str) -> Option<MachineReport> {
     is_whole.then_some(report)
 }
 
-/// From two figures in units of 1024 bytes.
+/// Parses two sizes given in units of 1024 bytes.
 fn space(size: Option<&str>, free: Option<&str>) -> Option<Space> {
     let bytes = |figure: Option<&str>| Some(figure?.parse::<u64>().ok()?.saturating_mul(1024));
     Some(Space {
@@ -146,7 +146,7 @@ mod tests {
     use super::{Shown, Space, TEXT, read};
     use std::process::Command;
 
-    /// The answer of a Debian host on which `HAProxy` is installed and switched off.
+    /// The answer is from a Debian host where `HAProxy` is installed but disabled.
     #[test]
     fn every_fact_has_its_line_and_a_cut_answer_is_rejected() {
         let text = "clock 1766080000\nboot 0f2d\nuptime 86400\nload 0.15 2\nmemory 2000 500\n\

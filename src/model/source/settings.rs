@@ -83,18 +83,18 @@ pub(super) const SCRIPT: Script = Script {
     read: |text| read(text).map(Payload::Settings),
 };
 
-/// What decides how the programs of a host start. What it did not say is `None`.
+/// The settings that decide how a host's programs start. Missing values are `None`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SettingsReport {
     /// The files of its broker, in the order in which it reads them, with their lines.
     pub files: Vec<(Shown, Vec<String>)>,
     /// Whether a program may listen on an IPv4 address that the host does not have.
     pub listens_anywhere: Option<bool>,
-    /// The same for IPv6.
+    /// Whether a program may listen on an IPv6 address that the host does not have.
     pub listens_anywhere_v6: Option<bool>,
     /// `None` on a host without `SELinux`.
     pub selinux: Option<Selinux>,
-    /// The file with the Erlang cookie, if that is the one which counts.
+    /// The Erlang cookie file, unless something overrides it.
     pub cookie: Option<CookieFile>,
 }
 
@@ -109,7 +109,7 @@ pub struct Selinux {
     pub lets_haproxy_connect: Option<bool>,
 }
 
-/// Who may read the Erlang cookie.
+/// The owner and mode of the Erlang cookie.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CookieFile {
     /// Its owner.

@@ -24,7 +24,7 @@ pub enum Scope {
     Host,
     /// Each VIP, load balancer and broker, as a client.
     Client,
-    /// Any node, for one thing that somebody looks at.
+    /// Any node, queried for the one thing that is on screen.
     Thing,
 }
 
@@ -47,7 +47,7 @@ impl Scope {
 }
 
 impl SourceKind {
-    /// Whether this is asked about `thing` alone, while it is on screen.
+    /// Whether this source is queried only for `thing`, while that is on screen.
     pub fn is_about(self, thing: &Subject) -> bool {
         matches!(
             (self, thing),
@@ -242,7 +242,7 @@ mod tests {
 
     /// Every new kind needs a row, a slot, and a finding or runbook that reports its silence.
     #[test]
-    fn every_kind_has_a_row_a_slot_and_a_word_for_its_silence() {
+    fn every_kind_has_a_row_a_slot_and_a_message_for_no_answer() {
         let mut slots = BTreeSet::new();
         for kind in SourceKind::iter() {
             let row = kind.spec();

@@ -31,7 +31,7 @@ pub(super) const CLUSTER: SourceSpec = SourceSpec {
     ..NODE
 };
 
-/// A question about one thing, while somebody looks at it.
+/// A query about one thing, polled while it is on screen.
 pub(super) const THING: SourceSpec = SourceSpec {
     scope: Scope::Thing,
     demand: Demand::Looking,
@@ -62,7 +62,7 @@ pub(super) const SSH: SourceSpec = SourceSpec {
     ..NODE
 };
 
-/// What is installed and configured on a host; it changes only if somebody changes it.
+/// A host's installed packages and configuration, which rarely change.
 pub(super) const FILES: SourceSpec = SourceSpec {
     scope: Scope::Host,
     limit: secs(20),

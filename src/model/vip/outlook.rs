@@ -13,7 +13,7 @@ use std::net::IpAddr;
 /// Whether a host could hold a virtual address now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Outlook {
-    /// Nothing is known that prevents it.
+    /// No known obstacle prevents a takeover.
     Ready,
     /// Something prevents it.
     Unable,

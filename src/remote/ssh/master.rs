@@ -20,8 +20,8 @@ use std::process::Stdio;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-/// From starting `ssh` to an authenticated connection. `ConnectTimeout` bounds the network part;
-/// the rest is for the login.
+/// The time limit from starting `ssh` to an authenticated connection. `ConnectTimeout` bounds the
+/// network part; the rest is for the login.
 const CONNECT_LIMIT: Duration = Duration::from_secs(6);
 
 /// Options no configuration file can override. A dead host is noticed after three unanswered

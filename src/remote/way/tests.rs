@@ -1,4 +1,4 @@
-//! A host that forwards to one socket, for tests of whatever uses a way; and what a way is.
+//! Tests `Way`, and provides a host that forwards to one socket for other tests.
 
 use super::{Endpoint, Forward, Found, Way};
 use crate::config::file;
@@ -143,7 +143,7 @@ fn the_vip_is_reached_through_ssh_only_if_all_its_hosts_are() {
 }
 
 #[test]
-fn an_endpoint_is_that_of_its_url() {
+fn an_endpoint_is_parsed_from_its_url() {
     let of = |url| Endpoint::of(url).map(|to| to.to_string());
     let cases = [
         ("http://192.0.2.1:15672/api/", "192.0.2.1:15672"),

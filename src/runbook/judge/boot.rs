@@ -50,7 +50,7 @@ pub(crate) fn starts(
     }
 }
 
-/// The same for a program in front of the brokers.
+/// Whether HAProxy or keepalived starts with the host.
 pub(crate) fn starts_front(model: &Model, host: &HostName, program: Front, now: Moment) -> Answer {
     let Some(entry) = model.inventory.host(host) else {
         return unknown(format!("{host} is not in your configuration"));

@@ -5,7 +5,7 @@ use crate::model::source::config_files::{ConfigFile, ConfigKind, Content};
 use crate::model::source::packages::Package;
 use crate::runbook::prelude::*;
 
-/// What `host` says about the files of this kind, or why that is not known.
+/// The report of `host` on the files of this kind, or why there is none.
 pub(crate) fn report<'m>(
     model: &'m Model,
     host: &HostName,
@@ -22,7 +22,7 @@ pub(crate) fn report<'m>(
 ///
 /// # Errors
 ///
-/// In words, if it is not known, or its program reads several.
+/// Fails with a reason if the file is not known, or its program reads several.
 pub(crate) fn file<'m>(
     model: &'m Model,
     host: &HostName,

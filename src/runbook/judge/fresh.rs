@@ -5,16 +5,16 @@ use crate::model::reading::Reading;
 use crate::runbook::prelude::*;
 use crate::runbook::reads_queues;
 
-/// The age of a source in words, or what is wrong with it.
+/// The age of a source as text, or its error.
 type Source = Result<String, String>;
 
-/// For a change to the target.
+/// Whether the data is current enough to change the target.
 pub(crate) fn around(target: Target<'_>) -> Answer {
     let queues = queue_list(target).filter(|_| target.is_running());
     judged(of_target(target).chain(queues))
 }
 
-/// For a change to every member.
+/// Whether the data is current enough to change every member.
 pub(crate) fn everywhere(target: Target<'_>) -> Answer {
     let Target { model, now, .. } = target;
     let runs = |(_, node): (_, &NodeName)| model.node(node, now).state == NodeState::Running;
@@ -22,7 +22,7 @@ pub(crate) fn everywhere(target: Target<'_>) -> Answer {
     judged(of_all(model, now).chain(queues))
 }
 
-/// For a change to a program in front of the brokers.
+/// Whether the data is current enough to change HAProxy or keepalived.
 pub(crate) fn front(model: &Model, host: &HostName, program: Front, now: Moment) -> Answer {
     let known = match program {
         Front::Haproxy => {

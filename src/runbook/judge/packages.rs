@@ -3,7 +3,7 @@
 use crate::model::source::packages::{Package, PackageReport};
 use crate::runbook::prelude::*;
 
-/// What the host says.
+/// The host's report.
 pub(crate) fn report<'m>(
     model: &'m Model,
     host: &HostName,

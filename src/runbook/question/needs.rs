@@ -11,14 +11,14 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Needs {
     /// These sources.
     pub kinds: BTreeSet<SourceKind>,
-    /// Those of them that only these hosts, or the hosts of these nodes, need to answer.
+    /// The sources that only these hosts, or the hosts of these nodes, need to answer.
     pub only: BTreeMap<SourceKind, BTreeSet<Subject>>,
-    /// These things, each looked up by itself.
+    /// The things to look up individually.
     pub things: BTreeSet<Subject>,
 }
 
 impl Needs {
-    /// For the answers to all of `questions`.
+    /// The sources needed to answer all of `questions`.
     pub fn of<'a>(questions: impl IntoIterator<Item = &'a Question>) -> Self {
         let mut needs = Self::default();
         for question in questions {

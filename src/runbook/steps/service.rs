@@ -11,7 +11,7 @@ use crate::runbook::prelude::*;
 const BOOT_DEADLINE: Duration = Duration::from_secs(360);
 /// systemd answers at once; only the connection takes time.
 const RESET_DEADLINE: Duration = Duration::from_secs(20);
-/// For the request to stop, the kill, and the cleanup.
+/// The time limit for the stop request, the kill and the cleanup.
 const KILL_DEADLINE: Duration = Duration::from_secs(90);
 
 impl<'a> Target<'a> {
@@ -48,7 +48,7 @@ impl<'a> Target<'a> {
         step.proved_by([self.down()])
     }
 
-    /// Stops the service of a node that hangs: whatever does not end is killed.
+    /// Stops the service of a hung node, and kills any process that does not exit.
     pub(crate) fn kill_node(self) -> Step {
         let title = format!(
             "stop {} of {}, and kill it if it has not stopped after {} s",

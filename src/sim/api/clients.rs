@@ -16,7 +16,7 @@ const APPS: [[&str; 4]; 6] = [
 /// Bytes of a message on the wire.
 const SIZE: f64 = 820.0;
 
-/// What a client does.
+/// A simulated client's task.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Task {
     Publishes,

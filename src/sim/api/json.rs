@@ -262,7 +262,7 @@ pub(super) fn policies(world: &World) -> Value {
     rows.collect()
 }
 
-/// The feature flags by which releases differ.
+/// The feature flags that differ between releases.
 pub(super) fn flags(release: Release) -> Value {
     let flag = |name: &str, state: &str, stability: &str| {
         let mut flag = json!({

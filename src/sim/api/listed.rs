@@ -67,7 +67,7 @@ pub(super) fn vhosts(world: &World, at: usize) -> Vec<Value> {
     })]
 }
 
-/// Who uses the broker: rmqtop and the applications.
+/// The broker's users: rmqtop and the applications.
 fn names() -> Vec<&'static str> {
     let mut names: Vec<&str> = clients::users().chain([super::USER]).collect();
     names.sort_unstable();
@@ -92,7 +92,7 @@ pub(super) fn permissions() -> Vec<Value> {
     names().into_iter().map(row).collect()
 }
 
-/// What a backup holds: the exchanges that a broker has by itself are no part of it.
+/// The contents of a definitions export, which omits the built-in exchanges.
 pub(super) fn definitions(world: &World) -> Value {
     let own = |row: &Value, key: &str| {
         let name = row[key].as_str().unwrap_or_default();

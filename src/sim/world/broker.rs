@@ -95,7 +95,7 @@ impl Data {
 pub struct Broker {
     /// Its state.
     pub life: Life,
-    /// Since when, in simulated time.
+    /// When it began, in simulated time.
     pub since: Duration,
     /// When its service last went down.
     pub ended: Option<Duration>,

@@ -55,15 +55,15 @@ impl Reply {
 /// What a command waits for before it ends.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Awaited {
-    /// For this time; then it ends with this reply.
+    /// Waits for this time, then ends with this reply.
     Time(Duration, Reply),
-    /// For a broker to run, or its start to fail.
+    /// Waits for a broker to run, or its start to fail.
     Start(usize, By),
-    /// For a broker to stop.
+    /// Waits for a broker to stop.
     Stop(usize, By),
-    /// For a killed service to be gone.
+    /// Waits for a killed service to exit.
     Kill(usize, Duration),
-    /// For something that never happens: it hangs.
+    /// Waits forever: the command hangs.
     Nothing,
 }
 
@@ -457,7 +457,7 @@ impl World {
     }
 }
 
-/// Base64 text that stands for an encrypted cookie: as long as a real one, with the cookie's
+/// Base64 text that imitates an encrypted cookie: it has the real length, and contains the cookie's
 /// number.
 pub fn sealed(cookie: u8) -> String {
     format!("{}{:04}", "QUJD".repeat(64), cookie)

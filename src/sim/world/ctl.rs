@@ -81,7 +81,7 @@ impl World {
         self.takes(Reply::done())
     }
 
-    /// Running members with which a stopped one of this place would talk.
+    /// The running members that the stopped member at this index would contact.
     fn mates_that_run(&self, at: usize) -> Seats {
         let runs = |other: &usize| {
             *other != at

@@ -45,7 +45,7 @@ pub enum Event {
     Healed,
     /// HAProxy of a host changes to this state.
     Haproxy(usize, Unit),
-    /// A drill on a host is over.
+    /// A drill on a host ends.
     DrillEnds(usize),
     /// HAProxy of a host is frozen.
     HaproxyHangs(usize),
@@ -155,7 +155,7 @@ impl World {
         });
     }
 
-    /// Lets time pass before anybody looks.
+    /// Advances the time before the console opens.
     pub fn pass(&mut self, time: Duration) {
         self.step(self.now + time);
     }

@@ -6,9 +6,9 @@ use crate::model::name::{DataPath, Stamp};
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-/// Where that of HAProxy is.
+/// The path of haproxy.cfg.
 pub const HAPROXY: &str = "/etc/haproxy/haproxy.cfg";
-/// Where that of keepalived is.
+/// The path of keepalived.conf.
 pub const KEEPALIVED: &str = "/etc/keepalived/keepalived.conf";
 /// Where our rules of rsyslog are.
 pub const RSYSLOG: &str = "/etc/rsyslog.d/20-rmqtop.conf";
@@ -49,7 +49,7 @@ impl ConfigFile {
         Self::new(text.lines().map(str::to_owned).chain(servers))
     }
 
-    /// That of keepalived on the host of this place, with this priority.
+    /// keepalived.conf for the host at this index, with this priority.
     pub(super) fn of_keepalived(at: usize, priority: u8) -> Self {
         let state = if at == 0 { "MASTER" } else { "BACKUP" };
         let own = ADDRESSES.get(at).copied().unwrap_or_default();

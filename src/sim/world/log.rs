@@ -1,5 +1,5 @@
-//! Owns what the simulated programs log: a line for each difference from the last tick, in the words
-//! of the real ones.
+//! Owns the logs of the simulated programs: a line for each change since the last tick, worded like
+//! the real ones.
 
 use super::broker::Life;
 use super::front::{Met, Unit};
@@ -206,7 +206,7 @@ impl World {
     }
 }
 
-/// Who logs, how serious it is, and the text.
+/// The program, the level and the text.
 type Line = (Program, Level, String);
 
 fn haproxy_lines(host: &Host, old: &Seen, new: &Seen, lines: &mut Vec<Line>) {

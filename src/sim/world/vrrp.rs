@@ -51,7 +51,7 @@ pub struct Keepalived {
     pub config: ConfigFile,
     /// The state of the check.
     pub script: Script,
-    /// What it logged.
+    /// Its log lines.
     pub log: Vec<String>,
     /// How many lines it ever logged.
     pub logged: usize,

@@ -43,7 +43,7 @@ pub(super) enum Ended {
     Unheard,
     /// The broker closed it, with its reason.
     Closed(u16, String),
-    /// The answer is not that of a broker.
+    /// The answer does not come from a broker.
     Strange,
 }
 
@@ -323,7 +323,7 @@ mod tests {
 
     /// HAProxy without a server accepts connections and closes them at once.
     #[tokio::test]
-    async fn a_connection_that_nobody_takes_is_told_from_one_that_breaks() {
+    async fn a_refused_connection_is_distinguished_from_a_broken_one() {
         let (client, mut broker) = duplex(4096);
         let serve = async {
             let mut header = [0; 8];

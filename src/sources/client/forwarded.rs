@@ -46,8 +46,8 @@ impl Client {
         }
     }
 
-    /// Why a forwarded request failed, as `kind` and `words` have it. The socket on this machine
-    /// accepts every connection, so the host looks whether anything listens there.
+    /// Explains a failed forwarded request from `kind` and `words`. The local socket accepts every
+    /// connection, so the host checks whether anything listens on the port.
     pub(super) async fn explain_forwarded(
         &self,
         url: &str,

@@ -61,7 +61,7 @@ async fn seen(server: &MockServer) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn a_token_that_ended_is_replaced_at_once() {
+async fn an_expired_token_is_replaced_at_once() {
     let (server, file) = (MockServer::start().await, NamedTempFile::new().unwrap());
     let (client, url) = (client(&file), format!("{}/api/nodes", server.uri()));
     set(&server, "one", &file, "one\n").await;

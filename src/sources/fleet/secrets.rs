@@ -27,7 +27,7 @@ type Known = (Instant, Option<Digest>);
 pub(super) struct Secrets {
     salt: Salt,
     of: BTreeMap<HostName, FilePasswords>,
-    /// By host for the pages; all hosts share the password of the adverts.
+    /// Keyed by host for the statistics pages; all hosts share the VRRP password.
     known: Mutex<BTreeMap<Option<HostName>, Known>>,
 }
 

@@ -85,7 +85,7 @@ impl Call {
 #[derive(Debug)]
 pub(crate) struct ClusterView {
     pub(crate) api: Arc<Api>,
-    /// What is asked.
+    /// The kind of source.
     pub(crate) kind: SourceKind,
 }
 
@@ -105,7 +105,7 @@ pub(crate) trait OneThing: std::fmt::Debug + Send + Sync {
     ) -> impl Future<Output = Result<Payload, SourceFailure>> + Send;
 }
 
-/// What any node says about one thing.
+/// A query about one thing that any node can answer.
 #[derive(Debug)]
 pub(crate) struct ThingView<T> {
     cluster: ClusterView,

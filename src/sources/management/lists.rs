@@ -15,8 +15,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::task::spawn_blocking;
 
-/// From the question to the last byte where they are few: then a silent node is soon known to be
-/// silent.
+/// The time limit for a short list, so that a silent node is detected quickly.
 const FEW_LIMIT: Duration = Duration::from_secs(10);
 /// How often the list is repeated if more queues are counted than shown: queues come and go.
 const LOOKS: usize = 3;

@@ -14,7 +14,8 @@ use futures_util::future::try_join_all;
 
 /// How many figures of its history are asked for: ten minutes.
 const SAMPLES: u64 = 20;
-/// Besides those of its row in the list. The complete answer is three times as long.
+/// The columns needed in addition to the queue's row in the list. The complete answer is three
+/// times as long.
 const COLUMNS: &str = "arguments,auto_delete,consumer_details,messages_details,\
     message_stats.ack_details";
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 pub struct Proxy<'a> {
     /// Its own section.
     pub own: &'a Section,
-    /// What it inherits from.
+    /// The `defaults` sections that it inherits from.
     pub defaults: Vec<&'a Section>,
 }
 

@@ -56,11 +56,11 @@ pub(crate) async fn restart(world: World) -> Ran {
 pub(crate) async fn act(world: World, action: &Action) -> Ran {
     let plan = planned(&world.cluster, action);
     let permit = confirmed(&plan);
-    // The world is large, and whoever waits for this holds it too.
+    // The world is large, and would otherwise be part of every caller's future.
     Box::pin(execute(world, &plan, permit, |_| false, |_, _| {})).await
 }
 
-/// As `restart`, with a journal that fails at an event and someone who listens and may interrupt.
+/// Like `restart`, with a journal that fails at an event and a listener that may interrupt.
 pub(crate) async fn restart_with(
     world: World,
     fails_at: fn(&RunEventKind) -> bool,

@@ -1,4 +1,4 @@
-//! What is left of a run when it is over.
+//! The state that a run leaves behind.
 
 use super::world::World;
 use crate::cluster::Cluster;

@@ -4,7 +4,7 @@ use crate::cluster::{Cluster, Life};
 use rmqtop::invocation::cookie::CookieVerb;
 use rmqtop::model::name::{DataPath, Stamp};
 
-/// Only an encrypted cookie changes anything; it is that of the members.
+/// Only an encrypted cookie has an effect; it sets the members' cookie.
 pub(super) fn cookie(cluster: &mut Cluster, on: usize, verb: &CookieVerb) {
     match verb {
         CookieVerb::Open { running, .. } => {

@@ -12,7 +12,7 @@ pub(super) fn keepalived(cluster: &mut Cluster, on: usize, verb: ServiceVerb) {
     elect(cluster);
 }
 
-/// All its services start again. What was told to its HAProxy is forgotten.
+/// All its services start again, and its HAProxy loses its runtime settings.
 pub(super) fn reboot(cluster: &mut Cluster, on: usize) {
     cluster.boots[on] += 1;
     cluster.lives[on] = Life::Running;

@@ -28,7 +28,8 @@ pub(in crate::sources::management) struct Exporter {
     pub port: u16,
 }
 
-/// Those of all running nodes; `None` unless each has one, since a node exports only its own queues.
+/// The exporters of all running nodes; `None` unless each has one, since a node exports only its
+/// own queues.
 pub(in crate::sources::management) fn exporters(answer: &Answer) -> Option<Vec<Exporter>> {
     let nodes: Vec<Node<'_>> = serde_json::from_str(&answer.body).ok()?;
     let running = nodes

@@ -26,10 +26,10 @@ wire!(Queue {
 /// in their names, and from one list to the next hardly a name changes.
 #[derive(Debug, Default)]
 pub(in crate::sources::management) struct Known {
-    /// By the raw text of the fields.
+    /// Keyed by the raw text of the fields.
     facts: HashMap<Box<str>, Arc<QueueFacts>>,
     key: String,
-    /// Those of the last list, in its order.
+    /// The names in the last list, in order.
     names: Vec<QueueName>,
     /// The position of the next name if nothing has changed.
     next: usize,

@@ -126,7 +126,7 @@ mod tests {
         }
     }
 
-    /// As 4.3.6 answers, without what is not read.
+    /// The answer is from 4.3.6, without the unused fields.
     #[test]
     fn the_details_of_a_queue_have_its_consumers_bindings_and_history() {
         let body = r#"{"vhost":"/","name":"q","messages":7,"type":"quorum",
