@@ -130,8 +130,8 @@ pub struct Check {
     pub finds: &'static [Explanation],
 }
 
-/// What a finding means, for whoever meets it for the first time; the finding itself has the evidence
-/// of the moment.
+/// Explains a finding to somebody who sees it for the first time. The finding itself carries the
+/// current evidence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Explanation {
     /// Its id.
@@ -170,7 +170,7 @@ pub fn explanations() -> impl Iterator<Item = &'static Explanation> {
     CHECKS.iter().flat_map(|check| check.finds)
 }
 
-/// What the finding with this id means.
+/// The explanation of the finding with this id.
 pub fn explanation(id: &str) -> Option<&'static Explanation> {
     explanations().find(|known| known.id.eq_ignore_ascii_case(id))
 }

@@ -20,7 +20,7 @@ impl<Name: PartialEq + Display> Shares<Name> {
         self.0.iter().map(|(_, count)| count).sum()
     }
 
-    /// Those of one member.
+    /// The count for one member.
     pub fn of(&self, node: &Name) -> u64 {
         let mut all = self.0.iter();
         all.find(|(name, _)| name == node)

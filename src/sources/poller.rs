@@ -58,7 +58,7 @@ pub(crate) enum Pace {
 
 /// The control signals of a running actor.
 #[derive(Debug, Clone)]
-pub(crate) struct Control {
+pub(crate) struct PollControl {
     /// Has it ask at once. Any number of calls before the next poll are one.
     pub(super) now: Arc<Notify>,
     /// Has it ask as soon as the other side has rested, because the answer has probably changed.
@@ -81,7 +81,7 @@ impl Neighbours {
     }
 }
 
-impl Control {
+impl PollControl {
     /// Reports an observation; `false` if nobody listens any more.
     pub(super) async fn report(&self, observation: Observation) -> bool {
         tokio::select! {
@@ -232,7 +232,7 @@ fn sharers(answer: &Payload) -> u32 {
 }
 
 /// Asks `source` until it is told to end.
-pub(super) async fn poll<S: Source + ?Sized>(source: Arc<S>, mut control: Control) {
+pub(super) async fn poll<S: Source + ?Sized>(source: Arc<S>, mut control: PollControl) {
     // Some sources only begin when somebody looks.
     if *control.pace.borrow() == Pace::Paused && !control.wait(Instant::now()).await {
         return;

@@ -102,7 +102,7 @@ fn a_runbook_for_one_thing_refuses_several(
     stage.press(&format!("{pane} space"));
     assert_eq!(refusal(&stage, runbook), None);
     stage.press("j space");
-    let why = format!("it is for one {thing} at a time, and 2 are marked");
+    let why = format!("it works on one {thing} at a time, but 2 are marked");
     assert_eq!(refusal(&stage, runbook), Some(why));
 }
 

@@ -87,7 +87,7 @@ impl Call {
 #[derive(Debug)]
 pub(crate) struct ClusterView {
     api: Arc<Api>,
-    /// What is asked.
+    /// The kind of source.
     kind: SourceKind,
     /// Whether the last question got as far as a list: before that, a node has to count its rows.
     has_listed: AtomicBool,
@@ -109,7 +109,7 @@ pub(crate) trait OneThing: std::fmt::Debug + Send + Sync {
     ) -> impl Future<Output = Result<Payload, SourceFailure>> + Send;
 }
 
-/// What any node says about one thing.
+/// A query about one thing that any node can answer.
 #[derive(Debug)]
 pub(crate) struct ThingView<T> {
     cluster: ClusterView,
