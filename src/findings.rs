@@ -33,6 +33,7 @@ use crate::model::front::Front;
 use crate::model::inventory::{Access, HostEntry};
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
+use crate::model::node::NodeState;
 use crate::model::subject::{self, Subject};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -287,4 +288,10 @@ impl Finding {
     pub fn command(&self) -> Option<String> {
         Some(self.runbook.as_ref()?.command(&self.subject))
     }
+}
+
+/// If no member's state is known, it is unknown whether anything is wrong with the cluster.
+fn is_blind(model: &Model, now: Moment) -> bool {
+    let mut nodes = model.nodes(now).into_iter();
+    nodes.all(|node| node.state == NodeState::Unknown)
 }

@@ -167,7 +167,9 @@ impl Action {
 /// known to rule that out.
 pub fn plan(action: &Action, model: &Model, now: Moment) -> Result<Plan, Refusal> {
     let asked = Asked { action, model, now };
-    contained::allows(asked)?;
+    if let Some((reason, outside)) = contained::forbids(asked).zip(action.spec().outside) {
+        return checks::Checks::new(action).refuse(reason, outside.instead);
+    }
     planner(asked)
 }
 

@@ -419,7 +419,7 @@ fn token(command: Spanned<OneOrMany>) -> Result<SecretSource, Fault> {
 type SecretKeys = (Option<String>, Option<PathBuf>, Option<OneOrMany>);
 
 fn secret(keys: SecretKeys, folder: &Path, at: usize, user: &str) -> Result<SecretSource, Fault> {
-    password(keys, folder, at, ("", &format!("user `{user}`")))
+    password(keys, folder, at, "", &format!("user `{user}`"))
 }
 
 /// The password of `whose` user or files; the names of its keys begin with `prefix`.
@@ -427,7 +427,8 @@ fn password(
     keys: SecretKeys,
     folder: &Path,
     at: usize,
-    (prefix, whose): (&str, &str),
+    prefix: &str,
+    whose: &str,
 ) -> Result<SecretSource, Fault> {
     let mut found = Vec::new();
     if let Some(name) = keys.0 {

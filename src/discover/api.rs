@@ -1,9 +1,8 @@
 //! Owns what can be learnt from a management API alone: the members, their ports, and the rights of
 //! the user.
 
-use super::cluster::short;
 use super::found::LeadsTo;
-use super::target::ApiTarget;
+use super::target::{ApiTarget, short};
 use crate::config::Scheme;
 use crate::model::name::{HostName, NodeName};
 use crate::model::words::and;

@@ -8,7 +8,7 @@ use super::api::{self, ApiFacts};
 use super::balancer::{Backend, Page};
 use super::found::{Discovered, FoundBalancer, FoundHost};
 use super::host::{self, BrokerFacts, HostFacts};
-use super::target::{ApiTarget, Destination, Target};
+use super::target::{ApiTarget, Destination, Target, short};
 use crate::model::name::NodeName;
 use crate::remote::outcome::RemoteError;
 use futures_util::future::join_all;
@@ -233,13 +233,6 @@ async fn ask_peers(
         }
     }
     found
-}
-
-pub(super) fn short(host: &str) -> &str {
-    if host.parse::<IpAddr>().is_ok() {
-        return host;
-    }
-    host.split('.').next().unwrap_or(host)
 }
 
 fn is_on(node: &NodeName, host: &HostFacts) -> bool {

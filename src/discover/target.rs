@@ -195,6 +195,14 @@ impl fmt::Display for Destination {
     }
 }
 
+/// A host name without its domain; an address stays whole.
+pub(super) fn short(host: &str) -> &str {
+    if host.parse::<IpAddr>().is_ok() {
+        return host;
+    }
+    host.split('.').next().unwrap_or(host)
+}
+
 #[cfg(test)]
 mod tests {
     use super::Target;

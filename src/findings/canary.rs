@@ -2,7 +2,7 @@
 //! balancer does), and S6 (its own login is wrong). Nothing is concluded from a handshake that was not
 //! tried, or is old.
 
-use super::{Check, Explanation, Finding, Root, Severity, balancer, source};
+use super::{Check, Explanation, Finding, Root, Severity, balancer};
 use crate::model::Model;
 use crate::model::balancer::Entrance;
 use crate::model::canary::{CanaryPath, Greeting};
@@ -268,7 +268,7 @@ fn unfit(model: &Model, now: Moment) -> Option<Finding> {
         None => "the canary cannot log in: its password or a file cannot be read",
     };
     // The others who see no member do not warn either.
-    let severity = if source::is_blind(model, now) {
+    let severity = if super::is_blind(model, now) {
         Severity::Unknown
     } else {
         Severity::Warning

@@ -55,7 +55,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         let met = (source.kind, failure.message.as_str());
         by_cause.entry(cause).or_default().push(met);
     }
-    let is_blind = is_blind(model, now);
+    let is_blind = super::is_blind(model, now);
     let found = by_cause.into_iter().map(|(cause, met)| {
         let found = finding(model, &cause, &met);
         let severity = if is_blind && found.severity == Severity::Warning {
@@ -66,12 +66,6 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         Finding { severity, ..found }
     });
     found.collect()
-}
-
-/// If no member's state is known, it is unknown whether anything is wrong with the cluster.
-pub(super) fn is_blind(model: &Model, now: Moment) -> bool {
-    let mut nodes = model.nodes(now).into_iter();
-    nodes.all(|node| node.state == NodeState::Unknown)
 }
 
 /// What several sources have in common; without a host it concerns the whole cluster.

@@ -3,6 +3,7 @@
 
 mod looking;
 mod passing;
+mod properties;
 
 use super::Printed;
 use super::outcome::{CommandOutcome, Output, RemoteError};

@@ -82,7 +82,8 @@ fn preferred<'a>(asked: Asked<'a>, lonely: &[&NodeName]) -> Vec<ServerCommand<'a
             let weight = server.server.weight.filter(|weight| *weight > 0)?;
             let weight = u16::try_from((weight * PREFERRED).min(256)).ok()?;
             let to = ServerState::Weight(weight);
-            is_lonely(node).then(|| commands_for(asked, balancer, &[server], to).ok())?
+            is_lonely(node)
+                .then(|| commands_for(asked, balancer.0, balancer.1, &[server], to).ok())?
         })
         .flatten()
         .collect::<Vec<_>>()

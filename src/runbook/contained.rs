@@ -1,8 +1,7 @@
 //! Owns the refusal of what cannot be done to a program that runs in a Docker or Podman container.
 //! Which runbooks do such things, and what a person does instead, is in their rows.
 
-use super::checks::Checks;
-use super::plan::{Refusal, Step};
+use super::plan::Step;
 use super::target::Asked;
 use crate::action::Action;
 use crate::model::inventory::{HostEntry, Inventory};
@@ -39,14 +38,6 @@ pub(super) fn forbids(asked: Asked<'_>) -> Option<String> {
     let hosts = asked.model.inventory.hosts.iter();
     let mut hosts = hosts.filter(|host| concerns(asked, host));
     hosts.find_map(|host| outside.forbids(host))
-}
-
-/// Refuses an action that cannot be done with the containers of its hosts.
-pub(super) fn allows(asked: Asked<'_>) -> Result<(), Refusal> {
-    match (forbids(asked), asked.action.spec().outside) {
-        (Some(reason), Some(outside)) => Checks::new(asked.action).refuse(reason, outside.instead),
-        (None, _) | (_, None) => Ok(()),
-    }
 }
 
 /// The steps with their commands as hosts with containers get them.

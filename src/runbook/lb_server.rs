@@ -9,8 +9,8 @@ use super::hint::{Completion, Typing};
 use super::judge::balancers;
 use super::prelude::*;
 use super::question::BalancerServer;
+use super::spare::SOCKET_DEADLINE;
 use super::spare::socket;
-use super::steps::SOCKET_DEADLINE;
 use crate::action::Patience;
 use crate::invocation::haproxy::{ServerState, SetServer};
 use crate::model::balancer::{ServerRow, ServerStatus};
@@ -258,7 +258,8 @@ impl ServerCommand<'_> {
 /// The commands for its servers on one load balancer, or why none is sent.
 pub(super) fn commands_for<'a>(
     asked: Asked<'a>,
-    (host, entry): (&HostEntry, &BalancerEntry),
+    host: &HostEntry,
+    entry: &BalancerEntry,
     servers: &[KnownServer<'a>],
     to: ServerState,
 ) -> Result<Vec<ServerCommand<'a>>, Answer> {
@@ -346,7 +347,7 @@ pub(super) fn plan(
         let on = &balancer.0.name;
         let own = servers.iter().filter(|it| it.on == on).copied();
         let own: Vec<_> = own.collect();
-        match commands_for(asked, balancer, &own, to) {
+        match commands_for(asked, balancer.0, balancer.1, &own, to) {
             Ok(commands) => {
                 answers.push(yes(format!(
                     "HAProxy on {on} accepts commands on its socket"

@@ -302,7 +302,9 @@ fn entering(target: Target<'_>, kind: NodeType, arrival: Arrival<'_>) -> Vec<Ste
             .proved_by([member]),
     );
     let is_ram = (kind == NodeType::Ram).then(|| Question::type_is(node, kind));
-    let start = target.start_app().proved_by([runs(node)]);
+    let start = target
+        .start_app()
+        .proved_by([Question::peers_see(node, NodeState::Running)]);
     steps.push(start.and_until(is_ram));
     // A running node may fail to start a virtual host, and with it all of its queues.
     let title = format!("wait until {node} serves every virtual host");
@@ -312,9 +314,4 @@ fn entering(target: Target<'_>, kind: NodeType, arrival: Arrival<'_>) -> Vec<Ste
     steps.extend(Servers::of(target).put_back(target, put_out));
     steps.extend(target.balancers_but(put_out));
     steps
-}
-
-/// The other members see it running.
-pub(super) fn runs(node: &NodeName) -> Question {
-    Question::peers_see(node, NodeState::Running)
 }

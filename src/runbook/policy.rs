@@ -2,13 +2,12 @@
 //! by the other nodes. Keys are never merged: a queue has one policy in force, or none.
 
 mod typing;
-pub(super) mod words;
+mod words;
 
 use super::arg;
-use super::judge::rule::check;
+use super::judge::rule::{check, known};
 use super::prelude::*;
 use crate::invocation::api::{ApiAddress, ApiCall};
-use crate::model::broker::Policy;
 use crate::model::policy::effect::{Policies, Ready, preview};
 use crate::model::policy::{
     ApplyTo, DEFAULT_VHOST, Definition, PolicyName, PolicyRule, can_be_addressed, given_name,
@@ -319,11 +318,4 @@ fn may_change(
         questions.push(Question::no_policy(vhost, name));
     }
     questions
-}
-
-/// The policies, if they are currently known; otherwise the checks forbid the plan.
-pub(super) fn known(target: Target<'_>) -> &[Policy] {
-    let limit = freshness_limit(SourceKind::Policies);
-    let policies = target.model.policies.current(target.now, limit);
-    policies.map_or(&[], Vec::as_slice)
 }

@@ -3,15 +3,18 @@
 //! member stays out until the node has joined again; the server of a stopped member is left to
 //! HAProxy's checks.
 
-use super::membership::runs;
 use super::prelude::*;
 use super::question::BalancerServer;
-use super::steps::{BALANCER_DEADLINE, SOCKET_DEADLINE};
 use crate::invocation::haproxy::{ServerState, SetServer};
 use crate::model::balancer::{ServerRow, ServerStatus, Usage};
 use crate::model::inventory::BalancerEntry;
 use crate::model::name::{HaproxyName, SocketPath};
 use crate::model::path::Placed;
+
+/// The time limit from a command on HAProxy's socket until the statistics show its effect.
+pub(super) const SOCKET_DEADLINE: Duration = Duration::from_secs(20);
+/// HAProxy's `rise` times its check interval, with a margin.
+pub(super) const BALANCER_DEADLINE: Duration = Duration::from_secs(60);
 
 /// One load balancer, and the command for the server of a node there.
 pub(super) type BalancerCommand = (HostName, SetServer);
@@ -356,7 +359,8 @@ impl Servers {
         let out = self.out.iter().filter(|_| !target.is_listed());
         let (node, all) = (target.node, out.chain(also).map(ready));
         let all: Vec<_> = all.collect();
-        let step = |order| steer("lb-back-", node, order, &all).only_if([runs(node)]);
+        let runs = [Question::peers_see(node, NodeState::Running)];
+        let step = |order| steer("lb-back-", node, order, &all).only_if(&runs[..]);
         all.iter().map(step).collect()
     }
 }

@@ -5,7 +5,7 @@ mod service;
 
 use super::prelude::*;
 use super::question::MaintenanceWord;
-use super::spare::BalancerCommand;
+use super::spare::{BALANCER_DEADLINE, BalancerCommand};
 use crate::action::Runbook;
 use crate::invocation::UpgradeVerb;
 use crate::model::balancer::ServerRow;
@@ -17,10 +17,6 @@ const START_DEADLINE: Duration = Duration::from_secs(300);
 /// out in between.
 const DRAIN_DEADLINE: Duration = Duration::from_secs(600);
 const REVIVE_DEADLINE: Duration = Duration::from_secs(60);
-/// The time limit from a command on HAProxy's socket until the statistics show its effect.
-pub(super) const SOCKET_DEADLINE: Duration = Duration::from_secs(20);
-/// HAProxy's `rise` times its check interval, with a margin.
-pub(super) const BALANCER_DEADLINE: Duration = Duration::from_secs(60);
 
 /// The same steps, each with an id that is unique among those of several members.
 pub(super) fn for_member(node: &NodeName, mut steps: Vec<Step>) -> Vec<Step> {

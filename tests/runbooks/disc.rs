@@ -90,7 +90,7 @@ async fn all_goes_well_and_the_second_run_sends_nothing() {
 async fn a_fault_at_every_step() {
     for name in ALL {
         let count = commands(&plan(name));
-        faulted(&action(name), &before(name), (count, 70)).await;
+        faulted(&action(name), &before(name), count, 70).await;
     }
 }
 

@@ -136,7 +136,7 @@ async fn all_goes_well_and_the_second_run_sends_nothing() {
 async fn a_fault_at_every_step() {
     for name in ALL {
         let count = commands(&plan(name, &before(name)).unwrap());
-        faulted(&action(name), &before(name), (count, 69)).await;
+        faulted(&action(name), &before(name), count, 69).await;
     }
 }
 

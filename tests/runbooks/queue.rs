@@ -84,7 +84,7 @@ async fn a_queue_is_purged_and_deleted_and_faults_end_the_run() {
     for action in [purge("orders"), delete("paid", &[])] {
         let ran = act(World::new(with_queues(), [Act::soon()]), &action).await;
         assert_eq!(ran.outcome, RunOutcome::Done, "{action}: {}", ran.story());
-        faulted(&action, &with_queues(), (1, 400)).await;
+        faulted(&action, &with_queues(), 1, 400).await;
         overtaken(&action, with_queues()).await;
     }
 }

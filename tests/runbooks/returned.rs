@@ -167,7 +167,7 @@ async fn success_a_fault_at_every_command_and_a_changing_cluster(
     let count = commands(&planned(&action, &before).unwrap());
     let ran = twice(&action, before.clone(), count).await;
     assert_eq!(ran.sent.len(), count, "{}", ran.story());
-    faulted(&action, &before, (count, 70)).await;
+    faulted(&action, &before, count, 70).await;
     overtaken(&action, before).await;
 }
 

@@ -157,7 +157,7 @@ impl RawBlueprint {
             file.map(Spanned::into_inner),
             command.map(Spanned::into_inner),
         );
-        let source = super::password(keys, folder, at, ("vrrp_", "keepalived"))?;
+        let source = super::password(keys, folder, at, "vrrp_", "keepalived")?;
         // Monitoring does not need the password, so it may be missing.
         let flaw = source.read().ok().as_ref().and_then(vrrp_flaw);
         match flaw {
@@ -195,8 +195,7 @@ impl RawBlueprint {
             );
             return Err(Fault { at, message });
         }
-        let whose = ("stats_", "the statistics page");
-        let password = super::password(keys, folder, at, whose)?;
+        let password = super::password(keys, folder, at, "stats_", "the statistics page")?;
         Ok(Some(Login { username, password }))
     }
 }

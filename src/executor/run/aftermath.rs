@@ -1,7 +1,7 @@
 //! Owns the result of a command that an earlier process sent, before its step is repeated. A
 //! command is never sent again while an earlier one is, or may be, running.
 
-use super::step::{AFTERMATH, COUNTED};
+use super::command::{AFTERMATH, COUNTED};
 use super::words::{may_still_run, still_runs};
 use super::{Earlier, Run};
 use crate::executor::event::{RunEventKind, StepOutcome};

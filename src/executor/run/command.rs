@@ -4,7 +4,6 @@
 //! service that was not reloaded keeps running. HAProxy does not show whether a server that is down
 //! is also drained.
 
-use super::step::AFTERMATH;
 use crate::executor::event::StepOutcome;
 use crate::invocation::files::{FileVerb, UNCHANGED};
 use crate::invocation::messages::MessageCall;
@@ -12,6 +11,12 @@ use crate::invocation::{Change, ServiceVerb};
 use crate::remote::outcome::{CommandOutcome, Output};
 use std::time::Duration;
 
+/// How long the cluster may contradict a command that reported a failure, and the time for checks
+/// after a command that used up its deadline.
+pub(super) const AFTERMATH: Duration = Duration::from_secs(10);
+/// How long a broker may take to count messages that were moved. The process that moved them has
+/// ended, so no more will follow.
+pub(super) const COUNTED: Duration = Duration::from_secs(30);
 /// rabbitmqctl stopped waiting (`EX_TEMPFAIL`): the change may still happen.
 const EXIT_TIMED_OUT: i32 = 75;
 

@@ -2,7 +2,8 @@
 //! Records through the run it belongs to; never sends a change twice.
 
 use super::words::{
-    CommandEnd, LEFT_BEFORE, done, end_words, given_up, left_unconfirmed, no_audit_no_action,
+    Answer, CommandEnd, LEFT_BEFORE, done, end_words, given_up, left_unconfirmed,
+    no_audit_no_action,
 };
 use super::{Run, Sent, command};
 use crate::executor::delivery;
@@ -36,12 +37,6 @@ const PAUSE: (Duration, Duration) = (Duration::from_millis(100), Duration::from_
 /// as that took, like the pollers, but never longer than `LONGEST_REST`.
 const LISTING_SHARE: u32 = 20;
 const LONGEST_REST: Duration = Duration::from_secs(60);
-/// How long the cluster may contradict a command that reported a failure, and the time for checks
-/// after a command that used up its deadline.
-pub(super) const AFTERMATH: Duration = Duration::from_secs(10);
-/// How long a broker may take to count messages that were moved. The process that moved them has
-/// ended, so no more will follow.
-pub(super) const COUNTED: Duration = Duration::from_secs(30);
 /// How long a check before acting is repeated if it sees too little.
 const UNSEEN_FOR: Duration = Duration::from_secs(20);
 /// How many lines of a command's output are kept.
@@ -49,17 +44,9 @@ const OUTPUT_LINES: usize = 200;
 /// How long a command that has ended may take to show its effect.
 fn time_left(step: &Step, begun: Instant) -> Duration {
     match step.change {
-        Some(Change::Messages { .. }) => COUNTED,
+        Some(Change::Messages { .. }) => command::COUNTED,
         Some(_) | None => step.deadline.saturating_sub(begun.elapsed()),
     }
-}
-
-/// The combined result of a condition's probes.
-#[derive(Debug)]
-pub(super) enum Answer {
-    Holds(Vec<String>),
-    Not(String),
-    CannotTell(String),
 }
 
 /// The result of a check, and how long to pause before the next one.

@@ -2,7 +2,7 @@
 //! milliseconds, and which host has the address, as each host reports it.
 
 use super::Run;
-use super::step::Answer;
+use super::words::Answer;
 use crate::executor::Links;
 use crate::executor::event::{Noticed, RunEventKind};
 use crate::invocation::Read;

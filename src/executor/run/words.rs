@@ -1,11 +1,18 @@
 //! Owns the texts that report the end of a step. Pure.
 
-use super::step::Answer;
 use crate::executor::event::StepOutcome;
 use crate::executor::journal::JournalError;
 use crate::remote::outcome::{CommandOutcome, Output, RemoteError, sysexit_words};
 use crate::runbook::plan::Step;
 use std::time::Duration;
+
+/// The combined result of a condition's probes.
+#[derive(Debug)]
+pub(super) enum Answer {
+    Holds(Vec<String>),
+    Not(String),
+    CannotTell(String),
+}
 
 /// The result of a step's command, as text.
 #[derive(Debug)]

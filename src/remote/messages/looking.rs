@@ -1,7 +1,7 @@
 //! Owns the looking at messages. Those of a queue are taken and put back; a stream is read, which takes
 //! nothing away. Where putting back would use up a message, a copy of it takes its place first.
 
-use super::passing::unspent;
+use super::properties::unspent;
 use super::{Ended, put_back, take};
 use crate::clock;
 use crate::invocation::messages::MessageLook;

@@ -28,7 +28,8 @@ pub(crate) fn again(model: &Model, host: &HostName, before: &Shown, now: Moment)
 pub(crate) fn starts(
     model: &Model,
     host: &HostName,
-    (unit, words): (&ServiceName, &str),
+    unit: &ServiceName,
+    words: &str,
     now: Moment,
 ) -> Answer {
     let machine = Model::report(&model.machines, host, SourceKind::Machine, now);
@@ -56,5 +57,5 @@ pub(crate) fn starts_front(model: &Model, host: &HostName, program: Front, now: 
         return unknown(format!("{host} is not in your configuration"));
     };
     let unit = entry.services.of(program);
-    starts(model, host, (unit, &program.to_string()), now)
+    starts(model, host, unit, &program.to_string(), now)
 }

@@ -1,10 +1,11 @@
 //! Owns whether a policy may be set and does what it should: the user's rights, the release, the
 //! pattern, and other policies of the same priority.
 
+use crate::model::broker::Policy;
 use crate::model::policy::PolicyRule;
+use crate::model::policy::effect::Conflict;
 use crate::model::policy::effect::{Policies, Ready};
 use crate::model::policy::pattern::{Pattern, lone_dots};
-use crate::runbook::policy::{known, words};
 use crate::runbook::prelude::*;
 use serde_json::Value;
 
@@ -138,7 +139,7 @@ fn conflicts(target: Target<'_>, rule: &PolicyRule) -> Answer {
             Ok(_) | Err(_) => yes("none"),
         };
     }
-    let lines = found.iter().map(|conflict| words::conflict(conflict, rule));
+    let lines = found.iter().map(|it| conflict(it, rule));
     warning(lines.collect::<Vec<_>>())
 }
 
@@ -180,4 +181,25 @@ fn mirrors(target: Target<'_>, rule: &PolicyRule) -> Answer {
     } else {
         no(lines)
     }
+}
+
+/// The policies, if they are currently known; otherwise the checks forbid the plan.
+pub(crate) fn known(target: Target<'_>) -> &[Policy] {
+    let limit = freshness_limit(SourceKind::Policies);
+    let policies = target.model.policies.current(target.now, limit);
+    policies.map_or(&[], Vec::as_slice)
+}
+
+/// Another policy of the same priority.
+pub(crate) fn conflict(conflict: &Conflict, rule: &PolicyRule) -> String {
+    let of = if conflict.queues.is_empty() {
+        "on queues declared later".to_owned()
+    } else {
+        let queues = &conflict.queues;
+        format!("on {}: {}", count(queues.len(), "queue"), some(queues))
+    };
+    format!(
+        "{} has priority {} as well, and only one of them applies {of}",
+        conflict.other, rule.priority
+    )
 }

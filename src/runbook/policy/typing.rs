@@ -8,6 +8,7 @@ use crate::model::policy::pattern::{Pattern, lone_dots};
 use crate::model::policy::{ApplyTo, Definition, PolicyName, PolicyRule, keys};
 use crate::model::resource::{Cell, Resource};
 use crate::runbook::hint::{Completion, Hint, Typing};
+use crate::runbook::judge::rule::conflict;
 use crate::runbook::prelude::*;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -153,9 +154,7 @@ pub(super) fn of_priority(typing: Typing<'_>) -> Vec<Hint> {
     let (rows, _) = queues(typing.model);
     let conflicts = Policies::of(policies, &rule.vhost).conflicts(&rule, rows);
     let doubts = conflicts.iter().take(SENTENCES);
-    doubts
-        .map(|conflict| Hint::Doubt(words::conflict(conflict, &rule)))
-        .collect()
+    doubts.map(|it| Hint::Doubt(conflict(it, &rule))).collect()
 }
 
 /// What may be wrong with the keys.
@@ -209,9 +208,7 @@ pub(super) fn foretells(asked: Asked<'_>) -> Vec<Hint> {
     let (rows, is_cut) = queues(asked.model);
     let before = Policies::of(policies, &rule.vhost);
     let conflicts = before.conflicts(rule, rows);
-    let doubts = conflicts
-        .iter()
-        .map(|conflict| Hint::Doubt(words::conflict(conflict, rule)));
+    let doubts = conflicts.iter().map(|it| Hint::Doubt(conflict(it, rule)));
     let (after, ready) = (before.with(rule), Ready::new(rule.clone()));
     let effects = words::effects(&preview(&before, &after, &ready, rows));
     let mut hints: Vec<Hint> = doubts.chain(effects.into_iter().map(Hint::Fact)).collect();

@@ -4,7 +4,7 @@
 use crate::invocation::quoted;
 use crate::model::broker::Policy;
 use crate::model::list::Tally;
-use crate::model::policy::effect::{Conflict, Policies, Preview, Shift};
+use crate::model::policy::effect::{Policies, Preview, Shift};
 use crate::model::policy::{ApplyTo, PolicyName, PolicyRule};
 use crate::runbook::prelude::*;
 use serde_json::Value;
@@ -82,20 +82,6 @@ pub(super) fn effects(preview: &Preview) -> Vec<String> {
         ));
     }
     sentences
-}
-
-/// Another policy of the same priority.
-pub(crate) fn conflict(conflict: &Conflict, rule: &PolicyRule) -> String {
-    let of = if conflict.queues.is_empty() {
-        "on queues declared later".to_owned()
-    } else {
-        let queues = &conflict.queues;
-        format!("on {}: {}", count(queues.len(), "queue"), some(queues))
-    };
-    format!(
-        "{} has priority {} as well, and only one of them applies {of}",
-        conflict.other, rule.priority
-    )
 }
 
 /// The effect of removing `rule`.

@@ -115,7 +115,7 @@ fn heir(target: Target<'_>) -> (Vec<VipView>, Option<&HostEntry>) {
 fn starts_again(target: Target<'_>) -> Answer {
     let Target { model, now, .. } = target;
     let (on, unit) = (&target.host.name, target.service());
-    let broker = boot::starts(model, on, (&unit, unit.as_str()), now);
+    let broker = boot::starts(model, on, &unit, unit.as_str(), now);
     let broker = unless_so(
         broker,
         format!(

@@ -85,7 +85,7 @@ pub(crate) async fn execute(
     let journal = Journal::create(&state, &id).unwrap();
     let begin = Begin::Run(id.clone(), plan);
     let (outcome, events, world) =
-        drive(world, &state, (journal, fails_at), listen, (begin, permit)).await;
+        drive(world, &state, (journal, fails_at), listen, begin, permit).await;
     Ran {
         outcome,
         events,
@@ -118,7 +118,7 @@ pub(crate) async fn resume(world: World, state: &StateDir, id: &RunId) -> Resume
     let torn = reopened.torn.clone();
     let begin = Begin::Resume(&record, torn);
     let journal = (reopened.journal, no_fault as fn(&RunEventKind) -> bool);
-    let (outcome, events, world) = drive(world, state, journal, |_, _| {}, (begin, permit)).await;
+    let (outcome, events, world) = drive(world, state, journal, |_, _| {}, begin, permit).await;
     Resumed {
         outcome,
         before: reopened.events,
@@ -141,7 +141,8 @@ async fn drive(
     state: &StateDir,
     (mut journal, fails_at): (Journal, fn(&RunEventKind) -> bool),
     mut listen: impl FnMut(&RunEvent, &Controller),
-    (begin, permit): (Begin<'_>, Permit),
+    begin: Begin<'_>,
+    permit: Permit,
 ) -> (RunOutcome, Vec<RunEvent>, World) {
     let model = world.cluster.model(clock());
     let world = Arc::new(Mutex::new(world));

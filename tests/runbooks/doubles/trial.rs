@@ -35,7 +35,7 @@ pub(crate) async fn twice(action: &Action, before: Cluster, count: usize) -> Ran
 /// The n-th of `count` commands goes wrong, those before it work: it ends with the code `fails`, is
 /// lost before its effect, is not answered in time, or nothing can be seen after it. The run ends
 /// there, and nothing is sent after it. Where only the answer was lost, the run goes on.
-pub(crate) async fn faulted(action: &Action, before: &Cluster, (count, fails): (usize, i32)) {
+pub(crate) async fn faulted(action: &Action, before: &Cluster, count: usize, fails: i32) {
     let faults = [
         ("fails", Act::new(None, Reply::Exit(fails))),
         ("lost before", Act::new(None, Reply::Lost)),

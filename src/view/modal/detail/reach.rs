@@ -51,7 +51,7 @@ impl Page<'_> {
                 let name = text::cut_middle(name, NAME, mark);
                 let lead = self.scene.span(Role::Dim, format!("  {way:<5}"));
                 let name = self.scene.span_raw(Role::Text, format!("{name:<NAME$}"));
-                let cells = self.cells(reports(by.0), of);
+                let cells = self.cells(reports(by.0), of.0, of.1);
                 let line = [lead, name].into_iter().chain(cells).collect();
                 self.lines.push(line);
             }
@@ -63,7 +63,8 @@ impl Page<'_> {
     fn cells(
         &self,
         report: Option<&NameReport>,
-        (host, node): (&HostEntry, &NodeName),
+        host: &HostEntry,
+        node: &NodeName,
     ) -> Vec<Span<'static>> {
         let scene = &self.scene;
         let Some(report) = report else {

@@ -1,0 +1,114 @@
+//! Owns the properties with which a message is published again: without those that would take effect a
+//! second time, and without the history of a dead letter. Pure.
+
+use crate::model::message::Death;
+use lapin::BasicProperties;
+use lapin::types::{AMQPValue, FieldArray, FieldTable, ShortString};
+
+/// Headers that would have an effect again, such as `CC`, or that the broker adds itself.
+const SPENT: [&str; 4] = ["CC", "BCC", "x-delivery-count", "x-acquired-count"];
+/// The headers of a dead letter. They are removed when it is published again, because consumers use
+/// them to count failures.
+const DEATH: &str = "x-death";
+const DEATHS: [&str; 2] = ["x-first-death-", "x-last-death-"];
+
+/// Removes the properties that would take effect again. A broker refuses any user name other than
+/// the publisher's, `user`; with `None` the name is always removed.
+pub(super) fn unspent(properties: &BasicProperties, user: Option<&str>) -> BasicProperties {
+    let mut kept = without(properties, |name| SPENT.contains(&name));
+    let named = kept.user_id().as_ref().map(ShortString::as_str);
+    if named.is_some() && named != user {
+        kept = nameless(&kept);
+    }
+    kept
+}
+
+/// The properties without the headers of a dead letter.
+pub(super) fn reborn(properties: &BasicProperties) -> BasicProperties {
+    let is_of_death = |name: &str| DEATHS.iter().any(|start| name.starts_with(start));
+    without(properties, |name| name == DEATH || is_of_death(name))
+}
+
+/// Adds the other queues that the message was addressed to.
+pub(super) fn copied(properties: BasicProperties, death: &Death) -> BasicProperties {
+    let others: Vec<AMQPValue> = death
+        .keys
+        .iter()
+        .skip(1)
+        .map(|key| AMQPValue::LongString(key.raw().into()))
+        .collect();
+    if others.is_empty() {
+        return properties;
+    }
+    let mut headers = properties.headers().clone().unwrap_or_default();
+    headers.insert("CC".into(), AMQPValue::FieldArray(FieldArray::from(others)));
+    properties.with_headers(headers)
+}
+
+fn without(properties: &BasicProperties, unwanted: impl Fn(&str) -> bool) -> BasicProperties {
+    let Some(headers) = properties.headers() else {
+        return properties.clone();
+    };
+    let mut kept = FieldTable::default();
+    for (key, value) in headers {
+        if !unwanted(key.as_str()) {
+            kept.insert(key.clone(), value.clone());
+        }
+    }
+    properties.clone().with_headers(kept)
+}
+
+/// Copies the properties without the user name, because a property cannot be unset.
+fn nameless(from: &BasicProperties) -> BasicProperties {
+    let mut to = BasicProperties::default();
+    macro_rules! keep {
+        ($($field:ident => $with:ident),*) => {
+            $(if let Some(value) = from.$field().clone() { to = to.$with(value); })*
+        };
+    }
+    keep!(
+        content_type => with_content_type, content_encoding => with_content_encoding,
+        headers => with_headers, delivery_mode => with_delivery_mode, priority => with_priority,
+        correlation_id => with_correlation_id, reply_to => with_reply_to,
+        expiration => with_expiration, message_id => with_message_id, timestamp => with_timestamp,
+        kind => with_type, app_id => with_app_id, cluster_id => with_cluster_id
+    );
+    to
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{reborn, unspent};
+    use lapin::BasicProperties;
+    use lapin::types::{AMQPValue, FieldTable};
+
+    #[test]
+    fn a_moved_message_loses_headers_that_would_take_effect_again() {
+        let mut headers = FieldTable::default();
+        for name in [
+            "CC",
+            "x-delivery-count",
+            "x-death",
+            "x-first-death-queue",
+            "own",
+        ] {
+            headers.insert(name.into(), AMQPValue::Boolean(true));
+        }
+        let sent = BasicProperties::default()
+            .with_headers(headers)
+            .with_user_id("shop".into())
+            .with_message_id("7".into());
+        let names = |properties: &BasicProperties| {
+            let headers = properties.headers().clone().unwrap();
+            let names = headers.inner().keys();
+            names.map(ToString::to_string).collect::<Vec<_>>()
+        };
+        let moved = unspent(&sent, Some("guest"));
+        assert_eq!(names(&moved), ["own", "x-death", "x-first-death-queue"]);
+        assert_eq!(names(&reborn(&moved)), ["own"]);
+        // A broker refuses the name of another user.
+        assert!(moved.user_id().is_none());
+        assert_eq!(moved.message_id().as_ref().unwrap().as_str(), "7");
+        assert_eq!(unspent(&sent, Some("shop")).user_id(), sent.user_id());
+    }
+}
