@@ -66,8 +66,8 @@ impl App {
                 self.run_in_focus().is_some(),
                 "nothing was run in this session",
             ),
-            Command::Plan | Command::Undo if let Some(reason) = self.forbids_any() => {
-                Availability::Disabled(reason)
+            Command::Plan | Command::Undo if self.forbids_any().is_some() => {
+                Availability::Disabled(self.forbids_any().unwrap_or_default())
             }
             Command::Plan => Availability::when(self.aside.is_some(), "no plan was put aside"),
             Command::Undo => Availability::when(

@@ -448,18 +448,20 @@ fn effects(
         .sum();
     let sessions = count(sessions, "session");
     let shut = shut_after.map(|after| sessions::fate(&sessions, after));
-    let goes_on = match to {
-        ServerState::Drain | ServerState::Maint if let Some(fate) = shut => {
+    let goes_on = match (to, shut) {
+        (ServerState::Drain | ServerState::Maint, Some(fate)) => {
             format!("{wanted} gets no new clients; {fate}")
         }
-        ServerState::Ready => format!("{wanted} gets new clients once its checks succeed"),
-        ServerState::Weight(1..) => format!("{wanted} gets a different share of the new clients"),
-        ServerState::Drain | ServerState::Weight(0) => {
+        (ServerState::Ready, _) => format!("{wanted} gets new clients once its checks succeed"),
+        (ServerState::Weight(1..), _) => {
+            format!("{wanted} gets a different share of the new clients")
+        }
+        (ServerState::Drain | ServerState::Weight(0), _) => {
             format!(
                 "{wanted} gets no new clients; its {sessions} can continue until the clients leave"
             )
         }
-        ServerState::Maint => format!(
+        (ServerState::Maint, _) => format!(
             "{wanted} gets no new clients; its {sessions} can continue, unless haproxy.cfg closes \
              them (`on-marked-down shutdown-sessions`)"
         ),
