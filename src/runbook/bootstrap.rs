@@ -2,6 +2,7 @@
 //! one cookie, members, load balancers, VIP. It keeps what already exists, so running it again later adds a
 //! broker or a load balancer.
 
+mod boot;
 mod broker;
 mod fronts;
 mod names;
@@ -111,6 +112,7 @@ pub(super) fn plan(asked: Asked<'_>, manner: PackageManner) -> Result<Plan, Refu
         ));
     }
     fronts::add(asked, &all, &mut checks, &mut steps, &mut effects)?;
+    steps.extend(boot::steps(asked, &steps));
     checks.plan(asked, effects, steps)
 }
 

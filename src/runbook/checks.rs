@@ -1,5 +1,8 @@
 //! Owns what is asked before a plan is offered: one table of all checks. Each shows its evidence. An
 //! unknown result never counts as a pass.
+//!
+//! A check has an id and a severity, and is judged once, for a target. A `Question` is data in plans
+//! and journals, and is asked again during a run. Where both state one fact, they share its judge.
 
 mod made;
 

@@ -58,11 +58,13 @@ const HAPROXY: &[SourceKind] = &[SourceKind::Haproxy];
 const SERVERS: &[SourceKind] = &[SourceKind::Haproxy, SourceKind::Management, SourceKind::Vip];
 
 /// Makes `Question` from its rows: `Name as constructor { fields } ("words", …) about members, needs
-/// sources, judge;`.
+/// sources, judge;`. Before `about` may stand `from [the only one to ask]`, `into [things to look up]`
+/// and `or [a costly source for what the others leave open]`.
 macro_rules! questions {
     ($model:ident, $now:ident; $(
         $(#[$doc:meta])*
         $name:ident $(as $make:ident { $($field:ident: $type:ty),* })? ($($words:tt)+)
+            $(from [$alone:expr])? $(into [$($thing:expr),+])? $(or [$dear:expr])?
             about $about:expr, needs $needs:expr, $judge:expr;
     )*) => {
         /// A question to the cluster, whose answer decides how a run continues. Its words say what is
@@ -94,6 +96,22 @@ macro_rules! questions {
             /// The members whose state it asks for; empty if it is about the whole cluster.
             pub fn subjects(&self) -> Vec<&NodeName> {
                 match self { $(Self::$name $({ $($field),* })? => Vec::from_iter($about),)* }
+            }
+
+            /// Sources that are only asked if the others leave the question open: a list of all queues
+            /// costs the broker more than a report from each member.
+            pub fn needs_else(&self) -> &'static [SourceKind] {
+                match self { $(Self::$name $({ $($field),* })? => const { &[$($dear)?] },)* }
+            }
+
+            /// The node or host whose own answer decides. The others are spared: some answers take seconds.
+            fn asks_alone(&self) -> Option<Subject> {
+                match self { $(Self::$name $({ $($field),* })? => [$($alone)?].into_iter().next(),)* }
+            }
+
+            /// The things that must be looked up one by one.
+            fn looks_into(&self) -> Vec<Subject> {
+                match self { $(Self::$name $({ $($field),* })? => vec![$($($thing),+)?],)* }
             }
         }
 
@@ -171,9 +189,10 @@ questions! { model, now;
         about [node], needs FILES, members::forgotten(model, node, on, now);
     Alone as alone { node: NodeName }
         ("`rabbitmqctl cluster_status` of {node} lists it as running and as the only member")
+        from [Subject::Node(node.clone())]
         about [node], needs STATUS, members::alone(model, node, now);
     Blank as blank { node: NodeName }
-        ("{node} runs alone and is blank")
+        ("{node} runs alone and is blank") from [Subject::Node(node.clone())]
         about [node], needs &[SourceKind::Contents], members::blank(model, node, now);
     TypeIs as type_is { node: NodeName, kind: NodeType }
         ("the other members list {node} as a {kind} member")
@@ -231,34 +250,37 @@ questions! { model, now;
         ("{host} can hold {address}")
         about [], needs &[SourceKind::Vip, SourceKind::Keepalived], front::ready(model, host, *address, now);
     ConfigFits as config_fits { host: HostName, program: Front }
-        ("{program} on {host} accepts its configuration")
+        ("{program} on {host} accepts its configuration") from [Subject::Host(host.clone())]
         about [], needs &[SourceKind::ConfigCheck], front::accepts(model, host, *program, now);
     Written as written { host: HostName, kind: ConfigKind, text: Vec<String> }
-        ("{kind} of {host} is as planned")
+        ("{kind} of {host} is as planned") from [Subject::Host(host.clone())]
         about [], needs &[SourceKind::ConfigFiles], config::has(config::file(model, host, *kind, now)?, host, text);
     /// `since` is when the plan was made, if HAProxy shows how old its servers are.
     ProxyServes as proxy_serves { node: NodeName, on: HostName, proxy: String, since: Option<Timestamp> }
         ("{proxy} on {on} has checked {node}, and sends clients to it")
         about [node], needs SERVERS, balancers::checked(model, node, on, proxy, *since, now);
     FileIs as file_is { host: HostName, kind: ConfigKind, digest: Digest }
-        ("{kind} of {host} is as it was before")
+        ("{kind} of {host} is as it was before") from [Subject::Host(host.clone())]
         about [], needs &[SourceKind::ConfigFiles], config::is(config::file(model, host, *kind, now)?, host, digest);
     FileRead as file_read { host: HostName, kind: ConfigKind }
-        ("{kind} of {host} is in use")
+        ("{kind} of {host} is in use") from [Subject::Host(host.clone())]
         about [], needs &[SourceKind::ConfigFiles], config::is_read(config::file(model, host, *kind, now)?, host);
     StartsWithHost as starts_with_host { host: HostName, program: Front }
-        ("{program} starts when {host} boots")
+        ("{program} starts when {host} boots") from [Subject::Host(host.clone())]
         about [], needs &[SourceKind::Machine], boot::starts_front(model, host, *program, now);
+    BrokerStartsWithHost as broker_starts_with_host { host: HostName }
+        ("RabbitMQ starts when {host} boots") from [Subject::Host(host.clone())]
+        about [], needs &[SourceKind::Machine], boot::starts_broker(model, host, now);
     Installed as installed { host: HostName, packages: Vec<Package> }
-        ("{host} has {}", and(packages))
+        ("{host} has {}", and(packages)) from [Subject::Host(host.clone())]
         about [], needs &[SourceKind::Packages], packages::installed(model, host, packages, now);
     /// `before` is the id of its earlier boot.
     Rebooted as rebooted { node: NodeName, host: HostName, before: Shown }
-        ("{host} has rebooted")
+        ("{host} has rebooted") from [Subject::Host(host.clone())]
         about [node], needs &[SourceKind::Machine], boot::again(model, host, before, now);
 
     NotQuorumCritical as not_quorum_critical { node: NodeName }
-        ("{} without {node}", QUORUM.title)
+        ("{} without {node}", QUORUM.title) or [SourceKind::Queues]
         about [node], needs QUORUMS, cluster::not_critical(model, node, now);
     NoReplicas as no_replicas { node: NodeName }
         ("no quorum queue has a replica on {node}")
@@ -267,7 +289,7 @@ questions! { model, now;
         ("every quorum queue has an online replica on {node}")
         about [node], needs QUEUES, queues::all_replicas(model.all_queues(now)?, node);
     ReplicasOnline as replicas_online { node: NodeName }
-        ("every replica of a quorum queue on {node} is online, and mirrors are back")
+        ("every replica of a quorum queue on {node} is online, and mirrors are back") or [SourceKind::Queues]
         about [node], needs QUORUMS, queues::replicas_online(model, node, now);
     MirrorsReady as mirrors_ready { node: NodeName }
         ("every mirrored queue that {node} leads has a synchronised mirror")
@@ -303,7 +325,7 @@ questions! { model, now;
         about [], needs POLICIES, policy::none(model, vhost, name, now);
     /// In the virtual host `/`.
     QuorumByDefault
-        ("a new queue is a quorum queue")
+        ("a new queue is a quorum queue") into [Subject::Resources(ListedKind::Vhosts)]
         about [], needs ALONE, queue::quorum_by_default(model);
     PolicyInForce as policy_in_force { rule: PolicyRule, through: NodeName }
         ("another node reports {} in force on every queue it should apply to", rule.name)
@@ -318,26 +340,28 @@ questions! { model, now;
     /// `from` is how many were ready before.
     QueuePurged as queue_purged { vhost: VhostName, queue: QueueName, from: u64 }
         ("few of the {from} ready messages are left in {queue} of vhost {vhost}")
+        into [Subject::queue(vhost, queue)]
         about [], needs ALONE, queue::of(model, vhost, queue, now, |row| queue::purged(row, *from));
     /// `had` is how many messages both held before.
     QueueMoved as queue_moved { vhost: VhostName, from: QueueName, to: QueueName, count: u64, had: (u64, u64) }
         ("in vhost {vhost}, {to} has {count} more messages, or {from} {count} fewer")
+        into [Subject::queue(vhost, from), Subject::queue(vhost, to)]
         about [], needs ALONE, queue::moved(model, vhost, from, to, *count, *had, now);
     /// `had` is how many messages it held before.
     QueueLeft as queue_left { vhost: VhostName, queue: QueueName, count: u64, had: u64 }
-        ("{count} fewer messages are in {queue} of vhost {vhost}")
+        ("{count} fewer messages are in {queue} of vhost {vhost}") into [Subject::queue(vhost, queue)]
         about [], needs ALONE, queue::of(model, vhost, queue, now, |row| queue::left(row, *count, *had));
     QueueServed as queue_served { vhost: VhostName, queue: QueueName }
-        ("{queue} of vhost {vhost} can be used")
+        ("{queue} of vhost {vhost} can be used") into [Subject::queue(vhost, queue)]
         about [], needs ALONE, queue::of(model, vhost, queue, now, queue::served);
     QueueEmpty as queue_empty { vhost: VhostName, queue: QueueName }
-        ("{queue} of vhost {vhost} has no messages")
+        ("{queue} of vhost {vhost} has no messages") into [Subject::queue(vhost, queue)]
         about [], needs ALONE, queue::of(model, vhost, queue, now, queue::holds_none);
     QueueUnused as queue_unused { vhost: VhostName, queue: QueueName }
-        ("{queue} of vhost {vhost} has no consumers")
+        ("{queue} of vhost {vhost} has no consumers") into [Subject::queue(vhost, queue)]
         about [], needs ALONE, queue::of(model, vhost, queue, now, queue::has_no_consumer);
     QueueGone as queue_gone { vhost: VhostName, queue: QueueName }
-        ("vhost {vhost} has no queue {queue}")
+        ("vhost {vhost} has no queue {queue}") into [Subject::queue(vhost, queue)]
         about [], needs ALONE, queue::gone(model, vhost, queue, now);
 
     ClientsSpread
@@ -368,60 +392,6 @@ impl Question {
     /// Judges the question by the model.
     pub fn ask(&self, model: &Model, now: Moment) -> Answer {
         self.judge(model, now).unwrap_or_else(unknown)
-    }
-
-    /// Sources that are only asked if the others leave the question open: a list of all queues
-    /// costs the broker more than a report of each member.
-    pub fn needs_else(&self) -> &'static [SourceKind] {
-        let by_members = matches!(
-            self,
-            Self::NotQuorumCritical { .. } | Self::ReplicasOnline { .. }
-        );
-        if by_members { QUEUES } else { &[] }
-    }
-
-    /// The node or host whose own report decides. The others are not queried, because some answers
-    /// take seconds.
-    fn asks_alone(&self) -> Option<Subject> {
-        if let Self::Alone { node } | Self::Blank { node } = self {
-            Some(Subject::Node(node.clone()))
-        } else if let Self::ConfigFits { host, .. }
-        | Self::Written { host, .. }
-        | Self::FileIs { host, .. }
-        | Self::FileRead { host, .. }
-        | Self::StartsWithHost { host, .. }
-        | Self::Installed { host, .. }
-        | Self::Rebooted { host, .. } = self
-        {
-            Some(Subject::Host(host.clone()))
-        } else {
-            None
-        }
-    }
-
-    /// The queues that must be looked up one by one for the answer.
-    fn looks_into(&self) -> Vec<Subject> {
-        if *self == Self::QuorumByDefault {
-            return vec![Subject::Resources(ListedKind::Vhosts)];
-        }
-        let (vhost, queues) = if let Self::QueueMoved {
-            vhost, from, to, ..
-        } = self
-        {
-            (vhost, vec![from, to])
-        } else if let Self::QueuePurged { vhost, queue, .. }
-        | Self::QueueLeft { vhost, queue, .. }
-        | Self::QueueServed { vhost, queue }
-        | Self::QueueEmpty { vhost, queue }
-        | Self::QueueUnused { vhost, queue }
-        | Self::QueueGone { vhost, queue } = self
-        {
-            (vhost, vec![queue])
-        } else {
-            return Vec::new();
-        };
-        let queue = |name| Subject::queue(vhost, name);
-        queues.into_iter().map(queue).collect()
     }
 }
 

@@ -165,3 +165,23 @@ fn the_clocks_of_the_hosts_are_compared(#[case] ahead: [u64; 3], #[case] verdict
     let check = plan.preflight.iter().find(|check| check.id == "P85");
     assert_eq!(check.unwrap().verdict, verdict);
 }
+
+#[rstest]
+#[case("disabled", true)]
+#[case("masked", false)]
+#[case("enabled", false)]
+fn a_broker_that_would_not_start_with_its_host_is_enabled(
+    #[case] word: &str,
+    #[case] is_enabled: bool,
+) {
+    let mut model = blank("4.3.6");
+    let reading = model.machines.get_mut(&host(1)).unwrap();
+    let mut report = reading.last().unwrap().clone();
+    report.starts = vec![(Shown::new("rabbitmq-server"), Shown::new(word))];
+    reading.succeed(report, Moment::ORIGIN);
+    let plan = plan(&model, PackageManner::Present).unwrap();
+    assert_eq!(
+        ids(&plan).contains(&"enable-rabbitmq-server rabbit-node2"),
+        is_enabled
+    );
+}

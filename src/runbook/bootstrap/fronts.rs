@@ -1,7 +1,7 @@
 //! Owns what clients reach first: HAProxy and keepalived, with the files that `lb-deploy` and `vip-deploy` write.
 
-use super::SHORT;
-use crate::runbook::deploy::{FileChange, Files, Theirs};
+use super::boot::enable_front;
+use crate::runbook::deploy::{Files, Theirs};
 use crate::runbook::prelude::*;
 use crate::runbook::{lb_deploy, vip_deploy};
 
@@ -46,16 +46,8 @@ pub(super) fn add(
 /// The steps for the files of a program, after `before` others. The program is enabled at boot
 /// first: a run that is started again would not notice that this is missing.
 fn forth(asked: Asked<'_>, files: &Files<'_>, program: Front, before: usize) -> Vec<Step> {
-    let enable = |it: &FileChange<'_>| {
-        let (host, name) = (it.host.name.clone(), it.host.services.of(program).clone());
-        let starts = Question::starts_with_host(&host, program);
-        let title = format!("enable {program} at boot on {host}");
-        let step = Step::new(format!("enable-{name} {host}"), title, host, SHORT);
-        let verb = ServiceVerb::Enable;
-        step.sends(Change::Service { name, verb })
-            .proved_by([starts])
-    };
-    let mut steps: Vec<Step> = files.wanted.iter().map(enable).collect();
+    let enabled = files.wanted.iter().map(|it| enable_front(it.host, program));
+    let mut steps: Vec<Step> = enabled.collect();
     let before = before + steps.len();
     let written = files.steps(asked).into_iter().filter_map(|step| {
         let takes_back = step.takes_back.map(|sent| sent + before);

@@ -59,3 +59,11 @@ pub(crate) fn starts_front(model: &Model, host: &HostName, program: Front, now: 
     let unit = entry.services.of(program);
     starts(model, host, unit, &program.to_string(), now)
 }
+
+/// Whether the broker starts with the host.
+pub(crate) fn starts_broker(model: &Model, host: &HostName, now: Moment) -> Answer {
+    match model.inventory.host(host) {
+        Some(entry) => starts(model, host, &entry.services.broker, "RabbitMQ", now),
+        None => unknown(format!("{host} is not in your configuration")),
+    }
+}

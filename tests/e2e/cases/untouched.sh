@@ -41,6 +41,7 @@ case_hosts_with_nothing_but_packages_become_a_cluster() {
     host=$(host_root rabbit-node3)/etc/hosts
     grep -v 'rabbit-node[12]$' "$host" > "$CASE_DIR/hosts"
     cp "$CASE_DIR/hosts" "$host"
+    inside rabbit-node1 systemctl --quiet disable rabbitmq-server
     purge rabbit-node1 socat
     purge rabbit-node2 haproxy keepalived
     purge rabbit-node3 rabbitmq-server
@@ -60,6 +61,7 @@ case_hosts_with_nothing_but_packages_become_a_cluster() {
     expect_not "the password in the journal" grep -rqF "$(< "$LAB_STATE/password")" "$CASE_DIR/state" "$out" "$err"
     expect_same "the users" "$LAB_USER" "$(inside rabbit-node2 rabbitmqctl --silent list_users | awk '$1 != "user" { print $1 }')"
     expect_same "the type of a new queue" quorum "$(inside rabbit-node1 rabbitmqctl -q list_vhosts --no-table-headers default_queue_type)"
+    expect "the broker starts with its host" inside rabbit-node1 systemctl is-enabled rabbitmq-server
     expect "socat, for the socket of HAProxy" inside rabbit-node1 socat -V
     eventually 20 "check ends with 0" check_ends_with 0
     sends_nothing rmqtop run bootstrap --execute --confirm lab
