@@ -82,19 +82,25 @@ async fn a_new_queue_among_very_many_is_listed_long_before_the_list_is_due() {
     let engine = demo.engine();
     let (tell, mut seen) = mpsc::channel(1024);
     let watch = engine.fleet.watch(&tell);
-    let (mut views, mut listed) = (0, 0);
-    let follows = async {
-        while listed != 2101 {
+    let (mut has_view, mut took) = (false, None);
+    while !has_view || took.is_none() {
+        let seen = seen.recv().await.unwrap();
+        has_view |= matches!(seen.outcome, Ok(Payload::Management(_)));
+        if matches!(seen.outcome, Ok(Payload::Queues(_))) {
+            took = Some(seen.took);
+        }
+    }
+    demo.simulation.stage.with(|world| world.declare(2101));
+    let is_listed = async {
+        loop {
             let answer = seen.recv().await.unwrap().outcome;
-            if let Ok(Payload::Queues(page)) = &answer {
-                listed = page.rows.len();
-            }
-            views += usize::from(matches!(answer, Ok(Payload::Management(_))));
-            if listed > 0 && views > 0 {
-                demo.simulation.stage.with(|world| world.declare(2101));
+            if matches!(answer, Ok(Payload::Queues(page)) if page.rows.len() == 2101) {
+                return;
             }
         }
     };
-    timeout(RARELY / 4, follows).await.unwrap();
+    // The broker first rests sixty times as long as the list took, however busy this machine is.
+    let rest = took.unwrap() * 60;
+    timeout(rest + RARELY / 4, is_listed).await.unwrap();
     watch.close().await;
 }
