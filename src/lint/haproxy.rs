@@ -85,7 +85,7 @@ pub(super) fn lint(source: &Source) -> Vec<Defect> {
     // A file with only part of a configuration has no `global` section, which is no defect.
     let global = all.iter().find(|section| section.kind() == "global");
     if let Some(global) = global.filter(|_| leads_to_brokers) {
-        defects.extend(socket(source, global));
+        defects.extend(socket(source, global, &all));
     }
     defects
 }
@@ -371,8 +371,9 @@ fn is_guarded(proxy: &Proxy<'_>) -> bool {
         .any(|line| is_rule(line) && refuses(line))
 }
 
-fn socket(source: &Source, global: &Section) -> Option<Defect> {
-    let sockets = global.all("stats");
+fn socket(source: &Source, global: &Section, all: &[Section]) -> Option<Defect> {
+    let globals = all.iter().filter(|section| section.kind() == "global");
+    let sockets = globals.flat_map(|section| section.all("stats"));
     let sockets: Vec<&Line> = sockets
         .filter(|line| line.word(1) == Some("socket"))
         .collect();

@@ -97,6 +97,7 @@ const GOOD: &str = "global\n    stats socket /run/haproxy/admin.sock level admin
 #[case::http("mode tcp", "mode http", &[(10, "LN13")])]
 #[case::no_check("10.0.0.1:5672", "10.0.0.1:5672 no-check", &[(16, "LN7")])]
 #[case::an_operator_may_not_drain("level admin", "", &[(2, "L12")])]
+#[case::in_a_second_global("level admin", "level user\nglobal\n    stats socket /run/b.sock level admin", &[])]
 #[case::no_timeouts("timeout client 3h\n    timeout server 3h", "retries 3", &[(9, "LN5")])]
 #[case::a_probe_without_an_answer("tcp-check expect string y", "", &[(16, "L6")])]
 #[case::a_comment_is_no_setting("balance leastconn", "# balance leastconn\n    server b 10.0.0.2:5672", &[(10, "L5")])]

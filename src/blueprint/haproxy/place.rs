@@ -310,7 +310,8 @@ fn dropped(old: &Old<'_>, proxy: &Proxy, new: &[String]) -> Vec<usize> {
         return old.ours.clone().collect();
     }
     let ours = sections(&new.join("\n"));
-    let ours = ours.iter().flat_map(|section| &section.lines);
+    // The statistics page comes first, and its settings replace nothing.
+    let ours = ours.last().into_iter().flat_map(|section| &section.lines);
     let set: BTreeSet<String> = ours.filter_map(sets).collect();
     let goes = |line: &&Line| {
         let is_ours = || proxy.members.iter().any(|it| is_behind(it, line));

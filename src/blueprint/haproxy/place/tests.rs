@@ -55,6 +55,18 @@ fn edit(before: &[String], proxy: &Proxy, adopt: Option<&str>) -> Result<Option<
     super::edit(before, proxy, adopt).map(|placed| placed.edit)
 }
 
+fn with_page() -> Proxy {
+    Proxy {
+        page: Some(Page {
+            host: String::new(),
+            port: 8100,
+            path: "/stats".to_owned(),
+            login: None,
+        }),
+        ..proxy()
+    }
+}
+
 fn lines(text: &str) -> Vec<String> {
     text.lines().map(str::to_owned).collect()
 }
@@ -151,15 +163,7 @@ fn a_file_without_one_gets_one_at_its_end() {
 /// The page comes before the proxy, and belongs to our part too.
 #[test]
 fn a_statistics_page_is_added_where_there_is_none() {
-    let with_page = Proxy {
-        page: Some(Page {
-            host: String::new(),
-            port: 8100,
-            path: "/stats".to_owned(),
-            login: None,
-        }),
-        ..proxy()
-    };
+    let with_page = with_page();
     let bare = lines("global\n    maxconn 100\n");
     let wanted = edit(&bare, &with_page, None).unwrap().unwrap();
     let after = edited(&bare, &wanted);
@@ -210,11 +214,13 @@ fn a_runtime_socket_is_added_where_there_is_none(#[case] theirs: &str, #[case] a
 #[case::a_backend("backend mq", &["server 3m"])]
 fn adoption_never_shortens_a_timeout(#[case] head: &str, #[case] expected: &[&str]) {
     let before = format!("{head}\n server a rabbit-node1:5672\n");
-    let after = deployed(&before, &proxy(), Some("mq"));
+    let after = deployed(&before, &with_page(), Some("mq"));
     let set = after
         .iter()
         .filter_map(|it| it.trim().strip_prefix("timeout "));
     let idle = set.filter(|it| it.starts_with("client") || it.starts_with("server"));
+    // Those of the statistics page.
+    let idle = idle.filter(|it| !it.ends_with(" 30s"));
     assert_eq!(idle.collect::<Vec<_>>(), expected);
 }
 
