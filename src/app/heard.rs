@@ -90,6 +90,7 @@ impl App {
         });
         if let Some((action, outcome)) = ended {
             self.note_run(id, &action, Some(outcome), now);
+            self.forget_taken_messages(id);
             if self
                 .runs
                 .get(id)

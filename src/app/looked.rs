@@ -1,8 +1,11 @@
-//! Owns the messages that a run has shown. They are kept until the next look, and written nowhere.
+//! Owns the messages that a run has shown. They are kept until the next look, or until a run changes
+//! their queue, and are written nowhere.
 
 use super::App;
 use super::modal::Modal;
+use crate::action::Action;
 use crate::model::message::Looked;
+use crate::model::name::RunId;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
 use std::sync::Arc;
@@ -20,6 +23,24 @@ impl App {
             .retain(|modal| !matches!(modal, Modal::Run(..) | Modal::Detail(..)));
         if self.modals.is_empty() {
             self.visit(MESSAGES);
+        }
+    }
+
+    /// Forgets the messages once the run `id` has changed their queue. The first messages there are
+    /// others now, and an action on these rows would take those.
+    pub(super) fn forget_taken_messages(&mut self, id: &RunId) {
+        let Some(run) = self.runs.get(id).filter(|run| run.has_sent()) else {
+            return;
+        };
+        let action = &run.record.plan.action;
+        let changed = (action.spec().looks_into)(action);
+        let is_stale = |looked: &mut Arc<Looked>| {
+            !matches!(action, Action::QueueLook { .. })
+                && changed.contains(&Subject::queue(&looked.vhost, &looked.queue))
+        };
+        if self.looked.take_if(is_stale).is_some() {
+            self.judged += 1;
+            self.lists.remove(MESSAGES);
         }
     }
 

@@ -1,16 +1,20 @@
 //! What is marked or selected is what a runbook acts on. Where it cannot, it says why, and never
 //! takes something else instead.
 
+use super::plans::{asked, plan, run_events};
 use super::screens::healthy;
 use super::stage::{Stage, shows};
 use super::{policies, queues};
+use rmqtop::action::{Action, ReplayInto};
 use rmqtop::app::availability::Availability;
 use rmqtop::app::effect::Effect;
 use rmqtop::app::msg::Msg;
 use rmqtop::executor::record::RunNews;
 use rmqtop::model::message::{Death, Looked, Message};
 use rmqtop::model::name::{QueueName, VhostName};
+use rmqtop::runbook::plan::Plan;
 use rstest::rstest;
+use std::time::Duration;
 
 /// The first twelve messages of `queue`, each of which died this often.
 fn messages(queue: &str, deaths: usize) -> Stage {
@@ -80,6 +84,33 @@ fn messages_cannot_be_picked_from_the_middle_of_a_queue() {
     assert_eq!(refusal(&stage, "queue-purge").as_deref(), Some(whole));
     stage.press("a");
     shows(&stage.text(200, 50), &[&[why]]);
+}
+
+#[rstest]
+#[case::their_queue("paid", 0)]
+#[case::another_queue("mail", 12)]
+fn messages_are_forgotten_once_a_run_has_changed_their_queue(
+    #[case] queue: &str,
+    #[case] left: usize,
+) {
+    let mut stage = messages("paid", 1);
+    let effects = stage.press("a enter enter");
+    let action = Action::QueueReplay {
+        vhost: VhostName::new("/"),
+        queue: QueueName::new(queue),
+        into: ReplayInto::Exchange,
+        limit: 3,
+    };
+    let plan = Plan { action, ..plan() };
+    let (ticket, answer) = (asked(&effects).ticket, Box::new(Ok(plan.clone())));
+    stage.update(Msg::Planned { ticket, answer });
+    stage.passes(Duration::from_secs(1)).types(queue);
+    stage.press("enter");
+    for event in run_events(12).into_iter().skip(1) {
+        stage.ran(event);
+    }
+    stage.press("esc");
+    assert_eq!(stage.listed().len(), left, "{}", stage.text(120, 40));
 }
 
 #[test]
