@@ -114,7 +114,9 @@ impl Readings {
         // A newer list may know of a fault, or of its end.
         let is_overtaken = self.queues.seen_at() > self.on_screen.seen_at()
             && (trouble(seen), &seen.leader) != (trouble(listed), &listed.leader);
-        (!is_overtaken).then_some(seen)
+        // Only the list remembers that a consumer has left.
+        let is_deserted = listed.is_deserted && seen.figures().consumers == Some(0);
+        (!is_overtaken && !is_deserted).then_some(seen)
     }
 }
 

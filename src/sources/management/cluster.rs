@@ -7,6 +7,7 @@ use crate::model::name::HostName;
 use crate::model::observation::{
     FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
 };
+use crate::model::queue::depths::FEW;
 use crate::model::source::Cost;
 use crate::model::subject::Subject;
 use crate::sources::client::Answer;
@@ -89,8 +90,8 @@ pub(crate) struct ClusterView {
     api: Arc<Api>,
     /// The kind of source.
     kind: SourceKind,
-    /// Whether the last question got as far as a list: before that, a node has to count its rows.
-    has_listed: AtomicBool,
+    /// Whether the last question asked for a long list. Only its failure has cost the broker much.
+    asked_for_many: AtomicBool,
 }
 
 /// A question about one thing, which any node answers.
@@ -138,7 +139,7 @@ impl ClusterView {
         Self {
             api,
             kind,
-            has_listed: AtomicBool::new(false),
+            asked_for_many: AtomicBool::new(false),
         }
     }
 
@@ -234,10 +235,11 @@ impl ClusterView {
                 clients::count(&self.api, &host).await
             }
         };
-        self.has_listed.store(false, Ordering::Relaxed);
+        self.asked_for_many.store(false, Ordering::Relaxed);
         let said = self.ask_any(count).await;
-        self.has_listed
-            .store(said.outcome.is_ok(), Ordering::Relaxed);
+        let is_long = |count: &lists::Count| count.is_none_or(|count| count > FEW);
+        self.asked_for_many
+            .store(said.outcome.as_ref().is_ok_and(is_long), Ordering::Relaxed);
         let (api, host) = (&self.api, said.host);
         let listed = match said.outcome {
             Err(failure) => Err(failure),
@@ -323,7 +325,7 @@ impl Source for ClusterView {
 
     fn cadence(&self) -> Cadence {
         let mut cadence = Cadence::of(self.kind);
-        if !self.has_listed.load(Ordering::Relaxed) {
+        if !self.asked_for_many.load(Ordering::Relaxed) {
             cadence.cost = Cost::Little;
         }
         cadence

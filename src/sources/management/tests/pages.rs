@@ -123,9 +123,10 @@ async fn many_queues_with_mirrors_are_listed_with_statistics() {
 
 /// Nodes that do not even count their queues have done no work, and are soon asked again.
 #[tokio::test]
-async fn a_failure_is_only_costly_if_the_list_was_asked_for() {
+async fn a_failure_is_only_costly_if_a_long_list_was_asked_for() {
     for (server, cost) in [
         (counting(3000).await, Cost::Listing),
+        (counting(10).await, Cost::Little),
         (MockServer::start().await, Cost::Little),
     ] {
         Mock::given(any())
