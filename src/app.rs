@@ -72,23 +72,23 @@ const HELD: usize = 20_000;
 pub struct App {
     /// The settings of the console.
     pub setup: Setup,
-    /// All that is known.
+    /// The cluster model: everything the console knows.
     pub model: Model,
-    /// What is wrong, worst first; computed once per batch.
+    /// The findings, worst first; computed once per batch.
     pub findings: Vec<Finding>,
     loss: Loss,
     lints: Lints,
-    /// Since when each is known.
+    /// When each finding was first seen.
     seen: Seen,
     /// Every policy with its use; computed once per answer.
     pub uses: Vec<PolicyUse>,
-    /// What was seen to change.
+    /// The observed changes.
     pub changes: Changes,
-    /// Whatever is open above the pane, the topmost last.
+    /// The modals open above the pane, the topmost last.
     pub modals: Vec<Modal>,
     /// The filter being typed.
     pub filter: Option<Field>,
-    /// The messages that a run has shown last.
+    /// The messages that a run showed most recently.
     pub looked: Option<Arc<Looked>>,
     /// Every run on this machine.
     pub runs: Runs,
@@ -97,17 +97,17 @@ pub struct App {
     uses_basis: policies::Basis,
     panes: Panes,
     commands: Vec<&'static CommandSpec>,
-    /// What the palette found and the filters that were typed, the latest first.
+    /// Recent palette picks and typed filters, the latest first.
     recent: Vec<Entry>,
-    /// By id.
+    /// The state of each list, by list id.
     lists: BTreeMap<&'static str, ListState>,
     asked: Polled,
-    /// The pane on which the operator has asked to count very many queues.
+    /// The pane on which the operator asked for message counts of a very long queue list.
     counts_on: Option<&'static str>,
     /// The action of the plan that was closed last.
     aside: Option<Action>,
     criticals: Criticals,
-    /// Counts how often findings and the like were derived: the generation of lists based on them.
+    /// Counts recomputations of findings and other derived data; the generation of lists based on them.
     judged: u64,
     trail: Trail,
     /// Which list has the focus, by pane.
@@ -116,7 +116,7 @@ pub struct App {
     notice: Option<Notice>,
     held: Vec<Observation>,
     past: Past,
-    /// When polling began again after a pause, until every source was asked since.
+    /// When polling resumed after a pause; cleared once every source has caught up.
     resumed: Option<Moment>,
     /// Closed forms by runbook, so that typed text is not lost.
     drafts: BTreeMap<&'static str, Form>,
@@ -127,7 +127,7 @@ pub struct App {
 }
 
 impl App {
-    /// A console with these panes that knows only what was declared.
+    /// Creates a console with these panes that knows only the declared inventory.
     pub fn new(setup: Setup, inventory: Inventory, panes: Panes) -> Self {
         let own = setup.commands.clone();
         let commands = own.unwrap_or_else(|| panes.commands().collect());
@@ -178,7 +178,7 @@ impl App {
         app
     }
 
-    /// Applies a message; returns what must be done.
+    /// Applies a message and returns the effects to perform.
     pub fn update(&mut self, msg: Msg, now: Moment) -> Vec<Effect> {
         let before = self.pane();
         let mut effects = self.fold(msg, now);
@@ -266,7 +266,7 @@ impl App {
             self.held.drain(..excess);
             return;
         }
-        // Somebody has just opened a pane or details, and waits for these.
+        // The operator has just opened a pane or a detail view and is waiting for this data.
         let is_awaited = batch
             .iter()
             .any(|seen| seen.source.kind.spec().demand == Demand::Looking);
@@ -364,12 +364,12 @@ impl App {
         self.notice.as_ref().filter(|notice| notice.is_shown(now))
     }
 
-    /// The number of observations that wait while the screen is paused.
+    /// The number of observations held back while the screen is paused.
     pub fn held_back(&self) -> usize {
         self.held.len()
     }
 
-    /// Whether anything may be changed.
+    /// Whether the console may change the cluster.
     pub fn may_change(&self) -> bool {
         self.setup.mode == Mode::Operate
     }

@@ -33,20 +33,20 @@ use std::time::Duration;
 use strum::IntoEnumIterator;
 use tokio::time::{Instant, sleep};
 
-/// No other answer gets too old for a plan in this time.
+/// A sweep this short leaves the other answers fresh enough for a plan.
 const QUICK_SWEEP: Duration = Duration::from_secs(2);
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// One cluster, with the links to its hosts and everything else that its runs need.
 #[derive(Debug, Clone)]
 pub struct Engine {
-    /// What is declared.
+    /// The cluster's declared configuration.
     pub cluster: Cluster,
     /// Every source.
     pub fleet: Arc<Fleet>,
     /// The link to each host; it changes nothing without a permit.
     pub links: Links,
-    /// Connects as clients do.
+    /// Connects the way a client does.
     pub knock: Arc<dyn Knock>,
     /// Where runs are stored.
     pub state: StatePlace,
@@ -55,7 +55,7 @@ pub struct Engine {
 }
 
 impl Engine {
-    /// Names the links; connects to nothing yet.
+    /// Sets up the links without connecting yet.
     pub fn open(cluster: &Cluster) -> Self {
         Self::over(cluster, crate::remote::links(cluster), StatePlace::OfUser)
     }
@@ -73,7 +73,7 @@ impl Engine {
         }
     }
 
-    /// Asks these sources once, and returns a model with only their answers.
+    /// Polls these sources once, and returns a model with only their answers.
     pub async fn survey(&self, wanted: impl Fn(SourceKind) -> bool) -> Model {
         let mut model = Model::new(self.cluster.inventory.clone());
         for observation in self.observe(wanted).await {
@@ -82,20 +82,20 @@ impl Engine {
         model
     }
 
-    /// Asks these sources once.
+    /// Polls these sources once.
     pub async fn observe(&self, wanted: impl Fn(SourceKind) -> bool) -> Vec<Observation> {
         let kinds: Vec<SourceKind> = SourceKind::iter().filter(|kind| wanted(*kind)).collect();
         self.fleet.survey(&kinds).await
     }
 
-    /// Plans from fresh observations. If a refusal may resolve itself, it looks again for a while.
+    /// Plans from fresh observations. If a refusal may resolve itself, it retries for a while.
     pub async fn plan(&self, action: &Action) -> Result<Plan, Refusal> {
         let begun = Instant::now();
         let patience = action.spec().patience;
         let mut is_first = true;
         loop {
             match self.plan_once(action).await {
-                // On a busy machine a single look may take all the time there is.
+                // On a busy machine the first attempt alone may use up the whole time limit.
                 Err(refusal) if refusal.may_pass && (is_first || begun.elapsed() < patience) => {
                     is_first = false;
                     sleep(PAUSE).await;
@@ -105,12 +105,12 @@ impl Engine {
         }
     }
 
-    /// Asks everything on which a plan of `action` rests.
+    /// Polls everything that a plan of `action` depends on.
     async fn survey_for(&self, action: &Action) -> Model {
         let members = |kind| kind == SourceKind::Management && runbook::asks_by_members(action);
         let known = self.survey(members).await;
         let asks = runbook::also_asks(action, &known, crate::clock::now());
-        // Slow questions come first: other answers would be old by the time they are finished.
+        // Run slow queries first: other answers would be stale by the time they finish.
         let mut model = self.survey(|kind| asks.contains(&kind)).await;
         let others = |kind: SourceKind| {
             kind.spec().scope != Scope::Client
@@ -147,7 +147,7 @@ impl Engine {
         }
     }
 
-    /// Adds the messages of very many queues. If that takes long, everything else is asked again.
+    /// Adds the message counts of a very long queue list. If that is slow, polls everything else again.
     async fn sweep(&self, action: &Action, model: &mut Model) {
         for counted in self.observe(|kind| kind == SourceKind::Depths).await {
             if counted.took > QUICK_SWEEP {
@@ -166,7 +166,7 @@ impl Engine {
         let mut plan = runbook::plan(action, &model, crate::clock::now())?;
         let sockets = self.try_sockets(&plan).await;
         if !sockets.deaf.is_empty() {
-            // Without them the plan is different: it names them, and does not use them.
+            // Replan without the sockets that reject commands: the plan names them but does not use them.
             model.deaf.clone_from(&sockets.deaf);
             plan = runbook::plan(action, &model, crate::clock::now())?;
         }
@@ -216,8 +216,8 @@ impl Engine {
         Ok(Review { record, left })
     }
 
-    /// Asks only the sources that decide how the run of `record` continues; the slow ones come
-    /// first, because other answers would be old by the time they are finished.
+    /// Polls only the sources that decide how the run of `record` continues; the slow ones come first,
+    /// because other answers would be stale by the time they finish.
     pub async fn look_at(&self, record: &RunRecord) -> Model {
         let needs = resume::needs(record);
         let (slow, quick): (Vec<_>, Vec<_>) = needs
@@ -232,7 +232,7 @@ impl Engine {
         model
     }
 
-    /// Asks about each of these things alone.
+    /// Polls the details of each of these subjects.
     async fn look_into(&self, things: impl IntoIterator<Item = &Subject>, model: &mut Model) {
         let asked = things.into_iter().map(|thing| self.fleet.look_into(thing));
         for observation in join_all(asked).await.into_iter().flatten() {
@@ -251,7 +251,7 @@ impl Engine {
 /// Why a run cannot be resumed.
 #[derive(Debug, thiserror::Error)]
 pub enum NotResumable {
-    /// It is over.
+    /// The run is over.
     #[error("{run} cannot be resumed: {reason}")]
     Closed {
         /// The run.

@@ -1,5 +1,5 @@
-//! Owns the running of a plan: precheck, act, postcheck; events, journal, locks, cancellation.
-//! The only holder of `remote::Operate`.
+//! Owns plan execution: precheck, act, postcheck; events, journal, locks, cancellation. The only holder
+//! of `remote::Operate`.
 
 mod chart;
 pub mod control;

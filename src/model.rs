@@ -60,7 +60,8 @@ use std::net::IpAddr;
 use std::ops::{Deref, DerefMut};
 use std::time::Duration;
 
-/// All that is known. What the sources said reads as if it were the model's own: `model.brokers`.
+/// Everything known about the cluster. The sources' readings appear as the model's own fields:
+/// `model.brokers`.
 #[derive(Debug, Clone, Default)]
 pub struct Model {
     /// The configured hosts and addresses.
@@ -70,12 +71,12 @@ pub struct Model {
     pub remembered: Option<StopRecord>,
     /// The listeners of each member when it was last listed, kept even after it has stopped.
     pub listeners: BTreeMap<NodeName, Vec<Listener>>,
-    /// Servers that were last taken out by a run, by the journal of this machine, where a plan asked:
-    /// load balancer, backend, server.
+    /// Servers that a run last took out, from the local journal if a plan requested them: load balancer,
+    /// backend, server.
     pub taken_out: BTreeSet<(HostName, HaproxyName, HaproxyName)>,
-    /// Likewise, the servers that a run drained and did not restore.
+    /// The servers that a run drained and did not restore, from the local journal if a plan requested them.
     pub drained: BTreeSet<(HostName, HaproxyName, HaproxyName)>,
-    /// The files that a run replaced, by the journal of this machine, where a plan asked.
+    /// The files that a run replaced, from the local journal if a plan requested them.
     pub replaced: Vec<Replaced>,
     /// Why a HAProxy accepts no commands from us, by its host, if that was tried.
     pub deaf: BTreeMap<HostName, String>,
@@ -83,13 +84,13 @@ pub struct Model {
     pub restarts: BTreeMap<HostName, Restarts>,
     /// The state of every source.
     pub sources: BTreeMap<SourceKey, SourceStatus>,
-    /// Members about which the nodes disagree whether they run, and since when.
+    /// Members whose running state the nodes disagree about, and since when.
     pub disagreements: BTreeMap<NodeName, Disagreement>,
     /// Whether each member runs, and when that changed; `None` if it never did.
     pub presence: BTreeMap<NodeName, (bool, Option<Moment>)>,
     /// The last known holders of each VIP, and when they changed; `None` if they never did.
     pub holders: BTreeMap<IpAddr, (Vec<HostName>, Option<Moment>)>,
-    /// How many of the listed connections came directly past the load balancers.
+    /// How many of the listed connections bypass the load balancers.
     pub direct_connections: usize,
 }
 
@@ -110,7 +111,7 @@ impl DerefMut for Model {
 /// The state of one source.
 #[derive(Debug, Clone, PartialEq)]
 pub struct SourceStatus {
-    /// What was asked, and who answered, or was asked last.
+    /// The query, and the host that answered or was asked last.
     pub source: SourceId,
     /// When the last attempt ended.
     pub attempted_at: Moment,
@@ -122,11 +123,11 @@ pub struct SourceStatus {
     pub failures: u32,
     /// The last failure, if there was no good answer since.
     pub failure: Option<SourceFailure>,
-    /// When the first of the current attempts without any sign of life began; `None` if the last
-    /// attempt showed one.
+    /// The start of the current streak of attempts with no sign of life; `None` if the last attempt
+    /// showed one.
     pub silent_since: Option<Moment>,
-    /// When the first of the current attempts began that were accepted but not answered; `None` if
-    /// the last attempt was not one of them.
+    /// The start of the current streak of accepted but unanswered attempts; `None` if the last attempt
+    /// was not one.
     pub mute_since: Option<Moment>,
 }
 
@@ -157,7 +158,7 @@ impl SourceStatus {
             source, at, took, ..
         } = observation;
         if self.source != *source {
-            // Another host was asked: the silence of the first is not its own.
+            // A different host was asked, so the previous host's silence does not apply.
             (self.silent_since, self.mute_since) = (None, None);
             self.source = source.clone();
         }
@@ -201,7 +202,7 @@ impl Model {
         self.resources = earlier.resources.clone();
     }
 
-    /// Forgets those of these lists that have more than `most` rows.
+    /// Drops the lists of queues, clients and other resources that have more than `most` rows.
     pub fn drop_lists(&mut self, most: usize) {
         fn short<T>(list: &mut Reading<list::Page<T>>, most: usize) {
             if list.last().is_some_and(|page| page.rows.len() > most) {
@@ -216,11 +217,11 @@ impl Model {
         }
     }
 
-    /// Folds one observation in.
+    /// Applies one observation.
     pub fn apply(&mut self, mut observation: Observation) {
         let SourceId { kind, host, about } = observation.source.clone();
         let (at, is_answer) = (observation.at, observation.outcome.is_ok());
-        // That a single thing cannot be shown says nothing about the cluster.
+        // A failed lookup of a single subject says nothing about the cluster.
         if about.is_none() {
             self.sources
                 .entry(observation.source.key())
@@ -377,12 +378,12 @@ impl Model {
         current.ok_or_else(|| reading.absence(now))
     }
 
-    /// How the source that asks this of `host` fares; `None` before it was asked.
+    /// The status of this source for `host`; `None` before its first attempt.
     pub fn source(&self, kind: SourceKind, host: &HostName) -> Option<&SourceStatus> {
         self.sources.get(&SourceId::new(kind, host.clone()).key())
     }
 
-    /// Whether this was asked at all; before that, a missing answer is not a fault.
+    /// Whether this source was polled at all; before that, a missing answer is not a fault.
     pub fn was_asked(&self, kind: SourceKind, host: &HostName) -> bool {
         self.source(kind, host).is_some()
     }

@@ -63,11 +63,11 @@ use plan::{Plan, Refusal};
 use spec::{Ask, RunbookSpec};
 use target::Asked;
 
-/// Makes `Runbook::spec` and `planner` from lines of `Action { fields }: its row, its planner;`.
+/// Generates `Runbook::spec` and `planner` from lines of `Action { fields }: its row, its planner;`.
 macro_rules! runbooks {
     ($asked:ident; $($name:ident $({ $($field:ident),* })?: $spec:path, $planner:expr;)*) => {
         impl Runbook {
-            /// Its row.
+            /// The runbook's spec.
             pub fn spec(self) -> &'static RunbookSpec {
                 match self { $(Self::$name => &$spec,)* }
             }
@@ -79,7 +79,7 @@ macro_rules! runbooks {
     };
 }
 
-// Every runbook; the place to add one.
+// The table of all runbooks. Add new ones here.
 runbooks! { asked;
     RestartApp { node }: node::RESTART_APP, node::restart_app(asked.at(node)?);
     StopApp { node }: node::STOP_APP, node::stop_app(asked.at(node)?);
@@ -153,7 +153,7 @@ impl Action {
         Runbook::from(self).spec()
     }
 
-    /// How much harm it can do.
+    /// How much harm the action can do.
     pub fn tier(&self) -> Tier {
         (self.spec().tier)(self)
     }
@@ -163,8 +163,8 @@ impl Action {
 ///
 /// # Errors
 ///
-/// A refusal with every check that was made, where the action would hurt, or where too little is
-/// known to rule that out.
+/// A refusal with every check that was made, if the action would do harm, or if too little is known to
+/// rule that out.
 pub fn plan(action: &Action, model: &Model, now: Moment) -> Result<Plan, Refusal> {
     let asked = Asked { action, model, now };
     if let Some((reason, outside)) = contained::forbids(asked).zip(action.spec().outside) {
@@ -184,7 +184,7 @@ pub fn forbids(action: &Action, model: &Model, now: Moment) -> Option<String> {
     let state = model.node(action.node()?, now).state;
     let fits = match state {
         NodeState::Unknown => true,
-        // It may be any of the other states.
+        // `NotRunning` may stand for any state but `Running`.
         NodeState::NotRunning => spec.begins.iter().any(|it| *it != NodeState::Running),
         NodeState::Running
         | NodeState::AppStopped
@@ -198,8 +198,8 @@ pub fn forbids(action: &Action, model: &Model, now: Moment) -> Option<String> {
     (!fits).then(|| format!("it must be {}", words.join(" or ")))
 }
 
-/// Whether the questions for a plan of `action` depend on the members, which are then asked first:
-/// their release, and whether the one to change has closed its own API.
+/// Whether the queries for a plan of `action` depend on the members, which are then polled first: for
+/// their release, and for whether the target has closed its own API.
 pub fn asks_by_members(action: &Action) -> bool {
     let asks = action.spec().asks;
     asks.contains(&Ask::Maintenance) || asks.contains(&Ask::ClosedApi)
@@ -216,8 +216,7 @@ pub fn counts_messages(action: &Action) -> bool {
     destroys || action.spec().asks.contains(&Ask::Messages)
 }
 
-/// What a plan of `action` must ask in addition to what is polled, on the cluster that `known` has
-/// seen.
+/// The extra sources that a plan of `action` needs beyond regular polling, given the cluster in `known`.
 pub fn also_asks(action: &Action, known: &Model, now: Moment) -> Vec<SourceKind> {
     let capability = known.capability(now);
     let api_tells = capability.reports_draining() == Some(true);

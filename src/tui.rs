@@ -33,11 +33,11 @@ use tokio::sync::mpsc;
 pub struct Session {
     /// Names, colour and whether anything may be changed.
     pub setup: Setup,
-    /// What the operator declared.
+    /// The inventory that the operator declared.
     pub inventory: Inventory,
-    /// Colours and signs.
+    /// Colours and symbols.
     pub theme: Theme,
-    /// What the sources report. Closed when no more will come.
+    /// The sources' observations. The channel closes when no more will come.
     pub observations: mpsc::Receiver<Observation>,
     /// Everything outside this process.
     pub backend: Box<dyn Backend>,
@@ -55,8 +55,8 @@ impl std::fmt::Debug for Session {
 /// permitted, as text for the operator.
 pub type Begun = Result<Box<RunRecord>, String>;
 
-/// Everything that the console needs from outside this process. Nothing here blocks: what takes
-/// time returns a future or a channel.
+/// Everything that the console needs from outside this process. Nothing here blocks: slow operations
+/// return a future or a channel.
 pub trait Backend: Send {
     /// Starts the sources. Called once, after the first frame is on screen.
     fn start(&mut self);
@@ -66,11 +66,11 @@ pub trait Backend: Send {
     fn pause(&mut self);
     /// Resumes polling.
     fn resume(&mut self);
-    /// Polls these sources too, until others are named: only one pane shows what they know.
+    /// Also polls these sources, until the next call names others: only one pane shows their data.
     fn look_at(&mut self, kinds: &[SourceKind]);
     /// Polls the details of this thing, until another one is selected.
     fn look_into(&mut self, thing: Option<&Subject>);
-    /// Asks another cluster of the configuration for its state.
+    /// Polls another configured cluster for its state.
     fn glance(&mut self, cluster: &str) -> BoxFuture<'static, Result<ClusterLine, String>>;
     /// Re-reads what `action` depends on and plans it. Changes nothing.
     fn survey(&mut self, action: Action) -> BoxFuture<'static, Result<Plan, Refusal>>;
@@ -84,13 +84,13 @@ pub trait Backend: Send {
     fn review(&mut self, run: RunId) -> BoxFuture<'static, Result<Review, Refusal>>;
     /// Resumes a run that was reviewed and confirmed, like `execute`.
     fn resume_run(&mut self, record: RunRecord, confirmation: Confirmation) -> Begun;
-    /// Closes an interrupted run for good; the error is in words for the operator.
+    /// Closes an interrupted run for good; the error is a message for the operator.
     fn abandon(&mut self, record: RunRecord) -> BoxFuture<'static, Result<(), String>>;
     /// Puts `text` on the operator's clipboard.
     fn copy(&mut self, text: &str);
-    /// Writes what `app` shows to a file; returns the words for the operator.
+    /// Writes what `app` shows to a file; returns a message for the operator.
     fn save(&mut self, app: &App, form: SavedAs) -> Result<String, String>;
-    /// Remembers the choices for lists; the error is in words for the operator.
+    /// Saves the list settings; the error is a message for the operator.
     fn keep(&mut self, views: &Views) -> Result<(), String>;
     /// Stops a run after its current step.
     fn stop_run(&mut self, run: &RunId);

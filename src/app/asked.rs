@@ -13,22 +13,22 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use strum::IntoEnumIterator;
 
-/// How long another cluster is left alone between two looks.
+/// The minimum time between two polls of another cluster.
 const PAUSE: Duration = Duration::from_secs(30);
 
-/// What is asked now.
+/// The current state of screen-dependent polling.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Polled {
     kinds: Vec<SourceKind>,
     thing: Option<Subject>,
-    /// When the other clusters were last asked.
+    /// When the other clusters were last polled.
     others_at: Option<Moment>,
-    /// Their answers since, by name.
+    /// Their answers since then, by cluster name.
     pub(super) others: BTreeMap<String, Result<ClusterLine, String>>,
 }
 
 impl App {
-    /// What must be asked from now on, where that has changed.
+    /// Returns the effects that adjust polling to what is now on screen.
     pub(super) fn ask_for_screen(&mut self, now: Moment) -> Vec<Effect> {
         let mut effects = self.glance_at_others(now);
         effects.extend(self.look_at_pane());
@@ -36,12 +36,12 @@ impl App {
         effects
     }
 
-    /// The state of another cluster, or why it cannot be asked; `None` before its answer.
+    /// The state of another cluster, or why polling it failed; `None` until it answers.
     pub fn other_cluster(&self, name: &str) -> Option<&Result<ClusterLine, String>> {
         self.asked.others.get(name)
     }
 
-    /// Asks the other clusters while one of them is selected in the palette.
+    /// Polls the other clusters while one of them is selected in the palette.
     fn glance_at_others(&mut self, now: Moment) -> Vec<Effect> {
         let Some(Modal::Palette(palette)) = self.modals.last() else {
             return Vec::new();
@@ -65,14 +65,14 @@ impl App {
             .collect()
     }
 
-    /// Polls what only the lists on screen show; `None` if that is polled already.
+    /// Polls the sources that only the visible lists need; `None` if they are already polled.
     fn look_at_pane(&mut self) -> Option<Effect> {
         let asked = self.pane().lists();
         let mut asked: Vec<_> = asked.flat_map(|list| list.asks(self)).copied().collect();
         let for_lints = self.asked_for_lints().iter().copied();
         let more: Vec<_> = for_lints.filter(|kind| !asked.contains(kind)).collect();
         asked.extend(more);
-        // The hosts of the nodes are asked how they find each other.
+        // Host details show whether the nodes' hosts can resolve and reach each other.
         let is_host = self.modals.iter().any(|modal| {
             matches!(
                 modal,
@@ -90,8 +90,8 @@ impl App {
         Some(Effect::LookAt(asked))
     }
 
-    /// Polls what is only asked about the thing whose details or list are on screen, even below a
-    /// menu; `None` if that is polled already.
+    /// Polls the subject whose details or list are on screen, even behind a menu; `None` if it is
+    /// already polled.
     fn look_into_details(&mut self) -> Option<Effect> {
         let is_asked = |thing: &Subject| SourceKind::iter().any(|kind| kind.is_about(thing));
         let thing = self.opened().filter(is_asked);

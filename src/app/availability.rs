@@ -10,9 +10,9 @@ use crate::model::moment::Moment;
 /// Whether something can be used now.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Availability {
-    /// It can.
+    /// Available.
     Enabled,
-    /// It cannot, for this reason.
+    /// Unavailable, for this reason.
     Disabled(String),
 }
 
@@ -27,7 +27,7 @@ impl Availability {
 }
 
 impl App {
-    /// Says that the list in focus has no columns, and where there is one that has.
+    /// A message that the focused list has no columns, and where to find a list that does.
     pub(super) fn lacks_columns(&self) -> String {
         if self.pane().lists().any(|list| !list.headings().is_empty()) {
             self.with_keys(

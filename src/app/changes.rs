@@ -1,6 +1,5 @@
-//! Owns the timeline of this session: what changed since the console was started, with the cause
-//! where one is known, and the figures of the last minutes. Updated after every batch of
-//! observations.
+//! Owns the timeline of this session: what changed since the console was started, with the cause where
+//! one is known, and the metrics of the last few minutes. Updated after every batch of observations.
 
 pub mod depth;
 
@@ -28,23 +27,23 @@ const MOMENT: Duration = Duration::from_secs(1);
 /// Two polls of keepalived. Anything seen later does not count as the cause of a move.
 const EXPLAINED_WITHIN: Duration = Duration::from_secs(11);
 
-/// What was seen to change.
+/// The observed changes.
 #[derive(Debug, Clone, Default)]
 pub struct Changes {
     last: Differences,
     entries: VecDeque<Entry>,
-    /// How many entries there ever were.
+    /// The total number of entries ever added.
     count: u64,
     states: BTreeMap<NodeName, Moment>,
     /// The nodes and addresses whose state was ever known.
     known: BTreeSet<Subject>,
-    /// Findings that are not listed, because the state that they are about is.
+    /// Findings left out of the timeline because it already lists the state they describe.
     announced: BTreeSet<(String, Subject)>,
     /// How many sources have ever answered.
     answered: usize,
     /// The number of the latest move whose cause is settled.
     explained: Option<u64>,
-    /// The figures of the last minutes.
+    /// The metrics of the last few minutes.
     pub history: History,
     /// The deepest queues, and those that grow fastest.
     pub depth: Depth,
@@ -53,30 +52,30 @@ pub struct Changes {
 /// A change in the timeline.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Entry {
-    /// Counted from the start of the session.
+    /// The sequence number within this session.
     pub number: u64,
     /// When it was seen.
     pub at: Moment,
     /// What changed.
     pub what: Event,
-    /// What it is about.
+    /// The subject of the change.
     pub about: Subject,
-    /// Why, if that is known.
+    /// The cause, if known.
     pub cause: Option<String>,
 }
 
-/// What changed: the cluster, or a run of ours.
+/// The kind of a timeline entry: a cluster change, or one of our runs.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Event {
     /// The cluster.
     Cluster(Box<Change>),
     /// A run on this cluster.
     Run {
-        /// Which.
+        /// The run's id.
         run: RunId,
-        /// What it does.
+        /// The run's action.
         action: String,
-        /// How it ended; `None` if it began.
+        /// The run's outcome; `None` if this entry marks its start.
         outcome: Option<RunOutcome>,
     },
 }
@@ -84,7 +83,7 @@ pub enum Event {
 /// Whether a batch contains anything that an operator should see at once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum News {
-    /// Only figures and ages: the frame of the next second is soon enough.
+    /// Only metrics and ages changed, which can wait for the next second's frame.
     None,
     /// A state, a verdict, a source or a first value changed.
     Some,
@@ -95,13 +94,13 @@ pub enum News {
 pub struct VipMove<'a> {
     /// When it was seen.
     pub at: Moment,
-    /// Which address.
+    /// The address that moved.
     pub address: IpAddr,
-    /// Who held it before; empty: nobody.
+    /// The previous holders; empty if there were none.
     pub from: &'a [HostName],
-    /// Who holds it since; empty: nobody.
+    /// The new holders; empty if there are none.
     pub to: &'a [HostName],
-    /// Why, if that is known.
+    /// The cause, if known.
     pub cause: Option<&'a str>,
 }
 
@@ -111,7 +110,7 @@ impl VipMove<'_> {
         self.from.iter().find(|host| !self.to.contains(host))
     }
 
-    /// Why the address left its holder, by the state of both hosts now.
+    /// Why the address left its holder, judging by the current state of both hosts.
     fn why(&self, model: &Model, now: Moment) -> Option<String> {
         let from = self.left()?;
         let report = model.keepalived(from, now)?;
@@ -129,7 +128,7 @@ impl VipMove<'_> {
         (new > old).then(|| format!("{to} has the higher priority: {new} against {old}"))
     }
 
-    /// Describes it.
+    /// Describes the move.
     pub fn words(&self) -> String {
         let (from, to) = (names(self.from), names(self.to));
         format!("VIP {} moved from {from} to {to}", self.address)
@@ -137,7 +136,7 @@ impl VipMove<'_> {
 }
 
 impl Entry {
-    /// The move of a virtual address, if it is one.
+    /// The VIP move that this entry records, if any.
     pub fn vip_move(&self) -> Option<VipMove<'_>> {
         let Event::Cluster(change) = &self.what else {
             return None;
@@ -160,7 +159,7 @@ impl Entry {
         })
     }
 
-    /// Describes it.
+    /// Describes the entry.
     pub fn words(&self) -> String {
         match (&self.what, self.vip_move()) {
             (_, Some(seen)) => seen.words(),
@@ -179,7 +178,7 @@ impl Entry {
 }
 
 impl Changes {
-    /// Compares the model with its last state. `run` is what is under way on this cluster.
+    /// Compares the model with its previous state. `run` is the run in progress on this cluster.
     pub fn look(
         &mut self,
         model: &Model,
@@ -220,8 +219,8 @@ impl Changes {
         news
     }
 
-    /// Gives the latest move of a VIP its cause. A move is seen at once, its cause only with the next
-    /// look at the hosts.
+    /// Fills in the cause of the latest VIP move. A move shows up at once, but its cause only shows up
+    /// with the next poll of the hosts.
     fn explain_move(&mut self, model: &Model, run: Option<&str>, now: Moment) {
         let recent = self.entries.iter_mut().rev();
         let recent = recent.take_while(|entry| now.since(entry.at) < EXPLAINED_WITHIN);
@@ -272,8 +271,8 @@ impl Changes {
         is_back
     }
 
-    /// Whether a finding is not listed because a new state of its subject is among what was `found`:
-    /// then it is given as the cause. Its end is listed if its beginning was, whatever else changes.
+    /// Whether to leave a finding out because `found` has a new state for its subject; the finding then
+    /// appears as the cause of that state. A finding's end is listed whenever its start was.
     fn is_announced(
         &mut self,
         found: &[(Subject, Change)],
@@ -296,7 +295,7 @@ impl Changes {
         if matches!(change, Change::FindingClosed { .. }) {
             return has_state || self.announced.contains(&key);
         }
-        // One of another severity closes and opens at once, which is one change.
+        // A finding that changes severity closes and reopens at once; count that as one change.
         let is_old = found.iter().any(|(_, it)| {
             matches!(it, Change::FindingClosed { finding: old, .. }
                 if old.id == finding.id && old.subject == finding.subject)
@@ -312,7 +311,7 @@ impl Changes {
         has_state
     }
 
-    /// Whether a state becomes known for the first time, which is no change of the cluster.
+    /// Whether a state is known for the first time, which is not a change in the cluster.
     fn learns(&mut self, change: &Change) -> bool {
         let (about, was_unknown, is_unknown) = if let Change::Node { node, from, to } = change {
             let was_unknown = *from == Some(NodeState::Unknown);
@@ -337,7 +336,7 @@ impl Changes {
         self.known.insert(about) && was_unknown
     }
 
-    /// Adds an entry. If there are too many, the oldest is dropped; moves of addresses go last.
+    /// Adds an entry. If there are too many, the oldest is dropped; VIP moves are dropped last.
     pub fn add(&mut self, what: Event, about: Subject, cause: Option<String>, now: Moment) {
         self.entries.push_back(Entry {
             number: self.count,
@@ -354,7 +353,7 @@ impl Changes {
         }
     }
 
-    /// What was known at `at`, when these were the deepest queues.
+    /// The timeline as it was at `at`, with `depth` as the deepest queues at that time.
     #[must_use]
     pub fn until(&self, at: Moment, depth: Depth) -> Self {
         let entries = self.entries.iter().filter(|entry| entry.at <= at);
@@ -373,7 +372,7 @@ impl Changes {
         }
     }
 
-    /// What changed, the latest first.
+    /// The timeline entries, the latest first.
     pub fn entries(&self) -> impl Iterator<Item = &Entry> {
         self.entries.iter().rev()
     }
@@ -405,7 +404,7 @@ fn is_seen_to_change(change: &Change) -> bool {
     )
 }
 
-/// The run that causes it; otherwise the root or the cause of the finding on the same thing.
+/// The cause of a change: the run behind it, or else the root or cause of its subject's finding.
 fn cause(
     subject: &Subject,
     change: &Change,
@@ -438,7 +437,7 @@ mod tests {
     use crate::model::subject::Subject;
     use std::time::Duration;
 
-    /// What is listed, the latest last, if a finding has these severities at these times.
+    /// The timeline entries, the latest last, for a finding with these severities at these times.
     fn listed(seen: &[(u64, Option<Severity>)]) -> Vec<String> {
         let model = Model::new(Inventory::default());
         let mut changes = Changes::default();

@@ -14,9 +14,9 @@ pub enum Command {
     Back,
     /// Shows the current run, or the last one.
     Run,
-    /// Takes up the plan that was put aside.
+    /// Reopens the plan that was put aside.
     Plan,
-    /// Plans the way back from a run.
+    /// Plans the undo of a run.
     Undo,
     /// Opens the palette.
     Palette,
@@ -24,15 +24,15 @@ pub enum Command {
     Filter,
     /// Shows only rows with a fault.
     Faults,
-    /// Opens the choice of columns.
+    /// Opens the column chooser.
     Columns,
     /// Marks or unmarks the selected thing.
     Mark,
     /// Copies the name of the selected thing.
     Copy,
-    /// Offers the forms in which the view can be saved.
+    /// Offers the formats for saving the view.
     Save,
-    /// Saves the view in this form.
+    /// Saves the view in this format.
     SaveAs(SavedAs),
     /// Moves the focus between the two lists of a pane.
     NextList,
@@ -40,31 +40,31 @@ pub enum Command {
     Up,
     /// Selects the row below.
     Down,
-    /// Selects a screenful above.
+    /// Moves the selection up one page.
     PageUp,
-    /// Selects a screenful below.
+    /// Moves the selection down one page.
     PageDown,
     /// Selects the first row.
     Top,
     /// Selects the last row.
     Bottom,
-    /// Goes to the view before this one.
+    /// Switches to the previous view.
     LastView,
     /// Goes one view back.
     HistoryBack,
     /// Goes one view forward.
     HistoryForward,
-    /// Pauses the screen, or continues.
+    /// Pauses or resumes the screen.
     Pause,
     /// Shows the console as it was a moment earlier.
     Earlier,
     /// Shows the console as it was a moment later.
     Later,
-    /// Asks every source now.
+    /// Polls every source now.
     PollNow,
-    /// Counts the messages of very many queues, or stops that.
+    /// Starts or stops counting messages for a very long queue list.
     Count,
-    /// Gives the terminal back to the shell until the shell continues the console.
+    /// Suspends the console and returns to the shell until the shell resumes it.
     Suspend,
     /// Opens the help.
     Help,
@@ -74,7 +74,7 @@ pub enum Command {
     Interrupt,
 }
 
-/// The form in which a view is saved.
+/// The format in which a view is saved.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum SavedAs {
     /// The characters on screen.
@@ -89,7 +89,7 @@ pub enum SavedAs {
 }
 
 impl SavedAs {
-    /// How the names of such files end.
+    /// The file extension for this format.
     pub fn extension(self) -> &'static str {
         match self {
             Self::Text => "txt",
@@ -105,7 +105,7 @@ impl SavedAs {
 pub enum Context {
     /// In panes only.
     Panes,
-    /// In panes and in everything above them.
+    /// In panes and in all modals.
     Everywhere,
 }
 
@@ -116,7 +116,7 @@ pub enum Group {
     Views,
     /// Actions on the selected thing.
     Selected,
-    /// Moving.
+    /// Moving the cursor.
     Moving,
     /// The console itself.
     Console,
@@ -141,16 +141,16 @@ pub struct CommandSpec {
     pub command: Command,
     /// Its name in the palette.
     pub name: &'static str,
-    /// Default keys, in crokey's notation. The first one is shown; without any, the palette finds the
-    /// command.
+    /// Default keys, in crokey's notation. The first one is shown; a command without keys is still in
+    /// the palette.
     pub chords: &'static [&'static str],
     /// Where the keys work.
     pub context: Context,
     /// Its heading in the help.
     pub group: Group,
-    /// The word in the footer; `None` if it is not listed there.
+    /// The label in the footer; `None` if the footer does not list the command.
     pub hint: Option<&'static str>,
-    /// One sentence.
+    /// A one-sentence description.
     pub doc: &'static str,
 }
 
@@ -258,7 +258,7 @@ const MOTIONS: [(Command, Motion); 6] = [
 ];
 
 impl Command {
-    /// Its movement, if it is one.
+    /// The movement for this command, if any.
     pub fn motion(self) -> Option<Motion> {
         MOTIONS
             .iter()

@@ -18,21 +18,19 @@ use crate::runbook::plan::Plan;
 pub enum Effect {
     /// Quit the console; whatever runs on hosts continues.
     Quit(Leaving),
-    /// Ask every source now.
+    /// Poll every source now.
     PollNow,
-    /// Stop asking; the screen is paused.
+    /// Stop polling; the screen is paused.
     PausePolling,
-    /// Start asking again.
+    /// Resume polling.
     ResumePolling,
-    /// Ask these sources too, because what they know is on screen now, and no longer others that
-    /// were asked for this reason.
+    /// Also poll these sources, because their data is on screen. Replaces the previous set.
     LookAt(Vec<SourceKind>),
-    /// Ask what is only asked about this one thing, because its details are on screen; `None`: about
-    /// nothing any more.
+    /// Poll the details of this subject, because they are on screen; `None` stops that polling.
     LookInto(Option<Subject>),
-    /// Ask another cluster for its state, once; answered by `Msg::Glanced`.
+    /// Poll another cluster once; answered by `Msg::Glanced`.
     Glance(String),
-    /// Ring the bell of the terminal.
+    /// Ring the terminal bell.
     Bell,
     /// Copy a text to the operator's clipboard.
     Copy(String),
@@ -40,7 +38,7 @@ pub enum Effect {
     Save(SavedAs),
     /// Remember the choice of columns for the next session.
     Keep(Views),
-    /// Give the terminal back to the shell until it continues the console.
+    /// Suspend the console and return to the shell until the shell resumes it.
     Suspend,
     /// Re-read what `action` depends on and plan it; answered by `Msg::Planned`.
     Survey {
@@ -83,24 +81,24 @@ pub enum Effect {
     },
 }
 
-/// Why the console ends.
+/// Why the console exits.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Leaving {
     /// The operator quit.
     Done,
-    /// The operator goes to another cluster of the configuration.
+    /// The operator switches to another configured cluster.
     To(String),
     /// The operator quit during a run; a message is printed after the screen is restored.
     RunLeft {
         /// Which run.
         run: RunId,
     },
-    /// A signal ended it.
+    /// A signal ended the console.
     Terminated,
 }
 
 impl Effect {
-    /// Whether it is allowed in monitor mode: it neither changes anything nor leads to a change.
+    /// Whether monitor mode allows this effect: it neither changes anything nor leads to a change.
     pub fn is_harmless(&self) -> bool {
         match self {
             Self::Quit(_)

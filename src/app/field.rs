@@ -33,7 +33,7 @@ impl Field {
         self.input.value()
     }
 
-    /// Columns before the cursor.
+    /// The number of columns before the cursor.
     pub fn cursor(&self) -> usize {
         self.input.visual_cursor()
     }

@@ -1,5 +1,5 @@
-//! Owns the screen with all clusters of the configuration: what is known of each, which one is
-//! selected, and what a key does. Pure, like the state of the console.
+//! Owns the screen that lists all configured clusters: the state of each, the selection, and key
+//! handling. Pure, like the console's state.
 
 use crate::findings::{self, Finding, Severity};
 use crate::model::Model;
@@ -8,16 +8,16 @@ use crate::model::text::Shown;
 use crossterm::event::KeyCode;
 use serde::Serialize;
 
-/// What one look at a cluster showed.
+/// A cluster's summary from one poll.
 #[derive(Debug, Clone, Serialize)]
 pub struct ClusterLine {
     /// Its name in the configuration.
     pub cluster: String,
-    /// Its own name.
+    /// The name that the cluster itself reports.
     pub name: Option<Shown>,
     /// The release, if all members agree.
     pub version: Option<String>,
-    /// That of its worst finding.
+    /// The severity of its worst finding.
     #[serde(skip)]
     pub severity: Option<Severity>,
     /// How many findings count.
@@ -26,7 +26,7 @@ pub struct ClusterLine {
     pub worst: Option<String>,
     /// How many members it has.
     pub members: usize,
-    /// How many of them run.
+    /// How many members are running.
     pub running: usize,
     /// The verdict on each VIP.
     pub vips: Vec<String>,
@@ -40,7 +40,7 @@ pub struct ClusterLine {
 }
 
 impl ClusterLine {
-    /// Sums up a cluster.
+    /// Summarises a cluster.
     pub fn of(model: &Model, findings: &[Finding], now: Moment) -> Self {
         let (running, members) = model.strength(now);
         let found: Vec<&Finding> = findings.iter().filter(|finding| finding.counts()).collect();
@@ -72,41 +72,41 @@ impl ClusterLine {
     }
 }
 
-/// A cluster with its last line.
+/// A cluster with its latest summary.
 #[derive(Debug, Clone)]
 pub struct Row {
     /// Its name in the configuration.
     pub cluster: String,
     /// Its own colour, as written in the configuration.
     pub color: Option<String>,
-    /// What was seen last; `None` before the first answer.
+    /// The latest summary; `None` before the first answer.
     pub line: Option<ClusterLine>,
 }
 
-/// All clusters, in the order of their names.
+/// All clusters, sorted by name.
 #[derive(Debug, Clone)]
 pub struct Fleet {
     /// The clusters.
     pub rows: Vec<Row>,
-    /// Which one is selected.
+    /// The index of the selected cluster.
     pub selected: usize,
 }
 
-/// What a key asks for.
+/// The request that a key press produces.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Request {
-    /// Nothing outside the screen.
+    /// Nothing to do outside the screen.
     Nothing,
-    /// To look at all clusters again now.
+    /// Refresh all clusters now.
     LookAgain,
-    /// The console of this cluster.
+    /// Open the console for this cluster.
     Open(String),
-    /// The end.
+    /// Quit.
     Leave,
 }
 
 impl Fleet {
-    /// Nothing is known yet.
+    /// Creates a row for each cluster, with no data yet.
     pub fn new(clusters: impl IntoIterator<Item = (String, Option<String>)>) -> Self {
         let row = |(cluster, color)| Row {
             cluster,
@@ -133,7 +133,7 @@ impl Fleet {
         self.selected = self.selected.saturating_add_signed(rows).min(last);
     }
 
-    /// Answers a key, with the same keys as the console.
+    /// Handles a key press, using the same keys as the console.
     pub fn press(&mut self, key: KeyCode) -> Request {
         const PAGE: isize = 10;
         let is = |keys: &[KeyCode]| keys.contains(&key);

@@ -1,5 +1,5 @@
-//! Owns what can be viewed: the panes, and the way through them. Also what a selected subject leads
-//! to: the node behind it, its finding, and the text that is copied.
+//! Owns the panes and the navigation between them. Also resolves a selected subject to the node behind
+//! it, its finding, and the text to copy.
 
 use super::App;
 use super::command::{COMMANDS, CommandSpec};
@@ -10,16 +10,16 @@ use crate::model::name::NodeName;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
 
-/// What the state of the screen needs to know about a pane. `view` describes and draws it.
+/// A pane as the screen state sees it. `view` describes and draws it.
 #[derive(Debug)]
 pub struct Pane {
     /// Its title.
     pub title: &'static str,
-    /// The title of its tab where those of all panes do not fit.
+    /// The short tab title, used when the full titles do not all fit.
     pub short: &'static str,
     /// The command that opens it, with its name, its key and its sentence in the help.
     pub command: CommandSpec,
-    /// What the footer says on the first visit; `<name>` stands for the key of that command.
+    /// The footer hint on the first visit; `<name>` stands for the key of that command.
     pub hint: &'static str,
     /// The list in which something can be selected.
     pub list: &'static dyn List,

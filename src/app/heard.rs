@@ -14,7 +14,7 @@ use crate::model::name::RunId;
 use crate::model::subject::Subject;
 
 impl App {
-    /// Shows a run from its confirmation on.
+    /// Shows a run as soon as it is confirmed.
     pub(super) fn begun(&mut self, record: RunRecord, now: Moment) {
         let id = record.run.clone();
         // An earlier message about the plan no longer applies.
@@ -56,9 +56,9 @@ impl App {
         }
     }
 
-    /// Applies the news of a run. After the last run has ended nothing is expected any more, so
-    /// every source is asked again: whatever the run repaired must not raise an alarm until the
-    /// next poll.
+    /// Applies news of a run. Once the last run has ended, no state counts as expected any more, so
+    /// every source is polled again: a fault that the run repaired must not raise an alarm while the
+    /// next poll is pending.
     fn closely(&mut self, now: Moment, fold: impl FnOnce(&mut Self)) -> Vec<Effect> {
         let expected = self.expects(now);
         fold(self);

@@ -6,11 +6,11 @@ use super::list::List;
 use crokey::KeyCombination;
 use std::collections::{BTreeMap, HashMap};
 
-/// The keys that the configuration gives to commands, by their names: in crokey's notation, instead of
-/// the usual ones.
+/// Key bindings from the configuration, by command name, in crokey's notation. They replace the default
+/// keys.
 pub type KeyRules = BTreeMap<String, Vec<String>>;
 
-/// Why keys cannot be used.
+/// Why the configured keys are invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum KeyFault {
     /// There is no such command.
@@ -18,7 +18,7 @@ pub enum KeyFault {
     NoCommand {
         /// The name.
         name: String,
-        /// The most similar one.
+        /// The most similar command name.
         near: Option<&'static str>,
     },
     /// There is no such key.
@@ -34,9 +34,9 @@ pub enum KeyFault {
     /// Two commands have the same key.
     #[error("`{one}` and `{other}` have the same key, `{chord}`; change one of them in [keys]")]
     Conflict {
-        /// A command.
+        /// The first command.
         one: &'static str,
-        /// Another one.
+        /// The second command.
         other: &'static str,
         /// The key.
         chord: &'static str,
@@ -57,12 +57,12 @@ pub enum KeyFault {
     },
 }
 
-/// `commands` with the keys of `rules`. The table of commands lives as long as the program, and so
-/// do these few words.
+/// Returns `commands` with the keys from `rules`. The command table lives as long as the program, and so
+/// do these few strings.
 ///
 /// # Errors
 ///
-/// If a rule names nothing that exists, or a key belongs to two commands or sorts one of `lists`.
+/// If a rule names an unknown command or key, or a key belongs to two commands or sorts one of `lists`.
 pub fn rebound(
     commands: impl Iterator<Item = &'static CommandSpec>,
     lists: &[&dyn List],
@@ -151,7 +151,7 @@ impl Keymap {
         self.commands.get(&chord).map(|(command, _)| *command)
     }
 
-    /// The command for `chord` in something open above the panes.
+    /// The command for `chord` in a modal.
     pub fn in_modal(&self, chord: KeyCombination) -> Option<Command> {
         self.commands
             .get(&chord)

@@ -15,7 +15,7 @@ use crate::model::text::Shown;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The lints of all hosts, and the times of the answers on which they are based.
+/// The lint results for all hosts, and the timestamps of the answers they are based on.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Lints {
     basis: Vec<Option<Moment>>,
@@ -25,7 +25,7 @@ pub(super) struct Lints {
 }
 
 impl App {
-    /// What must be asked for the details on screen.
+    /// The sources to poll for the details on screen.
     pub(super) fn asked_for_lints(&self) -> &'static [SourceKind] {
         let is_open = self.modals.iter().any(|modal| {
             matches!(
@@ -42,7 +42,7 @@ impl App {
         if is_open { &ASKS } else { &[] }
     }
 
-    /// Judges the files again, if another answer has arrived since.
+    /// Lints the files again if a new answer has arrived.
     pub(super) fn lint_again(&mut self, now: Moment) {
         let mut asked = self
             .pane()
@@ -83,7 +83,7 @@ impl App {
         self.lints.detection.get(on)?.get(&key).copied()
     }
 
-    /// What is wrong in the files and settings of a host, or in those that decide who holds a VIP.
+    /// The defects in a host's files and settings, or in those that decide which host holds a VIP.
     pub fn lints_about(&self, thing: &Subject) -> Vec<&Defect> {
         let linted = &self.lints.linted;
         let host = if let Subject::Host(host) | Subject::Balancer(host) = thing {

@@ -21,19 +21,19 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
-/// What the state of the screen needs to know about a list in which something can be selected.
+/// A selectable list as the screen state sees it.
 pub trait List: fmt::Debug + Sync {
     /// Its name, which is unique among lists.
     fn id(&self) -> &'static str;
     /// Changes whenever its rows may have changed.
     fn generation(&self, app: &App) -> u64;
-    /// Whether its rows are known: before the first answer, none is not zero.
+    /// Whether the rows are known yet: before the first answer, no rows does not mean an empty list.
     fn loaded(&self, app: &App) -> Loaded;
-    /// What is only asked for while it is on screen.
+    /// The sources that are polled only while this list is on screen.
     fn asks(&self, app: &App) -> &'static [SourceKind];
-    /// What the list is about, if that is only asked for while it is on screen.
+    /// The list's subject, if it is polled only while the list is on screen.
     fn about(&self, app: &App) -> Option<Subject>;
-    /// The pane that `enter` opens from the details of a row, with what belongs to it.
+    /// The pane that `enter` opens from a row's details, showing the related items.
     fn leads_to(&self) -> Option<&'static str>;
     /// Where new rows appear.
     fn growth(&self) -> Growth;
@@ -46,11 +46,11 @@ pub trait List: fmt::Debug + Sync {
 /// Whether the rows of a list are known: before the first answer, an empty list proves nothing.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Loaded {
-    /// They are.
+    /// The rows are known.
     Rows,
     /// There is no answer yet.
     NotYet,
-    /// There was never an answer, for this reason.
+    /// The source has never answered, for this reason.
     Failed(String),
 }
 
@@ -67,7 +67,7 @@ impl Loaded {
 
 /// The rows of a list, by their position in the data.
 pub trait Rows {
-    /// How many there are.
+    /// The number of rows.
     fn count(&self) -> usize;
     /// The subject of a row.
     fn subject(&self, row: usize) -> Option<Subject>;
@@ -86,14 +86,14 @@ pub trait Rows {
 /// Whether a row is shown when only faults are shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Health {
-    /// Nothing is wrong with it.
+    /// The row is healthy.
     Well,
-    /// Something is wrong with it, or its state is unknown.
+    /// The row has a fault, or its state is unknown.
     Fault,
 }
 
 impl Health {
-    /// From whether the thing is well; `None` if that is not known.
+    /// Converts a healthy flag; `None` means unknown.
     pub fn of(well: impl Into<Option<bool>>) -> Self {
         match well.into() {
             Some(true) => Self::Well,
@@ -109,11 +109,11 @@ pub enum Value<'r> {
     Number(u64),
     /// A number that may be negative.
     Signed(i64),
-    /// A rate or another measured figure.
+    /// A rate or another measurement.
     Rate(Rate),
     /// A name or another text.
     Text(Cow<'r, str>),
-    /// A word with its place among others of its kind.
+    /// A word with its sort rank.
     Ranked(u8, &'static str),
     /// Not known.
     #[default]
@@ -152,7 +152,7 @@ impl From<Option<f64>> for Value<'_> {
     }
 }
 
-/// A measured figure. Such figures are sorted, and are never `NaN`.
+/// A measurement. It is sortable and never `NaN`.
 #[derive(Debug, Clone, Copy)]
 pub struct Rate(pub f64);
 
@@ -191,12 +191,12 @@ pub struct Heading {
     pub title: &'static str,
     /// `shift` with this letter sorts by the column.
     pub letter: char,
-    /// The direction when it is first chosen.
+    /// The initial sort direction.
     pub order: Order,
 }
 
 impl Heading {
-    /// The sorting when it is first chosen.
+    /// The sorting when this column is first chosen.
     pub fn sorting(&self) -> Sorting {
         Sorting {
             column: self.column,
@@ -225,7 +225,7 @@ impl Sorting {
     }
 }
 
-/// The direction of a sorting.
+/// A sort direction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Order {
     /// The smallest value first.
@@ -265,16 +265,16 @@ pub enum Faults {
 /// The operator's choice of what a list shows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Choice {
-    /// What a row must contain, as typed; empty for every row.
+    /// The filter as typed; empty matches every row.
     pub filter: String,
     /// Whether only rows with a fault are shown.
     pub faults: Faults,
-    /// `None` for the order of the data.
+    /// The sort order; `None` keeps the order of the data.
     pub sorting: Option<Sorting>,
 }
 
 impl Choice {
-    /// Whether it needs the values of this column.
+    /// Whether the filter or the sorting needs this column's values.
     pub fn uses(&self, column: &str) -> bool {
         let is_sorted = self.sorting.is_some_and(|it| it.column == column);
         let filtered = self.filter.trim_start_matches('!').split_once(':');
@@ -295,19 +295,19 @@ pub struct ListState {
     pub(super) is_sorting_recalled: bool,
     /// The things that the operator marked.
     pub marked: BTreeSet<Subject>,
-    /// How many of them are not among the rows that are shown.
+    /// How many marked things are not among the visible rows.
     hidden_marks: usize,
     /// The selected thing, with its position in the data; `None` for the first row.
     cursor: Option<(Subject, usize)>,
-    /// Its last position in the index, in case the thing itself disappears.
+    /// The selection's last position in the index, in case the selected thing disappears.
     place: usize,
     /// The rows that are shown, in order.
     index: Vec<usize>,
-    /// How many of them the view is laid out for.
+    /// The number of rows that the view is laid out for.
     in_view: usize,
     /// The generation and the choice for which the index was built.
     made_for: Option<(u64, Choice)>,
-    /// Why the filter cannot be used; then it hides nothing.
+    /// Why the filter is invalid; an invalid filter hides nothing.
     fault: Option<String>,
 }
 
@@ -337,17 +337,17 @@ impl ListState {
         &self.index
     }
 
-    /// The selected entry of the index: that of the selected thing, or its last position.
+    /// The selected position in the index: where the selected thing is, or where it last was.
     pub fn selected(&self) -> usize {
         self.place.min(self.index.len().saturating_sub(1))
     }
 
-    /// How many marked things are not among the rows that are shown.
+    /// How many marked things are not among the visible rows.
     pub fn hidden_marks(&self) -> usize {
         self.hidden_marks.min(self.marked.len())
     }
 
-    /// Why the filter cannot be used; then it hides nothing.
+    /// Why the filter is invalid; an invalid filter hides nothing.
     pub fn fault(&self) -> Option<&str> {
         self.fault.as_deref()
     }
@@ -365,7 +365,7 @@ impl ListState {
         self.cursor = row.and_then(|row| Some((rows.subject(row)?, row)));
     }
 
-    /// Sorts by this column; if it is already sorted by it, reverses the direction.
+    /// Sorts by this column, or reverses the direction if the list is already sorted by it.
     pub(super) fn sort(&mut self, heading: Heading) {
         let now = self.choice.sorting;
         let again = now.filter(|sorting| sorting.column == heading.column);

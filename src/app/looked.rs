@@ -1,4 +1,4 @@
-//! Owns the messages that a run has shown. They are kept until the next look, and written nowhere.
+//! Owns the messages that a run has shown. They stay until the next fetch and are never saved.
 
 use super::App;
 use super::modal::Modal;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 pub const MESSAGES: &str = "messages";
 
 impl App {
-    /// Shows messages that have arrived, in place of the run that brought them.
+    /// Shows newly fetched messages in place of the run that fetched them.
     pub(super) fn show_messages(&mut self, looked: Arc<Looked>) {
         self.looked = Some(looked);
         self.judged += 1;
@@ -34,7 +34,7 @@ impl App {
         }
     }
 
-    /// The runbook for the messages that were looked at, if `subject` is one of them.
+    /// The runbook for the fetched messages, if `subject` is one of them.
     pub(super) fn runbook_for_message(&self, subject: &Subject) -> Option<&'static str> {
         let looked = self.looked.as_ref();
         let looked = looked.filter(|_| matches!(subject, Subject::Message(_)))?;

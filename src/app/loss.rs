@@ -1,5 +1,5 @@
-//! Owns what would be lost without the thing whose details are open. It is counted once for each change,
-//! for it reads every queue.
+//! Owns the impact of losing the thing whose details are open. Computed only once per change, because
+//! that reads every queue.
 
 use super::App;
 use super::modal::Modal;
@@ -7,7 +7,7 @@ use crate::findings::what_if::{Effect, what_if};
 use crate::model::moment::Moment;
 use crate::model::subject::Subject;
 
-/// The effects, and what they are about: the thing, and the number of the judgement.
+/// The effects, with the subject and the generation they were computed for.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Loss {
     of: Option<(Subject, u64)>,
@@ -15,7 +15,7 @@ pub(super) struct Loss {
 }
 
 impl App {
-    /// Counts again if other details are open, or something has changed.
+    /// Recomputes the impact if other details are open or something has changed.
     pub(super) fn count_loss(&mut self, now: Moment) {
         let details = self.modals.iter().rev().find_map(|modal| {
             if let Modal::Detail(subject, _) = modal {

@@ -1,5 +1,4 @@
-//! Owns what can be open above a pane, and how each of these handles keys. `view::modal` draws
-//! them.
+//! Owns the modals that can open above a pane, and their key handling. `view::modal` draws them.
 
 pub mod columns;
 pub mod confirm;
@@ -39,38 +38,38 @@ pub enum Modal {
     Help(Scroll),
     /// Commands by name.
     Palette(Palette),
-    /// Which columns a list has.
+    /// The column chooser of a list.
     Columns(ColumnMenu),
     /// The actions on a node and on the cluster.
     Actions(ActionMenu),
     /// The questions of a runbook.
     Form(Box<Form>),
-    /// The cluster is being asked before planning.
+    /// The cluster is being polled before planning.
     Surveying(Surveying),
     /// A plan that waits for its confirmation.
     Confirm(Box<Confirm>),
-    /// Why something is not done.
+    /// Why an action was refused.
     Refused(Box<Refusal>, Scroll),
     /// A run.
     Run(RunId, Scroll),
-    /// What can be done with an interrupted run.
+    /// The options for an interrupted run.
     Interrupted(RunMenu),
     /// Everything known about one thing.
     Detail(Subject, Scroll),
 }
 
-/// How far something is scrolled, in lines; drawing limits it to the content.
+/// A scroll offset in lines; drawing clamps it to the content.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Scroll(pub usize);
 
 /// A request that waits for its answer.
 #[derive(Debug, Clone)]
 pub struct Surveying {
-    /// Connects the answer with the request.
+    /// Matches the answer to the request.
     pub ticket: Ticket,
-    /// What was asked for.
+    /// The requested action.
     pub action: Action,
-    /// When it was sent.
+    /// When the request was sent.
     pub since: Moment,
 }
 
@@ -87,13 +86,13 @@ impl Scroll {
         }
     }
 
-    /// The first of `lines` to show if `height` fit.
+    /// The first line to show when `height` of the `lines` fit.
     pub fn first(self, lines: usize, height: usize) -> usize {
         self.0.min(lines.saturating_sub(height))
     }
 }
 
-/// The command for a key that does not type anything, in something open above a pane.
+/// The command for a non-typing key in a modal.
 fn moving(keymap: &Keymap, press: KeyPress) -> Option<Command> {
     if press.typed.is_some() {
         None
@@ -114,7 +113,7 @@ fn subject_of(modal: &Modal) -> Option<Subject> {
 }
 
 impl App {
-    /// While something is only being read, the keys of panes and of the console itself still work.
+    /// In a read-only modal, the pane keys and the console's own keys still work.
     pub(super) fn pass_through(&mut self, press: KeyPress, now: Moment) -> Option<Vec<Effect>> {
         let command = self.keymap.in_pane(press.chord)?;
         let top = self.modals.last()?;
@@ -125,7 +124,7 @@ impl App {
         match (command, top) {
             (Command::Plan, Modal::Form(_) | Modal::Actions(_)) if press.typed.is_none() => {}
             _ if !is_read => return None,
-            // What is typed after a confirmation must not hide or freeze the run.
+            // Keys typed after a confirmation must not hide or freeze the run.
             (Command::Pane(_) | Command::Pause | Command::PollNow, Modal::Run(..))
             | (Command::Help, Modal::Help(_)) => return None,
             (Command::Copy, Modal::Detail(subject, _)) => {
@@ -160,7 +159,7 @@ impl App {
         }
     }
 
-    /// Makes the palette offer this first.
+    /// Moves this entry to the top of the palette's recent list.
     pub(super) fn remember(&mut self, entry: Entry) {
         self.recent.retain(|known| *known != entry);
         self.recent.insert(0, entry);
@@ -230,13 +229,13 @@ impl App {
         Vec::new()
     }
 
-    /// Opens the actions for the thing whose details are open, not for what is marked.
+    /// Opens the actions for the thing whose details are open, not for the marked rows.
     fn open_actions_of_this(&mut self, about: Option<&Subject>, now: Moment) {
         self.list_state_mut().marked.clear();
         self.open_actions(about, now);
     }
 
-    /// Runs what the palette found.
+    /// Runs the entry picked in the palette.
     fn found(&mut self, entry: Entry, now: Moment) -> Vec<Effect> {
         self.remember(entry.clone());
         let acts = matches!(entry, Entry::Runbook(_))
@@ -250,7 +249,7 @@ impl App {
                 );
                 return Vec::new();
             }
-            // This is about the thing whose details are open, not about what is marked.
+            // This applies to the thing whose details are open, not to the marked rows.
             self.list_state_mut().marked.clear();
         }
         if !matches!(entry, Entry::Command(spec) if matches!(spec.command, Command::SaveAs(_) | Command::Undo))
@@ -269,7 +268,7 @@ impl App {
         }
     }
 
-    /// Begins a runbook for the selected thing, or says why not.
+    /// Starts a runbook for the selected thing, or says why not.
     pub(super) fn begin_if_possible(
         &mut self,
         spec: &'static RunbookSpec,
@@ -284,7 +283,7 @@ impl App {
         self.begin(spec, node.as_ref(), now)
     }
 
-    /// Starts what was picked from the menu, which stays below the questions.
+    /// Starts the runbook picked from the menu; the menu stays open behind the form.
     fn picked(
         &mut self,
         top: Modal,
@@ -340,8 +339,8 @@ impl App {
         }
     }
 
-    /// Undoes scrolling past the end, which is only known after drawing: otherwise a key held too
-    /// long would need as many presses to come back.
+    /// Clamps the scroll offset to a limit that is only known after drawing. Otherwise a key held too
+    /// long would need as many presses to scroll back.
     pub fn settle(&mut self, scroll_limit: usize) {
         match self.modals.last_mut() {
             Some(
@@ -433,8 +432,7 @@ impl App {
     }
 
     fn execute(&mut self, plan: Plan, confirmation: Confirmation) -> Vec<Effect> {
-        // The questions and the finding that led to the plan are closed: after the run the pane is
-        // shown.
+        // Close the form, menu and finding that led to the plan, so that the pane shows after the run.
         let is_way = |modal: &Modal| {
             matches!(
                 modal,
@@ -449,7 +447,7 @@ impl App {
         }]
     }
 
-    /// Shows the plan or the refusal that arrived, if it is still being waited for.
+    /// Shows the plan or refusal that arrived, if the console is still waiting for it.
     pub(super) fn planned(&mut self, ticket: Ticket, answer: Result<Plan, Refusal>, now: Moment) {
         match self.modals.last() {
             Some(Modal::Surveying(asked)) if asked.ticket == ticket => {}

@@ -34,9 +34,9 @@ pub enum Msg {
     Observed(Vec<Observation>),
     /// The answer to `Effect::Survey`.
     Planned {
-        /// The request it answers.
+        /// The request that this answers.
         ticket: Ticket,
-        /// The plan, or why it is missing.
+        /// The plan, or why it was refused.
         answer: Box<Result<Plan, Refusal>>,
     },
     /// The answer to `Effect::Execute` and `Effect::Resume`: the run, before any of it is prepared;
@@ -46,19 +46,19 @@ pub enum Msg {
     Runs(RunNews),
     /// The answer to `Effect::Review`.
     Reviewed {
-        /// The request it answers.
+        /// The request that this answers.
         ticket: Ticket,
-        /// The remaining steps, or why nobody can resume the run.
+        /// The remaining steps, or why the run cannot be resumed.
         answer: Box<Result<Review, Refusal>>,
     },
     /// The answer to `Effect::Abandon`.
     Abandoned {
         /// The run.
         run: RunId,
-        /// Whether it is closed; if not, the reason as a message for the operator.
+        /// Whether the run was closed; if not, the reason as a message for the operator.
         answer: Result<(), String>,
     },
-    /// What became of something outside the cluster, like a saved file, in words for the operator.
+    /// The result of something outside the cluster, such as saving a file, as text for the operator.
     Reported(Result<String, String>),
     /// Time passed, and something on screen ages.
     Ticked,
@@ -66,7 +66,7 @@ pub enum Msg {
     Glanced {
         /// Its name in the configuration.
         cluster: String,
-        /// Its state, or why it cannot be asked.
+        /// Its state, or why polling it failed.
         line: Box<Result<ClusterLine, String>>,
     },
     /// A signal asks the process to stop (`SIGINT` from outside the terminal).
@@ -100,7 +100,7 @@ pub enum Stroke {
 pub struct PlacedRow {
     /// The id of the list.
     pub list: &'static str,
-    /// Its place among the rows that are shown.
+    /// Its position among the visible rows.
     pub place: usize,
 }
 
@@ -113,6 +113,6 @@ pub enum Turn {
     Down,
 }
 
-/// Connects an answer with its request, so that a late answer to a dismissed request is dropped.
+/// Matches an answer to its request, so that a late answer to a dismissed request is dropped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Ticket(pub u64);

@@ -107,7 +107,7 @@ impl App {
     /// Runs `command`, or says why not.
     #[expect(clippy::too_many_lines, reason = "a table: what each command does")]
     pub(super) fn command(&mut self, command: Command, now: Moment) -> Vec<Effect> {
-        // The next key press clears the message about the last one.
+        // The next key press clears the notice about the previous one.
         self.notice.take_if(|notice| notice.tone != Tone::News);
         if let Availability::Disabled(reason) = self.availability(command, now) {
             self.say(Tone::Refused, reason, now);
@@ -236,12 +236,12 @@ impl App {
         vec![Effect::PausePolling]
     }
 
-    /// The current run, of whichever process; otherwise the last one of this session.
+    /// The current run of any process; otherwise the last run of this session.
     pub(super) fn run_in_focus(&self) -> Option<&Run> {
         self.under_way().or_else(|| self.runs.latest())
     }
 
-    /// What undoes the open or selected run, or else the last one.
+    /// The action that undoes the open or selected run, or else the last run.
     pub(super) fn way_back(&self, now: Moment) -> Option<Action> {
         let run = match self.opened().or_else(|| self.selected(now)) {
             Some(Subject::Run(id)) => self.runs.get(&id),
@@ -259,7 +259,7 @@ impl App {
         }
     }
 
-    /// Opens everything known about `subject`.
+    /// Opens the details of `subject`.
     fn open(&mut self, subject: Subject) {
         if let Subject::Run(id) = &subject {
             // The pane shows why a journal cannot be read.
@@ -311,8 +311,8 @@ impl App {
         }
     }
 
-    /// From the details of a thing to the pane with what belongs to it, or to the runbook that
-    /// changes it; `None` if nothing follows.
+    /// Goes from a thing's details to the pane with its related items, or to the runbook that changes
+    /// it; `None` if there is neither.
     pub(super) fn lead_on(
         &mut self,
         from: &Modal,
@@ -341,7 +341,7 @@ impl App {
             (None, Some(name)) => {
                 let spec = Runbook::iter().map(Runbook::spec);
                 let spec = spec.into_iter().find(|spec| spec.name == name)?;
-                // This is about the thing whose details are open, not about what is marked.
+                // This applies to the thing whose details are open, not to the marked rows.
                 self.list_state_mut().marked.clear();
                 Some(self.begin_if_possible(spec, now))
             }
@@ -399,7 +399,7 @@ impl App {
         }
     }
 
-    /// What actions apply to: everything marked in the list in focus, or else the selected thing.
+    /// The targets of an action: everything marked in the focused list, or else the selected thing.
     pub(super) fn chosen(&self, now: Moment) -> Vec<Subject> {
         let marked = &self.list_state().marked;
         if marked.is_empty() {
@@ -427,7 +427,7 @@ impl App {
         });
     }
 
-    /// Selects another row of the list in focus, from its place now and the last place.
+    /// Selects another row of the focused list; `new` maps the current and last positions to the new one.
     fn select(&mut self, now: Moment, new: impl FnOnce(usize, usize) -> usize) {
         let list = self.list();
         let mut state = self.lists.remove(list.id()).unwrap_or_default();

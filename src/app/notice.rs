@@ -10,7 +10,7 @@ const STAYS: Duration = Duration::from_secs(8);
 /// A message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Notice {
-    /// What it says.
+    /// The text.
     pub words: String,
     /// Its kind.
     pub tone: Tone,

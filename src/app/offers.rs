@@ -14,20 +14,20 @@ use crate::runbook::arg::{Asking, Fault};
 use crate::runbook::spec::{Group, RunbookSpec};
 use strum::IntoEnumIterator;
 
-/// A runbook, offered.
+/// A runbook as the menu offers it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Offer {
     /// The runbook.
     pub spec: &'static RunbookSpec,
-    /// How much harm it can do, if its usual answers show that.
+    /// How much harm it can do, if its default answers determine that.
     pub tier: Option<Tier>,
     /// Whether it is available now.
     pub availability: Availability,
 }
 
 impl App {
-    /// Every runbook, with the reason if it is not available. Those for the cluster come first if
-    /// no node is selected, and before them those for a queue if one is.
+    /// Every runbook, with the reason if it is unavailable. If no node is selected, cluster runbooks
+    /// come first, preceded by queue runbooks if a queue is selected.
     pub fn offers(&self, node: Option<&NodeName>, now: Moment) -> Vec<Offer> {
         let asking = self.asking(node, now);
         let mut offers: Vec<Offer> = Runbook::iter()
@@ -41,7 +41,7 @@ impl App {
         offers
     }
 
-    /// What the default answers for a runbook on `node`, or on the cluster, are based on.
+    /// The context for the default answers of a runbook on `node`, or on the cluster.
     pub fn asking<'a>(&'a self, node: Option<&'a NodeName>, now: Moment) -> Asking<'a> {
         let chosen = self.chosen(now);
         let has_messages = matches!(chosen.first(), Some(Subject::Message(_)));
@@ -67,7 +67,7 @@ impl App {
         }
     }
 
-    /// One runbook.
+    /// The offer for one runbook.
     pub fn offer(&self, spec: &'static RunbookSpec, asking: &Asking<'_>) -> Offer {
         let usual = Form::asking(spec, asking);
         let action = usual.action().ok();
@@ -89,7 +89,7 @@ impl App {
     ///
     /// # Errors
     ///
-    /// The reason against it: an invalid answer, or the state of the cluster.
+    /// Why the action is not possible: an invalid answer, or the state of the cluster.
     pub fn form_action(&self, form: &Form, now: Moment) -> Result<Action, Fault> {
         if let Some(fault) = form.fault() {
             return Err(fault);

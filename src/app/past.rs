@@ -11,28 +11,28 @@ use crate::model::source::Demand;
 use std::collections::VecDeque;
 use std::time::Duration;
 
-/// How far back one can go.
+/// How far back the operator can go.
 const SPAN: Duration = Duration::from_secs(30 * 60);
-/// The time between two moments that are kept.
+/// The time between two snapshots.
 const EVERY: Duration = Duration::from_secs(10);
 /// Queues, clients and other resources may be many, so their lists are kept less often …
 const LISTS_EVERY: Duration = Duration::from_secs(60);
 /// … and not at all if they are longer than this.
 const LONGEST_LIST: usize = 3000;
 
-/// The longest time after a pause until every source has been asked again.
+/// The longest time after a pause until every source has been polled again.
 const CATCHES_UP: Duration = Duration::from_secs(15);
 
-/// The moments that are kept, the latest last.
+/// The snapshots, the latest last.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Past {
     kept: VecDeque<Kept>,
-    /// When the lists were last kept.
+    /// When a snapshot last included the lists.
     lists_at: Option<Moment>,
     away: Option<Away>,
 }
 
-/// One moment.
+/// One snapshot.
 #[derive(Debug, Clone)]
 struct Kept {
     at: Moment,
@@ -41,10 +41,10 @@ struct Kept {
     depth: Depth,
 }
 
-/// The present, while an earlier moment is on screen.
+/// The live state, set aside while a snapshot is on screen.
 #[derive(Debug, Clone)]
 struct Away {
-    /// The position of the moment on screen.
+    /// The position of the snapshot on screen.
     place: usize,
     model: Model,
     findings: Vec<Finding>,
@@ -61,12 +61,12 @@ pub(super) enum Step {
 }
 
 impl App {
-    /// Keeps this moment, if the last one that was kept is old enough.
+    /// Takes a snapshot if the last one is old enough.
     pub(super) fn keep_moment(&mut self, now: Moment) {
         let knows_any = self.model.views(now).next().is_some();
         let kept = &mut self.past.kept;
         if kept.is_empty() && !knows_any {
-            // The session has only begun.
+            // The session has only just begun.
             return;
         }
         if kept.back().is_some_and(|last| now.since(last.at) < EVERY) {
@@ -75,7 +75,7 @@ impl App {
         let mut model = self.model.clone();
         let lists_at = self.past.lists_at.filter(|at| now.since(*at) < LISTS_EVERY);
         if let Some(last) = kept.back().filter(|_| lists_at.is_some()) {
-            // The same lists again need no more memory.
+            // Unchanged lists are shared, so they need no more memory.
             model.take_lists(&last.model);
         } else {
             model.drop_lists(LONGEST_LIST);
@@ -92,12 +92,12 @@ impl App {
         }
     }
 
-    /// Whether an earlier moment is on screen.
+    /// Whether a snapshot is on screen.
     pub fn is_in_past(&self) -> bool {
         self.past.away.is_some()
     }
 
-    /// Whether there is a moment in this direction.
+    /// Whether there is a snapshot in this direction.
     pub(super) fn can_travel(&self, step: Step) -> bool {
         match step {
             Step::Earlier => self.earlier().is_some(),
@@ -105,20 +105,20 @@ impl App {
         }
     }
 
-    /// The position of the moment before the one on screen.
+    /// The position of the snapshot before the one on screen.
     fn earlier(&self) -> Option<usize> {
         let shown = self.frozen;
         let is_earlier = |kept: &Kept| shown.is_none_or(|shown| kept.at < shown);
         self.past.kept.iter().rposition(is_earlier)
     }
 
-    /// The position of the latest moment that is clearly before now.
+    /// The position of the latest snapshot that is clearly older than now.
     fn before(&self, now: Moment) -> Option<usize> {
         let is_past = |kept: &Kept| now.since(kept.at) >= EVERY / 2;
         self.past.kept.iter().rposition(is_past)
     }
 
-    /// Shows the console as it was at the next moment in this direction.
+    /// Shows the next snapshot in this direction.
     pub(super) fn travel(&mut self, step: Step, now: Moment) -> Vec<Effect> {
         let was_live = self.frozen.is_none();
         let place = match (step, &self.past.away) {
@@ -153,7 +153,7 @@ impl App {
         }
     }
 
-    /// Shows the present again, and asks the sources again.
+    /// Returns to the live view and resumes polling.
     pub(super) fn go_on(&mut self, now: Moment) -> Vec<Effect> {
         if let Some(away) = self.past.away.take() {
             (self.model, self.findings, self.changes) = (away.model, away.findings, away.changes);
@@ -166,7 +166,7 @@ impl App {
         vec![Effect::ResumePolling]
     }
 
-    /// Whether some sources were not asked since the console was paused.
+    /// Whether some sources have not been polled since the pause ended.
     pub(super) fn catches_up(&mut self, now: Moment) -> bool {
         let Some(at) = self.resumed else { return false };
         let mut polled = self.model.sources.values().filter(|status| {
@@ -180,7 +180,7 @@ impl App {
         self.resumed.is_some()
     }
 
-    /// Derives everything again after the model was exchanged.
+    /// Recomputes all derived data after the model was swapped.
     fn show_anew(&mut self, at: Moment) {
         self.read_policies(at);
         self.judged += 1;

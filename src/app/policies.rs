@@ -12,7 +12,7 @@ use crate::model::resource::Resource;
 use crate::model::subject::Subject;
 use crate::runbook::spec::Group;
 
-/// The times of the answers on which the uses are based.
+/// The timestamps of the answers that the policy uses are based on.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Basis {
     policies: Option<Moment>,

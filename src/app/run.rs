@@ -11,15 +11,15 @@ use std::time::Duration;
 /// A run of any process on this machine.
 #[derive(Debug, Clone)]
 pub struct Run {
-    /// The fold of its events.
+    /// The record built from its events.
     pub record: RunRecord,
-    /// The process that continues it.
+    /// The process that executes it.
     pub writer: Writer,
     /// Whether the operator asked it to stop.
     pub stop: StopAsked,
     /// Whether it has a journal: a run that never began has none.
     has_journal: bool,
-    /// How it ended, if its journal does not say that.
+    /// How it ended, if its journal does not record that.
     unwritten_end: Option<RunOutcome>,
     /// The run's duration at the last event, and when that arrived.
     clock: (Duration, Moment),
@@ -35,7 +35,7 @@ pub enum StopAsked {
 }
 
 impl Run {
-    /// What undoes it, if it is done and has changed something.
+    /// The action that undoes the run, if it succeeded and changed something.
     pub(super) fn way_back(&self) -> Option<&Action> {
         let has_changed = self.has_sent() && self.ended() == Some(&RunOutcome::Done);
         self.record.plan.undo.as_deref().filter(|_| has_changed)
@@ -69,7 +69,7 @@ impl Run {
         let elapsed = if record.is_finished() || unwritten_end.is_some() {
             record.elapsed
         } else {
-            // The last event may be old, so the wall clock of the journal counts.
+            // The last event may be old, so use the journal's wall-clock start time.
             let since = now.wall.duration_since(record.started);
             Duration::try_from(since)
                 .unwrap_or_default()
@@ -114,7 +114,7 @@ impl Run {
         self.ended().is_none()
     }
 
-    /// Why nobody can resume it; `None` if it can be resumed.
+    /// Why the run cannot be resumed; `None` if it can.
     pub fn closed(&self) -> Option<String> {
         if self.has_journal {
             self.record.closed()
@@ -128,7 +128,7 @@ impl Run {
         !self.is_live() && self.closed().is_none()
     }
 
-    /// Run time now.
+    /// The elapsed run time.
     pub fn elapsed(&self, now: Moment) -> Duration {
         let (elapsed, at) = self.clock;
         if self.is_live() {
@@ -138,7 +138,7 @@ impl Run {
         }
     }
 
-    /// Whether it has sent anything, as far as is known.
+    /// Whether the run has sent anything, as far as is known.
     pub fn has_sent(&self) -> bool {
         self.record.steps.iter().any(|step| step.sendings > 0)
     }

@@ -1,5 +1,5 @@
-//! Owns the one list of the runs on this machine, of all processes: which ones exist, which one is
-//! under way, and what that one explains.
+//! Owns the one list of the runs on this machine, of all processes: which ones exist, which one is under
+//! way, and which states that run explains.
 
 use super::App;
 use super::availability::Availability;
@@ -76,7 +76,7 @@ impl Runs {
         self.known.get_mut(id)?.as_mut().ok()
     }
 
-    /// Whether there are none.
+    /// Whether there are no runs.
     pub fn is_empty(&self) -> bool {
         self.known.is_empty()
     }
@@ -86,7 +86,7 @@ impl Runs {
         self.readable().rfind(|run| run.writer == Writer::Here)
     }
 
-    /// The same, mutable.
+    /// The current run of this session, mutable.
     pub fn own_mut(&mut self) -> Option<&mut Run> {
         let mut known = self.known.values_mut().filter_map(|run| run.as_mut().ok());
         known.rfind(|run| run.writer == Writer::Here)
@@ -165,8 +165,8 @@ impl App {
         reason.map_or(Availability::Enabled, Availability::Disabled)
     }
 
-    /// The members whose state is explained by a current run: that of its action, or those of its
-    /// steps. A state beyond what the run does is not explained.
+    /// The members whose state is explained by a current run: the target of its action, or the targets
+    /// of its steps. A state beyond what the run does is not explained.
     pub fn expects(&self, now: Moment) -> BTreeSet<NodeName> {
         let Some(run) = self.under_way() else {
             return BTreeSet::new();
@@ -188,8 +188,8 @@ impl App {
     }
 }
 
-/// The members that a run on several members changes now. If members are stopped or started
-/// together, those of all steps so far; otherwise that of the current step.
+/// The members that a multi-member run is changing now: the targets of all steps so far if members are
+/// stopped or started together, otherwise the target of the current step.
 fn touched(run: &Run) -> Vec<NodeName> {
     let plan = &run.record.plan;
     let takes_down = plan.action.spec().takes_down;

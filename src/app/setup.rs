@@ -1,4 +1,4 @@
-//! Owns the settings of a console: what was decided before it opened.
+//! Owns the console's settings, which are fixed before it opens.
 
 use super::command::CommandSpec;
 use super::views::Views;
@@ -13,27 +13,26 @@ pub struct Setup {
     pub cluster: String,
     /// The cluster's own colour, as written in the configuration.
     pub color: Option<String>,
-    /// Whether anything may be changed. `guard` enforces this; here it only makes the screen show
-    /// it.
+    /// Whether anything may be changed. `guard` enforces this; here it is only for display.
     pub mode: Mode,
     /// The time zone of the clock.
     pub zone: TimeZone,
-    /// How long a wall screen shows each pane, if it shows them in turn.
+    /// How long a wall screen shows each pane, if it rotates through them.
     pub rotate: Option<Duration>,
     /// Whether each pane shows a hint on the first visit.
     pub hints: bool,
     /// Whether the terminal rings for each new critical finding.
     pub bell: bool,
-    /// The other clusters of the configuration.
+    /// The other configured clusters.
     pub others: Vec<String>,
-    /// What was chosen for the lists in earlier sessions, or why that is not known.
+    /// The list settings from earlier sessions, or why they could not be loaded.
     pub views: Result<Views, String>,
-    /// Every command with the keys of this operator; `None` for the usual keys.
+    /// Every command with the keys of this operator; `None` for the default keys.
     pub commands: Option<Vec<&'static CommandSpec>>,
 }
 
 impl Setup {
-    /// The usual settings.
+    /// The default settings.
     pub fn new(cluster: &str, mode: Mode) -> Self {
         Self {
             cluster: cluster.to_owned(),

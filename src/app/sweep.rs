@@ -1,5 +1,5 @@
-//! Owns the rule that very many queues are only swept on purpose: the command that counts them, the
-//! sorting from an earlier session that must not, and what a saved list needs.
+//! Owns the rule that a very long queue list is only swept on request: the command that counts messages,
+//! a restored sorting that must not start a sweep, and the counts needed to save a list.
 
 use super::App;
 use super::availability::Availability;
@@ -11,12 +11,12 @@ use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;
 
 impl App {
-    /// Whether the operator has asked for the messages of all queues on this pane.
+    /// Whether the operator has asked for the message counts of all queues on this pane.
     pub fn is_counting(&self) -> bool {
         self.model.counts_apart && self.counts_on == Some(self.pane().name())
     }
 
-    /// The sweep that this asks for.
+    /// The sweep source to poll while counting is on.
     pub fn sweep_on_demand(&self) -> &'static [SourceKind] {
         if self.is_counting() {
             &[SourceKind::Depths]
@@ -25,7 +25,7 @@ impl App {
         }
     }
 
-    /// Whether the list in focus is that of very many queues.
+    /// Whether the focused list is a very long queue list.
     fn lists_very_many(&self) -> bool {
         matches!(self.list().about(self), Some(Subject::Queues(_)))
     }
@@ -52,7 +52,7 @@ impl App {
         self.say(Tone::Plain, self.with_keys(words), now);
     }
 
-    /// Ends the sweeps that nobody has asked for on this pane and in this session.
+    /// Stops the sweeps that nobody requested on this pane in this session.
     pub(super) fn end_unasked_sweeps(&mut self, now: Moment) {
         let pane = self.pane();
         self.counts_on.take_if(|name| *name != pane.name());
@@ -70,7 +70,7 @@ impl App {
         }
     }
 
-    /// Why the rows in focus cannot be saved yet, if their messages are missing or old.
+    /// Why the rows in focus cannot be saved yet, if their message counts are missing or old.
     pub(super) fn uncounted(&self, now: Moment) -> Option<String> {
         let limit = freshness_limit(SourceKind::Depths);
         let sweep = self.model.depths.current(self.shown_at(now), limit);
@@ -84,7 +84,7 @@ impl App {
         }))
     }
 
-    /// How old the figures of the rows in focus are, if they come from sweeps.
+    /// The age of the counts in the focused list, if they come from sweeps.
     pub fn sweep_ages(&self, now: Moment) -> Option<String> {
         let (model, at) = (&self.model, self.shown_at(now));
         let messages = model.depths.age(at).filter(|_| self.lists_very_many())?;

@@ -1,5 +1,5 @@
-//! Owns what the operator chose for each list, as it is kept from one session to the next: columns
-//! and sorting, and whether its hint was shown.
+//! Owns the operator's list settings that persist between sessions: columns, sorting, and whether the
+//! hint was shown.
 
 use super::App;
 use super::effect::Effect;
@@ -19,13 +19,13 @@ pub struct Views(BTreeMap<String, View>);
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 struct View {
-    /// From left to right; empty for the order of the pane.
+    /// The column order from left to right; empty for the pane's default order.
     order: Vec<String>,
     hidden: Vec<String>,
     wide: Vec<String>,
     /// Whether the hint of its pane was shown.
     introduced: bool,
-    /// The column by which the list is sorted; a leading `-` reverses its usual order.
+    /// The column by which the list is sorted; a leading `-` reverses its default order.
     sort: Option<String>,
 }
 
@@ -60,7 +60,7 @@ impl View {
     }
 }
 
-/// The sorting that a column's name stands for; a leading `-` reverses its usual order.
+/// The sorting that a column's name stands for; a leading `-` reverses its default order.
 pub fn sorting(name: &str, headings: &[Heading]) -> Option<Sorting> {
     let column = name.strip_prefix('-').unwrap_or(name);
     let heading = headings.iter().find(|heading| heading.column == column)?;
@@ -73,7 +73,7 @@ pub fn sorting(name: &str, headings: &[Heading]) -> Option<Sorting> {
 }
 
 impl App {
-    /// The choices as they are now.
+    /// The current choices.
     pub(super) fn views(&self) -> Views {
         let lists = self.panes.lists();
         let views = lists.filter_map(|list| {
@@ -84,7 +84,7 @@ impl App {
     }
 
     /// Shows the hint of the pane on screen, if this operator has never seen it. It replaces only a
-    /// message from the pane `before`, and is not spent on a wall screen.
+    /// message from the pane `before`, and a wall screen does not use it up.
     pub(super) fn introduce_pane(&mut self, before: &Pane, now: Moment) -> Option<Effect> {
         let pane = self.pane();
         let is_free = self.modals.is_empty()
@@ -102,7 +102,7 @@ impl App {
         Some(Effect::Keep(self.views()))
     }
 
-    /// Puts this operator's keys in the place of commands that are written as `<name>`.
+    /// Replaces each `<name>` with this operator's key for that command.
     pub fn with_keys(&self, words: &str) -> String {
         self.commands.iter().fold(words.to_owned(), |words, spec| {
             let key = spec.chords.first().map(|chord| chord_words(chord));

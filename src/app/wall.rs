@@ -1,11 +1,11 @@
-//! Owns the wall screen: it shows the panes that have a key in turn, while nobody uses the keys.
+//! Owns the wall screen: it rotates through the panes that have a key while nobody types.
 
 use super::App;
 use super::focus::Pane;
 use crate::model::moment::Moment;
 use std::time::Duration;
 
-/// Panes shown in turn.
+/// The state of the pane rotation.
 #[derive(Debug, Clone)]
 pub(super) struct Wall {
     every: Duration,

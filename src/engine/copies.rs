@@ -1,6 +1,6 @@
-//! Owns what the hosts keep of the runs that touched them, so that any machine can go on with a run.
-//! Reads only. A host gets commands only from a plan that it keeps itself: a copy on one host must not
-//! rule the others.
+//! Owns the journal copies that hosts keep of the runs that touched them, so that any machine can resume
+//! a run. Read-only. A host only gets commands from a plan that it has a copy of: a copy on one host
+//! must not control the others.
 
 use super::Engine;
 use super::prepare::StartError;
@@ -28,7 +28,7 @@ pub struct HostCopies {
     pub runs: BTreeMap<RunId, Abroad>,
     /// The hosts that answered.
     pub answered: Vec<HostName>,
-    /// Those that did not, each with the reason.
+    /// The hosts that did not answer, each with the reason.
     pub silent: Vec<(HostName, String)>,
 }
 
@@ -37,7 +37,7 @@ pub struct HostCopies {
 pub struct Abroad {
     /// The copy of each host, or why it cannot be used.
     pub copies: BTreeMap<HostName, Result<JournalCopy, String>>,
-    /// Whether it still holds the lock of a host.
+    /// Whether the run still holds the lock on a host.
     pub goes_on: bool,
 }
 
@@ -118,7 +118,7 @@ impl Engine {
         RunRecord::fold(&events).ok_or_else(|| "its journal does not begin with a plan".to_owned())
     }
 
-    /// Why nobody has the journal of a run.
+    /// Why the journal of a run cannot be found anywhere.
     fn nowhere(&self, found: &HostCopies, abroad: Option<&Abroad>) -> String {
         if let Some(Err(why)) = abroad.map(Abroad::record) {
             return why;

@@ -1,5 +1,5 @@
-//! Owns the following of every run on this machine: those of this process by their events, all
-//! others by their journals. Reads only; a journal that did not grow is not read again.
+//! Follows every run on this machine: those of this process by their events, all others by their
+//! journals. Reads only; a journal that did not grow is not read again.
 
 use super::Engine;
 use super::run::OwnRuns;
@@ -15,9 +15,9 @@ use std::time::{Duration, SystemTime};
 use tokio::sync::mpsc::{self, UnboundedReceiver};
 use tokio::time::sleep;
 
-/// News that may wait for the follower; a run itself never waits for it.
+/// How much news may queue up for the follower; a run never waits for the follower.
 const NEWS_QUEUED: usize = 1024;
-/// Checks of the journals that may wait.
+/// How many journal check results may queue up.
 const LOOKS_QUEUED: usize = 4;
 /// How often the journals are checked, while a run of another process is under way and while none
 /// is.
@@ -41,18 +41,18 @@ impl Engine {
     }
 }
 
-/// How a run ended that was followed by its journal.
+/// How a run that was followed through its journal ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Ending {
     /// The run ended with this outcome.
     Ended(RunOutcome),
-    /// It was closed later, by a person.
+    /// An operator closed the run later.
     Abandoned,
     /// Its process was killed; its last action may not be in the journal.
     Killed,
 }
 
-/// Gives `tell` the events of one run so far and then as they happen, until its end. The run may
+/// Passes a run's past events to `tell`, then new ones as they happen, until the run ends. The run may
 /// belong to any process on this machine.
 ///
 /// # Errors
@@ -83,7 +83,7 @@ pub async fn follow_run<E: From<JournalError>>(
     }
 }
 
-/// The events of a run of this process come before the journal's account of it.
+/// Merges both streams; events of this process's runs take priority over news from the journals.
 async fn merge(
     mut events: UnboundedReceiver<RunNews>,
     mut looks: mpsc::Receiver<Result<Look, String>>,
@@ -170,7 +170,7 @@ struct Seen {
 }
 
 impl Follower {
-    /// Starts without having checked anything.
+    /// Creates a follower that has not checked any journal yet.
     pub fn new(state: StateDir, own: OwnRuns) -> Self {
         Self {
             state,
@@ -180,8 +180,8 @@ impl Follower {
         }
     }
 
-    /// What is new since the last check; everything the first time; `None` if nothing is. Blocks
-    /// while the disk does.
+    /// What is new since the last check; everything the first time; `None` if nothing is. Blocks on disk
+    /// I/O.
     ///
     /// # Errors
     ///

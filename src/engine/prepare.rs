@@ -21,12 +21,12 @@ use std::path::PathBuf;
 /// A run that may begin: it has every lock, and its journal is open.
 #[derive(Debug)]
 pub(super) struct Prepared {
-    /// The lock of the cluster on this machine.
+    /// The cluster's lock on this machine.
     pub(super) lock: ClusterLock,
     pub(super) journal: Journal,
     /// The partial line that a killed writer left in the journal.
     pub(super) torn: Option<Shown>,
-    /// Copies of what the run destroys.
+    /// Backups of the definitions that the run destroys.
     pub(super) definitions: Vec<PathBuf>,
     pub(super) hosts: HostLocks,
 }
@@ -149,7 +149,7 @@ pub enum StartError {
     /// The operator stopped it.
     #[error("the operator stopped the run before it began")]
     Stopped,
-    /// No place for the journal.
+    /// The state directory for the journal is unavailable.
     #[error("keep a journal: {0}")]
     State(#[from] StateError),
     /// Another run has locked the cluster.
@@ -169,7 +169,7 @@ pub enum StartError {
     /// The copy cannot be written.
     #[error(transparent)]
     Keep(#[from] KeepError),
-    /// Somebody else resumed it while the operator was being asked.
+    /// Somebody else resumed the run while the operator was confirming.
     #[error("resume the run {run}: its journal has grown meanwhile; check it again")]
     Moved {
         /// Which run.

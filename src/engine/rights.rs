@@ -1,6 +1,5 @@
-//! Owns what a configuration needs to be allowed: the programs that `sudo` must let us run, the rights
-//! of the API user, and the openings of firewalls; and the question which of them are there. Changes
-//! nothing.
+//! Owns the rights that a configuration needs, and checks which are granted: the programs that `sudo`
+//! must allow, the API user's permissions, and the firewall openings. Changes nothing.
 
 mod openings;
 pub mod sudo;
@@ -47,13 +46,13 @@ pub struct Part {
 pub struct Need {
     /// The system that grants this right.
     pub kind: Kind,
-    /// The hosts, or the user.
+    /// The hosts or the user that need the right.
     pub of: Vec<String>,
-    /// The line of sudoers, the tag or permission, or the port.
+    /// The sudoers line, the tag or permission, or the port.
     pub what: String,
     /// Whether the right is granted.
     pub state: State,
-    /// Why it is not, or why that is not known; or what else to know.
+    /// Why the right is missing or could not be checked, or an additional note.
     pub reason: Option<String>,
 }
 
@@ -63,7 +62,7 @@ pub struct Need {
 pub enum Kind {
     /// `sudo` on the hosts.
     Sudo,
-    /// The broker, to the user of its management API.
+    /// The broker, which grants rights to the management API user.
     User,
     /// The firewalls between this machine and the hosts.
     FromHere,
@@ -97,7 +96,7 @@ struct Known<'a> {
 }
 
 impl Engine {
-    /// What the cluster's configuration needs: first for watching, then for each family of runbooks.
+    /// The rights that the configuration needs: first for watching, then for each family of runbooks.
     pub async fn rights(&self) -> Vec<Part> {
         let polled =
             |kind: SourceKind| kind == SourceKind::User || kind.spec().demand == Demand::Always;

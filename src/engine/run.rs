@@ -30,16 +30,16 @@ pub struct RunHandle {
     pub record: RunRecord,
     /// Stops the run.
     pub controller: Controller,
-    /// Names that were typed to confirm it but are not needed.
+    /// Names that were typed to confirm the run but are not needed.
     pub ignored: Vec<String>,
-    /// The messages that it has shown.
+    /// The messages that the run has shown.
     pub looked: Option<Arc<Looked>>,
     news: UnboundedReceiver<RunNews>,
     task: JoinHandle<Result<RunOutcome, StartError>>,
 }
 
 impl RunHandle {
-    /// Its next event, as in the journal; `None` after the last one.
+    /// The run's next event, as in the journal; `None` after the last one.
     pub async fn next(&mut self) -> Option<RunEvent> {
         loop {
             match self.news.recv().await? {
@@ -50,7 +50,7 @@ impl RunHandle {
         }
     }
 
-    /// How it ended.
+    /// Waits for the run's outcome.
     ///
     /// # Errors
     ///
@@ -98,7 +98,7 @@ impl OwnRuns {
         }
     }
 
-    /// Ends when no run is left. None may be started after that.
+    /// Waits until no run is left. No run may be started after that.
     pub async fn all_ended(&self) {
         self.tasks.close();
         self.tasks.wait().await;
@@ -184,7 +184,7 @@ struct Task {
 }
 
 impl Task {
-    /// Takes the run to its end. If no event reports how it ended, the followers learn it here.
+    /// Drives the run to its end. If no event reports the outcome, notifies the followers here.
     async fn watched(
         self,
         permit: Permit,
@@ -219,7 +219,7 @@ impl Task {
                 Beginning::First => engine.prepare(&record, &permit).await?,
                 Beginning::Again => engine.prepare_again(&record, &permit).await?,
             };
-            // What was observed before the operator was asked may be outdated.
+            // Observations from before the operator confirmed may be outdated.
             let model = match beginning {
                 Beginning::First => engine.survey(|kind| resume::BASIS.contains(&kind)).await,
                 Beginning::Again => engine.look_at(&record).await,

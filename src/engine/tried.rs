@@ -75,7 +75,7 @@ impl Engine {
             let command = link.line(change);
             match (link.refusal(change).await, change) {
                 (Some(words), _) => tried.refused.push(format!("{} refuses {words}", step.host)),
-                // The request is sent from here; only the host's lock needs root there.
+                // This machine sends the request; only the lock needs root on the host.
                 (None, change) if !change.is_command() => {
                     let words = format!("{} lets rmqtop take its lock", step.host);
                     tried.allowed.push(words);
@@ -164,7 +164,7 @@ impl Engine {
 pub(super) struct Sockets {
     /// Descriptions of the sockets that accept commands.
     good: Vec<String>,
-    /// Why the others do not, by host.
+    /// Why the other sockets reject commands, by host.
     pub(super) deaf: BTreeMap<HostName, String>,
 }
 
@@ -235,7 +235,7 @@ mod tests {
         assert_eq!(takes_commands(&output).is_ok(), takes);
     }
 
-    /// A socket with another level is named, but does not forbid the plan.
+    /// A socket with another level is reported, but does not block the plan.
     #[test]
     fn a_socket_that_accepts_no_commands_is_a_warning() {
         let mut plan = plan();

@@ -13,7 +13,7 @@ const HINDERED: &str = "#e0a030";
 const REFUSED: &str = "#b3261e";
 const HOLDS: &str = "#3f6fb5";
 const TEXT: &str = "#1f2328";
-/// In pixels: the title, a lane, the names on the left, and the time beside them.
+/// Sizes in pixels: the title, a lane, the names on the left, and the time axis beside them.
 const HEAD: u32 = 50;
 const LANE: u32 = 34;
 const NAMES: u32 = 170;
@@ -43,7 +43,7 @@ impl Chart {
 
     fn bar(&mut self, lane: u32, (from, to): (Duration, Duration), color: &str) {
         let left = self.x(from);
-        // Even the shortest must be seen.
+        // Even the shortest period must be visible.
         let wide = (self.x(to) - left).max(2.0);
         let (top, height) = (HEAD + LANE * lane, LANE - 8);
         self.add(format_args!(

@@ -6,11 +6,11 @@ use tokio::sync::watch;
 /// Whether the operator wants the run to stop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Stop {
-    /// No.
+    /// No stop was requested.
     No,
-    /// After the current step.
+    /// Stop after the current step.
     AfterStep,
-    /// Now; the effect of the current step will not be known.
+    /// Stop now; the effect of the current step will be unknown.
     Now,
 }
 
@@ -26,15 +26,14 @@ pub struct Control {
     receiver: watch::Receiver<Stop>,
 }
 
-/// Both sides. A run whose controller is gone continues.
+/// Creates both sides. A run continues if its controller is dropped.
 pub fn channel() -> (Controller, Control) {
     let (sender, receiver) = watch::channel(Stop::No);
     (Controller { sender }, Control { receiver })
 }
 
 impl Controller {
-    /// One more interrupt: the first stops after the step, the next one now. Returns what is
-    /// wanted.
+    /// Registers an interrupt: the first stops after the step, the next at once. Returns the stop level.
     pub fn interrupt(&self) -> Stop {
         let next = match *self.sender.borrow() {
             Stop::No => Stop::AfterStep,
@@ -49,7 +48,7 @@ impl Controller {
         self.raise(Stop::AfterStep);
     }
 
-    /// Whether the run has ended, however it did.
+    /// Whether the run has ended, with any outcome.
     pub fn is_over(&self) -> bool {
         self.sender.is_closed()
     }

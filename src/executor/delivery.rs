@@ -16,7 +16,7 @@ use crate::runbook::plan::Step;
 use std::borrow::Cow;
 use std::time::Duration;
 
-/// How long a host may take to make a key, or to encrypt.
+/// How long a host may take to generate a key, or to encrypt.
 const LIMIT: Duration = Duration::from_secs(20);
 const NO_WAY: &str = "no commands can be run on it";
 
@@ -89,7 +89,7 @@ async fn ready<'a>(
     Ok(Cow::Owned(Change::Cookie { verb }))
 }
 
-/// Its output is not shown, because it was meant to be a secret between two hosts.
+/// The error for a failed command. Omits the output, which is a secret between two hosts.
 fn failed(host: &HostName, what: &str, output: &Output) -> RemoteError {
     let why = output.stderr.lines().next().unwrap_or("no reason given");
     fault(host, &format!("it could not {what}: {why}"))

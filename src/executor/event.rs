@@ -15,7 +15,7 @@ use std::time::Duration;
 pub struct RunEvent {
     /// The run.
     pub run: RunId,
-    /// When, by the wall clock.
+    /// The wall-clock time.
     pub at: Timestamp,
     /// The time since the run started.
     pub elapsed: Duration,
@@ -37,7 +37,7 @@ pub enum RunEventKind {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         definitions: Vec<PathBuf>,
     },
-    /// Somebody resumed a run that had not ended well.
+    /// Somebody resumed a run that had not succeeded.
     Resumed {
         /// The operator: user@machine.
         who: String,
@@ -49,7 +49,7 @@ pub enum RunEventKind {
     Abandoned {
         /// The operator: user@machine.
         who: String,
-        /// Like in `Resumed`.
+        /// See `Resumed`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         torn: Option<Shown>,
     },
@@ -86,7 +86,7 @@ pub enum RunEventKind {
         /// What the step is still waiting for.
         words: String,
     },
-    /// A host keeps no copy of what follows, so another machine could not go on from there.
+    /// A host has no copy of the events that follow, so another machine could not resume from it.
     Uncopied {
         /// Which host.
         host: HostName,
@@ -95,7 +95,7 @@ pub enum RunEventKind {
     },
     /// A change for clients, or of the VIP, during a drill.
     Noticed {
-        /// When, counted from the start of the run.
+        /// The time since the start of the run.
         after: Duration,
         /// The observed event.
         noticed: Noticed,
@@ -104,12 +104,12 @@ pub enum RunEventKind {
     StepEnded {
         /// Index in the plan.
         step: usize,
-        /// How.
+        /// The outcome.
         outcome: StepOutcome,
     },
     /// The run has ended.
     Ended {
-        /// How.
+        /// The outcome.
         outcome: RunOutcome,
     },
 }
@@ -126,17 +126,17 @@ pub enum Noticed {
     Refused,
     /// A host has the VIP.
     Took {
-        /// Which.
+        /// The host.
         host: HostName,
     },
     /// A host no longer has the VIP.
     GaveUp {
-        /// Which.
+        /// The host.
         host: HostName,
     },
     /// A host no longer reports whether it has the VIP.
     Silent {
-        /// Which.
+        /// The host.
         host: HostName,
     },
 }
@@ -158,7 +158,7 @@ impl fmt::Display for Noticed {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "outcome")]
 pub enum StepOutcome {
-    /// Sent, and the cluster confirms.
+    /// The command was sent, and the cluster confirms its effect.
     Done {
         /// The evidence from the cluster.
         proof: Vec<String>,
@@ -168,17 +168,17 @@ pub enum StepOutcome {
         /// What the cluster reports.
         proof: Vec<String>,
     },
-    /// The cluster shows that it did not happen.
+    /// The cluster shows that the change did not happen.
     Failed {
         /// Why.
         reason: String,
     },
-    /// It is unknown whether it happened.
+    /// It is unknown whether the change happened.
     Unknown {
         /// Why, and what to check.
         reason: String,
     },
-    /// Not reached, or no longer allowed.
+    /// The step was not reached, or is no longer allowed.
     NotRun {
         /// Why.
         reason: String,
@@ -213,7 +213,7 @@ pub enum RunOutcome {
         /// Why.
         reason: String,
     },
-    /// The operator stopped it.
+    /// The operator stopped the run.
     Interrupted {
         /// After which step.
         reason: String,

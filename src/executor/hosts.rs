@@ -49,7 +49,7 @@ pub enum HostLockError {
     },
 }
 
-/// A description of the holder, from the text of an unknown file.
+/// Describes the holder, from the text of a lock file in any format.
 fn holder_words(words: &str) -> String {
     match serde_json::from_str::<Holder>(words) {
         Ok(holder) => Shown::new(&holder.to_string()).as_str().to_owned(),
@@ -173,7 +173,7 @@ impl HostLocks {
         }
     }
 
-    /// Releases all of them in parallel.
+    /// Releases all locks in parallel.
     pub async fn release(self) {
         futures_util::future::join_all(self.holds.into_values().map(Hold::release)).await;
     }

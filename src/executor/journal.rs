@@ -34,7 +34,7 @@ pub enum Durability {
 /// Why the journal cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum JournalError {
-    /// The file cannot be made, written or read.
+    /// The file cannot be created, written or read.
     #[error("use the journal {path}: {source}")]
     File {
         /// Which file.
@@ -84,11 +84,12 @@ pub trait Audit: std::fmt::Debug + Send {
     /// If it could not be written. The action that it would have announced must not happen.
     fn append(&mut self, event: &RunEvent, durability: Durability) -> Result<(), JournalError>;
 
-    /// The file with the events, and the length of its complete lines, in bytes: what the hosts may
-    /// keep a copy of.
+    /// The file with the events, and the length of its complete lines, in bytes. The hosts may copy that
+    /// much.
     fn kept(&self) -> (&Path, u64);
 
-    /// Passes on messages that the run was to show. They may hold secrets, so they are never written.
+    /// Passes on the messages that the run fetched for display. They may hold secrets, so they are never
+    /// written.
     fn show(&mut self, _looked: &Looked) {}
 }
 
@@ -125,7 +126,7 @@ impl Journal {
     ///
     /// # Errors
     ///
-    /// If the file exists or cannot be made.
+    /// If the file exists or cannot be created.
     pub fn create(state: &StateDir, run: &RunId) -> Result<Self, JournalError> {
         let path = path_of(state, run);
         let open = || -> io::Result<(File, Reserve)> {
@@ -239,7 +240,7 @@ impl Audit for Journal {
     fn append(&mut self, event: &RunEvent, durability: Durability) -> Result<(), JournalError> {
         let written = self.write_down(event, durability);
         // An action that cannot be recorded does not happen. Everything else did happen, and the
-        // operator must learn how a run ended although the disk is full.
+        // operator must learn how a run ended even if the disk is full.
         if written.is_ok() || !matches!(event.what, RunEventKind::Sending { .. }) {
             self.publish(event);
         }
@@ -266,7 +267,7 @@ impl Journal {
             });
         }
         self.write(event, durability).map_err(|source| {
-            // An incomplete line may be there, which another one would hide.
+            // The file may end in an incomplete line, which another line would hide.
             self.broken = true;
             JournalError::File {
                 path: self.path.clone(),

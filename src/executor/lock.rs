@@ -12,7 +12,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-/// The holder of a lock, to show to others who want it.
+/// The holder of a lock, as shown to others who try to take it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Holder {
     /// user@machine.
@@ -148,8 +148,8 @@ impl Drop for ClusterLock {
     }
 }
 
-/// How long processes that only check may block the lock: each holds it for an instant, but on a
-/// busy machine that may last until it gets the processor again.
+/// How long processes that only check may block the lock: each holds it for an instant, but on a busy
+/// machine that may last until it is scheduled again.
 const ASKING: Duration = Duration::from_millis(500);
 
 /// A process that checks for the holder shares the lock with others for an instant: only an

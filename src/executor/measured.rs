@@ -5,7 +5,7 @@ use super::event::Noticed;
 use super::record::RunRecord;
 use std::time::Duration;
 
-/// How clients were served for a while. Times are counted from the start of the run.
+/// A period with one level of client service. Times count from the start of the run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Span<'a> {
     pub(super) noticed: &'a Noticed,
@@ -67,7 +67,7 @@ impl RunRecord {
         lines
     }
 
-    /// Who took the VIP first, and when, counted from the fault.
+    /// Which host took the VIP first, and when, counted from the fault.
     fn handover(&self, failed: Duration) -> Option<String> {
         let holder = self.plan.steps.first().map(|step| &step.host);
         let taken = self.noticed.iter().find_map(|(at, noticed)| {
@@ -94,7 +94,7 @@ impl RunRecord {
     }
 }
 
-/// How long no client, and how long some clients, could not connect.
+/// How long all clients, and how long some clients, were unable to connect.
 fn suffered(spans: &[Span<'_>]) -> Vec<String> {
     let lasted = |noticed: Noticed| {
         let own = spans.iter().filter(|span| *span.noticed == noticed);

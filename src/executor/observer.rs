@@ -11,19 +11,19 @@ use std::sync::Arc;
 
 /// Observes the cluster now.
 pub trait Observer: Debug + Send {
-    /// Asks every host that can answer what is needed, in parallel, and returns all answers and
-    /// failures. Each question has its own time limit.
+    /// Queries every host that can supply the needed data, in parallel, and returns all answers and
+    /// failures. Each query has its own time limit.
     ///
-    /// Whatever is missing from the result is unknown; nothing comes from memory.
+    /// Whatever is missing from the result is unknown; nothing comes from a cache.
     fn look<'a>(&'a mut self, needs: &'a Needs) -> BoxFuture<'a, Vec<Observation>>;
 
-    /// Called after a change to the cluster: APIs that refused the login, and were spared to avoid
-    /// locking an account, may be asked again. A node that has joined has other users than the
-    /// blank one had.
+    /// Called after a change to the cluster. APIs that rejected the login, and were skipped to avoid an
+    /// account lockout, may be tried again: a node that has joined has different users from the blank
+    /// node.
     fn forgive(&mut self) {}
 }
 
-/// The sources' own questions, asked on demand.
+/// Runs the sources' own queries on demand.
 #[derive(Debug, Clone)]
 pub struct FleetObserver(Arc<Fleet>);
 

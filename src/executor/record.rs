@@ -1,5 +1,5 @@
-//! Owns the record of a run: the fold of its events. The console and the command line show the same
-//! record, for a run in progress and for one from the journal.
+//! Owns the record of a run: the state built from its events. The console and the command line show the
+//! same record, for a run in progress and for one from the journal.
 
 use super::event::{Noticed, RunEvent, RunEventKind, RunOutcome, StepOutcome};
 use crate::model::message::Looked;
@@ -30,7 +30,7 @@ pub struct RunRecord {
     pub definitions: Vec<PathBuf>,
     /// The steps of the plan, in order.
     pub steps: Vec<StepRecord>,
-    /// What was noticed in a drill, and when, counted from its start.
+    /// The observations of a drill, each with the time since its start.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub noticed: Vec<(Duration, Noticed)>,
     /// How it ended; `None` if it is still running, or its process was killed.
@@ -75,18 +75,18 @@ pub struct Kept {
     pub run: RunId,
     /// The record from its journal, or why that cannot be read.
     pub record: Result<Box<RunRecord>, String>,
-    /// The process that continues it.
+    /// The process that executes it.
     pub writer: Writer,
 }
 
-/// The process on this machine that continues a run.
+/// The process on this machine that executes a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Writer {
     /// This process.
     Here,
     /// Another process.
     Elsewhere,
-    /// None: the run has ended, or its process has.
+    /// No process: the run has ended, or its process has exited.
     Gone,
 }
 
@@ -136,7 +136,7 @@ pub struct StepRecord {
     /// How many lines of the last command were reported.
     #[serde(skip)]
     pub printed: usize,
-    /// What was missing at the last check.
+    /// The condition that was still unmet at the last check.
     pub waiting: Option<String>,
 }
 
@@ -150,9 +150,9 @@ pub enum StepState {
     Checking,
     /// The command was sent, but has not ended yet.
     Sent,
-    /// The postcondition is awaited.
+    /// The step is waiting for its postcondition.
     Waiting,
-    /// It has ended.
+    /// The step has ended.
     Over {
         /// Its outcome.
         result: StepOutcome,
@@ -178,7 +178,7 @@ impl StepRecord {
         }
     }
 
-    /// How it ended, if it did.
+    /// The step's outcome, if it has ended.
     pub fn outcome(&self) -> Option<&StepOutcome> {
         match &self.state {
             StepState::Over { result } => Some(result),
@@ -372,7 +372,7 @@ impl RunRecord {
         back.iter().any(|step| step.sendings > 0).then_some(back)
     }
 
-    /// Whether it has ended.
+    /// Whether the run has ended.
     pub fn is_finished(&self) -> bool {
         self.outcome.is_some() || self.abandoned.is_some()
     }

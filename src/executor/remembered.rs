@@ -42,7 +42,7 @@ pub fn taken_out(state: &StateDir, cluster: &str) -> Result<Servers, JournalErro
     left_at(ServerState::Maint, state, cluster)
 }
 
-/// Like that, for the servers that were drained.
+/// Like `taken_out`, for the servers that were drained.
 ///
 /// # Errors
 ///
@@ -51,7 +51,7 @@ pub fn drained(state: &StateDir, cluster: &str) -> Result<Servers, JournalError>
     left_at(ServerState::Drain, state, cluster)
 }
 
-/// Load balancer, backend and server of each.
+/// A set of servers, each as load balancer, backend and server name.
 pub type Servers = BTreeSet<(HostName, HaproxyName, HaproxyName)>;
 
 fn left_at(at: ServerState, state: &StateDir, cluster: &str) -> Result<Servers, JournalError> {

@@ -1,5 +1,5 @@
-//! Owns the question whether a run can be resumed, and what remains to be done. Pure: reads the
-//! record and a fresh observation of the cluster; the steps' own probes decide the rest.
+//! Decides whether a run can be resumed, and what remains to be done. Pure: reads the record and a fresh
+//! observation of the cluster; the steps' own probes decide the rest.
 
 use super::event::StepOutcome;
 use super::record::{RunRecord, StepRecord};
@@ -103,8 +103,8 @@ fn maker(steps: &[Step], at: usize, probe: &Question) -> Option<usize> {
         .map(|(index, _)| index)
 }
 
-/// What every run depends on, besides the questions of its steps: how the cluster stores its
-/// metadata, and the ports on which its members listen. The load balancers know those of a node that
+/// The sources that every run needs, besides those for its steps' probes: how the cluster stores its
+/// metadata, and the ports on which its members listen. The load balancers know the ports of a node that
 /// is not running.
 pub const BASIS: [SourceKind; 3] = [
     SourceKind::MetadataStore,

@@ -41,8 +41,7 @@ const LEFT_NAMED: usize = 8;
 /// Everything that a run needs.
 #[derive(Debug)]
 pub struct Setting<'a> {
-    /// The knowledge from the time of planning: its inventory, metadata store and members' ports
-    /// are used.
+    /// The model from planning time; the run uses its inventory, metadata store and member ports.
     pub model: &'a Model,
     /// Observes the cluster.
     pub observer: &'a mut dyn Observer,
@@ -50,15 +49,15 @@ pub struct Setting<'a> {
     pub links: &'a Links,
     /// Records the events, and passes them to the followers.
     pub audit: &'a mut dyn Audit,
-    /// The right to change this cluster.
+    /// The lock that allows changes to this cluster.
     pub lock: &'a ClusterLock,
-    /// The right to change its hosts.
+    /// The locks that allow changes to its hosts.
     pub hosts: &'a mut HostLocks,
-    /// Connects as clients do, in a drill.
+    /// Connects the way a client does, in a drill.
     pub knock: &'a Arc<dyn Knock>,
-    /// Lets the operator stop it.
+    /// Lets the operator stop the run.
     pub control: Control,
-    /// Tells the time.
+    /// Returns the current time.
     pub clock: fn() -> Moment,
     /// The operator: user@machine.
     pub who: String,
@@ -161,7 +160,7 @@ fn since(earlier: Timestamp, later: Timestamp) -> Duration {
 /// A command that was sent before the run was resumed.
 #[derive(Debug, Clone, Copy)]
 struct Earlier {
-    /// How often.
+    /// How often it was sent.
     sendings: usize,
     /// How many lines of the last command were reported.
     printed: usize,
@@ -196,7 +195,7 @@ struct Run<'a> {
     printed: usize,
     audit_fault: Option<JournalError>,
     copies: Copies,
-    /// What clients notice, in a drill.
+    /// Tracks what clients notice during a drill.
     witness: Option<Witness>,
 }
 
@@ -385,7 +384,7 @@ impl Run<'_> {
         }
     }
 
-    /// Records an event, after what was noticed before it.
+    /// Records an event, after any drill observations that precede it.
     fn emit(&mut self, what: RunEventKind) {
         self.hear();
         self.record(what);

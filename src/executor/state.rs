@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 /// Why the state directory cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum StateError {
-    /// The user has no home.
+    /// The user has no home directory.
     #[error("find the home directory; set XDG_STATE_HOME")]
     NoHome,
     /// A directory could not be made private.
@@ -28,7 +28,7 @@ pub enum StatePlace {
     /// In the user's own directory.
     #[default]
     OfUser,
-    /// In this existing one, which is not created again once it is gone.
+    /// In this existing directory, which is not recreated if it disappears.
     At(StateDir),
 }
 
@@ -37,7 +37,7 @@ impl StatePlace {
     ///
     /// # Errors
     ///
-    /// If there is no home, or the directories cannot be made.
+    /// If there is no home directory, or the directories cannot be created.
     pub fn open(&self) -> Result<StateDir, StateError> {
         match self {
             Self::OfUser => StateDir::of_user(),
@@ -57,7 +57,7 @@ impl StateDir {
     ///
     /// # Errors
     ///
-    /// If there is no home, or the directories cannot be made.
+    /// If there is no home directory, or the directories cannot be created.
     pub fn of_user() -> Result<Self, StateError> {
         let strategy = etcetera::choose_base_strategy().map_err(|_error| StateError::NoHome)?;
         let state = strategy.state_dir().unwrap_or_else(|| strategy.data_dir());
@@ -68,7 +68,7 @@ impl StateDir {
     ///
     /// # Errors
     ///
-    /// If the directories cannot be made.
+    /// If the directories cannot be created.
     pub fn at(root: &Path) -> Result<Self, StateError> {
         let state = Self {
             root: root.to_owned(),
@@ -94,12 +94,12 @@ impl StateDir {
         self.root.join("definitions")
     }
 
-    /// What was chosen for the lists of the console.
+    /// The file with the console's list settings.
     pub fn views(&self) -> PathBuf {
         self.root.join("views.json")
     }
 
-    /// Which findings of a cluster were seen last.
+    /// The file with the findings last seen on a cluster.
     pub fn findings(&self, cluster: &str) -> PathBuf {
         self.root.join(format!("findings-{}.json", plain(cluster)))
     }
@@ -141,7 +141,7 @@ fn prepare(path: &Path) -> io::Result<()> {
 mod tests {
     use super::{StateDir, StatePlace};
 
-    /// Closing the demo in its first moment leaves nothing behind.
+    /// Closing the demo right after it starts leaves nothing behind.
     #[test]
     fn a_folder_that_is_gone_is_not_made_again() {
         let home = tempfile::tempdir().unwrap();

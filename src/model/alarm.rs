@@ -47,7 +47,7 @@ impl fmt::Display for Resource {
 }
 
 impl Resource {
-    /// Whether a limit decides over its alarm.
+    /// Whether a configurable limit triggers this resource's alarm.
     pub fn has_limit(&self) -> bool {
         matches!(self, Self::Memory | Self::Disk)
     }
@@ -84,7 +84,7 @@ impl AlarmLimit {
         }
     }
 
-    /// Without its name: `60`, `500MB`.
+    /// The limit's value alone: `60`, `500MB`.
     pub fn size(self) -> String {
         match self {
             Self::Memory(percent) => percent.to_string(),

@@ -1,6 +1,6 @@
-//! Owns what HAProxy reports about itself and its servers, and what its own rows mean for new
-//! clients: whether a backend has a server left, and whether a frontend accepts them. `findings`
-//! words it; `path` finds the member behind a server.
+//! Owns what HAProxy reports about itself and its servers, and what its own rows mean for new clients:
+//! whether a backend has a server left, and whether a frontend accepts them. `findings` describes it;
+//! `path` finds the member behind a server.
 
 mod status;
 
@@ -53,8 +53,8 @@ impl BalancerReport {
         })
     }
 
-    /// Whether a server of `backend` is left, by HAProxy's own count; if that row could not be
-    /// read, by its servers, provided that all of them were.
+    /// Whether `backend` has a server left, by HAProxy's own count; if that row was unreadable, by its
+    /// servers, provided that all their rows were readable.
     pub fn left(&self, backend: &Backend) -> Left {
         let any = |usage| {
             backend
@@ -122,7 +122,7 @@ pub struct Frontend {
 /// Whether a frontend accepts new clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Entrance {
-    /// It accepts clients.
+    /// The frontend accepts clients.
     Open,
     /// It is at its limit; new clients wait until one leaves.
     Full,
@@ -176,9 +176,9 @@ pub struct Backend {
 /// Whether a backend has a server left for new clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Left {
-    /// At least one.
+    /// At least one server is left.
     Some,
-    /// None: clients are turned away.
+    /// No server is left: clients are turned away.
     None,
     /// The rows that could be read do not show it.
     Unknown,
@@ -195,10 +195,10 @@ impl Backend {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ServerRole {
-    /// It is.
+    /// The server is in normal use.
     #[default]
     Active,
-    /// Only once no active server is left (`backup`).
+    /// The server is only used once no active server is left (`backup`).
     Backup,
 }
 
@@ -219,7 +219,7 @@ pub struct ServerRow {
     pub queued: Option<u64>,
     /// Connections to it that failed or broke, since HAProxy was started or reloaded.
     pub errors: Option<u64>,
-    /// Connections to it that were tried again, since then.
+    /// Connection retries since HAProxy was started or reloaded.
     pub retries: Option<u64>,
     /// Effective weight.
     pub weight: Option<u64>,

@@ -40,8 +40,8 @@ pub enum ViewScope {
     /// All members, as this node knows them.
     #[default]
     Cluster,
-    /// Only itself, because a silent peer delays questions to the others: a node that is missing
-    /// here may still be a member.
+    /// Only itself, because a silent peer delays queries to the others: a node that is missing here may
+    /// still be a member.
     Itself,
 }
 
@@ -51,7 +51,7 @@ impl BrokerReport {
         self.nodes.iter().find(|row| row.name == *name)
     }
 
-    /// Whether another member than `name` answered.
+    /// Whether a member other than `name` answered.
     pub fn is_by_mate_of(&self, name: &NodeName) -> bool {
         let by = self.answered_by.as_ref();
         by.is_some_and(|by| by != name) && self.node(name).is_some()
@@ -137,7 +137,7 @@ pub struct ObjectTotals {
     pub consumers: Option<u64>,
 }
 
-/// How often something begins and ends, per second.
+/// How often objects are opened and closed, per second.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 pub struct Turnover {
     /// Opened or created.
@@ -146,7 +146,7 @@ pub struct Turnover {
     pub ended: Option<f64>,
 }
 
-/// `/api/overview` `churn_rates`: many short connections or channels are a fault of a client.
+/// `/api/overview` `churn_rates`: many short connections or channels indicate a faulty client.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 pub struct Churn {
     /// Client connections.
@@ -168,11 +168,11 @@ pub struct MessageTotals {
     pub unacknowledged: Option<u64>,
     /// Published per second.
     pub publish_rate: Option<f64>,
-    /// Delivered or got per second.
+    /// Delivered or fetched (`basic.get`) per second.
     pub deliver_rate: Option<f64>,
     /// Acknowledged per second.
     pub ack_rate: Option<f64>,
-    /// What clients open and close.
+    /// The churn of connections, channels and queues.
     #[serde(default)]
     pub churn: Churn,
     /// Connections, channels, queues and consumers of the whole cluster.
@@ -296,7 +296,7 @@ pub struct Holdings {
 }
 
 impl Holdings {
-    /// Whether it is as empty as after the installation.
+    /// Whether the node is as empty as a fresh installation.
     pub fn is_fresh(&self) -> bool {
         (self.queues, self.others) == (0, 0) && self.users <= 1 && self.vhosts <= 1
     }

@@ -1,5 +1,5 @@
-//! Owns what the canary proves: how the latest AMQP handshake ended on each way that clients can
-//! take, and whether anything may be concluded from it now.
+//! Owns what the canary proves: how the latest AMQP handshake ended on each path that clients can take,
+//! and whether anything may be concluded from it now.
 
 use super::Model;
 use super::host::CanaryReport;
@@ -11,7 +11,7 @@ use super::reading::ByHost;
 use std::net::IpAddr;
 use std::time::Duration;
 
-/// A handshake that began sooner after a move of the VIP may have met neither host.
+/// A handshake that starts within this time after a VIP move may have reached neither host.
 const HANDOVER: Duration = Duration::from_secs(1);
 
 /// Where a handshake goes.
@@ -83,7 +83,7 @@ impl CanaryPath {
 }
 
 impl Model {
-    /// How the latest handshake on this way ended, and when; `None` if it was never tried.
+    /// How the latest handshake on this path ended, and when; `None` if it was never tried.
     pub fn last_greeting(&self, way: &CanaryPath) -> Option<(Greeting<'_>, Moment)> {
         let (kind, target) = way.source(&self.inventory)?;
         let status = self.source(kind, &target)?;
@@ -130,8 +130,8 @@ impl Model {
         (!is_of_before).then_some(greeting)
     }
 
-    /// Whether the latest handshake on this way was cut, and the one before was not. It may have met a
-    /// broker that was just stopped, which clients forget at their next attempt.
+    /// Whether the latest handshake on this path was cut and the previous one was not. It may have hit a
+    /// broker that had just stopped, which clients get past on their next attempt.
     pub fn was_cut_once(&self, way: &CanaryPath) -> bool {
         let source = way.source(&self.inventory);
         let status = source.and_then(|(kind, target)| self.source(kind, &target));

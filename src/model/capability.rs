@@ -17,9 +17,9 @@ pub struct Capability {
 }
 
 impl Capability {
-    /// Derives the store if the version alone decides it: Khepri exists from 3.13, and Mnesia ended
-    /// with 4.2. Without a version, a missing feature flag says nothing: the first releases do not
-    /// know it yet, and the last ones no longer.
+    /// Derives the store if the version alone decides it: Khepri exists from 3.13, and Mnesia ended with
+    /// 4.2. Without a version, a missing feature flag says nothing: old releases do not have it yet, and
+    /// new ones no longer have it.
     pub fn new(version: Option<Version>, khepri_enabled: Option<Option<bool>>) -> Self {
         let version = version.filter(Version::is_release);
         let store = match version.as_ref().map(Version::series) {

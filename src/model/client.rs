@@ -1,5 +1,5 @@
-//! Owns the clients of the brokers: their connections and channels, and how each connection reached
-//! its broker, through a load balancer or directly past all of them.
+//! Owns the clients of the brokers: their connections and channels, and how each connection reached its
+//! broker, through a load balancer or directly.
 
 use super::Model;
 use super::list::Page;
@@ -17,7 +17,7 @@ pub type ConnectionPage = Page<ConnectionRow>;
 /// The channels of a cluster, and how many there are in all.
 pub type ChannelPage = Page<ChannelRow>;
 
-/// A row of `/api/connections`. Where there are very many, only the first fields are known.
+/// A row of `/api/connections`. With very many connections, only the first fields are known.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct ConnectionRow {
     /// `192.168.0.12:41602 -> 192.168.0.14:5672`.
@@ -60,7 +60,7 @@ pub struct ConnectionRow {
 pub struct Ends {
     /// The address of the client, or of the load balancer in between.
     pub client: SocketAddr,
-    /// The broker's.
+    /// The broker's address.
     pub broker: SocketAddr,
 }
 
@@ -70,13 +70,13 @@ pub enum Route {
     /// Through the load balancer on this host. A client that runs on the same host and connects
     /// directly looks the same.
     Through(HostName),
-    /// Directly, past all load balancers: if its broker fails, nothing moves it to another one.
+    /// Directly, bypassing all load balancers: if its broker fails, nothing moves it to another one.
     Direct,
 }
 
 impl Model {
-    /// The connection that `subject` names or belongs to, as it was last listed. A channel tells
-    /// only whose its connection is and where it goes.
+    /// The connection that `subject` names or belongs to, as it was last listed. A channel only shows
+    /// its connection's user and destination.
     pub fn connection_of(&self, subject: &Subject) -> Option<ConnectionRow> {
         if let Subject::Connection(name) = subject {
             let mut rows = self.connections.last()?.rows.iter();
@@ -98,7 +98,7 @@ impl Model {
 }
 
 impl ConnectionRow {
-    /// Whether an alarm keeps it from publishing what it tried to publish.
+    /// Whether an alarm is blocking a publish on this connection.
     pub fn is_blocked(&self) -> bool {
         self.state.as_ref().map(Shown::raw) == Some("blocked")
     }
@@ -122,7 +122,7 @@ pub struct ChannelRow {
     pub node: Option<NodeName>,
     /// Both ends of its connection, as the broker sees them.
     pub ends: Option<Ends>,
-    /// How that reaches the broker; the model adds this.
+    /// How its connection reaches the broker; the model adds this.
     #[serde(skip)]
     pub route: Option<Route>,
     /// `running`, `idle`, `flow`, …
@@ -161,8 +161,8 @@ impl ChannelRow {
             .or(self.prefetch)
     }
 
-    /// Whether its consumers got as many messages as they may hold, and acknowledge none: they get
-    /// no more.
+    /// Whether its consumers have reached their prefetch limit and acknowledge nothing, so they get no
+    /// more messages.
     pub fn is_stuck(&self) -> bool {
         let is_shared = self.shared_prefetch > Some(0);
         let holders = if is_shared { Some(1) } else { self.consumers };

@@ -26,7 +26,7 @@ pub struct DataReport {
     pub aside: Vec<Shown>,
 }
 
-/// What is in the place of a node's data directory.
+/// What is found at the path of a node's data directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum DataState {

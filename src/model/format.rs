@@ -1,5 +1,5 @@
-//! Owns the format of figures: three significant figures, the unit attached, and a fixed width for
-//! each kind, so that a growing figure never moves its neighbours.
+//! Owns number formatting: three significant figures, the unit attached, and a fixed width for each
+//! kind, so that a growing number never moves its neighbours.
 
 use std::time::Duration;
 
@@ -49,7 +49,7 @@ pub fn count(value: u64) -> String {
     format!("{text}{}", unit(&units, power))
 }
 
-/// A count as a chart knows it.
+/// Formats a count that a chart holds as a float.
 #[expect(
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,
@@ -123,7 +123,7 @@ pub fn short_age(span: Duration) -> String {
         .map_or(text.clone(), |(large, _)| large.to_owned())
 }
 
-/// A duration while one waits: with tenths below ten seconds, so that it visibly changes.
+/// An elapsed time: with tenths below ten seconds, so that it visibly changes.
 pub fn stopwatch(span: Duration) -> String {
     if span < Duration::from_secs(10) {
         format!("{:.1}s", span.as_secs_f64())
@@ -132,7 +132,7 @@ pub fn stopwatch(span: Duration) -> String {
     }
 }
 
-/// The time of an answer, in milliseconds: `0.4 ms`, `12 ms`, `1500 ms`.
+/// A response time, in milliseconds: `0.4 ms`, `12 ms`, `1500 ms`.
 pub fn millis(span: Duration) -> String {
     let millis = span.as_secs_f64() * 1000.0;
     if millis < 10.0 {

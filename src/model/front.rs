@@ -30,7 +30,7 @@ use std::net::IpAddr;
 pub enum Front {
     /// The load balancer.
     Haproxy,
-    /// It keeps the VIP on a host that serves.
+    /// Keeps the VIP on a host that serves clients.
     Keepalived,
 }
 
@@ -65,7 +65,7 @@ enum Sign {
     Statistics,
     /// Nothing on the host answers.
     Silence,
-    /// Neither.
+    /// Neither statistics nor silence.
     None,
 }
 
@@ -74,9 +74,9 @@ enum Sign {
 enum ClientPort {
     /// An AMQP handshake through it succeeded.
     Serves,
-    /// It is tried when the page refuses connections.
+    /// The port is tested when the statistics page refuses connections.
     Tried,
-    /// Nothing.
+    /// The port is not tested.
     Untried,
 }
 
@@ -97,7 +97,7 @@ struct Evidence<'a> {
     sign: Sign,
     /// systemd's state of the service, if current.
     unit: Option<&'a UnitState>,
-    /// Why the last attempt at its statistics failed.
+    /// Why the last attempt to read its statistics failed.
     failed: Option<FailureKind>,
     clients: ClientPort,
     vip: Vip,
@@ -211,8 +211,8 @@ impl Model {
         status.failure.as_ref().filter(|_| is_recent)
     }
 
-    /// Whether clients are let in at the VIP, as it was last tried from here; `None` if it was not
-    /// tried. With several VIPs a refusal does not say which of them refuses.
+    /// Whether clients are accepted at the VIP, as last tested from here; `None` if it was not tested.
+    /// With several VIPs a refusal does not say which of them refuses.
     pub fn vip_is_open(&self, now: Moment) -> Option<bool> {
         let tried = self.inventory.balancers().filter_map(|(host, _)| {
             let failure = self.page_failure(&host.name, now);

@@ -1,4 +1,4 @@
-//! Owns the figures of the last minutes, for charts. An unknown figure is a gap, never zero.
+//! Owns the metrics of the last few minutes, for charts. An unknown value is a gap, never zero.
 
 use super::Model;
 use super::moment::Moment;
@@ -11,26 +11,26 @@ pub const SPAN: Duration = Duration::from_secs(15 * 60);
 /// How long samples are kept: enough for a full chart of half an hour ago.
 const KEPT: Duration = Duration::from_secs(45 * 60);
 
-/// The figures of one moment.
+/// The metrics at one moment.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Sample {
-    /// When.
+    /// The time of the sample.
     pub at: Moment,
-    /// Messages per second.
+    /// Messages published per second.
     pub publish: Option<f64>,
-    /// Messages per second.
+    /// Messages delivered per second.
     pub deliver: Option<f64>,
-    /// Messages per second.
+    /// Messages acknowledged per second.
     pub ack: Option<f64>,
-    /// Messages.
+    /// Ready messages.
     pub ready: Option<f64>,
-    /// Messages.
+    /// Unacknowledged messages.
     pub unacknowledged: Option<f64>,
-    /// Clients.
+    /// Client connections.
     pub connections: Option<f64>,
 }
 
-/// The figures of the last minutes, the latest last.
+/// The metrics of the last few minutes, the latest last.
 #[derive(Debug, Clone, Default)]
 pub struct History {
     samples: VecDeque<Sample>,

@@ -227,7 +227,7 @@ pub struct NameReport {
     pub ports: Vec<PortTried>,
 }
 
-/// How one host meets a port of another.
+/// The result of one host's test of a port on another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PortTried {
     /// The other node.
@@ -240,7 +240,7 @@ pub struct PortTried {
     pub met: Met,
 }
 
-/// What members need of each other's hosts.
+/// The ports that members need on each other's hosts.
 #[derive(
     Debug,
     Clone,
@@ -257,9 +257,9 @@ pub struct PortTried {
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "lowercase")]
 pub enum PortKind {
-    /// The registered Erlang VMs.
+    /// epmd, the registry of Erlang VMs.
     Epmd,
-    /// The Erlang VM, for other members.
+    /// The Erlang distribution port, for other members.
     Erlang,
     /// AMQP.
     Amqp,
@@ -268,7 +268,7 @@ pub enum PortKind {
 }
 
 impl PortKind {
-    /// What listens there.
+    /// The name of the service on this port.
     pub fn word(self) -> &'static str {
         match self {
             Self::Epmd => "epmd",
@@ -284,12 +284,12 @@ impl PortKind {
     }
 }
 
-/// What came of a connection.
+/// The result of a connection attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::EnumString)]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "lowercase")]
 pub enum Met {
-    /// It was accepted.
+    /// The connection was accepted.
     Open,
     /// The connection was refused: nothing listens there, or a firewall rejects it.
     Refused,
@@ -299,19 +299,20 @@ pub enum Met {
     Rejected,
 }
 
-/// Where a host finds another by its name.
+/// How a host resolves another host's name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Found {
     /// The name resolves to a configured address.
     There(IpAddr),
     /// The name resolves to another address.
     Elsewhere(IpAddr),
-    /// Nowhere.
+    /// The name does not resolve.
     Nowhere,
 }
 
 impl NameReport {
-    /// Where this host finds the host of `node`, which has these addresses; without any, each will do.
+    /// How this host resolves the host of `node`, given its declared addresses; if there are none, any
+    /// address matches.
     pub fn finds(&self, node: &NodeName, declared: &[IpAddr]) -> Found {
         let own = self
             .found

@@ -21,29 +21,29 @@ pub struct Inventory {
     pub hosts: Vec<HostEntry>,
     /// The address of the management API.
     pub api: ApiEntry,
-    /// How messages are reached, where it is not as usual.
+    /// The AMQP settings for reaching messages, if they differ from the defaults.
     pub amqp: AmqpEntry,
     /// The settings for the files that runbooks write.
     pub blueprint: BlueprintEntry,
     /// The operator's alert thresholds.
     pub thresholds: Thresholds,
-    /// Findings that the operator knows.
+    /// Findings that the operator has accepted.
     pub accepted: Vec<Accepted>,
 }
 
-/// Figures beyond which a finding is reported; by default none.
+/// Thresholds beyond which a finding is reported; none by default.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Thresholds {
-    /// Messages in one queue, at most.
+    /// The maximum number of messages in one queue.
     pub queue_messages: Option<u64>,
-    /// Memory of a node, in percent of its watermark, at most.
+    /// The maximum memory use of a node, in percent of its watermark.
     pub memory_percent: Option<u8>,
-    /// Free space on the fullest disk of a host, in percent, at least.
+    /// The minimum free space on a host's fullest disk, in percent.
     pub disk_free_percent: Option<u8>,
-    /// Client connections to the cluster, at most.
+    /// The maximum number of client connections to the cluster.
     pub connections: Option<u64>,
-    /// Seconds since the last answer of a source, at most.
+    /// The maximum age of a source's last answer, in seconds.
     pub age_s: Option<u64>,
     /// The percentage by which a member may exceed an even share of the connections.
     pub skew: Option<u64>,
@@ -71,7 +71,7 @@ pub struct ApiEntry {
     pub port: u16,
     /// `management.path_prefix`, without trailing slash.
     pub path_prefix: String,
-    /// User; empty with a token, which names its user itself.
+    /// User; empty with a token, which determines the user.
     pub user: String,
     /// A private authority's certificate.
     pub ca_file: Option<String>,
@@ -128,11 +128,11 @@ pub struct HostEntry {
 /// Podman starts is a service of its own name.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct ServiceNames {
-    /// The broker's.
+    /// The broker's service.
     pub broker: ServiceName,
-    /// HAProxy's.
+    /// HAProxy's service.
     pub haproxy: ServiceName,
-    /// keepalived's.
+    /// keepalived's service.
     pub keepalived: ServiceName,
     /// The containers in which these programs run.
     pub containers: Containers,
@@ -142,11 +142,11 @@ pub struct ServiceNames {
 /// itself.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct Containers {
-    /// The broker's.
+    /// The broker's container.
     pub broker: Option<ServiceName>,
-    /// HAProxy's.
+    /// HAProxy's container.
     pub haproxy: Option<ServiceName>,
-    /// keepalived's.
+    /// keepalived's container.
     pub keepalived: Option<ServiceName>,
 }
 
@@ -160,7 +160,7 @@ impl Containers {
         }
     }
 
-    /// Whether one of them has this name.
+    /// Whether any of the containers has this name.
     pub fn has(&self, name: &ServiceName) -> bool {
         let all = [&self.broker, &self.haproxy, &self.keepalived];
         all.into_iter().flatten().any(|container| container == name)
@@ -176,7 +176,7 @@ impl ServiceNames {
         }
     }
 
-    /// Whether this service is a container that Docker or Podman starts, and no unit of systemd.
+    /// Whether this service is a container that Docker or Podman starts, rather than a systemd unit.
     pub fn is_container(&self, service: &ServiceName) -> bool {
         self.containers.has(service)
     }
@@ -190,7 +190,7 @@ impl ServiceNames {
         }
     }
 
-    /// The command after which this service starts with its host.
+    /// The command that makes this service start at boot.
     pub fn enabling(&self, service: &ServiceName) -> String {
         if self.is_container(service) {
             format!(
@@ -202,7 +202,7 @@ impl ServiceNames {
         }
     }
 
-    /// The command that gives this service an order, such as `start`, in backticks.
+    /// The command that applies a verb such as `start` to this service, in backticks.
     pub fn ordering(&self, service: &ServiceName, order: &str) -> String {
         if self.is_container(service) {
             format!("`docker {order} {service}` or `podman {order} {service}`")
@@ -267,7 +267,7 @@ pub enum Access {
 pub enum Keepalived {
     /// It may hold the VIP.
     Expected,
-    /// It may not.
+    /// It may not hold the VIP.
     Absent,
 }
 
@@ -291,17 +291,17 @@ pub struct AmqpEntry {
     pub port: Option<u16>,
     /// The user; `None` to use the management API's.
     pub user: Option<String>,
-    /// Whether with TLS.
+    /// Whether to use TLS.
     pub tls: AmqpTls,
 }
 
-/// Whether messages are reached with TLS.
+/// Whether AMQP connections for messages use TLS.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum AmqpTls {
     /// The configuration says nothing about AMQP.
     #[default]
     Never,
-    /// Where a broker takes nothing else.
+    /// Only if a broker accepts nothing else.
     IfNeeded,
     /// The configuration names certificates.
     Always,
@@ -320,7 +320,7 @@ pub enum QueueDefault {
 /// The settings for what runbooks write, as far as they are declared.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct BlueprintEntry {
-    /// The network interface on which the hosts speak to each other.
+    /// The network interface that the hosts use for VRRP.
     pub interface: Option<String>,
     /// Their virtual router id, 1 to 255.
     pub router_id: Option<u8>,
@@ -332,7 +332,7 @@ pub struct BlueprintEntry {
     pub has_vrrp_password: bool,
     /// Where brokers accept AMQP without TLS, as load balancers reach them.
     pub broker_port: Option<u16>,
-    /// The certificate for clients, on the load balancers: there HAProxy ends TLS.
+    /// The client-facing certificate on the load balancers, where HAProxy terminates TLS.
     pub certificate: Option<String>,
 }
 

@@ -21,13 +21,13 @@ pub const KEPT: usize = 10_000;
 pub enum Program {
     /// RabbitMQ, with what systemd says about its service.
     Broker,
-    /// HAProxy, likewise.
+    /// HAProxy, with what systemd says about its service.
     Haproxy,
-    /// keepalived, likewise.
+    /// keepalived, with what systemd says about its service.
     Keepalived,
 }
 
-/// How serious the program itself says an entry is.
+/// The severity that the program itself gives an entry.
 #[derive(
     Debug,
     Clone,
@@ -47,7 +47,7 @@ pub enum Program {
 pub enum Level {
     /// For developers.
     Debug,
-    /// What happens every day.
+    /// Routine information.
     Info,
     /// Normal, but worth a look.
     Notice,
@@ -85,7 +85,7 @@ pub struct LogEntry {
     pub level: Level,
     /// The first line.
     pub text: Shown,
-    /// The others, such as a stack trace.
+    /// The remaining lines, such as a stack trace.
     pub more: Vec<Shown>,
 }
 
@@ -114,7 +114,7 @@ pub struct LogRow {
 pub struct Logs {
     /// The last answer of each host.
     pub pages: ByHost<LogPage>,
-    /// Copies of the model share them.
+    /// The entries, shared between copies of the model.
     rows: Arc<Vec<Arc<LogRow>>>,
     /// How many entries there have been in this session.
     count: u64,

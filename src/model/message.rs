@@ -1,6 +1,5 @@
-//! Owns a message that somebody looked at: where it was published, where and why it was
-//! dead-lettered, and its body in readable form. It may hold secrets, so it is shown and never
-//! written anywhere.
+//! Owns a message fetched for inspection: where it was published, where and why it was dead-lettered,
+//! and its body in readable form. It may hold secrets, so it is shown and never written anywhere.
 
 use super::name::{QueueName, VhostName};
 use super::text::{Shown, shown_lines};
@@ -9,9 +8,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::fmt;
 
-/// The bytes of a body that are shown.
+/// How many bytes of a body are shown.
 pub const SHOWN: usize = 64 << 10;
-/// The bytes on a line where a body is not text.
+/// The bytes per line of a hex dump.
 const HEX: usize = 16;
 
 /// The messages that were read at one time.
@@ -21,7 +20,7 @@ pub struct Looked {
     pub vhost: VhostName,
     /// The queue.
     pub queue: QueueName,
-    /// When.
+    /// When they were read.
     pub at: Timestamp,
     /// The messages, the next one for a consumer first.
     pub messages: Vec<Message>,
@@ -30,7 +29,7 @@ pub struct Looked {
 /// A message.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Message {
-    /// Its place among those looked at, from 1; in a stream its offset.
+    /// Its position among the fetched messages, from 1; in a stream, its offset.
     pub number: u64,
     /// The exchange to which it was last published; empty for the default one.
     pub exchange: Shown,
@@ -75,7 +74,7 @@ pub enum Body {
     Json(Vec<Shown>),
     /// Text.
     Text(Vec<Shown>),
-    /// Anything else: bytes in hexadecimal, with the letters among them.
+    /// Anything else: a hex dump with the printable characters.
     Bytes(Vec<Shown>),
 }
 
@@ -91,7 +90,7 @@ impl Body {
         let is_whole = bytes.len() == length;
         let text = match std::str::from_utf8(bytes) {
             Ok(text) => Some(text),
-            // Cut in the middle of a letter.
+            // Cut in the middle of a character.
             Err(fault) if !is_whole && fault.error_len().is_none() => {
                 let whole = bytes.get(..fault.valid_up_to()).unwrap_or_default();
                 std::str::from_utf8(whole).ok()
@@ -117,7 +116,7 @@ impl Body {
         }
     }
 
-    /// The name of its form.
+    /// The name of its format.
     pub fn form(&self) -> &'static str {
         match self {
             Self::Json(_) => "JSON",
@@ -148,11 +147,11 @@ fn hex((bytes, line): (&[u8], usize)) -> Shown {
 }
 
 impl Message {
-    /// Where it first died; `None` if it never did.
+    /// Where the message was first dead-lettered; `None` if it never was.
     pub fn first_death(&self) -> Option<&Death> {
         let header = |name: &str| self.headers.get(name).and_then(Value::as_str);
         let (queue, reason) = (header(FIRST_QUEUE), header(FIRST_REASON));
-        // If it died there again, that queue comes first.
+        // If it was dead-lettered there again, that queue comes first.
         let is_first =
             |death: &&Death| Some(death.queue.raw()) == queue && Some(death.reason.raw()) == reason;
         let mut deaths = self.deaths.iter();
@@ -164,7 +163,7 @@ impl Message {
 const FIRST_QUEUE: &str = "x-first-death-queue";
 const FIRST_REASON: &str = "x-first-death-reason";
 
-/// Where a message died, by its header `x-death`.
+/// Where a message was dead-lettered, from its `x-death` header.
 pub fn deaths(header: Option<&Value>) -> Vec<Death> {
     let text = |value: Option<&Value>| Shown::new(value.and_then(Value::as_str).unwrap_or(""));
     let death = |death: &Value| Death {
@@ -248,7 +247,7 @@ mod tests {
     #[rstest]
     #[case(b"{\"a\": [1]}", 10, "JSON", "{ \"a\": [ 1 ] }")]
     #[case(b"plain \xc3\xa9", 8, "text", "plain é")]
-    // Cut in the middle of a letter, or of an object.
+    // Cut in the middle of a character, or of an object.
     #[case(b"plain \xc3", 9, "text", "plain")]
     #[case(b"{\"a\": [1", 90, "text", "{\"a\": [1")]
     #[case(b"17", 2, "text", "17")]

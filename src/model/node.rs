@@ -49,7 +49,7 @@ pub enum NodeState {
 /// Answers of one survey are at most this far apart.
 const ONE_SURVEY: Duration = Duration::from_secs(1);
 
-/// The questions to one host begin at most this far apart.
+/// The queries to one host begin at most this far apart.
 const ONE_LOOK: Duration = Duration::from_millis(500);
 
 /// The nodes' conflicting reports about a member.
@@ -120,7 +120,7 @@ pub struct NodeView<'a> {
     pub host: Option<&'a HostEntry>,
     /// Its state.
     pub state: NodeState,
-    /// The row of the table that decided it.
+    /// The rule that decided the state.
     pub rule: StateRule,
     /// Whether the other members list it; `None` if no other member can be asked.
     pub member: Option<bool>,
@@ -363,7 +363,7 @@ impl Model {
         })
     }
 
-    /// How many members run, and how many there are. A node that left has a finding of its own.
+    /// How many members run, and how many there are. A node that left has its own finding.
     pub fn strength(&self, now: Moment) -> (usize, usize) {
         let mut members = self.nodes(now);
         members.retain(|node| node.member != Some(false));

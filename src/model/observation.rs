@@ -11,12 +11,12 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::time::Duration;
 
-/// One source: a kind of question put to one host.
+/// One source: a kind of query sent to one host.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct SourceId {
-    /// The kind of question.
+    /// The kind of query.
     pub kind: SourceKind,
-    /// The host that is asked.
+    /// The queried host.
     pub host: HostName,
     /// The subject of an on-demand query for details.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -30,15 +30,14 @@ impl SourceId {
         Self { kind, host, about }
     }
 
-    /// Its key over time: a question to the whole cluster stays the same source, whichever node
-    /// answers it.
+    /// Its stable key: a cluster-wide query stays the same source, whichever node answers it.
     pub fn key(&self) -> SourceKey {
         let host = (!self.kind.is_of_cluster()).then(|| self.host.clone());
         (self.kind, host)
     }
 }
 
-/// A kind of question, and whom it is put to; without a host, the whole cluster.
+/// A kind of query and its host; no host means the whole cluster.
 pub type SourceKey = (SourceKind, Option<HostName>);
 
 impl fmt::Display for SourceId {
@@ -159,7 +158,7 @@ impl FailureKind {
         )
     }
 
-    /// Whether the fault is in the login of the configuration, and so the same for every member.
+    /// Whether the fault lies in the configured login, and so the same for every member.
     pub fn is_of_login(self) -> bool {
         matches!(self, Self::Unauthorized | Self::Forbidden | Self::Secret)
     }
@@ -169,8 +168,7 @@ impl FailureKind {
         matches!(self, Self::Timeout | Self::Mute | Self::HeldUp)
     }
 
-    /// Whether repeating the question at the usual interval is pointless or harmful until a person
-    /// acts.
+    /// Whether repeating the query at the usual interval is pointless or harmful until a person acts.
     pub fn is_settled(self) -> bool {
         matches!(
             self,

@@ -39,9 +39,8 @@ impl Model {
         (kept, others)
     }
 
-    /// A member of the side whose data is best kept: the largest side, or among equal ones that
-    /// with the most clients. A member whose host can be reached by commands is preferred. `None`
-    /// without a partition.
+    /// A member of the side whose data is best kept: the largest side, or on a tie the one with the most
+    /// clients. A member whose host can be reached by commands is preferred. `None` without a partition.
     pub fn best_side(&self, now: Moment) -> Option<NodeName> {
         let torn: BTreeSet<NodeName> = self
             .partitions(now)

@@ -81,7 +81,7 @@ impl Model {
         servers.collect()
     }
 
-    /// What a load balancer last knew of a server, also of one on another load balancer.
+    /// A load balancer's last known state of a server, even if `subject` names it on another load balancer.
     pub fn known_server(&self, host: &HostName, subject: &Subject) -> Option<KnownServer<'_>> {
         let mut known = self.known_servers(host).into_iter();
         known.find(|known| known.subject(None).is_about(subject))
@@ -111,7 +111,7 @@ impl Model {
             })
             .collect();
         if hosts.is_empty() {
-            // A host without a known address may have any.
+            // A host without a known address may have any address.
             let node = self.member_by_name(server)?;
             let is_unplaced = self.is_unplaced(self.inventory.host_of(node)?);
             return is_unplaced.then_some((node, MatchBasis::Name));

@@ -85,13 +85,13 @@ pub enum PolicyFault {
     /// Not JSON.
     #[error("the definition is not JSON: {0}")]
     Json(String),
-    /// JSON, but no object.
+    /// Valid JSON, but not an object.
     #[error("the definition must be a JSON object such as {{\"max-length\":1000}}; it is {0}")]
     NoObject(&'static str),
     /// An object without any key.
     #[error("the definition has no keys, and the broker refuses such a policy")]
     Empty,
-    /// Not a value of any release.
+    /// No release accepts this value.
     #[error("`{0}` is not a kind of object; a policy applies to one of {1}")]
     ApplyTo(Shown, String),
 }

@@ -26,7 +26,7 @@ pub enum Condition {
     IfUnused,
 }
 
-/// What is wrong with a queue.
+/// A queue's problem.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Trouble {
     /// The broker reports `down`, `stopped` or `crashed`: no client can use it.
@@ -42,7 +42,7 @@ pub enum Trouble {
 }
 
 impl Trouble {
-    /// In at most eleven characters, for a column.
+    /// A label of at most eleven characters, for a column.
     pub fn short(&self) -> &'static str {
         match self {
             Self::Stopped(state) => state,

@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::net::IpAddr;
 
-/// Things that are missing in thought; by default none.
+/// The things assumed missing in a what-if; none by default.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Without {
     /// Brokers.
@@ -31,14 +31,14 @@ pub struct Without {
     pub vip: Option<IpAddr>,
 }
 
-/// Whether clients can connect at one door.
+/// Whether clients can connect at one entry point.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Reach {
-    /// They can, and how.
+    /// Clients can connect; the text says how.
     Open(String),
-    /// They cannot, and why.
+    /// Clients cannot connect; the text says why.
     Shut(String),
-    /// It is not known, and why.
+    /// Unknown; the text says why.
     Unknown(String),
 }
 
@@ -71,7 +71,7 @@ impl fmt::Display for Reach {
 }
 
 impl Without {
-    /// What goes with `thing`: with a host everything on its machine.
+    /// Everything lost with `thing`; for a host, everything on its machine.
     #[expect(
         clippy::wildcard_enum_match_arm,
         reason = "nobody connects through anything else"
@@ -120,7 +120,7 @@ impl Without {
         };
         let is_away = |node| {
             let view = model.node(node, now);
-            // What is only silent here may well serve the load balancers.
+            // A broker that is only unreachable from here may still serve the load balancers.
             let is_lost = view.state != NodeState::Unreachable || view.known.served_by.is_empty();
             self.nodes.contains(node) || (view.state.is_away() && is_lost)
         };
@@ -159,7 +159,7 @@ impl Model {
         if open.is_empty() { others } else { open }
     }
 
-    /// What the canary found at a VIP, if nothing is missing in thought.
+    /// The canary's result at a VIP, if nothing is assumed missing.
     fn proof(&self, vip: IpAddr, without: &Without, now: Moment) -> Option<Reach> {
         if *without != Without::default() {
             return None;

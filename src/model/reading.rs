@@ -27,8 +27,7 @@ pub struct Reading<T> {
 /// Readings of one kind, by host.
 pub type ByHost<T> = BTreeMap<HostName, Reading<T>>;
 
-/// The readings about the last `MOST` single things that somebody asked about; older ones are
-/// dropped.
+/// The readings about the last `MOST` subjects queried individually; older ones are dropped.
 #[derive(Debug, Clone)]
 pub struct OfFew<T, const MOST: usize>(BTreeMap<Option<Subject>, Reading<T>>);
 

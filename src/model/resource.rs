@@ -1,5 +1,5 @@
 //! Owns the table of what the management API lists and the console only shows: exchanges, users,
-//! permissions and their like. To add one, add a variant and its row.
+//! permissions and the like. To add one, add a variant and its row.
 
 use super::list::Page;
 use super::text::Shown;
@@ -40,7 +40,7 @@ pub enum Resource {
     Deprecated,
     /// Shovels.
     Shovels,
-    /// Links of the federation.
+    /// Federation links.
     Federation,
     /// Streams.
     Streams,
@@ -53,7 +53,7 @@ pub enum Resource {
 /// What the answer for a kind of resource holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Holds {
-    /// A list of them.
+    /// A plain list of the resources.
     Them,
     /// The list of all queues, filtered to this type.
     Queues(&'static str),
@@ -62,7 +62,7 @@ pub enum Holds {
     Definitions,
 }
 
-/// How a kind of resource is asked for and shown.
+/// How a kind of resource is queried and shown.
 #[derive(Debug)]
 pub struct ResourceSpec {
     /// Which kind.
@@ -71,7 +71,7 @@ pub struct ResourceSpec {
     pub name: &'static str,
     /// The title of its pane.
     pub title: &'static str,
-    /// One sentence.
+    /// A one-sentence description.
     pub doc: &'static str,
     /// The path below `/api/`.
     pub path: &'static str,
@@ -81,20 +81,20 @@ pub struct ResourceSpec {
     pub holds: Holds,
     /// Its columns, from left to right.
     pub fields: &'static [ResourceField],
-    /// The columns that tell one from the others, by their ids. None of them changes with its state.
+    /// The ids of the columns that identify a resource. None of them changes with its state.
     pub key: &'static [&'static str],
-    /// When one is well.
+    /// The condition for a healthy resource.
     pub well: Well,
 }
 
-/// When a resource is well. Columns are named by their ids.
+/// The condition for a healthy resource. Columns are named by their ids.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Well {
     /// It has no state that could be a fault.
     Always,
     /// This column has one of these states; if it has a state for each node, on all of them.
     In(&'static str, &'static [&'static str]),
-    /// The figure in the first column is that in the second.
+    /// The numbers in these two columns are equal.
     Equal(&'static str, &'static str),
 }
 
@@ -111,7 +111,7 @@ pub struct ResourceField {
     pub from: &'static str,
     /// What an empty name means.
     pub empty: Option<&'static str>,
-    /// Whether it is a figure.
+    /// The type of its values.
     pub shape: Shape,
     /// If there is no room, the column with the highest value is left out first; 0 never is.
     pub priority: u8,
@@ -122,9 +122,9 @@ pub struct ResourceField {
 pub enum Shape {
     /// Names and words.
     Words,
-    /// Whole numbers, which line up at the right. A list is counted.
+    /// Whole numbers, aligned right. A list shows its length.
     Figures,
-    /// Something per second.
+    /// A rate per second.
     Rates,
     /// Times, in milliseconds since 1970; 0 without one.
     Times,
@@ -174,7 +174,7 @@ impl ResourceField {
     }
 }
 
-/// What every broker of the supported releases has.
+/// The requirement that every supported broker meets.
 const NOTHING: &str = "RabbitMQ 3.10 or later";
 
 /// Every kind, in the order of `Resource`.
@@ -362,7 +362,7 @@ pub struct ResourceRow(pub Vec<Cell>);
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Cell {
-    /// The broker does not say.
+    /// The broker does not report it.
     Unknown,
     /// A number.
     Figure(f64),
@@ -420,7 +420,7 @@ impl ResourceSpec {
         Shown::new(&words.collect::<Vec<_>>().join(" "))
     }
 
-    /// Whether `row` is known to be well.
+    /// Whether `row` is known to be healthy.
     pub fn is_well(&self, row: &ResourceRow) -> bool {
         match self.well {
             Well::Always => true,

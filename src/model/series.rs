@@ -11,7 +11,7 @@ use std::str::FromStr;
 #[serde(try_from = "String", into = "String")]
 pub struct Series(pub u16, pub u16);
 
-/// The newest one that is known here.
+/// The newest series that rmqtop knows.
 pub const NEWEST: Series = Series(4, 3);
 
 /// An upgrade to a series.
@@ -27,7 +27,7 @@ pub struct Upgrade {
     pub first: &'static str,
 }
 
-/// Every one from 3.10 on.
+/// Every upgrade from 3.10 on.
 pub static UPGRADES: [Upgrade; 7] = [
     Upgrade {
         to: Series(3, 11),
@@ -82,7 +82,7 @@ impl Upgrade {
     }
 }
 
-/// The fewest upgrades from one series to another, in order; `None` if there is no way.
+/// The fewest upgrades from one series to another, in order; `None` if there is no upgrade path.
 pub fn way(from: Series, to: Series) -> Option<Vec<&'static Upgrade>> {
     if from == to {
         return Some(Vec::new());

@@ -1,5 +1,5 @@
-//! Owns the table of sources: one row for each kind of question, with the type of its answer and
-//! its place in the model. To add a source, this is the only file of `model` to change.
+//! Owns the table of sources: one row for each kind of query, with the type of its answer and its place
+//! in the model. To add a source, this is the only file of `model` to change.
 
 pub mod config_check;
 pub mod config_files;
@@ -45,7 +45,7 @@ use settings::SettingsReport;
 use strum::EnumCount;
 use usual::{CANARY, CLIENTS, CLUSTER, DAEMONS, FILES, NODE, SSH, THING, secs};
 
-/// The answer of a source. Without its content it is the kind of question, `SourceKind`.
+/// The answer of a source. Without its content it is the kind of query, `SourceKind`.
 #[derive(
     Debug, Clone, PartialEq, Serialize, Deserialize, strum::EnumDiscriminants, strum::EnumTryAs,
 )]
@@ -79,7 +79,7 @@ pub enum Payload {
     Queues(QueuePage),
     /// How many messages each queue has, from the Prometheus plugin or else from `/api/queues`.
     Depths(Sweep),
-    /// Every figure of very many queues, from `/api/queues` with statistics.
+    /// All metrics of a very long queue list, from `/api/queues` with statistics.
     Statistics(QueuePage),
     /// The queues on screen out of very many, each from `/api/queues/VHOST/NAME`.
     OnScreen(QueuePage),
@@ -99,7 +99,7 @@ pub enum Payload {
     OperatorPolicies(Vec<Policy>),
     /// What the configured user may do, from `/api/whoami`.
     User(ApiUser),
-    /// What is used and gone in a later release, from `/api/deprecated-features/used` (3.13+).
+    /// Features in use that a later release removes, from `/api/deprecated-features/used` (3.13+).
     Deprecated(Vec<Shown>),
     /// Which policies a node knows, and which of them are in force on its queues.
     PolicyView(PolicyView),
@@ -144,11 +144,11 @@ pub enum Payload {
     ConfigFiles(ConfigFiles),
     /// What decides how the programs of a host start, without secrets, over SSH.
     Settings(SettingsReport),
-    /// What came to the logs of a host since it was last asked, over SSH.
+    /// A host's new log entries since the last poll, over SSH.
     Logs(LogPage),
 }
 
-/// The latest answer to every question: one per host, or one for the whole cluster.
+/// The latest answer to every query: one per host, or one for the whole cluster.
 #[derive(Debug, Clone, Default)]
 pub struct Readings {
     /// Each node's own view of the cluster.
@@ -161,35 +161,35 @@ pub struct Readings {
     pub alarm_check: Reading<Vec<Alarm>>,
     /// The queues.
     pub queues: Reading<QueuePage>,
-    /// Whether no listed queue is in trouble. Findings are made many times for each list.
+    /// Whether no listed queue has a problem. Cached, because findings are computed many times per list.
     pub queues_are_well: bool,
     /// Queues whose last consumer left while rmqtop was watching.
     pub deserted: DesertedQueues,
-    /// Whether there are too many queues to keep the figures of all of them up to date.
+    /// Whether there are too many queues to keep all their metrics up to date.
     pub counts_apart: bool,
     /// Where the latest on-demand message count of a very long queue list came from.
     pub depths: Reading<SweptBy>,
-    /// Where the latest on-demand count of their other figures came from.
+    /// Where the latest on-demand count of their other metrics came from.
     pub statistics: Reading<SweptBy>,
     /// The queues that were last on screen, out of very many.
     pub on_screen: Reading<QueuePage>,
-    /// The queues that somebody last looked at, or changed.
+    /// The queues most recently viewed or changed.
     pub queue: OfFew<Box<QueueReport>, 64>,
     /// The details of the node that was opened last.
     pub inside: OfFew<InsideReport, 1>,
     /// The list-only resources of the most recently viewed kind.
     pub resources: OfFew<ResourcePage, 1>,
-    /// The connections, when somebody last looked.
+    /// The connections, as of when they were last viewed.
     pub connections: Reading<ConnectionPage>,
-    /// The channels, when somebody last looked.
+    /// The channels, as of when they were last viewed.
     pub channels: Reading<ChannelPage>,
     /// Policies.
     pub policies: Reading<Vec<Policy>>,
-    /// Operator policies, when somebody last looked.
+    /// Operator policies, as of when they were last viewed.
     pub operator_policies: Reading<Vec<Policy>>,
     /// The configured user.
     pub user: Reading<ApiUser>,
-    /// What is used and gone in a later release.
+    /// Features in use that a later release removes.
     pub deprecated: Reading<Vec<Shown>>,
     /// What each node reports about policies and queues.
     pub policy_views: ByHost<PolicyView>,
@@ -215,7 +215,7 @@ pub struct Readings {
     pub canaries: ByHost<CanaryReport>,
     /// AMQP handshakes with the broker of each host itself.
     pub direct_canaries: ByHost<CanaryReport>,
-    /// How each host finds the others.
+    /// How each host resolves and reaches the others.
     pub names: ByHost<NameReport>,
     /// What may be known about each host's Erlang cookie.
     pub cookies: ByHost<CookieReport>,
@@ -229,9 +229,9 @@ pub struct Readings {
     pub config_checks: ByHost<ConfigCheck>,
     /// The configuration files of each host.
     pub config_files: ByHost<ConfigFiles>,
-    /// What decides how the programs of each host start.
+    /// The startup settings of each host's programs.
     pub settings: ByHost<SettingsReport>,
-    /// What the programs of all hosts logged, when somebody last looked.
+    /// The logs of all hosts, as of when they were last viewed.
     pub logs: Logs,
 }
 
@@ -265,7 +265,7 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         keep: |known, seen| known.keep_queues(seen),
         ..CLUSTER
     },
-    // Without Prometheus every queue is asked: 11 s for 100,000 (`rabbit_mgmt_db:collect_info_all`).
+    // Without Prometheus every queue is queried: 11 s for 100,000 (`rabbit_mgmt_db:collect_info_all`).
     SourceSpec {
         kind: SourceKind::Depths, interval: secs(30), limit: secs(60), fresh: secs(300),
         keep: |known, seen| known.keep_depths(seen),

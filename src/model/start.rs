@@ -85,7 +85,7 @@ impl StartFault {
         matches!(self, Self::Tables | Self::Leader)
     }
 
-    /// In words.
+    /// The fault as text.
     pub fn words(self) -> &'static str {
         match self {
             Self::Forgotten => "the other members no longer count it as a member",
@@ -101,7 +101,7 @@ impl StartFault {
         }
     }
 
-    /// What a person does about it, if no runbook does.
+    /// The manual fix, if no runbook handles the fault.
     pub fn advice(self) -> &'static str {
         match self {
             Self::Forgotten => {

@@ -63,7 +63,7 @@ pub enum Subject {
     Queues(Vec<(VhostName, QueueName)>),
     /// All resources of one kind.
     Resources(Resource),
-    /// One of them.
+    /// A single resource.
     Resource {
         /// Its kind.
         kind: Resource,
@@ -139,7 +139,7 @@ impl Subject {
         }
     }
 
-    /// The server that it is, or is about.
+    /// The server that this subject is or refers to.
     pub fn server(&self) -> Option<&Self> {
         if let Self::Finding { about, .. } | Self::Change { about, .. } = self {
             return about.server();
@@ -249,7 +249,7 @@ impl Model {
 }
 
 impl NodeView<'_> {
-    /// It as a subject.
+    /// The subject that identifies it.
     pub fn subject(&self) -> Subject {
         Subject::Node(self.name.clone())
     }

@@ -1,4 +1,4 @@
-//! Owns the figures of the whole cluster: from a source that counts all of it, or summed over its
+//! Owns the metrics of the whole cluster: from a source that counts all of it, or summed over its
 //! members. A missing part makes the sum unknown, never smaller.
 
 use super::broker::{MessageTotals, QueueRow};
@@ -15,7 +15,7 @@ use std::fmt::Display;
 pub struct Shares<Name = NodeName>(Vec<(Name, u64)>);
 
 impl<Name: PartialEq + Display> Shares<Name> {
-    /// All of them together.
+    /// The total number of connections.
     pub fn total(&self) -> u64 {
         self.0.iter().map(|(_, count)| count).sum()
     }
@@ -31,7 +31,7 @@ impl<Name: PartialEq + Display> Shares<Name> {
         self.total().div_ceil(self.0.len().max(1) as u64)
     }
 
-    /// Members with a quarter more than their share, and more than a few, and how many are too many.
+    /// Members that exceed their share by more than a quarter and more than two, each with its excess.
     pub fn crowded(&self) -> Vec<(&Name, u64)> {
         let fair = self.fair();
         let is_crowded = |(_, count): &&(Name, u64)| *count > fair + (fair / 4).max(2);
@@ -46,7 +46,7 @@ impl<Name: PartialEq + Display> Shares<Name> {
         lonely.map(|(name, _)| name).collect()
     }
 
-    /// The member with the most, and by how many percent it exceeds an even share.
+    /// The member with the most connections, and by how many percent it exceeds an even share.
     pub fn skew(&self) -> Option<(&Name, u64)> {
         let (name, most) = self.0.iter().max_by_key(|(_, count)| *count)?;
         let members = self.0.len() as u64;
@@ -71,8 +71,8 @@ impl Model {
             .current(now, freshness_limit(SourceKind::Totals))
     }
 
-    /// The same; if the broker keeps no statistics, it includes the message counts of the queues
-    /// themselves. Unknown figures are missing.
+    /// Like `current_totals`, but if the broker keeps no statistics, uses the queues' own message
+    /// counts. Unknown values are missing.
     pub fn figures(&self, now: Moment) -> MessageTotals {
         let mut totals = self.current_totals(now).cloned().unwrap_or_default();
         if totals.messages.is_none()
@@ -117,7 +117,7 @@ impl Model {
         })
     }
 
-    /// How the clients are spread over the members that take them; `None` if one does not say.
+    /// How the clients are spread over the members that take them; `None` if one reports no count.
     pub fn shares(&self, now: Moment) -> Option<Shares> {
         let serves = |view: &NodeView<'_>| {
             view.state == NodeState::Running
@@ -132,8 +132,8 @@ impl Model {
         counts.collect::<Option<Vec<_>>>().map(Shares)
     }
 
-    /// How the clients are spread over the load balancers that should share them: those with a VIP,
-    /// or all if there is no VIP. `None` if one does not say.
+    /// How the clients are spread over the load balancers that should share them: those with a VIP, or
+    /// all if there is no VIP. `None` if one reports no count.
     pub fn balancer_shares(&self, now: Moment) -> Option<Shares<HostName>> {
         let all = self.inventory.balancers().map(|(host, _)| host);
         let has_no_vip = self.inventory.vips.is_empty();

@@ -37,7 +37,7 @@ pub enum VipVerdict {
     WrongHolder,
     /// One holder, but no standby.
     NoStandby,
-    /// It is not known.
+    /// The state is unknown.
     Unknown,
 }
 

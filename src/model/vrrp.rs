@@ -64,7 +64,7 @@ impl Daemon {
         matches!(self, Self::Active | Self::ByHand)
     }
 
-    /// Whether it is known not to be working yet, or any more.
+    /// Whether keepalived is known not to be working: not yet, or no longer.
     pub fn is_down(&self) -> bool {
         match self {
             Self::Starting | Self::Stopping | Self::Inactive | Self::Failed => true,
@@ -168,7 +168,7 @@ pub struct VrrpInstance {
 pub struct Check {
     /// Its name.
     pub name: Shown,
-    /// The change of the priority; with 0 a failure puts the instance into FAULT.
+    /// The priority adjustment; with 0 a failure puts the instance into FAULT.
     pub weight: i32,
     /// The longest time until a failure counts, if the check itself ends at once.
     pub notices: Duration,

@@ -40,7 +40,7 @@ pub(super) static ALARM_RELIEF: RunbookSpec = RunbookSpec {
     ..USUAL
 };
 
-/// The alarm is judged again every few seconds; its statistics are up to five seconds late.
+/// The broker re-evaluates alarms every few seconds; its statistics lag by up to five seconds.
 const DEADLINE: Duration = Duration::from_secs(60);
 
 /// Beyond this share of the memory the system itself may run short.

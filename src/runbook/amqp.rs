@@ -1,10 +1,10 @@
-//! Owns what runbooks that handle messages share: where they connect, and how many messages they can take.
+//! Owns what message runbooks share: where they connect, and how many messages they can take.
 
 use super::prelude::*;
 use super::queue::of_queues;
 use crate::invocation::messages::{AmqpAddress, MessageCall};
 
-/// The checks before the messages of a queue are handled, and its row.
+/// Runs the checks needed before handling a queue's messages, and returns its row.
 ///
 /// # Errors
 ///
@@ -25,7 +25,7 @@ pub(super) fn of_queue<'a>(
 ///
 /// # Errors
 ///
-/// If the target takes AMQP connections only with TLS, and the configuration says nothing about that.
+/// If the target accepts AMQP connections only with TLS, and the configuration says nothing about that.
 pub(super) fn step(
     target: Target<'_>,
     checks: &mut Checks<'_>,
@@ -43,7 +43,7 @@ pub(super) fn step(
         .done_when([proof]))
 }
 
-/// Where the target takes AMQP connections.
+/// The address where the target accepts AMQP connections.
 fn address(target: Target<'_>, checks: &mut Checks<'_>) -> Result<AmqpAddress, Refusal> {
     let Some((port, with_tls)) = target.model.message_port(target.node) else {
         return checks.refuse(
@@ -74,7 +74,7 @@ pub(super) fn taken(row: &QueueRow, limit: u64, checks: &mut Checks<'_>) -> Resu
             "try again when the broker has counted them",
         ),
         Some(0) => {
-            // What was just published is counted within seconds.
+            // The broker counts newly published messages within seconds.
             let refusal = checks.refused(format!("no message is ready in {queue}"));
             let may_pass = true;
             Err(Refusal {

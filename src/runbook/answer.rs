@@ -111,12 +111,12 @@ impl Answer {
         })
     }
 
-    /// Whether it certainly holds. A warning is not a proof.
+    /// Whether the condition certainly holds. A warning is not proof.
     pub fn holds(&self) -> bool {
         matches!(self.verdict, Verdict::Passed | Verdict::NotApplicable)
     }
 
-    /// Whether it holds; `None` if that is not known.
+    /// Whether the condition holds; `None` if unknown.
     pub(super) fn decided(&self) -> Option<bool> {
         match self.verdict {
             Verdict::Passed => Some(true),
@@ -142,7 +142,7 @@ pub(super) fn gravity(verdict: Verdict) -> u8 {
     }
 }
 
-/// Whether it holds: the words describe the state in either case.
+/// Yes or no, depending on `holds`; `words` describe the state in either case.
 pub(super) fn so(holds: bool, words: impl Into<Evidence>) -> Answer {
     if holds { yes(words) } else { no(words) }
 }
@@ -152,7 +152,7 @@ pub(super) fn yes(evidence: impl Into<Evidence>) -> Answer {
     Answer::new(Verdict::Passed, evidence)
 }
 
-/// It does not hold.
+/// The check does not hold.
 pub(super) fn no(evidence: impl Into<Evidence>) -> Answer {
     Answer::new(Verdict::Failed, evidence)
 }
@@ -162,12 +162,12 @@ pub(super) fn unknown(evidence: impl Into<Evidence>) -> Answer {
     Answer::new(Verdict::CannotTell, evidence)
 }
 
-/// It does not hold or is not known, but that forbids nothing.
+/// The check fails or is undecided, but does not block the plan.
 pub(super) fn warning(evidence: impl Into<Evidence>) -> Answer {
     Answer::new(Verdict::Warning, evidence)
 }
 
-/// The question does not arise.
+/// The check does not apply.
 pub(super) fn moot(evidence: impl Into<Evidence>) -> Answer {
     Answer::new(Verdict::NotApplicable, evidence)
 }

@@ -1,5 +1,5 @@
-//! Owns the arguments of runbooks. One description makes an option of the command line, a question of
-//! the console's form, and a word of the usage line; the answers of both make the same action.
+//! Owns the arguments of runbooks. One description yields a command-line option, a form question and
+//! part of the usage line; the command line and the form build the same action.
 
 mod asking;
 
@@ -20,9 +20,9 @@ use std::fmt;
 pub struct Arg {
     /// Its name, which the option, the question, the answer and the action's field share.
     pub key: &'static str,
-    /// Where the command line takes it.
+    /// Its position on the command line.
     pub place: Place,
-    /// What it takes.
+    /// The kind of value it takes.
     pub takes: Takes,
     /// The placeholder for its value in a usage line.
     pub value: &'static str,
@@ -32,7 +32,7 @@ pub struct Arg {
     pub label: &'static str,
     /// The answer if none is given.
     pub default: Option<&'static str>,
-    /// How a form asks for it; `None`: `takes` decides.
+    /// How a form asks for it; with `None`, `takes` decides.
     pub ask: Option<fn(&Asking<'_>) -> Prompt>,
     /// Hints about its answer while it is typed.
     pub hints: fn(Typing<'_>) -> Vec<Hint>,
@@ -80,7 +80,7 @@ pub enum Place {
     Options,
 }
 
-/// What an argument takes.
+/// The kind of value that an argument takes.
 #[derive(Debug, Clone, Copy)]
 pub enum Takes {
     /// The name of a node, or of its host.
@@ -89,7 +89,7 @@ pub enum Takes {
     Text(fn(&str) -> Result<(), String>),
     /// A regular expression over names.
     Pattern,
-    /// A whole number, from the first of these to the second.
+    /// An integer between these two bounds.
     Number(i64, i64),
     /// One of these words, each with its help text.
     OneOf(&'static [(&'static str, &'static str)]),
@@ -97,9 +97,9 @@ pub enum Takes {
     Flag {
         /// The field of the action that gets the option's name as its value if the option is given.
         field: &'static str,
-        /// If it is not given.
+        /// The description when the flag is absent.
         off: &'static str,
-        /// If it is given.
+        /// The description when the flag is given.
         on: &'static str,
     },
 }
@@ -140,12 +140,12 @@ impl Arg {
         }
     }
 
-    /// Whether the command line asks for it.
+    /// Whether the command line requires this argument.
     pub(super) fn is_needed(&self) -> bool {
         matches!(self.place, Place::Word | Place::Several | Place::Needed)
     }
 
-    /// The answers that make an action with these fields; none for the default.
+    /// The answers that produce an action with these fields; none for the default.
     pub(super) fn answers(&self, fields: &Value) -> Vec<String> {
         let words = |value: &Value| {
             value
@@ -164,7 +164,7 @@ impl Arg {
         answers
     }
 
-    /// The field of the action that it answers.
+    /// The action field that this argument sets.
     fn field(&self) -> String {
         let Takes::Flag { field, .. } = self.takes else {
             return self.key.replace('-', "_");
@@ -172,7 +172,7 @@ impl Arg {
         field.to_owned()
     }
 
-    /// That field, with the value that the answer gives it; `None` where it has none.
+    /// The action field with its value from the answer; `None` if it has no value.
     ///
     /// # Errors
     ///
@@ -285,18 +285,18 @@ impl fmt::Display for Arg {
     }
 }
 
-/// A question of a form, with its usual answer.
+/// A question of a form, with its default answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Prompt {
-    /// It need not be asked.
+    /// The form can skip this question.
     Settled,
-    /// It cannot be answered, for this reason.
+    /// The question cannot be answered, for this reason.
     Unanswerable(String),
-    /// A line of text, with this already in it.
+    /// A line of text, with this initial value.
     Text(String),
-    /// One of several, and the index of the preselected one.
+    /// A single choice, with the index of the preselected one.
     Pick(Vec<Choice>, usize),
-    /// Any of several.
+    /// A multiple choice.
     Marks(Vec<Choice>, Marked),
 }
 
@@ -316,7 +316,7 @@ impl Prompt {
     }
 }
 
-/// What is marked at first in a list where several can be marked.
+/// The initial marks in a multiple-choice list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Marked {
     /// Nothing; marking nothing is a valid answer.
@@ -332,7 +332,7 @@ pub enum Marked {
 pub struct Choice {
     /// The answer if it is chosen.
     pub value: String,
-    /// Another argument that it answers too, with the answer.
+    /// Another argument that this choice also sets, with its value.
     pub also: Option<(&'static str, String)>,
     /// The text to show.
     pub words: String,
@@ -343,7 +343,7 @@ pub struct Choice {
 }
 
 impl Choice {
-    /// Something to choose.
+    /// Creates a choice.
     pub fn new(value: &str, words: &str) -> Self {
         Self {
             value: value.to_owned(),
@@ -361,7 +361,7 @@ impl Choice {
         self
     }
 
-    /// Adds its answer to another argument.
+    /// Makes this choice also set another argument.
     #[must_use]
     pub(super) fn with(mut self, key: &'static str, value: &str) -> Self {
         self.also = Some((key, value.to_owned()));
@@ -374,7 +374,7 @@ impl Choice {
 pub struct Fault {
     /// Which argument; `None`: the answers as a whole.
     pub key: Option<&'static str>,
-    /// In words.
+    /// The reason, as text.
     pub words: String,
 }
 
@@ -410,12 +410,12 @@ impl Answers {
         self.add(NODE.key, node.as_str());
     }
 
-    /// The answers as they are.
+    /// The raw answers for `key`.
     pub(super) fn all(&self, key: &str) -> &[String] {
         self.0.get(key).map_or(&[], Vec::as_slice)
     }
 
-    /// The answer as it is; empty where none is given.
+    /// The raw answer; empty if there is none.
     pub(super) fn text(&self, key: &str) -> &str {
         self.all(key).first().map_or("", String::as_str)
     }
@@ -430,7 +430,7 @@ impl Answers {
         !self.all(key).is_empty()
     }
 
-    /// What `parse` makes of the answer.
+    /// The answer, parsed with `parse`.
     pub(super) fn read<T, E: fmt::Display>(
         &self,
         key: &'static str,

@@ -54,7 +54,7 @@ fn without(target: Target<'_>, until: &str) -> Vec<String> {
     sentences
 }
 
-/// How many they are, and their names; `None` if there are none.
+/// The number of queues and their names; `None` if there are none.
 fn queues(names: &[QueueName]) -> Option<(String, String)> {
     (!names.is_empty()).then(|| (count(names.len(), "queue"), some(names)))
 }
@@ -192,7 +192,7 @@ fn bound(gap: Option<String>) -> Option<String> {
     gap.map(|gap| format!("{gap}: more queues may be affected than are named here"))
 }
 
-/// What the load balancers do with the target's servers while it is away.
+/// What the load balancers do with the target's servers while it is down.
 pub(super) fn on_the_servers(target: Target<'_>, until: &str) -> Vec<String> {
     let mut sentences = Vec::new();
     for (on, mut servers) in target.servers() {

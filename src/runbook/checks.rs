@@ -1,8 +1,8 @@
-//! Owns what is asked before a plan is offered: one table of all checks. Each shows its evidence. An
-//! unknown result never counts as a pass.
+//! Owns the preflight checks that run before a plan is offered: one table of all checks. Each shows its
+//! evidence. An unknown result never counts as a pass.
 //!
-//! A check has an id and a severity, and is judged once, for a target. A `Question` is data in plans
-//! and journals, and is asked again during a run. Where both state one fact, they share its judge.
+//! A check has an id and a severity, and is judged once, for a target. A `Question` is data in plans and
+//! journals, and is asked again during a run. Where both state one fact, they share its judge.
 
 mod made;
 
@@ -16,7 +16,7 @@ use super::question::Question;
 use super::target::Target;
 use crate::invocation::api::{ADMINISTRATORS, POLICYMAKERS};
 
-/// A question that is asked before a plan is offered.
+/// A preflight check that runs before a plan is offered.
 #[derive(Debug, Clone, Copy)]
 pub struct Check {
     /// `P1` to `P19` match the ids in the operations reference.
@@ -46,7 +46,7 @@ impl Check {
     }
 }
 
-/// What a check does where it does not hold, or where that is not known.
+/// The consequence if a check fails or its result is unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Severity {
     /// The plan is refused.
@@ -55,7 +55,7 @@ pub enum Severity {
     Warns,
 }
 
-/// Makes a constant of each row, and the table of them all.
+/// Generates a constant for each row, and the table of all checks.
 macro_rules! checks {
     ($($(#[$doc:meta])* $name:ident $id:literal $severity:ident $title:literal => $judge:expr;)*) => {
         $($(#[$doc])* pub const $name: Check = Check {
@@ -82,7 +82,7 @@ checks! {
         => |target| cluster::not_critical(target.model, target.node, target.now);
     /// Based on the number of members.
     MAJORITY "P6" Forbids "a majority of members keeps running" => cluster::majority;
-    /// The blast radius names what only this member holds, and the tier asks twice.
+    /// The blast radius names what only this member holds, and the tier requires a second confirmation.
     LOSSES "P7" Forbids "no queue has its only copy on the member" => leaving::losses;
     MIRRORS "P8" Warns "queues with their leader on this node have synchronised mirrors"
         => queues::mirrors_behind;
@@ -108,7 +108,7 @@ checks! {
     /// Tests cookie, names and ports.
     HANDSHAKE "P16" Forbids "the node's host can reach the member: name, ports and cookie are right"
         => |target| joining::between(target, joining::handshake);
-    /// The first one has to start, too.
+    /// Only a warning, because some member has to start first.
     COMPANY "P17" Warns "another member is running" => cluster::company;
     NOTHING_ELSE "P19" Warns "no other member is in maintenance mode" => cluster::nothing_else;
     /// Tested on the hosts, because no observation shows it.
@@ -118,7 +118,7 @@ checks! {
     HOLDINGS "P22" Forbids "the joining node holds less data than the cluster" => joining::holdings;
     COPIES "P23" Forbids "the definitions of the node and the cluster are backed up"
         => |target| joining::between(target, joining::copies);
-    /// Whether an empty disk removes what keeps the node from booting.
+    /// Whether an empty disk would fix the node's boot failure.
     CURABLE "P24" Forbids "an empty data directory would let the node boot" => joining::curable;
     COOKIE_CAN_MOVE "P25" Forbids "the cookie can be sent to the host encrypted"
         => disk::cookie_can_move;
@@ -126,7 +126,7 @@ checks! {
     STRANGER "P26" Forbids "the node is not a member of another cluster" => leaving::stranger;
     /// Only data of this node is moved.
     DATA "P27" Forbids "the node's data is in a plain directory of its own" => disk::data_movable;
-    /// A member whose data is not in its place starts blank, alone, under the name of a member.
+    /// A member whose data is missing starts blank and standalone, under a member's name.
     DATA_THERE "P28" Forbids "the node's data is in its data directory" => disk::data_there;
     /// A member that is forgotten while it is alive comes back as a non-member.
     DEATH "P29" Forbids "a member reported as not running is really down" => leaving::death;
@@ -212,12 +212,12 @@ pub(super) const FRESH_EVERYWHERE: Check = Check {
     ..FRESH
 };
 
-/// The question that asks a check again, if it can change meanwhile.
+/// The question that repeats a check during the run, if its result can change.
 type Again = fn(Target<'_>) -> Option<Question>;
 
-/// What must hold before a running member is stopped, besides agreement among the members. Minutes
-/// may pass between the plan and its confirmation: what can change meanwhile is asked again right
-/// before the act, by the question beside it.
+/// What must hold before a running member is stopped, besides agreement among the members. Minutes may
+/// pass between the plan and its confirmation: a check whose result can change is repeated right before
+/// the change, through the question paired with it.
 pub(super) const STOPPING: [(&Check, Again); 8] = [
     (&ALARMS, |_| Some(Question::NoAlarms)),
     (&QUORUM, |target| {

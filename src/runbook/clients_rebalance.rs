@@ -1,6 +1,6 @@
-//! Owns `clients-rebalance`: connections stay where they landed, so a member that was away has
-//! hardly any. Some connections to the other members are closed, a few at a time, while the load
-//! balancers prefer the members that have few.
+//! Owns `clients-rebalance`: connections stay where they landed, so a member that was down has hardly
+//! any. Some connections to the other members are closed, a few at a time, while the load balancers
+//! prefer the members that have few.
 
 use super::lb_server::{ServerCommand, commands_for, known};
 use super::prelude::*;
@@ -30,7 +30,7 @@ pub(super) static REBALANCE: RunbookSpec = RunbookSpec {
 
 /// Brokers count their connections every five seconds.
 const DEADLINE: Duration = Duration::from_secs(60);
-/// The most steps in one run; what is left then needs another run.
+/// The maximum number of steps in one run; the rest needs another run.
 const MOST: usize = 50;
 /// How much more weight a server gets whose member has few clients.
 const PREFERRED: u64 = 32;
@@ -151,7 +151,7 @@ pub(super) fn spread(model: &Model, now: Moment) -> Answer {
     }
 }
 
-/// Whether clients have left `from` and are back elsewhere.
+/// Whether clients have left `from` and have reconnected elsewhere.
 pub(super) fn moved(
     model: &Model,
     from: &NodeName,

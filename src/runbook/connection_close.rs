@@ -30,7 +30,7 @@ pub(super) static CLOSE: RunbookSpec = RunbookSpec {
             value: "USER",
             help: "closes every connection of this user",
             ask: Some(|asking| {
-                // Only what is marked or selected can be the answer.
+                // Only marked or selected connections can be chosen.
                 if asking.connections.is_empty() {
                     Prompt::Text(String::new())
                 } else {
@@ -67,9 +67,9 @@ pub(super) static CLOSE: RunbookSpec = RunbookSpec {
     ..USUAL
 };
 
-/// Connections of one run, where they are named: each is a step of its own.
+/// The maximum number of named connections in one run; each gets its own step.
 const MOST: usize = 50;
-/// How many connections of a user are remembered, to see that they are gone.
+/// How many of a user's connections are tracked, to verify that they close.
 const REMEMBERED: usize = 200;
 const DEADLINE: Duration = Duration::from_secs(30);
 

@@ -1,5 +1,5 @@
-//! Owns the refusal of what cannot be done to a program that runs in a Docker or Podman container.
-//! Which runbooks do such things, and what a person does instead, is in their rows.
+//! Owns the refusal of operations that cannot work on a program in a Docker or Podman container. Each
+//! runbook's spec names such operations and the manual alternative.
 
 use super::plan::Step;
 use super::target::Asked;
@@ -7,12 +7,12 @@ use crate::action::Action;
 use crate::model::inventory::{HostEntry, Inventory};
 use crate::model::log::Program;
 
-/// What a runbook does to a program from outside, and cannot do if it runs in a container.
+/// An operation on a program from outside that cannot work if the program runs in a container.
 #[derive(Debug, Clone, Copy)]
 pub struct Outside {
     /// Which programs.
     pub programs: &'static [Program],
-    /// Why not, after the name of the container.
+    /// The reason, worded to follow the container's name.
     pub why: &'static str,
     /// What to do instead.
     pub instead: &'static str,
@@ -22,7 +22,7 @@ pub struct Outside {
 pub(super) const FILES: &str = "whose files come from its image or its volumes";
 
 impl Outside {
-    /// Why it cannot be done on this host; `None` if it can.
+    /// Why the operation is impossible on this host; `None` if it is possible.
     pub(super) fn forbids(self, host: &HostEntry) -> Option<String> {
         let containers = &host.services.containers;
         let mut programs = self.programs.iter();
@@ -40,7 +40,7 @@ pub(super) fn forbids(asked: Asked<'_>) -> Option<String> {
     hosts.find_map(|host| outside.forbids(host))
 }
 
-/// The steps with their commands as hosts with containers get them.
+/// The steps, with their commands rewritten for hosts that use containers.
 pub(super) fn as_sent(mut steps: Vec<Step>, inventory: &Inventory) -> Vec<Step> {
     for step in &mut steps {
         let host = inventory.host(&step.host);

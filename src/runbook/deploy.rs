@@ -45,7 +45,7 @@ const LOADED: Duration = Duration::from_secs(30);
 pub(super) enum Theirs {
     /// The run is refused, with a hint on how to adopt the section.
     Forbids,
-    /// It is left as it is.
+    /// The existing section is left unchanged.
     Stays,
 }
 
@@ -57,7 +57,7 @@ pub(super) struct FileChange<'a> {
     pub(super) edit: Option<Edit>,
     /// Whether its program runs.
     pub(super) runs: bool,
-    /// What clients notice if it was read, and works.
+    /// The conditions that clients see once the file is loaded and works.
     pub(super) served: Vec<Question>,
 }
 
@@ -72,7 +72,7 @@ pub(super) struct Files<'a> {
 }
 
 impl<'a> Files<'a> {
-    /// Adds one, unless it is as it should be.
+    /// Adds a file, unless it is already up to date.
     pub(super) fn add(&mut self, it: FileChange<'a>) {
         let (path, on, program) = (&it.file.path, &it.host.name, it.program);
         match &it.edit {
@@ -96,7 +96,7 @@ impl<'a> Files<'a> {
             .push(format!("on {} {why}, and stays as it is", on.name));
     }
 
-    /// Whether anything changes.
+    /// Records the file checks, with a warning if any file changes.
     pub(super) fn note(&self, checks: &mut Checks<'_>) {
         checks.found(&FILE_PLACE, yes("no file prevents it"));
         let evidence = self.evidence.clone();
@@ -159,7 +159,7 @@ impl<'a> Files<'a> {
     }
 }
 
-/// A host that hears no adverts takes the VIP after four seconds; a check takes as long to fail.
+/// A host that receives no adverts takes the VIP after four seconds; a check takes as long to fail.
 fn settled(program: Front) -> Duration {
     match program {
         Front::Haproxy => Duration::ZERO,
@@ -216,7 +216,7 @@ pub(super) fn meant<'a>(
     Ok(all)
 }
 
-/// Lets a program load its current file.
+/// Makes a program load its current file.
 fn load(host: &HostEntry, program: Front, verb: ServiceVerb) -> Step {
     let on = host.name.clone();
     let title = match verb {
@@ -290,7 +290,7 @@ pub(super) fn restore(
         .proved_by([is_old])
 }
 
-/// Puts back what an earlier run replaced.
+/// Restores the files that an earlier run replaced.
 pub(super) fn undoing(
     asked: Asked<'_>,
     hosts: &[&HostEntry],
@@ -307,7 +307,7 @@ pub(super) fn undoing(
         };
         asked.reached(host)?;
         let restore = restore(&kept.host, kind, &kept.path, &kept.stamp, &kept.digest);
-        // Without a file it would go on, but without a VIP.
+        // Without a file the program would keep running, but without a VIP.
         let had_none = kept.digest.is_of_nothing();
         let verb = if had_none {
             ServiceVerb::Stop

@@ -1,4 +1,4 @@
-//! Owns the written forms of a plan or a refusal: text, JSON, Markdown, and a shell script that a
+//! Owns the export formats of a plan or a refusal: text, JSON, Markdown, and a shell script that a
 //! person could run without rmqtop. No I/O; the caller writes.
 
 use super::plan::{Plan, Preflight, Refusal, Step, Verdict};

@@ -42,7 +42,7 @@ pub fn basis(model: &Model, now: Moment) -> Vec<String> {
 
 /// Version and type of a stopped member are only remembered, so they do not count.
 fn member(view: &NodeView<'_>) -> String {
-    // Only some plans ask `rabbitmqctl`; a later comparison may lack its answer.
+    // Only some plans run `rabbitmqctl`; a later comparison may lack its answer.
     let state = view.state_without_tool();
     let mut line = format!("{}{IS}{}", view.name, state.words());
     if state == NodeState::Running {

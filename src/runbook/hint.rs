@@ -5,25 +5,25 @@ use super::arg::Answers;
 use crate::model::Model;
 use crate::model::moment::Moment;
 
-/// The answers so far, and what is known of the cluster.
+/// The answers so far, and the cluster model.
 #[derive(Debug, Clone, Copy)]
 pub struct Typing<'a> {
     /// Every answer so far, valid or not.
     pub answers: &'a Answers,
-    /// What is known of the cluster.
+    /// The cluster model.
     pub model: &'a Model,
-    /// This moment.
+    /// The current time.
     pub now: Moment,
 }
 
-/// Something to know about an answer.
+/// A hint about an answer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Hint {
     /// A fact, which is only shown while the answer is edited.
     Fact(String),
     /// The answer's effect on the cluster, shown until the form is complete.
     Effect(String),
-    /// What may be a mistake.
+    /// A possible mistake.
     Doubt(String),
     /// Where the fault is: the position of a character, from 1.
     Fault(usize),

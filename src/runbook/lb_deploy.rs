@@ -100,7 +100,7 @@ pub(super) fn plan(
     checks.plan(asked, effects(asked, &files), files.steps(asked))
 }
 
-/// Whether keepalived of a host gives the VIP up without the statistics page that we wrote there.
+/// Whether keepalived on a host would give up the VIP without the statistics page that we wrote there.
 fn is_asked(asked: Asked<'_>, host: &HostEntry) -> bool {
     let has = |kind, text: &str| {
         let file = config::file(asked.model, &host.name, kind, asked.now);
@@ -121,7 +121,7 @@ pub(super) fn files<'a>(
     for host in hosts {
         let file = super::deploy::file(asked, host, ConfigKind::Haproxy)?;
         let mut proxy = proxy(asked, host, coming)?;
-        // A new file has it in its own `global` section.
+        // A new file has the socket in its own `global` section.
         let socket = proxy.socket.take_if(|_| !file.is_there);
         let placed = edit(&file.lines, &proxy, adopt.map(HaproxyName::as_str));
         let mut placed = match placed {

@@ -225,7 +225,7 @@ impl ServerCommand<'_> {
         Question::server_set(&self.row, to)
     }
 
-    /// Sends the command, if these hold.
+    /// The step that sends the command, if `before` holds.
     pub(super) fn step(&self, before: Vec<Question>) -> Step {
         let id = word(self.set.state);
         self.telling(id, self.set.clone()).only_if(before)
@@ -312,7 +312,7 @@ fn deaf(on: &HostName, why: &str) -> Answer {
         .instead("give every load balancer a `socket` of level admin, and its host `ssh`")
 }
 
-/// Refuses what HAProxy would do without showing it, or would not do.
+/// Refuses a change that HAProxy would not make, or would make without showing it.
 fn possible(known: KnownServer<'_>, to: ServerState) -> Result<(), Answer> {
     let (on, name, status) = (known.on, &known.server.name, &known.server.status);
     let is = format!("{name} is {status} on {on}");
@@ -377,13 +377,13 @@ pub(super) fn plan(
     checks.verdict()?;
     let others = takes_out.then_some(Question::others_serve(rows));
     let mut steps = steps(&all, others.as_ref(), to);
-    // After the steps that put a server back: a session that cannot be shut must not cause that.
+    // Comes after the undo steps: a session that cannot be shut must not trigger them.
     let shut = shut_after.map(|after| sessions::steps(&all, wanted, after));
     steps.extend(shut.into_iter().flatten());
     checks.plan(asked, effects(&all, wanted, to, shut_after), steps)
 }
 
-/// Clients must not meet a broker that is not of this cluster.
+/// Clients must not reach a broker outside this cluster.
 fn of_the_cluster(asked: Asked<'_>, servers: &[KnownServer<'_>]) -> Answer {
     let (model, now) = (asked.model, asked.now);
     let mut behind = servers.iter();

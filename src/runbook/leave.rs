@@ -1,4 +1,4 @@
-//! Owns `leave` and `forget`: a member goes, from the inside or from the outside.
+//! Owns `leave` and `forget`: a member leaves by itself, or another member removes it.
 
 use super::prelude::*;
 use super::replicas::shrink_off;

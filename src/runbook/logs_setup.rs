@@ -1,5 +1,5 @@
-//! Owns `logs-setup`: gives HAProxy and keepalived log files of their own, which are rotated. What
-//! somebody else set up for either of them stays.
+//! Owns `logs-setup`: gives HAProxy and keepalived log files of their own, which are rotated. Any
+//! existing log setup for either of them is kept.
 
 use super::deploy::{self, HOSTS, forbidden, meant, restore};
 use super::judge::config;
@@ -55,7 +55,7 @@ fn fronts(model: &Model) -> Vec<&HostEntry> {
         .collect()
 }
 
-/// What runs on a host and logs.
+/// The programs on a host that write logs.
 fn logs_of(model: &Model, host: &HostEntry) -> Vec<Log> {
     let speaks = model.inventory.vrrp_hosts().any(|it| it.name == host.name);
     let all = [(host.balancer.is_some(), HAPROXY), (speaks, KEEPALIVED)];
@@ -84,7 +84,7 @@ pub(super) fn plan(asked: Asked<'_>, hosts: &[HostName]) -> Result<Plan, Refusal
     checks.plan(asked, Vec::new(), steps)
 }
 
-/// What changes in the files of a host, with the file.
+/// The edits to a host's files, each with its file.
 type Edits<'a> = Vec<(ConfigKind, &'a Content, Edit)>;
 
 fn wanted<'a>(
@@ -156,7 +156,7 @@ fn wanted<'a>(
     Ok(wanted)
 }
 
-/// A run may have ended between the file and the restart.
+/// A run may have ended between writing the file and the restart.
 fn is_unread(file: &Content) -> bool {
     file.is_there && !file.is_read
 }

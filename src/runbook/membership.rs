@@ -9,7 +9,7 @@ use super::spec::lacks_ram;
 use super::wipe;
 use crate::model::host::UnitState;
 
-/// Through whom a node joins.
+/// The member through which a node joins.
 const TO: Arg = Arg {
     key: "to",
     label: "through",

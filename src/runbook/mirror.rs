@@ -135,12 +135,12 @@ pub(super) fn majority(
     Ok(plan)
 }
 
-/// A majority of so many members.
+/// The majority of this many members.
 fn copies(members: usize) -> usize {
     members / 2 + 1
 }
 
-/// The policy that mirrors queues on a majority of so many members.
+/// The policy that mirrors queues on a majority of this many members.
 pub(super) fn rule(vhost: &VhostName, pattern: &Shown, members: usize) -> PolicyRule {
     let keys = [
         ("ha-mode", Value::from("exactly")),

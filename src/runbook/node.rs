@@ -134,7 +134,7 @@ pub(super) static REVIVE: RunbookSpec = RunbookSpec {
     ..USUAL
 };
 
-/// Asks how to stop a node only if it is not running: a running one stops when it is asked to.
+/// Prompts for how to stop a node only if it is not running; a running node stops on request.
 fn manner(asking: &Asking<'_>) -> Prompt {
     let state = asking
         .node
@@ -161,7 +161,7 @@ pub(super) fn restart_app(target: Target<'_>) -> Result<Plan, Refusal> {
     stopping_app(target, spare::restarted(target, target.stop_app(), start))
 }
 
-/// Refuses to start the app of a node that its cluster removed while it was away.
+/// Refuses to start the app of a node that its cluster removed while it was down.
 fn is_expected(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
     if target.is_running() || !target.beside_a_member().is_forgotten() {
         return Ok(());

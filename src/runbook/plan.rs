@@ -50,14 +50,14 @@ pub struct Drill {
     pub at: SocketAddr,
     /// The hosts that may hold it.
     pub hosts: Vec<HostName>,
-    /// What should become of the VIP.
+    /// The expected outcome for the VIP.
     pub foretold: String,
     /// The host repairs the fault automatically after this time at the latest.
     pub lasts: Duration,
 }
 
 impl Plan {
-    /// Whether people must carry it out themselves, because rmqtop has nothing to run.
+    /// Whether operators must carry out the plan by hand, because rmqtop has nothing to run.
     pub fn is_advice(&self) -> bool {
         self.action.spec().is_advice
     }
@@ -70,7 +70,7 @@ impl Plan {
         }
     }
 
-    /// Is undone by this action.
+    /// Sets the action that undoes this plan.
     pub(super) fn undone_with(self, undo: Option<Action>) -> Self {
         Self {
             undo: undo.map(Box::new),
@@ -78,7 +78,7 @@ impl Plan {
         }
     }
 
-    /// Measures this while it runs.
+    /// Sets the measurements to take while the plan runs.
     pub(super) fn measuring(self, drill: Drill) -> Self {
         let drill = Some(drill);
         Self { drill, ..self }
@@ -133,15 +133,15 @@ pub struct Preflight {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Verdict {
-    /// It holds.
+    /// The check holds.
     Passed,
-    /// It does not hold; the plan is refused.
+    /// The check does not hold; the plan is refused.
     Failed,
-    /// It is not known; the plan is refused unless the check is advisory.
+    /// The result is unknown; the plan is refused unless the check is advisory.
     CannotTell,
-    /// It does not apply to this cluster; the evidence says why.
+    /// The check does not apply to this cluster; the evidence says why.
     NotApplicable,
-    /// It does not hold or is not known, but does not forbid the plan; the operator sees it.
+    /// The check fails or is undecided, but does not block the plan; the operator sees a warning.
     Warning,
 }
 
@@ -168,14 +168,14 @@ pub struct Step {
     pub after: Vec<Question>,
     /// The time limit from sending the command until the postcondition holds.
     pub deadline: Duration,
-    /// How long they must keep holding: some faults show only after a while.
+    /// How long the postconditions must keep holding: some faults show only after a while.
     #[serde(default, skip_serializing_if = "Duration::is_zero")]
     pub steady: Duration,
     /// Whether the run continues even if the deadline passes first: a later step deals with what is
     /// left.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub goes_on: bool,
-    /// It runs only if the run fails, and undoes the step at this index if that was sent.
+    /// If set, the step runs only if the run fails, and undoes the step at this index if that was sent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub takes_back: Option<usize>,
 }
@@ -204,7 +204,7 @@ impl Step {
         }
     }
 
-    /// Is done only when its proof has held for this long.
+    /// Requires the proof to hold for this long before the step is done.
     pub(super) fn steady_for(self, steady: Duration) -> Self {
         Self { steady, ..self }
     }
@@ -275,7 +275,7 @@ impl Step {
         Self { already, ..step }
     }
 
-    /// Is done only when these hold too, although they alone do not prove it.
+    /// Adds conditions that must also hold before the step is done, but do not prove it on their own.
     pub(super) fn and_until(mut self, more: impl IntoIterator<Item = Question>) -> Self {
         self.after.extend(more);
         self

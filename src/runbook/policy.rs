@@ -141,7 +141,7 @@ pub(super) const VHOST_OF_CHOICE: Arg = Arg {
     ..VHOST
 };
 
-/// Begins at the policy that is selected, so that setting it again edits it.
+/// Starts from the selected policy, so that setting it again edits it.
 fn held(asking: &Asking<'_>, part: fn(&PolicyRule) -> String, usual: &str) -> Prompt {
     let rule = asking.policy.and_then(|it| it.rule.as_ref());
     Prompt::Text(rule.map_or_else(|| usual.to_owned(), part))
@@ -166,7 +166,7 @@ fn kinds(asking: &Asking<'_>) -> Prompt {
     Prompt::pick(ApplyTo::iter().map(choice).collect()).beginning_at(&kind.to_string())
 }
 
-/// Begins at the policy that is selected.
+/// Starts at the selected policy.
 fn policies(asking: &Asking<'_>) -> Prompt {
     if let Some(refusal) = refuse_several(asking) {
         return refusal;
@@ -304,7 +304,7 @@ pub(super) fn asks(
         .only_if([target.seen(NodeState::Running)])
 }
 
-/// The policies from the time of planning must be unchanged, so that the way back is known.
+/// The policies from the time of planning must be unchanged, so that the undo is still valid.
 fn may_change(
     target: Target<'_>,
     before: &Policies,

@@ -55,7 +55,7 @@ pub(super) static START_CLUSTER: RunbookSpec = RunbookSpec {
     ..USUAL
 };
 
-/// The tool of a broker that is down needs its files.
+/// Running the CLI tool offline needs the broker's files.
 const OFFLINE: Outside = Outside {
     programs: &[Program::Broker],
     why: "where no command can run while its broker is down",

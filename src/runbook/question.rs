@@ -47,8 +47,7 @@ const STATES: &[SourceKind] = &[SourceKind::Management, SourceKind::Services];
 const FILES: &[SourceKind] = &[SourceKind::Management, SourceKind::NodeFiles];
 const STATUS: &[SourceKind] = &[SourceKind::NodeStatus];
 const QUEUES: &[SourceKind] = &[SourceKind::Queues];
-/// No sources: questions about single queues look each one up separately, see
-/// `Question::looks_into`.
+/// No sources: questions about single queues look each one up separately, see `Question::looks_into`.
 const ALONE: &[SourceKind] = &[];
 const QUORUMS: &[SourceKind] = &[SourceKind::QuorumCritical, SourceKind::Management];
 const POLICIES: &[SourceKind] = &[SourceKind::Management, SourceKind::PolicyView];
@@ -57,9 +56,10 @@ const HAPROXY: &[SourceKind] = &[SourceKind::Haproxy];
 /// host.
 const SERVERS: &[SourceKind] = &[SourceKind::Haproxy, SourceKind::Management, SourceKind::Vip];
 
-/// Makes `Question` from its rows: `Name as constructor { fields } ("words", …) about members, needs
-/// sources, judge;`. Before `about` may stand `from [the only one to ask]`, `into [things to look up]`
-/// and `or [a costly source for what the others leave open]`.
+/// Generates `Question` from its rows:
+/// `Name as constructor { fields } ("words", …) about members, needs sources, judge;`. `about` may be
+/// preceded by `from [the only one to ask]`, `into [things to look up]` and
+/// `or [a costly source for what the others leave open]`.
 macro_rules! questions {
     ($model:ident, $now:ident; $(
         $(#[$doc:meta])*
@@ -67,7 +67,7 @@ macro_rules! questions {
             $(from [$alone:expr])? $(into [$($thing:expr),+])? $(or [$dear:expr])?
             about $about:expr, needs $needs:expr, $judge:expr;
     )*) => {
-        /// A question to the cluster, whose answer decides how a run continues. Its words say what is
+        /// A question to the cluster, whose answer decides how a run continues. Its text states what is
         /// asked.
         #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(rename_all = "kebab-case", tag = "probe")]
@@ -104,7 +104,8 @@ macro_rules! questions {
                 match self { $(Self::$name $({ $($field),* })? => const { &[$($dear)?] },)* }
             }
 
-            /// The node or host whose own answer decides. The others are spared: some answers take seconds.
+            /// The node or host whose own answer decides. The others are not queried: some answers take
+            /// seconds.
             fn asks_alone(&self) -> Option<Subject> {
                 match self { $(Self::$name $({ $($field),* })? => [$($alone)?].into_iter().next(),)* }
             }
@@ -153,7 +154,7 @@ questions! { model, now;
     Stopped as stopped { nodes: Vec<NodeName> }
         ("no Erlang VM is up for {}, and no member that answers sees any of them running", and(nodes))
         about nodes, needs STATES, power::stopped(model, nodes, now);
-    /// One whose host does not answer counts as away.
+    /// A node whose host does not answer counts as not running.
     NoneRuns as none_runs { nodes: Vec<NodeName> }
         ("none of these appears to be running: {}", and(nodes))
         about nodes, needs STATES, power::none_runs(model, nodes, now);
@@ -242,7 +243,7 @@ questions! { model, now;
     VipTaken as vip_taken { address: IpAddr, from: HostName }
         ("a host other than {from} holds {address}")
         about [], needs &[SourceKind::Vip], front::taken(model, from, *address, now);
-    /// Judged in the same way; without `host` any single holder will do.
+    /// Also judged by the hosts that answer; without `host` any single holder will do.
     VipWith as vip_with { address: IpAddr, host: Option<HostName> }
         ("{} holds {address}", host.as_ref().map_or("one host", HostName::as_str))
         about [], needs &[SourceKind::Vip], front::with(model, host.as_ref(), *address, now);

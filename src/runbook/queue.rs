@@ -1,5 +1,5 @@
-//! Owns `queue-purge` and `queue-delete`. What they remove is gone for good: the plan says how much,
-//! and a queue that it calls empty or unused must still be so right before the change.
+//! Owns `queue-purge` and `queue-delete`. What they remove is gone for good: the plan says how much, and
+//! a queue that it calls empty or unused must still be empty or unused right before the change.
 
 use super::arg::{Answers, one_at_a_time};
 use super::judge::joining::copied;
@@ -132,7 +132,7 @@ pub(super) const QUEUE: Arg = Arg {
 const MOST: usize = 50;
 /// Queues that a form lists; others are selected in their pane, or named on the command line.
 const LISTED: usize = 200;
-/// The broker answers when it is done; its figures follow within seconds.
+/// The broker answers when it is done; its statistics follow within seconds.
 const DEADLINE: Duration = Duration::from_secs(60);
 
 /// The vhost and the names of the queues that are acted on.
@@ -199,7 +199,7 @@ fn is_stream(asked: Asked<'_>) -> Option<String> {
     (!answer.holds()).then(|| answer.words())
 }
 
-/// Whether its messages can be taken out of it.
+/// Whether the queue can be purged.
 pub(super) fn purgeable(row: &QueueRow) -> Answer {
     let name = &row.name;
     if row.queue_type == Some(QueueType::Stream) {
@@ -305,7 +305,7 @@ pub(super) fn delete(
         checks.found(check, answer);
     }
     let step = |(place, row): (usize, &QueueRow)| {
-        // What was shown as empty or unused must still be so.
+        // A queue shown as empty or unused must still be empty or unused.
         let kept = CONDITIONS.iter().filter(|(_, _, judge)| judge(row).holds());
         let kept: Vec<Condition> = kept.map(|(_, condition, _)| *condition).collect();
         let queue = &row.name;
@@ -315,7 +315,8 @@ pub(super) fn delete(
         });
         let before = std::iter::once(target.seen(NodeState::Running)).chain(still);
         let before: Vec<Question> = before.collect();
-        // Others refuse the conditions (quorum queues) or ignore them (streams), as seen on 4.3.6.
+        // Other queue types reject the conditions (quorum queues) or ignore them (streams), as seen on
+        // 4.3.6.
         let is_classic = matches!(row.queue_type, Some(QueueType::Classic) | None);
         let call = ApiCall::DeleteQueue {
             vhost: vhost.clone(),
@@ -352,7 +353,7 @@ pub(super) fn of_queues<'a>(
     Ok((checks, rows))
 }
 
-/// What goes with queues, in sentences.
+/// What is lost with the queues, in sentences.
 fn loss(vhost: &VhostName, rows: &[QueueRow]) -> Vec<String> {
     let messages: Tally = rows.iter().map(|row| row.figures().messages).collect();
     let consumers: Tally = rows.iter().map(|row| row.figures().consumers).collect();

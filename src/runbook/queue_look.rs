@@ -47,7 +47,7 @@ const DEADLINE: Duration = Duration::from_secs(60);
 /// Since this release, a message that is put back has not used up a delivery (seen on 4.3.6; 4.0.5 and
 /// 3.10.8 count it).
 const UNCOUNTED: (u16, u16) = (4, 3);
-/// The limit of quorum queues for which none is set, since 4.0.
+/// The default delivery limit of quorum queues, since 4.0.
 const USUAL_LIMIT: u64 = 20;
 
 /// The target is the member through which the messages are read.
@@ -78,18 +78,18 @@ pub(super) fn plan(
     checks.plan(target, effects(&row, &deliveries), vec![step])
 }
 
-/// What the deliveries of a queue's messages mean.
+/// How a queue counts and limits deliveries.
 pub(super) struct Deliveries {
-    /// After so many the broker drops or dead-letters a message.
+    /// After this many deliveries the broker drops or dead-letters a message.
     limit: Option<u64>,
     /// Whether showing a message counts as a delivery.
     is_counted: bool,
-    /// Whether the limit was set for this queue: then messages that are put back keep their place.
+    /// Whether the limit was set for this queue: then requeued messages keep their place.
     is_set: bool,
 }
 
 impl Deliveries {
-    /// What becomes of messages that are on their way when a run is killed, if that can cost any.
+    /// What happens to in-flight messages if a run is killed, if any can be lost.
     pub(super) fn if_killed(&self, queue: &QueueName) -> Option<String> {
         self.limit.map(|_| {
             format!(
@@ -99,7 +99,7 @@ impl Deliveries {
         })
     }
 
-    /// A warning if only `taken` of the ready messages go, and a look may have changed their order.
+    /// A warning if only `taken` of the ready messages are moved, and a peek may have changed their order.
     pub(super) fn if_looked_at(&self, row: &QueueRow, taken: u64) -> Option<String> {
         let may_reorder = row.queue_type == Some(QueueType::Quorum) && !self.is_set;
         (may_reorder && row.figures().ready > Some(taken)).then(|| {
@@ -111,7 +111,7 @@ impl Deliveries {
         })
     }
 
-    /// The limit, if a message that is put back comes nearer to it.
+    /// The delivery limit, if requeueing a message counts towards it.
     pub(super) fn at_risk(&self) -> Option<u64> {
         self.limit.filter(|_| self.is_counted)
     }

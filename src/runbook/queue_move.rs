@@ -50,8 +50,8 @@ pub(super) const LIMIT: Arg = Arg {
 /// The limit that takes every ready message.
 const ALL: &str = "0";
 
-/// As many messages as are marked, or else as were looked at. A broker hands out the head of a
-/// queue only, so the marks must begin there and leave no gap.
+/// The number of marked messages, or else of fetched ones. A broker only delivers from the head of a
+/// queue, so the marks must start there and leave no gap.
 fn marked_or_looked_at(asking: &Asking<'_>) -> Prompt {
     let Some(looked) = asking.looked else {
         return Prompt::Text(ALL.to_owned());
@@ -69,7 +69,7 @@ fn marked_or_looked_at(asking: &Asking<'_>) -> Prompt {
     }
 }
 
-/// Some hundred messages a second; what is left then is moved by another run.
+/// A few hundred messages move per second; another run moves any that remain.
 pub(super) const DEADLINE: Duration = Duration::from_secs(3600);
 
 /// The target is the member through which the messages go.

@@ -38,7 +38,7 @@ pub(super) static RECOVER_PARTITION: RunbookSpec = RunbookSpec {
     ..USUAL
 };
 
-/// Until the members that stay have noticed that the others are away.
+/// The time limit for the remaining members to notice that the others are down.
 const NOTICED: Duration = Duration::from_secs(60);
 
 fn sides(asking: &Asking<'_>) -> Prompt {
@@ -62,7 +62,7 @@ fn sides(asking: &Asking<'_>) -> Prompt {
 pub(super) fn plan(target: Target<'_>) -> Result<Plan, Refusal> {
     let Target { model, now, .. } = target;
     let mut checks = Checks::new(target.action);
-    // A member in maintenance mode has closed its API. What the plan rests on is current anyway.
+    // A member in maintenance mode has closed its API. The plan's data is current anyway.
     checks.advise(&FRESH, target);
     checks.make(&CAPABILITY, target);
     checks.found(&SIDES_MEET, meet(target));
@@ -123,7 +123,7 @@ fn meet(target: Target<'_>) -> Answer {
     }
 }
 
-/// Whether clients have another server while the others are away.
+/// Whether clients have another server while the others are down.
 fn served(target: Target<'_>, others: &[Target<'_>]) -> Answer {
     let orders = others.iter().flat_map(|other| spare::drains(*other));
     let rows: Vec<_> = orders
@@ -135,7 +135,7 @@ fn served(target: Target<'_>, others: &[Target<'_>]) -> Answer {
     balancers::without(target.model, &rows, target.now)
 }
 
-/// All of the others must be away at once, or the trusted side does not forget the partition.
+/// All of the others must be down at once, or the trusted side does not forget the partition.
 fn steps(trusted: Target<'_>, kept: &[NodeName], others: &[Target<'_>]) -> Vec<Step> {
     let runs = Question::self_reports(trusted.node);
     let stopped: Vec<_> = others

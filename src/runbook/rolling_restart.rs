@@ -136,7 +136,7 @@ fn check(
         &BALANCERS,
         &DRAINABLE,
     ];
-    // Its answer is about a host that stays; `reboot` asks for more.
+    // This check assumes that the host stays up; `reboot` has a stricter one.
     let is_asked = |check: &&Check| check.id != VIP.id || !first.action.reboots();
     for check in of_each.into_iter().filter(is_asked) {
         checks.make_each(check, targets);
@@ -157,7 +157,7 @@ fn check(
     Ok(())
 }
 
-/// `machines` are those that reboot.
+/// `machines` are the hosts that reboot.
 fn blast_radius(targets: &[Target<'_>], machines: &[Machine<'_>]) -> Vec<String> {
     let (things, restarts, names): (_, _, Vec<&str>) = if machines.is_empty() {
         let names = targets.iter().map(|target| target.node.as_str());
@@ -213,7 +213,7 @@ fn member(target: Target<'_>, by_hand: &[&QueueRow], machine: Option<&Machine<'_
     for_member(node, steps)
 }
 
-/// No queue may depend on the member that goes: one replica more than a majority must be online, as
+/// No queue may depend on the member that restarts: one replica more than a majority must be online, as
 /// reported by the member itself, which covers every queue in which it takes part.
 fn quorum(target: Target<'_>) -> Step {
     let (model, node) = (target.model, target.node);

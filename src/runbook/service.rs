@@ -91,11 +91,11 @@ const DEADLINE: Duration = Duration::from_secs(60);
 struct Served<'a> {
     host: &'a HostEntry,
     program: Front,
-    /// `None` if it is not known.
+    /// Whether the program runs; `None` if unknown.
     runs: Option<bool>,
 }
 
-/// Every declared one.
+/// Every declared program on every host.
 fn declared<'a>(asking: &Asking<'a>) -> Vec<Served<'a>> {
     let (model, now) = (asking.model, asking.now);
     let on_host = |host: &'a HostEntry| {
@@ -343,7 +343,7 @@ fn moves(vip: &VipView, from: &HostName, order: ServiceOrder) -> String {
     format!("{to}{back}: connections through it break, and clients reconnect")
 }
 
-/// What an administrator set over the runtime socket does not outlive the process.
+/// State set through the runtime socket does not survive a restart.
 pub(super) fn returning(asked: Asked<'_>, on: &HostName) -> Option<String> {
     let known = asked.model.known_servers(on);
     let aside = known

@@ -87,7 +87,7 @@ pub(super) fn socket(
     SocketPath::parse(socket).map_err(|fault| fault.to_string())
 }
 
-/// What the load balancer shows once the command has worked.
+/// The condition that the load balancer shows once the command has worked.
 pub(super) fn obeyed(node: &NodeName, (on, set): &BalancerCommand) -> Question {
     let row = BalancerServer::of(on, set);
     match set.state {
@@ -98,8 +98,8 @@ pub(super) fn obeyed(node: &NodeName, (on, set): &BalancerCommand) -> Question {
     }
 }
 
-/// Lets one load balancer treat a server of `node` as the command says. If `all` have several on that
-/// load balancer, id and title name the server.
+/// The step that sends a command for a server of `node` to one load balancer. If `all` have several on
+/// that load balancer, id and title name the server.
 pub(super) fn steer(
     id: &str,
     node: &NodeName,
@@ -267,7 +267,7 @@ pub(super) fn used_again(target: Target<'_>, orders: &[BalancerCommand]) -> Vec<
 /// The state of the node's servers on the load balancers.
 #[derive(Debug, Default)]
 pub(super) struct Servers {
-    /// Those that may send it clients, now or when it comes up, and accept commands.
+    /// The servers that may send the node clients, now or once it is up, and that accept commands.
     pub(super) used: Vec<BalancerCommand>,
     /// The load balancers that accept commands and where an earlier run took it out permanently.
     out: Vec<BalancerCommand>,

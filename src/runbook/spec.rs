@@ -1,5 +1,5 @@
-//! Owns the definition of a runbook: one row with everything that holds for each of its runs. The
-//! row is in the runbook's own file, and the table in `runbook` lists it.
+//! Owns the definition of a runbook: one row with everything that all of its runs share. The row is in
+//! the runbook's own file, and the table in `runbook` lists it.
 
 use super::arg::{Answers, Arg, Fault, NODE, Place, Takes};
 use super::contained::Outside;
@@ -31,7 +31,7 @@ pub struct RunbookSpec {
     pub details: &'static str,
     /// Its arguments; the target comes first.
     pub args: &'static [Arg],
-    /// Makes its action; `None`: each answer is the value of the field that is called like it.
+    /// Builds its action; with `None`, each answer sets the field of the same name.
     pub make: Option<Make>,
     /// How much harm it can do; decides what must be typed to confirm it.
     pub tier: fn(&Action) -> Tier,
@@ -45,19 +45,19 @@ pub struct RunbookSpec {
     pub takes_out: bool,
     /// Whether its plan is only advice, which people carry out themselves.
     pub is_advice: bool,
-    /// What a run of it would change, as far as polled data shows: said while its form is filled in.
+    /// Previews what a run would change, based on polled data; shown while the form is filled in.
     pub foretells: fn(Asked<'_>) -> Vec<Hint>,
     /// The extra queries that its plan needs beyond regular polling.
     pub asks: &'static [Ask],
-    /// The single things that its plan looks up.
+    /// The individual subjects that its plan looks up.
     pub looks_into: fn(&Action) -> Vec<Subject>,
     /// How long planning is repeated while its refusal may resolve itself.
     pub patience: Duration,
-    /// What it does that cannot be done to a program in a container.
+    /// The operation, if any, that cannot work on a program in a container.
     pub outside: Option<Outside>,
 }
 
-/// Makes the action that answers ask for.
+/// Builds the action from the answers.
 type Make = fn(&Answers) -> Result<Action, Fault>;
 
 /// The defaults of a row: the runbook acts on one node in any state, and is confirmed like one that
@@ -92,7 +92,7 @@ pub(super) const USUAL: RunbookSpec = RunbookSpec {
     outside: None,
 };
 
-/// Under which heading the action menu lists a runbook. In the menu's order.
+/// The heading under which the action menu lists a runbook, in menu order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Group {
     /// The RabbitMQ application of a node.
@@ -101,7 +101,7 @@ pub enum Group {
     Membership,
     /// The service of a node, and maintenance mode.
     Service,
-    /// Where replicas are.
+    /// Replica placement.
     Replicas,
     /// The contents of single queues.
     Queues,
@@ -113,7 +113,7 @@ pub enum Group {
     Cluster,
     /// The alarms that block publishers.
     Alarms,
-    /// What serves in front of the brokers.
+    /// The load balancers and VIPs in front of the brokers.
     Front,
 }
 
@@ -149,7 +149,7 @@ impl RunbookSpec {
         self.args.first().is_some_and(Arg::is_target)
     }
 
-    /// The action that the answers make.
+    /// Builds the action from the answers.
     ///
     /// # Errors
     ///
@@ -182,7 +182,7 @@ impl RunbookSpec {
         args
     }
 
-    /// How it is asked for: `join NODE [--to MEMBER] [--ram]`.
+    /// The usage line: `join NODE [--to MEMBER] [--ram]`.
     pub fn usage(&self) -> String {
         let args = self.listed().into_iter().map(ToString::to_string);
         let words: Vec<String> = std::iter::once(self.name.to_owned()).chain(args).collect();
@@ -217,7 +217,7 @@ impl fmt::Display for Action {
                 let word = quoted(Shown::new(&answer).as_str());
                 match (arg.place, arg.takes) {
                     (_, Takes::Flag { .. }) => write!(f, " --{}", arg.key)?,
-                    // It could be mistaken for an option.
+                    // The value could be mistaken for an option.
                     (Place::Word | Place::Several, _) if answer.starts_with('-') => {
                         last += if last.is_empty() { " -- " } else { " " };
                         last += &word;
@@ -245,12 +245,12 @@ pub enum Down {
     All,
 }
 
-/// A question that is only asked for a plan, because it takes a few seconds on each host.
+/// A query that only runs for a plan, because it takes a few seconds on each host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ask {
     /// This source.
     Of(SourceKind),
-    /// All queues, which costs the broker more than all other questions together.
+    /// All queues, which costs the broker more than all other queries together.
     Queues,
     /// How many messages the queues hold, however many there are. A runbook that destroys data and
     /// lists the queues always counts them.

@@ -18,7 +18,7 @@ const START_DEADLINE: Duration = Duration::from_secs(300);
 const DRAIN_DEADLINE: Duration = Duration::from_secs(600);
 const REVIVE_DEADLINE: Duration = Duration::from_secs(60);
 
-/// The same steps, each with an id that is unique among those of several members.
+/// Gives each step an id that is unique across the steps of several members.
 pub(super) fn for_member(node: &NodeName, mut steps: Vec<Step>) -> Vec<Step> {
     for step in &mut steps {
         step.id = match step.id.split_once(' ') {
@@ -99,7 +99,7 @@ impl<'a> Target<'a> {
         }
     }
 
-    /// The same next to a member that reports the target as not a member.
+    /// This target, paired with a member that reports the target as not a member.
     pub(super) fn beside_a_member(self) -> Self {
         let kept = self.keeper().map(|(name, _)| name);
         let mut nodes = self.model.inventory.nodes();
@@ -127,7 +127,7 @@ impl<'a> Target<'a> {
         !self.model.disagreements.is_empty() || !self.model.partitions(self.now).is_empty()
     }
 
-    /// It runs according to the others, and serves its own API.
+    /// The conditions that the target runs according to the others, and serves its own API.
     pub(super) fn serves(self) -> Vec<Question> {
         let mut runs = vec![self.seen(NodeState::Running)];
         if !self.is_outside() {
@@ -215,8 +215,8 @@ impl<'a> Target<'a> {
             .proved_by([self.seen_by_host(NodeState::AppStopped)])
     }
 
-    /// Starts the app. Only the plan's fingerprint must match: once the app is stopped, starting it
-    /// is the way back, especially if another member has failed meanwhile.
+    /// Starts the app. Only the plan's fingerprint must match: once the app is stopped, starting it is
+    /// how to recover, especially if another member has failed meanwhile.
     pub(super) fn start_app(self) -> Step {
         let title = format!("start the app of {}", self.node);
         self.step("start-app", title, START_DEADLINE)
@@ -224,7 +224,7 @@ impl<'a> Target<'a> {
             .proved_by(self.serves())
     }
 
-    /// It is in maintenance mode.
+    /// The condition that the member is in maintenance mode.
     fn drained(self) -> Question {
         Question::drained(self.node, self.maintenance_word())
     }
@@ -238,7 +238,7 @@ impl<'a> Target<'a> {
             .proved_by([self.drained()])
     }
 
-    /// Takes it out of maintenance mode.
+    /// Takes the member out of maintenance mode.
     pub(super) fn revive(self) -> Step {
         let node = self.node;
         let revived = Question::not_drained(node, self.maintenance_word());

@@ -19,7 +19,7 @@ pub struct Asked<'a> {
     pub action: &'a Action,
     /// The known state of the cluster.
     pub model: &'a Model,
-    /// This moment.
+    /// The current time.
     pub now: Moment,
 }
 
@@ -174,7 +174,7 @@ impl<'a> Asked<'a> {
         }
         let candidates = model.inventory.nodes();
         let candidates = candidates.filter_map(|(host, node)| Some((usable(host, node)?, node)));
-        // The first of the largest.
+        // Pick the first candidate in the largest cluster.
         if let Some((_, node)) = candidates.min_by_key(|(size, _)| std::cmp::Reverse(*size)) {
             return Ok(node);
         }

@@ -99,7 +99,7 @@ fn releases(model: &Model, now: Moment) -> Vec<(Series, Version)> {
     releases
 }
 
-/// What is to be done by hand, in order.
+/// The manual steps, in order.
 fn advice(target: Target<'_>, version: &Version, steps: &[&Upgrade]) -> Vec<String> {
     let mut lines = vec![
         "enable every feature flag first (`rabbitmqctl enable_feature_flag all`): a newer node \
@@ -167,7 +167,7 @@ fn flags(model: &Model) -> Answer {
     no(format!("not enabled: {}", some(off)))
 }
 
-/// What the cluster uses but the target release no longer has.
+/// The features that the cluster uses but the target release no longer has.
 fn kept(model: &Model, version: &Version, to: Series, now: Moment) -> Answer {
     let later = Version::parse(&to.to_string());
     let mut gone = Vec::new();

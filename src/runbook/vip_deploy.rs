@@ -1,6 +1,6 @@
-//! Owns `vip-deploy`: the VRRP instance of the VIP in keepalived.conf, written and loaded on one host after
-//! the other. What the hosts must agree on to hear each other never changes while two of them run: else both
-//! would take the VIP.
+//! Owns `vip-deploy`: the VRRP instance of the VIP in keepalived.conf, written and loaded on one host
+//! after the other. The settings that hosts must share to accept each other's adverts never change while
+//! two of them run; otherwise both would take the VIP.
 
 use super::checks::{FRONT_SERVES, VRRP_AGREED};
 use super::contained;
@@ -123,7 +123,7 @@ pub(super) struct Draft<'a> {
     pub(super) files: Files<'a>,
     /// The host that has the VIP afterwards.
     pub(super) takes: &'a HostEntry,
-    /// Whether the hosts hear each other.
+    /// Whether the hosts accept each other's adverts.
     pub(super) agreed: Answer,
     /// Whether a host that holds the VIP keeps the same VRRP instance.
     pub(super) is_steady: bool,
@@ -237,7 +237,7 @@ impl<'a> Speaker<'a> {
         mut placed: Placed,
         is_written: bool,
     ) -> Self {
-        // A file that stays does not get what the configuration wants.
+        // A file that is not written does not get the configured settings.
         if let Some(had) = placed.had_password.filter(|_| !is_written) {
             placed.language.has_password = had;
         }
@@ -300,8 +300,8 @@ fn live<'a>(asked: Asked<'a>, host: &HostEntry) -> Option<&'a VrrpInstance> {
     vips.find_map(|vip| asked.model.instance(&host.name, *vip, asked.now))
 }
 
-/// The first host to start takes an unclaimed VIP. A host that is not running keepalived comes
-/// last: unless the holder already sends it adverts, it hears none and takes the VIP too.
+/// The first host to start takes an unclaimed VIP. A host that is not running keepalived comes last:
+/// unless the holder already sends it adverts, it receives none and takes the VIP too.
 fn turn(asked: Asked<'_>, host: &HostEntry, held: Option<&HostName>) -> u8 {
     if held == Some(&host.name) {
         1
@@ -318,7 +318,7 @@ fn is_same(wanted: &Instance, known: &VrrpInstance) -> bool {
     known.router_id == Some(wanted.router_id) && interface == Some(wanted.interface.as_str())
 }
 
-/// The instance as it should be on one host. What the hosts agreed on before stays.
+/// The desired instance on one host. Settings that the hosts already share are kept.
 fn instance(
     asked: Asked<'_>,
     at: usize,
@@ -345,7 +345,7 @@ fn instance(
     let usual = u8::try_from(at).unwrap_or(9).min(9);
     let priority = wanted.priorities.get(at).copied();
     let priority = priority.or_else(|| own_live?.priority);
-    // Adverts between IPv6 addresses cannot have one (RFC 5798).
+    // Adverts between IPv6 addresses cannot have a password (RFC 5798).
     let has_password =
         wanted.has_vrrp_password && inventory.vips.first().is_some_and(IpAddr::is_ipv4);
     Ok(Instance {
@@ -365,7 +365,7 @@ fn instance(
     })
 }
 
-/// The interface on which a host speaks to the others, with its address there.
+/// The interface on which a host sends adverts to the others, with its address there.
 fn place(asked: Asked<'_>, host: &HostEntry) -> Result<(String, IpAddr), Refusal> {
     let (model, inventory) = (asked.model, &asked.model.inventory);
     let report = model.address(&host.name, asked.now);
@@ -399,7 +399,7 @@ fn place(asked: Asked<'_>, host: &HostEntry) -> Result<(String, IpAddr), Refusal
     Err(forbidden(asked, answer.instead(instead)))
 }
 
-/// Whether all hosts understand each other, even while only some have the new file.
+/// Whether all hosts accept each other's adverts, even while only some have the new file.
 fn agreed(asked: Asked<'_>, all: &[Speaker<'_>], held: Option<&HostName>) -> Answer {
     let Some(first) = all.first() else {
         return moot("no other host may hold the VIP");
@@ -455,7 +455,7 @@ fn agreed(asked: Asked<'_>, all: &[Speaker<'_>], held: Option<&HostName>) -> Ans
     yes("every host receives the others' adverts")
 }
 
-/// A change that would stop the hosts from hearing each other while only some of them have it.
+/// A change that would stop the hosts from accepting each other's adverts while only some of them have it.
 fn change(asked: Asked<'_>, up: &[&Speaker<'_>], wanted: &Language) -> Option<String> {
     let is_new = |it: &&Speaker<'_>| {
         let known = live(asked, it.host).and_then(|instance| instance.router_id);

@@ -1,5 +1,5 @@
-//! Owns `vip-drill`: something fails where the VIP is, on purpose. Another host must take it and
-//! serve clients; the drill measures how long clients are affected, and then repairs what it broke.
+//! Owns `vip-drill`: deliberately causes a fault on the VIP holder. Another host must take the VIP and
+//! serve clients; the drill measures how long clients are affected, and then repairs the fault.
 
 use super::judge::{config, fresh, front};
 use super::plan::Drill;
@@ -51,7 +51,7 @@ const LONGEST_CUT: Duration = Duration::from_secs(40);
 const PATIENCE: Duration = Duration::from_secs(20);
 /// The time for a host to come back, and for its checks to pass.
 const BACK: Duration = Duration::from_secs(90);
-/// A VIP that comes and goes would do so within this time.
+/// A flapping VIP would show within this time.
 const SETTLED: Duration = Duration::from_secs(6);
 
 /// The hosts and the fault of a drill.
@@ -61,7 +61,7 @@ struct Scene<'a> {
     mode: Failing,
     /// Whether the VIP comes back afterwards.
     after: After,
-    /// How long another host may take to have the VIP.
+    /// How long another host may take to acquire the VIP.
     patience: Duration,
 }
 
@@ -165,7 +165,7 @@ impl Scene<'_> {
         }
     }
 
-    /// What fails, as an order.
+    /// The fault to inject, and its step title.
     fn fault(&self) -> (DrillFault, String) {
         let (on, services) = (&self.from.name, &self.from.services);
         match self.mode {
@@ -207,7 +207,7 @@ impl Scene<'_> {
     /// Where the VIPs are after the drill.
     fn settled(&self) -> Vec<Question> {
         let host = match (self.mode, self.after) {
-            // Both had it, and they agree again.
+            // Both hosts held the VIP, and now they agree again.
             (Failing::Host, _) => None,
             (_, After::Stopped) => Some(self.from.name.clone()),
             (_, After::Standby) => return self.taken(),

@@ -29,8 +29,8 @@ pub(super) static VIP_MOVE: RunbookSpec = RunbookSpec {
     ..USUAL
 };
 
-/// A holder that stops says so, and another takes over within a second; every host is asked again
-/// each second.
+/// A holder that stops announces it, and another host takes over within a second; every host is polled
+/// once a second.
 const DEADLINE: Duration = Duration::from_secs(30);
 
 fn standbys(asking: &Asking<'_>) -> Prompt {
@@ -112,7 +112,7 @@ pub(super) fn ready(held: &[VipView], to: Option<&HostName>) -> Answer {
     Answer::gravest(answers)
 }
 
-/// What keepalived does afterwards where the VIP was.
+/// What keepalived does afterwards on the previous holder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum After {
     /// It runs again, as the standby.
@@ -121,7 +121,7 @@ pub(super) enum After {
     Stopped,
 }
 
-/// What is not known counts as a reason to stay stopped.
+/// Anything unknown counts as a reason to stay stopped.
 pub(super) fn afterwards(asked: Asked<'_>, from: &HostEntry, held: &[VipView]) -> After {
     let returns = |vip: &VipView| {
         let instance = asked.model.instance(&from.name, vip.address, asked.now);
@@ -146,7 +146,7 @@ fn held_at(on: HostName, held: &[VipView], to: &HostName) -> Step {
     Step::new("vip", title, on, DEADLINE).proved_by(questions(held, to))
 }
 
-/// Stops keepalived, which makes another host take the VIP. The caller says what proves that.
+/// Stops keepalived, which makes another host take the VIP. The caller supplies the proof.
 pub(super) fn gives_up(id: &str, from: &HostEntry, to: &HostName) -> Step {
     let (name, verb) = (from.services.keepalived.clone(), ServiceVerb::Stop);
     let from = &from.name;

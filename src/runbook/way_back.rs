@@ -1,5 +1,5 @@
 //! Owns what a failed run tells the operator about a member that it took out of service: the commands
-//! that put it back. Only words; it sends nothing.
+//! that put it back. Text only; it sends nothing.
 
 use super::prelude::*;
 use crate::invocation::UpgradeVerb;
@@ -20,7 +20,7 @@ pub fn by_hand(plan: &Plan, begun: usize, sent: &BTreeSet<usize>) -> Option<Stri
     let mut back = Vec::new();
     for (index, step) in begun.iter().enumerate().filter(own) {
         match undo(step) {
-            // Somebody else did it.
+            // Somebody else made this change.
             Undo::With(_) if !sent.contains(&index) => {}
             // Clients come last.
             Undo::With(change) if matches!(*change, Change::Haproxy(_)) => {

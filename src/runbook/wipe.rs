@@ -47,7 +47,7 @@ pub(super) fn plan(target: Target<'_>) -> Result<Plan, Refusal> {
     let mut checks = Checks::new(target.action);
     checks.make_all([&FRESH, &CAPABILITY, &STRANGER, &DATA], target);
     checks.require(target, Target::is_seen, "so its disk cannot be seen")?;
-    // If the app is stopped this is not known, and nothing is lost by moving the data.
+    // If the app is stopped, blankness is unknown, and nothing is lost by moving the data.
     if target.is_running() && blankness.verdict == Verdict::CannotTell {
         let why = blankness.words();
         return checks.refuse(
@@ -74,9 +74,9 @@ pub(super) fn plan(target: Target<'_>) -> Result<Plan, Refusal> {
     checks.plan(target, blast, steps)
 }
 
-/// The steps after which a node runs with an empty disk.
+/// The steps that start a node with an empty disk.
 pub(super) struct OnNothing {
-    /// Stops it, unless it is down.
+    /// Stops the node, unless it is down.
     pub(super) stop: Option<Step>,
     /// Moves its data aside, and starts it.
     pub(super) begin: Vec<Step>,

@@ -1,5 +1,5 @@
-//! Owns text that is built line by line, for the written forms of plans and runs. Knows nothing
-//! about them.
+//! Owns text that is built line by line, for the text output of plans and runs. Knows nothing about
+//! them.
 
 use std::fmt::{Display, Write};
 
@@ -13,7 +13,7 @@ impl Written {
         writeln!(self.0, "{line}").ok();
     }
 
-    /// One line for each of these, after the same beginning.
+    /// Adds one line per item, each with the same prefix.
     pub(crate) fn each(&mut self, begins: &str, lines: impl IntoIterator<Item = impl Display>) {
         for line in lines {
             self.line(format_args!("{begins}{line}"));

@@ -13,7 +13,7 @@ use futures_util::{Stream, StreamExt, stream};
 use ratatui::layout::Rect;
 use tokio::sync::mpsc;
 
-/// Events that may wait for the loop.
+/// How many events may queue up for the loop.
 const QUEUED: usize = 256;
 
 /// The terminal's events, read in a task of their own. The loop asks for the next one at each

@@ -23,7 +23,7 @@ const FRAME: Duration = Duration::from_millis(17);
 /// Messages applied before the next frame, so that a flood cannot starve the screen.
 const BATCH: usize = 4096;
 
-/// How exact a timer is.
+/// The timer resolution.
 const TIMER_GRAIN: Duration = Duration::from_millis(1);
 
 /// The signals that end or interrupt the console.
@@ -35,9 +35,10 @@ pub struct Signals {
 }
 
 impl Signals {
-    /// Listens for them from now on.
+    /// Starts listening for the signals.
     ///
     /// # Errors
+    ///
     /// If the system refuses.
     pub fn new() -> anyhow::Result<Self> {
         let listen = |kind| signal(kind).context("listen for signals");
@@ -48,7 +49,7 @@ impl Signals {
         })
     }
 
-    /// The next one.
+    /// Waits for the next signal.
     pub async fn next(&mut self) -> Msg {
         tokio::select! {
             _ = self.term.recv() => Msg::Terminated,
@@ -63,7 +64,7 @@ impl Signals {
 enum Urgency {
     /// The operator is waiting for it.
     Now,
-    /// Within a frame's time.
+    /// The frame may wait for one frame interval.
     Soon,
 }
 
@@ -156,10 +157,9 @@ where
         Ok(())
     }
 
-    /// Runs until the console is left.
+    /// Runs until the console exits.
     ///
-    /// # Errors
-    /// The terminal failed.
+    /// # Errors The terminal failed.
     pub async fn run(
         &mut self,
         mut input: impl Stream<Item = std::io::Result<Event>> + Unpin,
@@ -186,7 +186,7 @@ where
                 biased;
                 msg = signals.next() => (Some(msg), Urgency::Now),
                 event = input.next() => match event {
-                    // Dragging a window sends hundreds of these a second.
+                    // Dragging a window sends hundreds of resize events a second.
                     Some(Ok(event @ Event::Resize(..))) => (input::message(event, &self.app, &self.drawn), Urgency::Soon),
                     Some(Ok(event)) => (input::message(event, &self.app, &self.drawn), Urgency::Now),
                     // The terminal is gone, so nobody is watching.
@@ -221,8 +221,8 @@ where
                 // ask the terminal for its cursor, and the answer goes to whoever reads the keys.
                 self.terminal.swap_buffers();
             }
-            // A healthy cluster is polled several times a second, and drawing each new figure would
-            // be most of the work of an idle console. The next full second shows them all.
+            // A healthy cluster is polled several times a second, and drawing each new value would be
+            // most of the work of an idle console. The next full second shows them all.
             if quiet {
                 continue;
             }
@@ -230,7 +230,7 @@ where
         }
     }
 
-    /// Draws now, or returns when to.
+    /// Draws now, or returns when the next frame is due.
     fn draw_when_due(&mut self, urgency: Urgency) -> anyhow::Result<Option<Instant>> {
         let earliest = self.drawn_at.map(|at| at + FRAME);
         match earliest {

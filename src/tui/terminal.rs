@@ -1,5 +1,5 @@
-//! Owns the terminal's state: raw mode, alternate screen, bracketed paste, mouse. Whatever was
-//! entered is left exactly once: on return, error, panic or signal.
+//! Owns the terminal's state: raw mode, alternate screen, bracketed paste, mouse. Each mode is restored
+//! exactly once: on return, error, panic or signal.
 
 use anyhow::{Context, bail};
 use crossterm::Command;
@@ -114,13 +114,12 @@ pub fn ring() {
     let _rung = crossterm::execute!(stdout(), crossterm::style::Print('\u{7}'));
 }
 
-/// How long to wait to be stopped; without a shell that never happens.
+/// How long to wait for the process to be stopped; without a shell it never is.
 const STOPPED: Duration = Duration::from_secs(1);
 
-/// Gives the terminal back and stops the process, until the shell continues it.
+/// Restores the terminal and stops the process until the shell resumes it.
 ///
-/// # Errors
-/// The terminal or the system refuses.
+/// # Errors The terminal or the system refuses.
 pub async fn suspend() -> anyhow::Result<()> {
     if !ENTERED.load(Ordering::SeqCst) {
         return Ok(());

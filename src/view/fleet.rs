@@ -1,4 +1,4 @@
-//! Owns the drawing of all clusters of the configuration, a row each.
+//! Owns the drawing of all configured clusters, one row each.
 
 use super::glyphs::{Glyph, plain};
 use super::paint;
@@ -14,9 +14,9 @@ use ratatui::layout::Rect;
 use ratatui::style::Modifier;
 use ratatui::text::Span;
 
-/// The widest name that is shown whole.
+/// The widest name that is shown in full.
 const NAME: usize = 24;
-/// The columns between the name and the worst finding: heading, and from how wide a screen on.
+/// The columns between the name and the worst finding: heading and minimum screen width.
 const COLUMNS: [(&str, u16); 6] = [
     ("VERSION ", 120),
     ("MEMBERS", 0),
@@ -119,7 +119,7 @@ fn cells(row: &Row, names: usize, screen: u16, theme: &Theme, now: Moment) -> Ve
     cells
 }
 
-/// What fits beside the name, in the order of `COLUMNS`.
+/// The cells beside the name, in the order of `COLUMNS`.
 fn figures(line: &ClusterLine, now: Moment) -> [String; 6] {
     let figure = |value: Option<u64>| value.map_or_else(|| "–".to_owned(), format::count);
     let vips = if line.vips.is_empty() {
@@ -143,7 +143,7 @@ fn row_of(cells: [String; 6], screen: u16) -> String {
     shown.map(|(cell, _)| cell + "  ").collect()
 }
 
-/// Cuts the last cell to the room that is left.
+/// Truncates the last cell to the remaining width.
 fn cut(mut spans: Vec<Span<'static>>, room: usize, mark: &str) -> Vec<Span<'static>> {
     if let Some(last) = spans.pop() {
         let left = room.saturating_sub(paint::spans_width(&spans).into());

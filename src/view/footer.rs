@@ -16,7 +16,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
 
-/// What can be typed as a filter, and the keys.
+/// The help line for the filter syntax and keys.
 const FILTER_HELP: &str =
     "!not  -f letters  ~pattern  column:text  column:>9   ↵ keeps  esc clears ";
 
@@ -58,14 +58,14 @@ pub fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) -> Drawn {
         let words = vec![Span::raw(" "), scene.span(role, &notice.words)];
         paint::fitted(buf, room, scene, words);
     } else if scene.app.modals.is_empty() {
-        // Whatever is open above the pane shows its own keys.
+        // An open modal shows its own keys.
         hints(buf, room, scene);
     }
     paint::right(buf, area, hides);
     Drawn::default()
 }
 
-/// The keys, as many as fit. The way out always does.
+/// Draws as many key hints as fit. The quit key is always shown.
 fn hints(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let (exit, others): (Vec<&CommandSpec>, Vec<_>) = scene
         .app
@@ -86,14 +86,14 @@ fn hints(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     paint::left(buf, area, spans);
 }
 
-/// The key of a command with a word; dimmer if it cannot be used now. Empty if the footer does not
-/// list it.
+/// A command's key with its label; dimmer if it cannot be used now. Empty if the footer does not list
+/// it.
 fn hint(scene: &Scene<'_>, spec: &CommandSpec) -> Vec<Span<'static>> {
     let (Some(word), Some(chord)) = (spec.hint, spec.chords.first()) else {
         return Vec::new();
     };
     let enabled = scene.app.availability(spec.command, scene.at) == Availability::Enabled;
-    // No other selection would bring a second list.
+    // Selecting another row would not add a second list, so omit the hint.
     if spec.command == Command::NextList && !enabled {
         return Vec::new();
     }
@@ -129,7 +129,7 @@ fn narrowed(scene: &Scene<'_>) -> Vec<Span<'static>> {
     )]
 }
 
-/// What is left of a row from this column on.
+/// The rest of a row from this column on.
 fn after(area: Rect, used: u16) -> Rect {
     Rect {
         x: used.min(area.right()),

@@ -4,9 +4,9 @@
 /// The symbols that a terminal can show.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Charset {
-    /// Everything.
+    /// All symbols.
     Unicode,
-    /// Seven bits.
+    /// 7-bit ASCII only.
     Ascii,
 }
 
@@ -31,7 +31,7 @@ pub enum Glyph {
     ReadOnly,
     /// For information.
     Info,
-    /// A figure that is not known.
+    /// An unknown value.
     NoValue,
     /// A selected row.
     Cursor,
@@ -41,7 +41,7 @@ pub enum Glyph {
     Branch,
     /// The last branch of a tree.
     LastBranch,
-    /// A trunk passing by.
+    /// A vertical tree line that passes this row.
     Trunk,
     /// A horizontal rule.
     Rule,
@@ -110,7 +110,7 @@ impl Glyph {
 }
 
 impl Charset {
-    /// A line of bars as high as these figures, of which the greatest fills its row.
+    /// A sparkline of these values; the largest fills the row's height.
     pub fn bars(self, figures: &[u64]) -> String {
         let steps = match self {
             Self::Unicode => ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'],

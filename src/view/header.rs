@@ -111,7 +111,7 @@ fn identity(scene: &Scene<'_>) -> Vec<Span<'static>> {
 fn counts(scene: &Scene<'_>) -> Vec<Vec<Span<'static>>> {
     let model = &scene.app.model;
     let mut nodes = model.nodes(scene.at);
-    // One that left, or was never a member, has a finding of its own.
+    // A node that left, or never was a member, gets its own finding.
     nodes.retain(|node| node.member != Some(false));
     let running = nodes
         .iter()
@@ -158,7 +158,7 @@ fn counts(scene: &Scene<'_>) -> Vec<Vec<Span<'static>>> {
     parts
 }
 
-/// What this session may do, whether it is paused, and the current run.
+/// The session's mode, whether it is paused, and the current run.
 fn session(scene: &Scene<'_>) -> Vec<Vec<Span<'static>>> {
     let mut parts = Vec::new();
     if let Mode::Monitor(_) = scene.app.setup.mode {
@@ -195,7 +195,7 @@ fn session(scene: &Scene<'_>) -> Vec<Vec<Span<'static>>> {
     parts
 }
 
-/// Counts of what is not healthy, but not a fault either.
+/// Counts of things that are neither healthy nor faulty.
 #[derive(Debug, Clone, Copy)]
 struct Doubt {
     /// How many are in an unknown state.
@@ -204,7 +204,7 @@ struct Doubt {
     explained: usize,
 }
 
-/// `nodes 3/3`: quiet if complete, loud if not, and marked as uncertain if some are unknown.
+/// `nodes 3/3`: muted if complete, highlighted if not, and marked as uncertain if some are unknown.
 fn ratio(
     scene: &Scene<'_>,
     label: &str,
@@ -290,7 +290,7 @@ fn clock(scene: &Scene<'_>) -> Vec<Span<'static>> {
     let age = youngest.map(|at| scene.now.since(at));
     let (role, words) = match age {
         None => (Role::Unknown, "no data".to_owned()),
-        // The sign of the pause says how old everything is.
+        // The pause indicator already shows the age of the data.
         Some(_) if scene.app.frozen.is_some() => (Role::Dim, "   ".to_owned()),
         Some(age) if age.as_secs() > 15 => {
             (Role::Warn, format!("data {} old", format::short_age(age)))
@@ -312,7 +312,7 @@ const GAPS: [u16; 2] = [2, 1];
 struct Tab {
     pane: &'static Pane,
     columns: Range<u16>,
-    /// Left out where it has no room.
+    /// The title; omitted if it does not fit.
     title: Option<&'static str>,
 }
 

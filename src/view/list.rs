@@ -20,9 +20,9 @@ pub trait Listing: fmt::Debug + Sync + Sized + 'static {
 
     /// Its name, which is unique among lists.
     const ID: &'static str;
-    /// What is only asked for while this list is on screen.
+    /// The sources that are polled only while this list is on screen.
     const ASKS: &'static [SourceKind] = &[];
-    /// The pane that `enter` opens from the details of a row, with what belongs to it.
+    /// The pane that `enter` opens from a row's details, showing the related items.
     const LEADS_TO: Option<&'static str> = None;
     /// Where new rows appear.
     const GROWTH: Growth = Growth::Anywhere;
@@ -38,7 +38,7 @@ pub trait Listing: fmt::Debug + Sync + Sized + 'static {
     /// Whether a row is shown when only faults are shown.
     fn health(row: &Self::Row<'_>) -> Health;
 
-    /// Whether its rows are known from an answer. What the console itself keeps is always known.
+    /// Whether a source has delivered the rows. Rows that the console itself keeps are always known.
     fn loaded(_app: &App) -> Loaded {
         Loaded::Rows
     }
@@ -51,7 +51,7 @@ pub trait Listing: fmt::Debug + Sync + Sized + 'static {
         Self::ASKS
     }
 
-    /// What is drawn for a row: something newer may be known of the few on screen.
+    /// The row to draw: the few rows on screen may have newer data.
     fn latest<'r, 'a>(row: &'r Self::Row<'a>, _scene: &Scene<'r>) -> &'r Self::Row<'a> {
         row
     }
@@ -61,7 +61,7 @@ pub trait Listing: fmt::Debug + Sync + Sized + 'static {
         0
     }
 
-    /// What the list is about, if that is only asked for while it is on screen.
+    /// The list's subject, if it is polled only while the list is on screen.
     fn about(_app: &App) -> Option<Subject> {
         None
     }
@@ -73,7 +73,7 @@ pub trait Listing: fmt::Debug + Sync + Sized + 'static {
     }
 }
 
-/// The rows that are shown, in order, each with whether it is selected. For short lists.
+/// The visible rows in order, and the position of the selected one. For short lists.
 pub fn shown<'a, L: Listing>(scene: &Scene<'a>) -> (Vec<L::Row<'a>>, usize) {
     let state = scene.app.state_of(L::ID);
     let rows = L::rows(scene.app, scene.at);

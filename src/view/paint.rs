@@ -38,7 +38,7 @@ pub fn fitted(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, mut spans: Vec<Sp
             let used = spans_width(&spans);
             if used < area.width {
                 let room = usize::from(area.width - used);
-                // More was to follow, even if this span itself would fit.
+                // More text follows, so mark the cut even if this span would fit.
                 let cut = text::cut_end(&format!("{}{mark}", last.content), room, mark);
                 spans.push(Span::styled(cut, last.style));
                 break;
@@ -99,9 +99,9 @@ pub fn rule(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, role: Role) {
 /// Whether a list has the focus.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Focused {
-    /// It has the focus.
+    /// This list has the focus.
     Yes,
-    /// Another one has it.
+    /// Another list has the focus.
     No,
 }
 

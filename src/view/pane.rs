@@ -43,15 +43,15 @@ use std::time::Duration;
 /// A pane. Everything that the console does with it is based on this.
 #[derive(Debug)]
 pub struct PaneSpec {
-    /// Its key, its names and its lists.
+    /// The pane's key, names and lists.
     pub pane: Pane,
-    /// Draws it.
+    /// Draws the pane.
     pub draw: fn(&mut Buffer, Rect, &Scene<'_>),
     /// Writes everything that is known about a thing in its lists.
     pub detail: fn(&mut Page<'_>, &Subject),
 }
 
-/// Every pane, in the order of the tabs; a session begins at the first. The place to add one.
+/// Every pane, in the order of the tabs; a session begins at the first. Add new panes here.
 pub static PANES: [&PaneSpec; 26] = [
     &overview::PANE,
     &nodes::PANE,
@@ -81,7 +81,7 @@ pub static PANES: [&PaneSpec; 26] = [
     &Of::<12>::PANE,
 ];
 
-/// What the state of the screen needs to know about the panes.
+/// The panes as the screen state sees them.
 pub fn panes() -> Panes {
     let [home, ..] = PANES;
     Panes {
@@ -160,13 +160,13 @@ pub(in crate::view) fn unasked(scene: &Scene<'_>) -> String {
 struct Listed<'a, T> {
     page: &'a Reading<Rows<T>>,
     kind: SourceKind,
-    /// The word for its rows.
+    /// The noun for its rows.
     things: &'static str,
-    /// Remarks on them, for the title.
+    /// Notes on the rows, for the title.
     notes: Vec<Span<'static>>,
 }
 
-/// Draws such a list; its title notes what is missing from it. Without rows, it says why.
+/// Draws a source's list; the title notes what is missing. If there are no rows, says why.
 fn draw_listed<L: Listing, T>(
     buf: &mut Buffer,
     area: Rect,
@@ -188,7 +188,7 @@ fn draw_listed<L: Listing, T>(
         let is_empty = page.last().is_none_or(|page| page.rows.is_empty());
         let words = match page.last().and_then(|page| page.gap(things)) {
             _ if !is_empty => table::none_left(things, &scene.app.state_of(L::ID).choice),
-            // The title says why: they may be hidden from this user.
+            // The title says why: the rows may be hidden from this user.
             Some(_gap) => format!("no {things} are shown"),
             None => format!("no {things}"),
         };
@@ -205,13 +205,13 @@ fn say(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, role: Role, words: &str)
     }
 }
 
-/// Shows the age of a list that is old, or that is so long that it is seldom asked for.
+/// Shows the age of a list that is stale, or so long that it is rarely polled.
 fn aged<T>(scene: &Scene<'_>, list: &Reading<T>, kind: SourceKind) -> Vec<Span<'static>> {
     let row = scene.app.model.spec_of(kind);
     let is_stale = list.freshness(scene.at, row.fresh) == Freshness::Stale
         || list.age(scene.at) > Some(row.interval * 2);
     let is_rare = list.age(scene.at) > Some(kind.spec().interval * 2);
-    // Long lists of the past are kept less often than the rest.
+    // Snapshots include long lists less often than other data.
     let is_other = |age: Duration| scene.app.is_in_past() && age >= Duration::from_secs(6);
     let age = list
         .age(scene.at)

@@ -9,9 +9,9 @@ use std::fmt::{self, Write as _};
 /// The size of a character in a picture, in pixels.
 const WIDTH: f32 = 8.5;
 const HEIGHT: f32 = 18.0;
-/// From the top of a row to the feet of its letters.
+/// The distance from the top of a row to the text baseline.
 const FEET: f32 = 13.5;
-/// Around the screen.
+/// The margin around the screen.
 const MARGIN: f32 = 10.0;
 
 /// The bits of a Braille character, each with the column and the row of its dot (Unicode, chapter 21).
@@ -45,7 +45,7 @@ pub fn svg(buf: &Buffer, theme: &Theme) -> String {
         ink: theme.ground().fg,
         ground: theme.background(),
     };
-    // A string takes everything that is written to it.
+    // Writing to a string cannot fail.
     let _written = picture.draw(buf);
     picture.out
 }
@@ -78,8 +78,8 @@ impl Picture {
         writeln!(self.out, "</svg>")
     }
 
-    /// Draws the cells that look the same together. Each part has its own place, because fonts draw signs
-    /// in different widths.
+    /// Draws cells with the same style together. Each part is positioned explicitly, because fonts draw
+    /// symbols at different widths.
     fn row(&mut self, row: &[Cell], top: f32) -> fmt::Result {
         let kind = |cell: &Cell| (cell.symbol().is_ascii(), dots(cell).is_some());
         let alike =
@@ -153,7 +153,7 @@ impl Picture {
         writeln!(self.out, r#""/>"#)
     }
 
-    /// The colours of letters and ground.
+    /// The foreground and background colours.
     fn colors(&self, style: Style) -> (Option<String>, Option<String>) {
         let ink = style.fg.and_then(hex).or_else(|| self.ink.and_then(hex));
         let ground = style.bg.and_then(hex).or_else(|| hex(self.ground));

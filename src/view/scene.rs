@@ -22,11 +22,11 @@ use std::collections::BTreeSet;
 pub struct Scene<'a> {
     /// The state.
     pub app: &'a App,
-    /// Roles and signs.
+    /// The roles and symbols.
     pub theme: &'a Theme,
     /// The time for which the data is judged: now, or when the screen was paused.
     pub at: Moment,
-    /// Now, for clocks and stopwatches.
+    /// The current time, for clocks and timers.
     pub now: Moment,
     /// The members whose state is explained by a current run.
     pub expected: BTreeSet<NodeName>,
@@ -35,7 +35,7 @@ pub struct Scene<'a> {
 }
 
 impl<'a> Scene<'a> {
-    /// Combines them.
+    /// Bundles state, theme and time.
     pub fn new(app: &'a App, theme: &'a Theme, now: Moment) -> Self {
         Self {
             app,
@@ -120,7 +120,7 @@ impl<'a> Scene<'a> {
         mark
     }
 
-    /// A figure, or the symbol for none.
+    /// A number, or the placeholder for a missing value.
     pub fn figure(&self, text: Option<String>) -> Span<'static> {
         match text {
             Some(text) => {
@@ -131,17 +131,17 @@ impl<'a> Scene<'a> {
         }
     }
 
-    /// The same as a cell, for a count.
+    /// A count as a cell, or the placeholder for a missing value.
     pub fn count(&self, count: Option<u64>) -> Vec<Span<'static>> {
         vec![self.figure(count.map(format::count))]
     }
 
-    /// The same for a rate per second.
+    /// A rate per second as a cell, or the placeholder for a missing value.
     pub fn rate(&self, rate: Option<f64>) -> Vec<Span<'static>> {
         vec![self.figure(rate.map(format::rate))]
     }
 
-    /// A word from outside as a cell, or a sign that it is missing.
+    /// External text as a cell, or the placeholder for a missing value.
     pub fn word(&self, role: Role, word: Option<impl Into<String>>) -> Vec<Span<'static>> {
         vec![match word {
             Some(word) => self.span_raw(role, word),

@@ -1,5 +1,5 @@
-//! Owns the one table that draws every list of columns. Columns are data; they are dropped by
-//! priority, and figures are never cut. Only the rows on screen are requested.
+//! Owns the one table that draws every list of columns. Columns are data; they are dropped by priority,
+//! and numbers are never cut. Only the rows on screen are requested.
 
 use super::glyphs::Glyph;
 use super::list::Listing;
@@ -18,7 +18,7 @@ const GAP: u16 = 2;
 /// The column for the cursor.
 const MARGIN: u16 = 2;
 
-/// The limit of a widened column: that of a name in AMQP.
+/// The maximum width of a widened column: the maximum length of an AMQP name.
 const WIDEST: u16 = 255;
 
 /// One column of a list.
@@ -27,9 +27,9 @@ pub struct Column<L: Listing> {
     pub id: &'static str,
     /// Its heading.
     pub title: &'static str,
-    /// `shift` with this letter sorts by it. It stands out in the heading.
+    /// `shift` with this letter sorts by the column. The heading highlights the letter.
     pub letter: char,
-    /// How wide it is.
+    /// Its width.
     pub width: Width,
     /// The alignment of its cells.
     pub align: Align,
@@ -62,50 +62,50 @@ impl<L: Listing> Column<L> {
         }
     }
 
-    /// The same, as wide as its names, within these limits.
+    /// Makes the column as wide as its names, within these limits.
     #[must_use]
     pub const fn names(mut self, min: u16, max: u16) -> Self {
         self.width = Width::Names { min, max };
         self
     }
 
-    /// The same, with sentences within these limits.
+    /// Makes the column hold sentences, within these width limits.
     #[must_use]
     pub const fn sentence(mut self, min: u16, max: u16) -> Self {
         self.width = Width::Sentence { min, max };
         self
     }
 
-    /// The same, with sentences that take the rest of the line.
+    /// Makes the column hold sentences that take the rest of the line.
     #[must_use]
     pub const fn rest(mut self, min: u16, readable: u16) -> Self {
         self.width = Width::Rest { min, readable };
         self
     }
 
-    /// The same, with text of a fixed width.
+    /// Makes the column hold text of a fixed width.
     #[must_use]
     pub const fn words(mut self, width: u16) -> Self {
         self.width = Width::Fixed(width);
         self
     }
 
-    /// The same, with figures of a fixed width.
+    /// Makes the column hold numbers of a fixed width.
     #[must_use]
     pub const fn figures(mut self, width: u16) -> Self {
         self.align = Align::Right;
         self.words(width)
     }
 
-    /// The same, dropped if there is no room: the highest number first.
+    /// Lets the column be dropped if there is no room, the highest priority number first.
     #[must_use]
     pub const fn drops(mut self, priority: u8) -> Self {
         self.priority = priority;
         self
     }
 
-    /// What the state of the screen needs to know about it. Names are first sorted from A to Z,
-    /// figures from the greatest.
+    /// The column as the screen state sees it. Names initially sort from A to Z, numbers from the
+    /// largest down.
     pub(super) fn heading(&self) -> Heading {
         Heading {
             column: self.id,
@@ -130,25 +130,25 @@ impl<L: Listing> std::fmt::Debug for Column<L> {
 /// How wide a column is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Width {
-    /// Always this wide; for figures.
+    /// Always this wide; for numbers.
     Fixed(u16),
     /// As wide as the names on screen, within these limits; longer names are cut in the middle.
     Names {
-        /// At least.
+        /// The minimum width.
         min: u16,
-        /// At most.
+        /// The maximum width.
         max: u16,
     },
-    /// The same for sentences, which are cut at their end.
+    /// Like `Names`, but for sentences, which are cut at the end.
     Sentence {
-        /// At least.
+        /// The minimum width.
         min: u16,
-        /// At most.
+        /// The maximum width.
         max: u16,
     },
     /// Whatever the other columns leave; for texts of any length, which are cut at their end.
     Rest {
-        /// At least.
+        /// The minimum width.
         min: u16,
         /// Other columns are dropped to make this much room, and no more.
         readable: u16,
@@ -169,7 +169,7 @@ impl Width {
 pub enum Align {
     /// Names and words.
     Left,
-    /// Figures.
+    /// Numbers.
     Right,
 }
 
@@ -181,7 +181,7 @@ pub fn first_shown(total: usize, selected: usize, height: usize) -> usize {
 }
 
 /// The rows on screen of a list that fills its pane, by their position in the data. A few more on both
-/// sides keep the answer the same for several steps of the cursor.
+/// sides keep the result stable over several cursor steps.
 pub fn around<L: Listing>(app: &App) -> impl Iterator<Item = usize> {
     const STEP: usize = 8;
     let (state, (width, height)) = (app.state_of(L::ID), app.size());
@@ -258,7 +258,7 @@ pub fn draw<L: Listing>(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     }
 }
 
-/// Says on the rule above the table which rows are on screen.
+/// Shows on the rule above the table which rows are on screen.
 fn position(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, words: String) {
     let rule = Rect {
         y: area.y.saturating_sub(1),
@@ -266,7 +266,7 @@ fn position(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, words: String) {
         ..area
     };
     let words = vec![scene.span(Role::Dim, words)];
-    // The title may reach that far, and what it says matters more.
+    // The title may extend this far, and it matters more.
     let from = rule.right().saturating_sub(paint::spans_width(&words));
     if buf
         .cell((from, rule.y))

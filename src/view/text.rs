@@ -1,5 +1,5 @@
-//! Owns cutting and wrapping of text by its width in columns. Names are cut in the middle, where
-//! they differ least; figures are never cut.
+//! Owns cutting and wrapping of text by its width in columns. Names are cut in the middle, where they
+//! differ least; numbers are never cut.
 
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
@@ -27,7 +27,7 @@ pub fn cut_middle(text: &str, columns: usize, mark: &str) -> String {
     if room == 0 {
         return head(mark.chars(), columns);
     }
-    // The end distinguishes `rabbit-node1` from `rabbit-node2`, so it gets the odd column.
+    // The end distinguishes `rabbit-node1` from `rabbit-node2`, so it gets the spare column.
     let front = head(text.chars(), room / 2);
     let back = head(text.chars().rev(), room - width(&front));
     format!("{front}{mark}{}", back.chars().rev().collect::<String>())

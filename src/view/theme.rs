@@ -111,7 +111,7 @@ pub enum ThemeError {
     Unknown {
         /// The name asked for.
         name: String,
-        /// What exists.
+        /// The names of the available themes.
         known: String,
     },
     /// The file is not a complete theme.
@@ -162,10 +162,9 @@ impl Theme {
         Self::parse(name, text, depth, charset)
     }
 
-    /// A theme from the text of its file.
+    /// Parses a theme from the text of its file.
     ///
-    /// # Errors
-    /// The text is not a theme: a key is missing, unknown or not a colour; the error gives the
+    /// # Errors The text is not a theme: a key is missing, unknown or not a colour; the error gives the
     /// position.
     pub fn parse(
         name: &str,

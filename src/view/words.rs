@@ -23,11 +23,11 @@ use crate::timeline::Change;
 /// The presentation of a state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mark {
-    /// The sign.
+    /// The symbol.
     pub glyph: Glyph,
-    /// The role of the words.
+    /// The role of the text.
     pub role: Role,
-    /// The words.
+    /// The text.
     pub words: String,
 }
 
@@ -40,7 +40,7 @@ impl Mark {
         }
     }
 
-    /// The same, caused by our own run.
+    /// Marks this state as caused by our own run.
     #[must_use]
     pub fn expected(self) -> Self {
         Self::new(Glyph::Expected, Role::Expected, self.words)
@@ -188,7 +188,7 @@ pub fn vip(verdict: VipVerdict) -> Mark {
     }
 }
 
-/// A change in the timeline: good news is quiet.
+/// A change in the timeline: good news is muted.
 pub fn change(entry: &Entry) -> Mark {
     let words = entry.words();
     let of = match &entry.what {
@@ -219,7 +219,7 @@ pub fn change(entry: &Entry) -> Mark {
     Mark { words, ..of }
 }
 
-/// The sign and the role of a severity; `None` means that nothing is wrong.
+/// The symbol and the role of a severity; `None` means that nothing is wrong.
 pub fn severity(severity: Option<Severity>) -> (Glyph, Role) {
     match severity {
         None => (Glyph::Well, Role::Ok),
@@ -329,7 +329,7 @@ pub fn run(outcome: &RunOutcome) -> Mark {
     }
 }
 
-/// What is worth noting about a policy.
+/// A policy's notable status.
 pub fn standing(standing: &Standing) -> Mark {
     let words = standing.words();
     match standing {

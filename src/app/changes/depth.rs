@@ -1,5 +1,5 @@
-//! Owns the deepest queues, and those that grow fastest. There may be a hundred thousand queues, so
-//! they are looked through only after the list was read again.
+//! Owns the deepest queues, and those that grow fastest. There may be a hundred thousand queues, so they
+//! are scanned only after the queue list is refreshed.
 
 use crate::model::Model;
 use crate::model::broker::QueueRow;
@@ -13,21 +13,21 @@ use std::time::Duration;
 /// How many queues of each kind are kept.
 pub const KEPT: usize = 5;
 
-/// Growth is measured over at least this time, so that one burst does not count for a trend.
+/// Growth is measured over at least this time, so that one burst does not count as a trend.
 const WINDOW: Duration = Duration::from_secs(60);
 
-/// A queue with a figure.
+/// A queue with the value it is ranked by.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Ranked {
     /// Its vhost.
     pub vhost: VhostName,
     /// Its name.
     pub name: QueueName,
-    /// Its messages, or how many more it has every second.
+    /// Its message count, or its growth in messages per second.
     pub figure: f64,
 }
 
-/// The messages of the queues that are not empty, by their fingerprint.
+/// The message counts of the non-empty queues, by queue fingerprint.
 #[derive(Debug, Clone)]
 struct Levels {
     at: Moment,
@@ -37,21 +37,21 @@ struct Levels {
 /// The deepest queues, and those that grow fastest.
 #[derive(Debug, Clone, Default)]
 pub struct Depth {
-    /// The deepest first; none is empty.
+    /// Non-empty queues, the deepest first.
     pub deepest: Vec<Ranked>,
-    /// The fastest first; each grows.
+    /// Growing queues, the fastest first.
     pub growing: Vec<Ranked>,
-    /// Whether the list says how many messages each queue has: very long ones do not.
+    /// Whether the queue list includes message counts; very long lists do not.
     pub is_counted: bool,
-    /// Whether there is anything yet that growth is measured from.
+    /// Whether there is a baseline for measuring growth yet.
     pub is_measured: bool,
-    /// When the messages were counted, if there are too many queues to do that with every list.
+    /// When messages were last counted, if there are too many queues to count on every poll.
     pub swept_at: Option<Moment>,
-    /// Which list was looked through last: when it was read, and how often it had changed.
+    /// Identifies the last list scanned: when it was read, and how often it had changed.
     seen: Option<(Option<Moment>, u64)>,
-    /// What growth is measured from.
+    /// The baseline for measuring growth.
     base: Option<Levels>,
-    /// What it will be measured from when that is old enough.
+    /// The next baseline, which takes over once it is old enough.
     next: Option<Levels>,
 }
 
@@ -68,7 +68,7 @@ impl Depth {
         }
     }
 
-    /// Looks through the queues, if they were listed again.
+    /// Scans the queues if the list was refreshed.
     pub fn look(&mut self, model: &Model, now: Moment) {
         let seen = (model.queues.seen_at(), model.queues.generation());
         if self.seen.replace(seen) == Some(seen) {
@@ -94,7 +94,7 @@ impl Depth {
         };
         self.is_counted = page.is_counted();
         self.swept_at = model.counts_apart.then_some(now);
-        // A new list with the figures of the same sweep says nothing about growth.
+        // A new list with the counts from the same sweep says nothing about growth.
         let is_earlier = |base: &Levels| Some(base.at) != self.swept_at;
         self.is_measured = self.base.as_ref().is_some_and(is_earlier);
         let messages = |row: &QueueRow| row.figures().messages.filter(|messages| *messages > 0);
@@ -135,7 +135,7 @@ impl Depth {
     }
 }
 
-/// The queues with the greatest figures, the greatest first.
+/// The queues with the highest values, the highest first.
 #[derive(Debug, Default)]
 struct Top<'a>(Vec<(u64, &'a QueueRow)>);
 

@@ -3,14 +3,14 @@
 /// Which columns are shown, and in which order.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Columns {
-    /// From left to right; empty for the order of the pane.
+    /// The column order from left to right; empty for the pane's default order.
     pub(in crate::app) order: Vec<&'static str>,
     pub(in crate::app) hidden: Vec<&'static str>,
     pub(in crate::app) wide: Vec<&'static str>,
 }
 
 impl Columns {
-    /// As the pane has them.
+    /// The pane's default columns.
     pub(super) const USUAL: Self = Self {
         order: Vec::new(),
         hidden: Vec::new(),
@@ -22,7 +22,7 @@ impl Columns {
         self.wide.contains(&column)
     }
 
-    /// Widens a column, or gives it its usual width again.
+    /// Widens a column, or restores its default width.
     pub(in crate::app) fn widen(&mut self, column: &'static str) {
         if self.is_wide(column) {
             self.wide.retain(|wide| *wide != column);
@@ -56,7 +56,7 @@ impl Columns {
         }
     }
 
-    /// Exchanges the column at `place` with the next one.
+    /// Swaps the column at `place` with the next one.
     pub(in crate::app) fn swap(&mut self, mut all: Vec<&'static str>, place: usize) {
         if place + 1 < all.len() {
             all.swap(place, place + 1);

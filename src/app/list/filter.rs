@@ -1,30 +1,30 @@
-//! Owns what a filter looks for: a text, letters with gaps, a pattern or a figure, or the absence of
-//! one; in the whole row or in one column.
+//! Owns list filters: substring, fuzzy, regex or numeric matches and their negations, on the whole row
+//! or on one column.
 
 use super::{Choice, Faults, Heading, Health, Rows, Value};
 use crate::model::policy::pattern::Pattern;
 use regex::bytes::{Regex, RegexBuilder};
 
-/// What a filter looks for.
+/// A parsed filter.
 #[derive(Debug)]
 pub(super) struct Filter {
-    /// The column in which it looks; `None` for the text of the whole row.
+    /// The column to search; `None` searches the text of the whole row.
     column: Option<&'static str>,
     test: Test,
-    /// Whether it keeps the rows that fail the test.
+    /// Whether the filter keeps the rows that fail the test.
     is_inverse: bool,
 }
 
-/// A test of a text, or of a figure. Texts are in lower case.
+/// A test on text or on a number. Text is in lower case.
 #[derive(Debug)]
 enum Test {
-    /// The text contains it.
+    /// The text contains this substring.
     With(String),
-    /// The text contains its letters in this order, with anything between them.
+    /// The text contains these letters in this order, with anything between them.
     Letters(String),
-    /// The pattern matches the text, whatever its case.
+    /// The regex matches the text, ignoring case.
     Pattern(Regex),
-    /// The figure compares with this one like that.
+    /// The value passes this comparison with this number.
     Figure(fn(&f64, &f64) -> bool, f64),
 }
 
@@ -33,7 +33,7 @@ impl Filter {
     ///
     /// # Errors
     ///
-    /// The reason why a pattern or a figure cannot be used.
+    /// The reason why a pattern or a number cannot be used.
     pub(super) fn parse(typed: &str, headings: &[Heading]) -> Result<Self, String> {
         let in_column = |typed: &str| {
             let (name, rest) = typed.split_once(':')?;
@@ -93,7 +93,7 @@ impl Filter {
             Value::Text(_) | Value::Ranked(..) | Value::Unknown => None,
         };
         match self.test {
-            // What is not known is neither greater nor smaller.
+            // An unknown value is neither greater nor smaller.
             Test::Figure(than, limit) => {
                 return number.is_some_and(|number| than(&number, &limit)) != self.is_inverse;
             }
@@ -146,7 +146,7 @@ fn pattern(typed: &str) -> Result<Regex, String> {
     insensitive.map_err(|_too_large| "this pattern is too large".to_owned())
 }
 
-/// A number as one types it: `500`, `1.5k`, `2G`.
+/// Parses a number as typed: `500`, `1.5k`, `2G`.
 fn figure(digits: &str) -> Option<f64> {
     let factors = [("k", 1e3), ("K", 1e3), ("M", 1e6), ("G", 1e9), ("T", 1e12)];
     let scaled = factors
@@ -157,7 +157,7 @@ fn figure(digits: &str) -> Option<f64> {
     number.is_finite().then_some(number * factor)
 }
 
-/// The rows that pass the filter and the choice of faults; in a tree, also the rows above them.
+/// The rows that pass the filter and the faults-only setting; in a tree, also their ancestors.
 pub(super) fn kept(rows: &dyn Rows, filter: Option<&Filter>, choice: &Choice) -> Vec<usize> {
     let filter = filter.filter(|filter| !filter.is_empty());
     if filter.is_none() && choice.faults == Faults::Off {
@@ -181,7 +181,7 @@ pub(super) fn kept(rows: &dyn Rows, filter: Option<&Filter>, choice: &Choice) ->
     };
     let mut kept = Vec::new();
     let mut needed = 0;
-    // From the end, so that it is known for each row whether anything below it is kept.
+    // Iterate backwards, so that each row knows whether any of its descendants is kept.
     for row in (0..rows.count()).rev() {
         let depth = rows.depth(row);
         if passes(row) || depth < needed {

@@ -8,7 +8,7 @@ use super::{ListState, Rows};
 pub enum Growth {
     /// Anywhere.
     Anywhere,
-    /// Nearly always at the end, because the latest is the last.
+    /// Nearly always at the end, because the newest row comes last.
     AtEnd,
 }
 

@@ -18,11 +18,11 @@ pub const ARMS_AFTER: Duration = Duration::from_millis(500);
 /// What is being confirmed.
 #[derive(Debug, Clone)]
 pub enum Purpose {
-    /// That the plan is run.
+    /// Running the plan.
     Run,
-    /// That an interrupted run is resumed.
+    /// Resuming an interrupted run.
     Resume(Box<Review>),
-    /// That an interrupted run is closed for good.
+    /// Closing an interrupted run for good.
     Abandon(Box<RunRecord>),
 }
 
@@ -33,11 +33,11 @@ pub struct Confirm {
     pub purpose: Purpose,
     /// The plan.
     pub plan: Plan,
-    /// What must be typed, in order; empty for plans confirmed with y.
+    /// The names to type, in order; empty for plans confirmed with y.
     pub demands: Vec<Demand>,
     /// How far the plan is scrolled.
     pub scroll: Scroll,
-    /// Why the last attempt confirmed nothing.
+    /// Why the last attempt to confirm failed.
     pub objection: Option<String>,
     opened_at: Moment,
     at: usize,
@@ -55,11 +55,11 @@ pub struct Demand {
 /// The result of a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
-    /// Nothing yet.
+    /// No decision yet.
     Open,
-    /// No.
+    /// The operator declined.
     Closed,
-    /// Yes, with what was typed.
+    /// The operator confirmed, with the typed text.
     Confirmed(Confirmation),
 }
 
@@ -81,7 +81,7 @@ impl Confirm {
         Self::asking(Purpose::Run, plan, demands, now)
     }
 
-    /// Shows what remains of a run; confirmed like its plan.
+    /// Shows the remaining steps of a run; they are confirmed the same way as its plan.
     pub fn resuming(review: Review, now: Moment) -> Self {
         let plan = review.record.plan.clone();
         Self {
@@ -109,17 +109,17 @@ impl Confirm {
         }
     }
 
-    /// How long until keys are accepted; zero if they are.
+    /// The time until keys are accepted; zero once they are.
     pub fn arms_in(&self, now: Moment) -> Duration {
         ARMS_AFTER.saturating_sub(now.since(self.opened_at))
     }
 
-    /// The demand being typed.
+    /// The index of the name being typed.
     pub fn at(&self) -> usize {
         self.at
     }
 
-    /// Pasted text is not accepted, and the operator is informed.
+    /// Rejects pasted text and tells the operator.
     pub fn pasted(&mut self) {
         self.objection = Some("pasting does not confirm: type the name".to_owned());
     }
@@ -147,8 +147,8 @@ impl Confirm {
         }
         if !self.arms_in(now).is_zero() {
             if self.demands.is_empty() {
-                // In most terminals a held key looks like one press after the other: only after a
-                // pause does it count as deliberate.
+                // Most terminals report a held key as repeated presses, so a press only counts as
+                // deliberate after a pause.
                 self.opened_at = now;
             }
             return Answer::Open;

@@ -28,13 +28,13 @@ pub struct Form {
     pub node: Option<NodeName>,
     /// The questions, in order.
     pub fields: Vec<FormField>,
-    /// Why one of the questions has no answer.
+    /// Why one of the questions cannot be answered.
     pub unanswerable: Option<String>,
     /// Why the last attempt to continue was rejected.
     pub objection: Option<Fault>,
     /// What a run with these answers would change.
     pub outlook: Vec<Hint>,
-    /// The initial answers. An earlier form that began with others was about something else.
+    /// The initial answers. An earlier form with different initial answers had a different subject.
     first: Answers,
     at: usize,
 }
@@ -42,7 +42,7 @@ pub struct Form {
 /// The result of a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Filled {
-    /// Nothing yet.
+    /// The form stays open.
     Open,
     /// The operator went back.
     Closed,
@@ -51,7 +51,7 @@ pub enum Filled {
 }
 
 impl Form {
-    /// The questions of `spec`, each at its usual answer.
+    /// The questions of `spec`, each with its default answer.
     pub fn asking(spec: &'static RunbookSpec, asking: &Asking<'_>) -> Self {
         let mut form = Self {
             spec,
@@ -82,7 +82,7 @@ impl Form {
         answers
     }
 
-    /// Takes over the answers of `earlier`.
+    /// Copies the answers from `earlier`.
     pub fn recall(&mut self, earlier: &Self) {
         for field in &mut self.fields {
             if let Some(was) = earlier
@@ -167,7 +167,7 @@ impl Form {
             .find_map(|field| Some(Fault::new(field.arg.key, &field.fault()?)))
     }
 
-    /// Shows a reason against continuing, next to its field.
+    /// Shows why the form cannot be submitted, next to the field concerned.
     pub(super) fn object(&mut self, fault: Fault) {
         let number = fault
             .key

@@ -16,12 +16,12 @@ use crate::runbook::plan::Refusal;
 use crokey::key;
 use strum::IntoEnumIterator;
 
-/// What can be done with a run.
+/// An option for an interrupted run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumIter)]
 pub enum Choice {
-    /// Go on with it.
+    /// Resume the run.
     Resume,
-    /// Close it for good.
+    /// Close the run for good.
     Abandon,
 }
 
@@ -43,12 +43,12 @@ impl Choice {
     }
 }
 
-/// What can be done with a run.
+/// The menu for an interrupted run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RunMenu {
     /// Which run.
     pub run: RunId,
-    /// Which is selected.
+    /// The index of the selected option.
     pub selected: usize,
 }
 
@@ -113,7 +113,7 @@ impl App {
         vec![Effect::Review { ticket, run }]
     }
 
-    /// Shows what remains of a run, if it is still being waited for.
+    /// Shows the remaining steps of a run, if the console is still waiting for them.
     pub(in crate::app) fn reviewed(
         &mut self,
         ticket: Ticket,

@@ -20,11 +20,11 @@ use crokey::key;
 /// The result of a key in a menu.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Picked<T> {
-    /// Nothing yet.
+    /// Nothing was picked yet.
     Nothing,
     /// The menu was dismissed.
     Closed,
-    /// This one.
+    /// This item was picked.
     One(T),
 }
 
@@ -35,18 +35,18 @@ pub struct ActionMenu {
     pub node: Option<NodeName>,
     /// All runbooks, available or not.
     pub offers: Vec<Offer>,
-    /// The text typed to find one.
+    /// The search text.
     pub field: Field,
     /// The selected match.
     pub selected: usize,
-    /// The finding for which it was opened, if no runbook answers it.
+    /// The finding that the menu was opened for, if no runbook addresses it.
     pub unanswered: Option<String>,
 }
 
 /// A row of the menu.
 #[derive(Debug, Clone, Copy)]
 pub enum MenuRow<'a> {
-    /// Above a group.
+    /// A group heading.
     Heading(Group),
     /// A runbook, with its position among the matches.
     Offer(usize, &'a Offer),
@@ -107,8 +107,7 @@ impl ActionMenu {
         self.selected = found.unwrap_or(self.selected);
     }
 
-    /// Moves on from a runbook that is not available to the next of its group that is, and destroys
-    /// nothing.
+    /// Skips from an unavailable runbook to the next available, non-destructive one in its group.
     fn select_available(&mut self) {
         let Some(group) = self.selected().map(|offer| offer.spec.group) else {
             return;
@@ -130,7 +129,7 @@ impl ActionMenu {
     ) -> Picked<&'static RunbookSpec> {
         let last = self.matches().len().saturating_sub(1);
         match moving {
-            // First the typed text is cleared, so that one can search again.
+            // Clear the typed text first, so that the operator can search again.
             Some(Command::Back) if !self.field.text().is_empty() => {
                 self.field = Field::default();
                 self.selected = 0;
@@ -162,7 +161,7 @@ impl ActionMenu {
 }
 
 impl App {
-    /// Opens the action menu for the node of `subject`, at the runbook that answers it; or only for
+    /// Opens the action menu for the node of `subject`, at the runbook that addresses it; or only for
     /// the cluster if there is no node.
     pub(in crate::app) fn open_actions(&mut self, subject: Option<&Subject>, now: Moment) {
         if let Some(Subject::Run(id)) = subject {
@@ -190,7 +189,7 @@ impl App {
                 answer.or_else(|| self.runbook_for_message(subject))
             }),
         };
-        // An address is also selected on the path.
+        // A VIP can also be selected on the live path.
         let is_vip = matches!(subject, Some(Subject::Vip(_)));
         let usual = is_vip.then_some("vip-move");
         if let Some(answer) = answer {

@@ -17,9 +17,9 @@ use strum::IntoEnumIterator;
 pub struct Palette {
     commands: Vec<&'static CommandSpec>,
     clusters: Vec<String>,
-    /// What was used before, the latest first.
+    /// Recently used entries, the latest first.
     recent: Vec<Entry>,
-    /// What was typed.
+    /// The typed text.
     pub field: Field,
     /// The selected match.
     pub selected: usize,
@@ -32,7 +32,7 @@ pub enum Entry {
     Command(&'static CommandSpec),
     /// A runbook, for the selected thing.
     Runbook(&'static RunbookSpec),
-    /// Another cluster of the configuration.
+    /// Another configured cluster.
     Cluster(String),
     /// A pane with a filter: `queues /orders`.
     Filter {
@@ -71,9 +71,8 @@ impl Palette {
         }
     }
 
-    /// The matches for the typed text: names that begin with it first, then those that contain it,
-    /// are described by it or have its letters in this order. What was found lately comes first
-    /// among its equals.
+    /// The matches for the typed text: names that begin with it first, then those that contain it, are
+    /// described by it or have its letters in this order. Recently used entries win ties.
     pub fn matches(&self) -> Vec<Entry> {
         let wanted = self.field.text().trim().to_lowercase();
         let rank = |spec: &CommandSpec| {
@@ -86,7 +85,7 @@ impl Palette {
                 in_doc.then_some(2).or_else(|| gapped(spec.name, &wanted))
             }
         };
-        // There are many forms of `save`, and they are listed only once it is typed.
+        // `save` has many formats, so list them only once the operator types it.
         let is_form = |spec: &CommandSpec| matches!(spec.command, Command::SaveAs(_));
         let is_listed = |spec: &&&CommandSpec| {
             spec.command != Command::Palette && (!is_form(spec) || wanted.starts_with("save"))
@@ -171,7 +170,7 @@ impl Palette {
     }
 }
 
-/// The last rank, for a name with these letters in this order and anything between them.
+/// The lowest rank: a fuzzy match, with these letters in order and anything between them.
 fn gapped(name: &str, letters: &str) -> Option<u8> {
     has_letters(name, letters).then_some(u8::MAX)
 }

@@ -1,5 +1,5 @@
-//! Owns the openings of firewalls: from this machine to the hosts, which are tried, and between the
-//! hosts, which is judged by what they say of each other.
+//! Owns the firewall openings. Those from this machine to the hosts are tested directly; those between
+//! hosts are inferred from what the hosts report about each other.
 
 use super::{Kind, Known, Need, State};
 use crate::config::Cluster;
@@ -20,9 +20,9 @@ use tokio::time::timeout;
 
 /// How long a port may take to accept a connection.
 const LIMIT: Duration = Duration::from_secs(3);
-/// The usual port of AMQP.
+/// The default AMQP port.
 const AMQP: u16 = 5672;
-/// The usual port between Erlang VMs: the AMQP port plus 20000.
+/// The default Erlang distribution port: the AMQP port plus 20000.
 const CLUSTERING: u16 = 25672;
 
 /// A port to which this machine connects.
@@ -34,11 +34,11 @@ pub(super) struct Opening {
     port: u16,
     /// The service on that port.
     what: &'static str,
-    /// The runbooks that need it; `None`: watching does.
+    /// The runbook family that needs the port; `None` if monitoring needs it.
     of: Option<Group>,
 }
 
-/// What came of a connection.
+/// The result of a connection attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Knocked {
     /// The connection was accepted.
@@ -47,7 +47,7 @@ pub(super) enum Knocked {
     Refused,
     /// The connection timed out.
     Silent,
-    /// The name has no address.
+    /// The name does not resolve.
     Nameless,
 }
 
@@ -130,7 +130,7 @@ fn place_of(url: &str) -> Option<(String, u16)> {
     Some((host.to_owned(), url.port_u16().unwrap_or(usual)))
 }
 
-/// Connects, and leaves at once.
+/// Connects, then disconnects at once.
 pub(super) async fn try_door(knock: &dyn Knock, door: Opening) -> (Opening, Knocked) {
     let found = tokio::net::lookup_host((door.address.as_str(), door.port)).await;
     let Some(at) = found.ok().and_then(|mut found| found.next()) else {
@@ -144,7 +144,7 @@ pub(super) async fn try_door(knock: &dyn Knock, door: Opening) -> (Opening, Knoc
     (door, knocked)
 }
 
-/// Whether it is open, and why not.
+/// Whether a port is open, and if not, why.
 type Verdict = (State, Option<String>);
 
 fn unknown(reason: impl Into<String>) -> Verdict {
@@ -208,7 +208,7 @@ impl Known<'_> {
         }
     }
 
-    /// A firewall drops packets to some ports; a host that is off answers at none.
+    /// A firewall drops packets to some ports; a host that is off answers on none.
     fn silent(&self, to: &str) -> Verdict {
         let answers = |(door, knocked): &(Opening, Knocked)| {
             door.to == to && matches!(knocked, Knocked::Open | Knocked::Refused)
@@ -227,7 +227,7 @@ impl Known<'_> {
         }
     }
 
-    /// What the hosts need of each other.
+    /// The openings that the hosts need between each other.
     pub(super) fn between_hosts(&self) -> Vec<Need> {
         let inventory = &self.cluster.inventory;
         let names = |hosts: &mut dyn Iterator<Item = &HostEntry>| {
@@ -283,7 +283,7 @@ impl Known<'_> {
         needs
     }
 
-    /// Members that see each other run have connections in both directions.
+    /// Members that see each other as running have connections in both directions.
     fn members_meet(&self) -> Verdict {
         let (model, now) = (self.model, self.now);
         let mut apart = Vec::new();
@@ -338,7 +338,7 @@ impl Known<'_> {
         }
     }
 
-    /// A host that does not hear the holder takes the VIP, too.
+    /// A host that receives no VRRP adverts from the holder also takes the VIP.
     fn speakers_hear_each_other(&self) -> Verdict {
         let vips = self.model.vips(self.now);
         if let Some(vip) = vips.iter().find(|vip| vip.holders.len() > 1) {
@@ -358,7 +358,7 @@ impl Known<'_> {
     }
 }
 
-/// These ports, or else the usual one.
+/// These ports, or else the default port.
 fn listed(ports: impl Iterator<Item = u16>, usual: u16) -> String {
     let ports: BTreeSet<u16> = ports.collect();
     if ports.is_empty() {

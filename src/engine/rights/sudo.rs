@@ -1,4 +1,4 @@
-//! Owns the lines of sudoers: which programs rmqtop runs as root on a host, taken from the commands
+//! Owns the sudoers lines: which programs rmqtop runs as root on a host, taken from the commands
 //! themselves, and whether `sudo` allows them there.
 
 use super::{Kind, Known, Need, State};
@@ -31,7 +31,7 @@ pub(super) struct Login {
 }
 
 impl Login {
-    /// Reads the answer to `Read::Rights`.
+    /// Parses the answer to `Read::Rights`.
     pub(super) fn read(text: &str) -> Self {
         let mut login = Self::default();
         for line in text.lines() {
@@ -53,7 +53,7 @@ impl Login {
     }
 }
 
-/// What sources and plans run as root on this host.
+/// The programs that sources and plans run as root on this host.
 pub fn for_watching(host: &HostEntry) -> Programs {
     let script = ScriptCall {
         of: SourceKind::Machine,
@@ -82,7 +82,7 @@ pub fn for_watching(host: &HostEntry) -> Programs {
     reads.map(|read| containers.read(read).program).collect()
 }
 
-/// What runs of these runbooks run as root on this host.
+/// The programs that these runbooks run as root on this host.
 pub fn for_family(group: Group, host: &HostEntry) -> Programs {
     let unit = UnitName::new("", 0, 0);
     // Every run locks every host, and keeps a copy of its journal there.
@@ -103,14 +103,14 @@ pub fn for_family(group: Group, host: &HostEntry) -> Programs {
     programs
 }
 
-/// What anything runs as root on this host.
+/// Every program that rmqtop runs as root on this host.
 pub(super) fn all_programs(host: &HostEntry) -> Programs {
     let groups = crate::action::Runbook::iter().map(|it| it.spec().group);
     let programs = groups.flat_map(|group| for_family(group, host));
     programs.chain(for_watching(host)).collect()
 }
 
-/// One change for each program that these runbooks call; what they do with scripts needs only `sh`.
+/// One change for each program that these runbooks call; their scripts need only `sh`.
 /// `tests/demo/rights.rs` compares it with a plan of every runbook.
 fn changes(group: Group, host: &HostEntry) -> Vec<Change> {
     let limit = Duration::ZERO;
@@ -166,7 +166,7 @@ fn changes(group: Group, host: &HostEntry) -> Vec<Change> {
 }
 
 impl Known<'_> {
-    /// The lines for these programs; `is_first`: a login that needs none is named.
+    /// The sudoers lines for these programs. With `is_first`, also lists root logins, which need none.
     pub(super) fn sudo(&self, of: impl Fn(&HostEntry) -> Programs, is_first: bool) -> Vec<Need> {
         let needs = self.hosts().filter_map(|host| {
             let uses_sudo = self.cluster.sudo.contains(&host.name);

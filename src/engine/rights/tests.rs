@@ -58,7 +58,7 @@ fn failed(kind: FailureKind) -> Result<Login, RemoteError> {
     })
 }
 
-/// What `ask` says with these answers.
+/// The result of `ask`, given these answers.
 fn said<T>(
     model: &Model,
     logins: &Logins,

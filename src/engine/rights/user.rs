@@ -12,10 +12,10 @@ use crate::model::text::Shown;
 use crate::model::words::and;
 use crate::runbook::spec::Group;
 
-/// What each permission is called, in the order of `rabbitmqctl set_permissions`.
+/// The permission names, in the order of `rabbitmqctl set_permissions`.
 const PERMISSIONS: [&str; 3] = ["configure", "write", "read"];
 
-/// Whether it is allowed, and why not.
+/// Whether a right is granted, and if not, why.
 type Verdict = (State, Option<String>);
 
 /// The tags that runbooks of this family need for their requests, with the runbooks. A test compares
@@ -90,7 +90,7 @@ impl Known<'_> {
         }
     }
 
-    /// A token names its user itself.
+    /// The API user's name. With a token, the token determines the user.
     fn name(&self) -> String {
         let user = self.model.user.last().map(|user| user.name.as_str());
         match user.unwrap_or(&self.cluster.management.username) {

@@ -1,5 +1,5 @@
-//! Owns the copies of a journal that hosts keep: reading them, which journal of a run counts, and how
-//! a copy becomes the journal of this machine.
+//! Owns the copies of a journal that hosts keep: reading them, which journal of a run is authoritative,
+//! and how a copy becomes the journal of this machine.
 
 use super::{JournalError, load, parse, path_of};
 use crate::executor::event::{RunEvent, RunEventKind};
@@ -16,7 +16,7 @@ use std::os::unix::fs::OpenOptionsExt;
 pub struct HostRuns {
     /// The run that has locked the host now.
     pub holder: Option<Holder>,
-    /// Its copies, or why one cannot be used.
+    /// The host's journal copies, each of which may be an error.
     pub copies: Vec<(RunId, Result<JournalCopy, String>)>,
 }
 
@@ -36,7 +36,7 @@ impl HostRuns {
             }
         }
         for (run, mut text) in copies {
-            // The host ends each copy with one more line end.
+            // The host ends each copy with an extra newline.
             text.pop();
             if let Some(run) = run {
                 let copy = JournalCopy::read(&run, text);
@@ -47,7 +47,7 @@ impl HostRuns {
     }
 }
 
-/// A copy of a journal, whose every line is as it was written.
+/// A journal copy in which every line is intact.
 #[derive(Debug, Clone, PartialEq)]
 pub struct JournalCopy {
     text: String,
@@ -55,7 +55,7 @@ pub struct JournalCopy {
 }
 
 impl JournalCopy {
-    /// Other people write on the hosts, too.
+    /// Validates the copy, because other people can write on the hosts too.
     fn read(run: &RunId, text: String) -> Result<Self, String> {
         let (events, _tail) = parse(text.as_bytes())
             .map_err(|(line, why)| format!("line {line} is damaged: {}", Shown::new(&why)))?;
@@ -84,15 +84,15 @@ impl JournalCopy {
     }
 }
 
-/// Whether a line has what a terminal would interpret, and is not ours therefore. What a program printed
-/// may have that: it is shown in a safe form.
+/// Whether a line has terminal control characters, which means that rmqtop did not write it. Program
+/// output may contain them, and is shown in a safe form.
 fn is_odd(line: &str, event: &RunEvent) -> bool {
     !matches!(event.what, RunEventKind::Output { .. })
         && (line.contains(char::is_control) || line.contains(r"\u00"))
 }
 
-/// Only one machine at a time goes on with a run, and records that it resumed it: the journal with
-/// more of those counts, and among equals the longer one.
+/// Only one machine at a time continues a run, and it records each resume. The journal with more resumes
+/// wins; on a tie, the longer one does.
 fn age(events: &[RunEvent]) -> (usize, usize) {
     let resumed = |event: &&RunEvent| matches!(event.what, RunEventKind::Resumed { .. });
     (events.iter().filter(resumed).count(), events.len())

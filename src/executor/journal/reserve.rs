@@ -7,7 +7,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
-/// Several times what a whole run writes.
+/// The size of the reserve: several times what a whole run writes.
 const BYTES: usize = 128 << 10;
 
 /// A file next to the journal that only takes up space. Removed with its owner.
@@ -24,7 +24,7 @@ impl Reserve {
             .truncate(true)
             .mode(0o600)
             .open(&reserve.0)?;
-        // Written and not only sized, because a sparse file would take no space.
+        // Write the bytes instead of just setting the size, because a sparse file takes no space.
         file.write_all(&vec![0; BYTES])?;
         file.sync_all()?;
         Ok(reserve)

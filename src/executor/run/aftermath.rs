@@ -44,7 +44,7 @@ impl Run<'_> {
     /// sent, or the cluster shows that it had no effect; then the step is run normally.
     pub(super) async fn aftermath(&mut self, index: usize, step: &Step) -> Option<StepOutcome> {
         let earlier = self.earlier.get(&index).copied()?;
-        // These may simply be repeated, and nothing shows afterwards whether they were done.
+        // These changes may simply be repeated, and nothing shows afterwards whether they were done.
         if let Some(
             Change::Messages {
                 call: MessageCall::Look(_),

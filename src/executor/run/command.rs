@@ -20,7 +20,7 @@ pub(super) const COUNTED: Duration = Duration::from_secs(30);
 /// rabbitmqctl stopped waiting (`EX_TEMPFAIL`): the change may still happen.
 const EXIT_TIMED_OUT: i32 = 75;
 
-/// How such a step ended; `None` if only the cluster can show it.
+/// The outcome of one of these steps; `None` if only the cluster can show it.
 pub(super) fn end(change: &Change, outcome: &CommandOutcome) -> Option<StepOutcome> {
     let failed = |reason: String| Some(StepOutcome::Failed { reason });
     if let Some((refuses, unknown)) = hidden(change) {
@@ -74,7 +74,7 @@ pub(super) fn end(change: &Change, outcome: &CommandOutcome) -> Option<StepOutco
         return Some(StepOutcome::Done { proof: vec![proof] });
     }
     match (call, outcome) {
-        // Looking at messages has no effect that a later check could find.
+        // Peeking at messages has no effect that a later check could find.
         (MessageCall::Look(_), CommandOutcome::Lost(error)) => failed(error.to_string()),
         _ => None,
     }
@@ -92,7 +92,7 @@ fn why_nothing(change: &Change, output: &Output) -> String {
     }
 }
 
-/// Words for a change that the cluster does not show: what a failed command means, and what stays
+/// Texts for a change that the cluster does not show: what a failed command means, and what stays
 /// unknown if its result is lost.
 fn hidden(change: &Change) -> Option<(&'static str, String)> {
     if let Change::Service {
@@ -125,7 +125,7 @@ pub(super) fn did_nothing(change: &Change, outcome: &CommandOutcome) -> bool {
     let CommandOutcome::Ended(output) = outcome else {
         return false;
     };
-    // systemd then made no unit, and without the unit there is no fault.
+    // In that case systemd created no unit, and without the unit there is no fault.
     let is_drill = matches!(change, Change::Drill { .. });
     let has_failed = output.code.is_some_and(|code| code != 0);
     is_edit && output.code == Some(UNCHANGED) || is_drill && has_failed
@@ -141,13 +141,14 @@ pub(super) fn is_clean(outcome: &CommandOutcome) -> bool {
     }
 }
 
-/// How long the cluster may take to show the effect of a command that ended so; its step has `left`.
+/// How long the cluster may take to show the effect of a command with this outcome; `left` is the step's
+/// remaining time.
 pub(super) fn patience(outcome: &CommandOutcome, left: Duration) -> Duration {
     let is_good = is_clean(outcome);
     if is_good || may_work_yet(outcome) {
         left.max(AFTERMATH)
     } else if matches!(outcome, CommandOutcome::Answered(response) if response.is_refusal()) {
-        // It reports that it did nothing: a single check confirms that.
+        // The command reports that it did nothing; a single check confirms that.
         Duration::ZERO
     } else {
         left.min(AFTERMATH)

@@ -1,6 +1,6 @@
-//! Owns the copies of the journal on the hosts that a run has locked, so that another machine can go
-//! on with it if this one is lost. The journal of this machine stays the truth: each copy is its
-//! beginning. One that goes on otherwise proves that another machine has resumed the run.
+//! Owns the journal copies on the hosts that a run has locked, so that another machine can resume the
+//! run if this one is lost. The local journal is authoritative, and each copy is a prefix of it. A copy
+//! that diverges proves that another machine has resumed the run.
 
 use super::{Run, Setting};
 use crate::executor::event::RunEventKind;
@@ -22,14 +22,14 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-/// How long a host may take to add to its copy. A command waits for at most two such attempts: the one
-/// under way, and the one that announces it.
+/// How long a host may take to append to its copy. A command waits for at most two such attempts: the
+/// one under way, and the one that announces it.
 const LIMIT: Duration = Duration::from_secs(3);
 
-/// One copy on each host, which grow in the background, each with one command at a time.
+/// One copy per host. The copies grow in the background, each by one command at a time.
 #[derive(Debug, Default)]
 pub(super) struct Copies {
-    /// How long the journal is, in bytes, as far as it is on disk.
+    /// The length of the journal on disk, in bytes.
     grown: watch::Sender<u64>,
     hosts: BTreeMap<HostName, HostCopy>,
     at_work: JoinSet<()>,
@@ -55,14 +55,14 @@ struct Tried {
 enum End {
     #[default]
     Kept,
-    /// Not, for this reason.
+    /// The copy was not updated, for this reason.
     Missed(String),
-    /// Another machine goes on with the run.
+    /// Another machine has taken over the run.
     Taken,
 }
 
 impl Copies {
-    /// Begins one on each host that is locked.
+    /// Starts a copy on each locked host.
     pub(super) fn begin(run: &RunId, setting: &Setting<'_>, permit: &Arc<Permit>) -> Self {
         let mut copies = Self::default();
         for host in setting.hosts.held() {
@@ -89,7 +89,7 @@ impl Copies {
         copies
     }
 
-    /// The journal has this length now.
+    /// Announces the journal's new length.
     pub(super) fn grow(&self, length: u64) {
         self.grown.send_replace(length);
     }
@@ -99,7 +99,7 @@ impl Copies {
         let upto = *self.grown.borrow();
         if let Some(copy) = self.hosts.get(host) {
             let mut tried = copy.tried.clone();
-            // Its sender only ends when the run was taken over.
+            // The sender is only dropped if the run was taken over.
             drop(tried.wait_for(|tried| tried.upto >= upto).await);
         }
     }
@@ -109,7 +109,7 @@ impl Copies {
         ends.any(|tried| tried.end == End::Taken)
     }
 
-    /// The hosts that have begun to lack something, each with the reason.
+    /// The hosts whose copies have newly fallen behind, each with the reason.
     fn missed(&mut self) -> Vec<(HostName, String)> {
         let mut missed = Vec::new();
         for (host, copy) in &mut self.hosts {
@@ -123,7 +123,7 @@ impl Copies {
         missed
     }
 
-    /// Lets every host learn how the run ended.
+    /// Sends the end of the run to every host.
     pub(super) async fn end(&mut self) {
         let Self { mut at_work, .. } = std::mem::take(self);
         let all = async { while at_work.join_next().await.is_some() {} };
@@ -132,16 +132,16 @@ impl Copies {
     }
 }
 
-/// Brings the journal to one host.
+/// Copies the journal to one host.
 struct Courier {
     run: RunId,
     journal: PathBuf,
     link: Arc<dyn Operate>,
     permit: Arc<Permit>,
-    /// How much of it the host has, in bytes.
+    /// How many bytes of the journal the host has.
     kept: u64,
-    /// Only the first attempt may set another copy aside: right after the locks were taken, this
-    /// machine has the journal that counts.
+    /// Only the first attempt may set another copy aside: right after the locks were taken, this machine
+    /// has the authoritative journal.
     opens: bool,
 }
 
@@ -169,7 +169,7 @@ impl Courier {
         end.unwrap_or_else(|| End::Missed("its copy is damaged".to_owned()))
     }
 
-    /// Sends what the host lacks; `None` if it lacks more than that.
+    /// Sends the missing part of the journal; `None` if the host lacks more than expected.
     async fn adds(&mut self, upto: u64) -> Option<End> {
         let text = match part(&self.journal, self.kept, upto) {
             Ok(text) => text,
@@ -214,7 +214,7 @@ impl Courier {
     }
 }
 
-/// The journal from one byte to another.
+/// Reads a byte range of the journal.
 fn part(journal: &Path, from: u64, upto: u64) -> io::Result<String> {
     let mut file = File::open(journal)?;
     file.seek(SeekFrom::Start(from))?;
@@ -225,8 +225,8 @@ fn part(journal: &Path, from: u64, upto: u64) -> io::Result<String> {
 }
 
 impl Run<'_> {
-    /// Waits until the host of a step keeps what announces its command, for a few seconds at most.
-    /// `Err` says why nothing may be sent: the run belongs to another machine now.
+    /// Waits a few seconds at most until the step's host has stored the event that announces its
+    /// command. `Err` says why nothing may be sent: the run belongs to another machine now.
     ///
     /// A command without a unit of its own is sent at once. It can be repeated; but if the operator's
     /// process ended while it waits here, nothing would prove that the command was never sent.

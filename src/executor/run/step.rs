@@ -37,7 +37,7 @@ const PAUSE: (Duration, Duration) = (Duration::from_millis(100), Duration::from_
 /// as that took, like the pollers, but never longer than `LONGEST_REST`.
 const LISTING_SHARE: u32 = 20;
 const LONGEST_REST: Duration = Duration::from_secs(60);
-/// How long a check before acting is repeated if it sees too little.
+/// How long a precheck is retried while it has too little data.
 const UNSEEN_FOR: Duration = Duration::from_secs(20);
 /// How many lines of a command's output are kept.
 const OUTPUT_LINES: usize = 200;
@@ -106,9 +106,9 @@ impl Run<'_> {
         }
     }
 
-    /// Checks before acting. `None` means go ahead. A single check that sees too little is not a
-    /// verdict: it is repeated for a while, because nothing is sent meanwhile, and a run that ends
-    /// here may leave a member stopped.
+    /// Checks before acting. `None` means go ahead. A single check with too little data is not a
+    /// verdict: it is repeated for a while, because nothing is sent meanwhile, and a run that ends here
+    /// may leave a member stopped.
     async fn check(&mut self, index: usize, step: &Step) -> Option<StepOutcome> {
         let not_run = |reason: String| Some(StepOutcome::NotRun { reason });
         let probes = || step.already.iter().chain(&step.before);
@@ -267,7 +267,7 @@ impl Run<'_> {
     /// conclusions. Returns only if the operator left.
     async fn look_on(&mut self, index: usize, step: &Step, mut heard: watch::Receiver<String>) {
         let kinds = Needs::of(&step.after).kinds;
-        // A question that starts an Erlang VM on every host would slow down the step itself.
+        // A query that starts an Erlang VM on every host would slow down the step itself.
         if kinds.iter().any(|kind| kind.is_costly()) {
             return self.listen(index, heard).await;
         }
@@ -348,7 +348,7 @@ impl Run<'_> {
         }
     }
 
-    /// The outcome of a step if the operator left while the cluster was awaited.
+    /// The outcome of a step if the operator left while it waited for the cluster.
     fn left(&self, command: Option<&CommandEnd>) -> StepOutcome {
         match self.sent {
             Sent::Nothing => StepOutcome::NotRun {
@@ -447,7 +447,7 @@ impl Run<'_> {
     }
 }
 
-/// All must hold. A definite "no" outweighs an unknown.
+/// All probes must hold. A definite "no" outweighs an unknown.
 fn ask(probes: &[Question], model: &Model, now: Moment) -> Answer {
     let (mut proof, mut not, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
     for probe in probes {
@@ -455,7 +455,7 @@ fn ask(probes: &[Question], model: &Model, now: Moment) -> Answer {
         match answer.verdict {
             Verdict::Passed | Verdict::NotApplicable => proof.push(answer.words()),
             Verdict::Failed => not.push(answer.words()),
-            // What would only warn before a plan is no proof in the middle of one.
+            // A result that is only a warning at planning time is not proof during a run.
             Verdict::CannotTell | Verdict::Warning => unknown.push(answer.words()),
         }
     }

@@ -1,4 +1,4 @@
-//! Owns what is noticed while a drill runs: whether clients are served at the VIP, tried every few
+//! Owns the observations during a drill: whether clients are served at the VIP, tested every few
 //! milliseconds, and which host has the address, as each host reports it.
 
 use super::Run;
@@ -22,7 +22,7 @@ use tokio::task::JoinSet;
 use tokio::time::error::Elapsed;
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
-/// Between two attempts to connect.
+/// The time between two connection attempts.
 const PACE: Duration = Duration::from_millis(20);
 /// A client that waits longer counts as not served.
 const LIMIT: Duration = Duration::from_millis(500);
@@ -35,7 +35,7 @@ const AGAIN: Duration = Duration::from_secs(1);
 
 type News = (Moment, Noticed);
 
-/// Watches while it lives.
+/// Watches the drill until it is dropped.
 #[derive(Debug)]
 pub(super) struct Witness {
     news: UnboundedReceiver<News>,
@@ -44,7 +44,7 @@ pub(super) struct Witness {
 }
 
 impl Witness {
-    /// Begins to watch.
+    /// Starts watching.
     pub(super) async fn begin(
         drill: &Drill,
         links: &Links,
@@ -94,8 +94,8 @@ struct Ear {
 }
 
 impl Ear {
-    /// Follows the host's addresses, and starts again after the host was away. Drops `begun` after
-    /// the first attempt.
+    /// Follows the host's addresses, and starts again after the host was unreachable. Drops `begun`
+    /// after the first attempt.
     async fn listens(self, begun: mpsc::Sender<()>) {
         let mut begun = Some(begun);
         let (mut was_away, mut was_open) = (false, false);
@@ -122,7 +122,7 @@ impl Ear {
         }
     }
 
-    /// The addresses of a host that answers again.
+    /// Reports the addresses of a host that is reachable again.
     async fn hears_now(&self) {
         if let Ok(output) = self.link.read(&Read::Addresses, BEGIN).await {
             output.stdout.lines().for_each(|line| self.hears(line));
@@ -143,7 +143,7 @@ impl Ear {
     }
 }
 
-/// Connects again and again.
+/// A test client that connects repeatedly.
 struct Client {
     at: SocketAddr,
     knock: Arc<dyn Knock>,
@@ -203,7 +203,7 @@ fn end_of(answered: &Result<bool, Elapsed>) -> End {
 /// Whether all, some or no clients are served, judged by the attempts to connect.
 struct Felt {
     state: Noticed,
-    /// How the last attempts ended, since when, and how many they are.
+    /// The current streak of attempts: their result, start time and count.
     row: (End, Moment, u32),
 }
 
@@ -244,7 +244,7 @@ impl Felt {
 }
 
 impl Run<'_> {
-    /// Records what was noticed since the last event.
+    /// Records the observations since the last event.
     pub(super) fn hear(&mut self) {
         let mut news = Vec::new();
         if let Some(witness) = &mut self.witness {

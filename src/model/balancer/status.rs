@@ -134,10 +134,10 @@ impl fmt::Display for ServerStatus {
     }
 }
 
-/// What HAProxy does with new clients as far as one server is concerned.
+/// How HAProxy treats one server when it assigns new clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Usage {
-    /// It may get some.
+    /// The server may get new clients.
     Usable,
     /// It is a backup and gets none while another server is left.
     Reserve,

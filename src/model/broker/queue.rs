@@ -34,7 +34,7 @@ pub struct QueueRow {
     /// Name.
     pub name: QueueName,
     facts: Arc<QueueFacts>,
-    /// `None` if no figure is known.
+    /// `None` if no metric is known.
     figures: Option<Arc<QueueFigures>>,
 }
 
@@ -63,21 +63,21 @@ pub struct QueueFacts {
     pub operator_policy: Option<Shown>,
     /// The combined definition of both, as compact JSON.
     pub effective: Option<Shown>,
-    /// Whether it has grown since its last consumer left; the model adds this.
+    /// Whether the queue has grown since its last consumer left; the model adds this.
     #[serde(skip)]
     pub is_deserted: bool,
 }
 
-/// The figures of a queue.
+/// The metrics of a queue.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 pub struct QueueFigures {
     /// Messages copied so far, while mirrors are being synchronised.
     pub synced: Option<u64>,
-    /// Ready and unacknowledged.
+    /// Ready and unacknowledged messages.
     pub messages: Option<u64>,
-    /// Ready.
+    /// Ready messages.
     pub ready: Option<u64>,
-    /// Unacknowledged.
+    /// Unacknowledged messages.
     pub unacknowledged: Option<u64>,
     /// Consumers.
     pub consumers: Option<u64>,
@@ -92,8 +92,8 @@ pub struct QueueFigures {
     pub delivered: Option<f64>,
 }
 
-/// The shared figures of an unused queue, without statistics and with them: in a long list, most
-/// queues are empty.
+/// The shared metrics of an unused queue, without statistics and with them: in a long list, most queues
+/// are empty.
 static EMPTY: LazyLock<[Arc<QueueFigures>; 2]> = LazyLock::new(|| {
     [None, Some(0)].map(|none| {
         Arc::new(QueueFigures {
@@ -108,7 +108,7 @@ static EMPTY: LazyLock<[Arc<QueueFigures>; 2]> = LazyLock::new(|| {
 });
 
 impl QueueRow {
-    /// A queue with these facts, and without figures.
+    /// A queue with these facts, and without metrics.
     pub fn new(name: QueueName, facts: impl Into<Arc<QueueFacts>>) -> Self {
         Self {
             name,
@@ -117,14 +117,14 @@ impl QueueRow {
         }
     }
 
-    /// The same queue with these figures.
+    /// Returns the queue with these metrics.
     #[must_use]
     pub fn counted(mut self, figures: QueueFigures) -> Self {
         self.count(figures);
         self
     }
 
-    /// Replaces its figures.
+    /// Replaces the queue's metrics.
     pub fn count(&mut self, figures: QueueFigures) {
         self.figures = if figures == QueueFigures::default() {
             None
@@ -135,17 +135,17 @@ impl QueueRow {
         };
     }
 
-    /// Takes over the figures of `other`.
+    /// Copies the metrics of `other`.
     pub fn count_like(&mut self, other: &Self) {
         self.figures.clone_from(&other.figures);
     }
 
-    /// Whether any of its figures is known.
+    /// Whether any of the queue's metrics is known.
     pub fn is_counted(&self) -> bool {
         self.figures.is_some()
     }
 
-    /// Its figures.
+    /// The queue's metrics.
     pub fn figures(&self) -> QueueFigures {
         self.figures.as_deref().copied().unwrap_or_default()
     }
@@ -172,7 +172,7 @@ struct Written {
     skipped_rows: usize,
     user: Option<Shown>,
     facts: Vec<QueueFacts>,
-    /// Name, place of its facts, and what is counted.
+    /// Each row's name, the index of its facts, and its metrics.
     rows: Vec<(QueueName, usize, Option<QueueFigures>)>,
 }
 

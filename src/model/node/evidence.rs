@@ -1,5 +1,5 @@
-//! Owns the evidence on a member: what it, others, its host and the load balancers report, and the
-//! state of its management port. Gathers and words fresh answers, but judges nothing.
+//! Owns the evidence on a member: what it, others, its host and the load balancers report, and the state
+//! of its management port. Gathers and describes fresh answers, but judges nothing.
 
 use super::service::Service;
 use super::{Liveness, NodeState};
@@ -23,7 +23,7 @@ use std::time::Duration;
 const JUST_NOW: Duration = Duration::from_secs(30);
 /// A service that was restarted this recently, and before that too, may crash again at any moment.
 const BETWEEN_ENDS: Duration = Duration::from_secs(60);
-/// How long a failure counts that only a person can fix.
+/// How long a failure that needs a manual fix stays current.
 const SETTLED: Duration = Duration::from_secs(75);
 /// The default AMQP ports.
 const AMQP_PORTS: [u16; 2] = [5672, 5671];
@@ -56,7 +56,7 @@ pub enum Silence {
     Nobody,
     /// This host is silent, while others answer.
     Host,
-    /// All of them.
+    /// No host answers.
     Everything,
 }
 
@@ -71,12 +71,12 @@ pub struct Evidence {
     pub own_runs: bool,
     /// `rabbitmqctl` on its host reports that it runs.
     pub tool_runs: bool,
-    /// Members that see it run.
+    /// Members that see it as running.
     pub up: Vec<String>,
     /// A member that sees it running answered for the whole cluster after its host had fallen
     /// silent here: so that member has no silent peer.
     pub vouched: bool,
-    /// Members that see it not run.
+    /// Members that see it as not running.
     pub down: Vec<String>,
     /// Members disagree, and not only because one was asked before a change and another after it.
     pub disputed: bool,
@@ -245,7 +245,7 @@ impl Model {
             said.push(who.to_string());
         }
         if !seen.up.is_empty() && !seen.down.is_empty() && !seen.disputed {
-            // One of them was not asked since the change: the newer report counts.
+            // One of them was not polled since the change, so the newer report wins.
             match self.latest_word(name, now) {
                 Some(true) => seen.down.clear(),
                 _ => seen.up.clear(),

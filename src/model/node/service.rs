@@ -59,7 +59,8 @@ impl Service {
 
     /// Whether it is starting.
     pub fn boots(&self) -> bool {
-        // systemd hears from the broker that it is ready. An engine only knows that its process runs.
+        // The broker notifies systemd when it is ready. A container engine only knows that the process
+        // runs.
         let is_young = self.since.is_some_and(|since| since <= CONTAINER_BOOT);
         let may_boot = self.is_container && is_young && self.takes_nobody();
         self.unit == Some(UnitState::Activating)

@@ -47,7 +47,7 @@ impl Model {
         if !amqp.is_empty() {
             return amqp;
         }
-        // The first of equals, because `max_by_key` returns the last.
+        // Reversed so that the first wins a tie: `max_by_key` returns the last.
         let fits = tcp().rev().map(|backend| (self.fit(on, backend), backend));
         let best = fits
             .filter(|(fit, _)| fit.matched > 0)

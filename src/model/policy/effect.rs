@@ -58,16 +58,16 @@ impl Ready {
 /// The parsed policies of a virtual host.
 #[derive(Debug, Clone, Default)]
 pub struct Policies {
-    /// All that could be parsed.
+    /// The policies that could be parsed.
     pub ready: Vec<Ready>,
-    /// Those with a value that no known release has.
+    /// Policies with a value that no known release has.
     pub unread: Vec<PolicyName>,
 }
 
 /// The policy in force on a queue.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum InForce<'p> {
-    /// None.
+    /// No policy is in force.
     Nothing,
     /// This policy is in force.
     One(&'p PolicyRule),
@@ -139,7 +139,8 @@ impl Policies {
 pub struct Shift {
     /// The policy in force now.
     pub from: Option<PolicyName>,
-    /// Those that may be in force after it: none, one, or several of which one is chosen at random.
+    /// The policies that may be in force afterwards: none, one, or several of which one is chosen at
+    /// random.
     pub to: Vec<PolicyName>,
     /// Keys that become set, with their values.
     pub gains: Vec<String>,
@@ -244,7 +245,7 @@ fn shift(before: &Policies, after: &Policies, row: &QueueRow) -> Shift {
 /// Another policy with the same priority, and where they conflict.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Conflict {
-    /// The other.
+    /// The other policy.
     pub other: PolicyName,
     /// Listed queues on which either may be in force.
     pub queues: Vec<QueueName>,

@@ -84,7 +84,7 @@ impl Key {
         })
     }
 
-    /// Whether it means anything for what a policy applies to.
+    /// Whether the key has any effect on the objects that a policy applies to.
     pub fn is_for(&self, apply_to: ApplyTo) -> bool {
         self.of.iter().any(|kind| {
             let queue = match kind {
@@ -181,7 +181,7 @@ pub fn names(apply_to: ApplyTo, version: Option<&Version>) -> Vec<&'static str> 
     KEYS.iter().filter(fits).map(|key| key.name).collect()
 }
 
-/// A definition that every release takes, and that is usual for what a policy applies to.
+/// A typical definition for this `apply_to` that every release accepts.
 pub fn example(apply_to: ApplyTo) -> &'static str {
     match apply_to {
         ApplyTo::All | ApplyTo::Queues | ApplyTo::ClassicQueues => {
@@ -193,7 +193,7 @@ pub fn example(apply_to: ApplyTo) -> &'static str {
     }
 }
 
-/// What may be wrong with the keys of a definition, in sentences.
+/// Possible mistakes in the keys of a definition, in sentences.
 pub fn doubts(
     definition: &Definition,
     apply_to: ApplyTo,
@@ -231,9 +231,9 @@ fn nearest(name: &str, version: Option<&Version>) -> Option<&'static str> {
 /// The unfinished part at the end of a definition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Open<'a> {
-    /// A key, as far as it is typed.
+    /// A key, as typed so far.
     Key(&'a str),
-    /// The text of this key's value, as far as it is typed.
+    /// The text of this key's value, as typed so far.
     Value(&'a str, &'a str),
 }
 

@@ -29,9 +29,9 @@ pub struct PolicyUse {
 /// Whether a policy has a problem, and which.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Standing {
-    /// Nothing.
+    /// No problem.
     Well,
-    /// Which of it and these is in force is random (lint L2).
+    /// The broker picks at random between this policy and these (lint L2).
     Chance(Vec<Conflict>),
     /// These keys have had no effect since RabbitMQ 4.0.
     NoEffect(Vec<String>),

@@ -1,6 +1,6 @@
-//! Owns the figures of very many queues. Their list leaves the figures out, because they take the
-//! broker seconds. Those of a sweep stay in the list until the next sweep; those of the queues on screen
-//! are newer, and are kept apart so that the order of the rows stands still.
+//! Owns the metrics of very long queue lists. Such a list omits metrics, because the broker takes
+//! seconds to collect them. A sweep's metrics stay in the list until the next sweep; those of the queues
+//! on screen are newer, and are kept separately so that the row order stays stable.
 
 use super::{deserted, trouble};
 use crate::model::broker::{QueueFigures, QueuePage, QueueRow};
@@ -15,13 +15,13 @@ use std::time::Duration;
 /// Up to this many queues are listed with their statistics, in a fraction of a second.
 pub const FEW: u64 = 2000;
 
-/// More are listed this often, unless there is a reason. If their list brings figures, as that of
-/// mirrored queues does, these are still fresh when the next one arrives.
+/// Longer lists are polled this often, unless there is a reason to poll sooner. If the list includes
+/// metrics, as it does for mirrored queues, they are still fresh when the next list arrives.
 pub const RARELY: Duration = Duration::from_secs(4 * 60);
 /// How long such a list counts as current: longer than the pause after the slowest one.
 const LASTS: Duration = Duration::from_secs(10 * 60);
 
-/// The messages of all queues, counted on purpose.
+/// The message counts of all queues, collected on request.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Sweep {
     /// The source of the counts.
@@ -55,7 +55,7 @@ impl Readings {
         self.counts_apart && self.depths.last().is_none()
     }
 
-    /// Keeps a list of queues. If it does not count their messages, those counted before stay.
+    /// Stores a list of queues. If it has no message counts, the previous counts stay.
     pub(in crate::model) fn keep_queues(&mut self, mut seen: Observation) {
         if let Ok(Payload::Queues(page)) = &mut seen.outcome {
             if let Some(before) = self.queues.last() {
@@ -74,7 +74,7 @@ impl Readings {
         seen.keep(&mut self.queues, Payload::try_as_queues);
     }
 
-    /// Adds the messages of all queues to their list. Their other figures stay while they are fresh.
+    /// Adds message counts to the queue list. The other metrics stay while they are fresh.
     pub(in crate::model) fn keep_depths(&mut self, seen: Observation) {
         if !self.counts_apart && seen.outcome.is_ok() {
             return;
@@ -92,7 +92,7 @@ impl Readings {
         seen.keep(&mut self.depths, |it| Some(it.try_as_depths()?.by));
     }
 
-    /// Adds every figure of all queues to their list.
+    /// Adds all metrics to the queue list.
     pub(in crate::model) fn keep_statistics(&mut self, seen: Observation) {
         if let Ok(Payload::Statistics(counted)) = &seen.outcome {
             self.queues
@@ -143,14 +143,14 @@ impl QueuePage {
         self.rows.is_empty() || self.rows.iter().any(QueueRow::is_counted)
     }
 
-    /// Copies figures from `other`. Those of a queue that it lacks become unknown.
+    /// Copies metrics from `other`. The metrics of a queue that it lacks become unknown.
     fn count_like(&mut self, other: &Self, copy: fn(&mut QueueRow, &QueueRow)) {
         let mut by_name = None;
         for (place, row) in self.rows.iter_mut().enumerate() {
             let is_it = |it: &&QueueRow| {
                 is_same(it, row) && (it.leader.is_none() || it.leader == row.leader)
             };
-            // Hardly a queue comes or goes between two lists.
+            // Few queues come or go between two lists, so try the same position first.
             let found = other.rows.get(place).filter(is_it);
             match found.or_else(|| by_name.get_or_insert_with(|| ByName::of(other)).find(row)) {
                 Some(found) => copy(row, found),

@@ -6,7 +6,7 @@ use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
 use std::collections::{BTreeMap, HashSet};
 
-/// A queue without the consumers that it had.
+/// A queue that has lost all its consumers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Deserted {
     /// When it was first seen without them.
@@ -15,7 +15,7 @@ pub struct Deserted {
     pub messages: u64,
 }
 
-/// Such queues, by virtual host and name.
+/// The deserted queues, by virtual host and name.
 pub type DesertedQueues = BTreeMap<(VhostName, QueueName), Deserted>;
 
 /// Compares two consecutive lists. A list without consumer counts, as with very many queues, clears

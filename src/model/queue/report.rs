@@ -1,5 +1,5 @@
-//! Owns what is asked about a single queue, while its details are on screen: who consumes it, how
-//! messages get there, how it was declared, and how full it was in the last minutes.
+//! Owns the details polled for a single queue while they are on screen: its consumers, its bindings, how
+//! it was declared, and its depth over the last few minutes.
 
 use super::settings::Keys;
 use crate::model::broker::{QueueFacts, QueueFigures, QueueRow};
@@ -9,7 +9,7 @@ use crate::model::text::Shown;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// The time between two figures of a queue's history.
+/// The time between two samples of a queue's history.
 pub const SAMPLE: Duration = Duration::from_secs(30);
 
 /// One queue as the management API describes it.
@@ -27,7 +27,7 @@ pub struct QueueReport {
     pub auto_delete: Option<bool>,
     /// Its consumers; `None` if the broker keeps no statistics.
     pub consumers: Option<Vec<Consumer>>,
-    /// How messages get there.
+    /// The bindings that route messages to it.
     pub bindings: Vec<Binding>,
     /// Acknowledgements per second.
     pub acknowledged: Option<f64>,
@@ -42,7 +42,7 @@ pub struct QueueReport {
 }
 
 impl QueueReport {
-    /// It as a row of the list of queues.
+    /// The queue as a row of the queue list.
     pub fn row(&self, name: &QueueName) -> QueueRow {
         QueueRow::new(name.clone(), self.facts.clone()).counted(self.figures)
     }

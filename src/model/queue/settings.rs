@@ -1,5 +1,5 @@
-//! Owns where each setting of a queue comes from: the arguments of its declaration, its policy, or
-//! its operator policy; and which one counts if several set the same.
+//! Owns where each setting of a queue comes from: the arguments of its declaration, its policy, or its
+//! operator policy; and which one wins if several set the same key.
 
 use super::super::Model;
 use super::super::broker::QueueType;
@@ -31,7 +31,7 @@ pub enum Origin {
     Policy(Shown),
     /// The operator policy of this name.
     OperatorPolicy(Shown),
-    /// One of both policies: their definitions are not known.
+    /// The policy or the operator policy; their definitions are not known.
     Policies,
 }
 
@@ -44,8 +44,8 @@ pub struct Setting {
     pub value: Shown,
     /// Where it comes from.
     pub origin: Origin,
-    /// Whether it counts; `None` if another place sets the same, and which of them counts is not
-    /// known.
+    /// Whether this value is in effect; `None` if another origin sets the same key and the winner is
+    /// unknown.
     pub counts: Option<bool>,
 }
 
@@ -107,9 +107,9 @@ fn setting(key: &str, value: &Value, origin: Origin, counts: Option<bool>) -> Se
     }
 }
 
-/// Whether an argument counts, and not the policy that sets the same; `None` if that is not known. Of
-/// two limits the lower one counts; of other settings the argument, but for the overflow of quorum
-/// queues (`args_policy_lookup` in `rabbit_amqqueue_process` and `rabbit_quorum_queue`).
+/// Whether an argument wins over a policy that sets the same key; `None` if unknown. For limits the
+/// lower one wins; for other settings the argument does, except for the overflow of quorum queues
+/// (`args_policy_lookup` in `rabbit_amqqueue_process` and `rabbit_quorum_queue`).
 fn is_argument_first(
     kind: Option<&QueueType>,
     key: &str,
@@ -138,7 +138,7 @@ mod tests {
         serde_json::from_str(json).unwrap()
     }
 
-    /// Each as `key value origin`, with `!` if it does not count and `?` if that is not known.
+    /// Each as `key value origin`, with `!` if it is not in effect and `?` if that is not known.
     fn described(model: &Model, kind: &QueueType, report: &QueueReport) -> Vec<String> {
         let settings = model.settings(&VhostName::new("/"), Some(kind), report);
         let lines = settings.iter().map(|it| {

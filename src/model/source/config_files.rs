@@ -1,4 +1,4 @@
-//! Owns the configuration files of a host that runs edit, without their secrets. Line numbers are
+//! Owns the configuration files on a host that runbooks edit, without their secrets. Line numbers are
 //! those of the files, so that a line can be named even if its text never left the host.
 
 use super::unit::of_unit;
@@ -153,7 +153,7 @@ pub(super) const SCRIPT: Script = Script {
     read: |text| read(text).map(Payload::ConfigFiles),
 };
 
-/// A file that runs edit.
+/// A file that runbooks edit.
 #[derive(
     Debug,
     Clone,
@@ -201,7 +201,7 @@ impl ConfigKind {
         }
     }
 
-    /// Whether a host may be without it.
+    /// Whether a host may lack this file.
     pub fn may_be_missing(self) -> bool {
         matches!(self, Self::Keepalived | Self::Rsyslog | Self::Logrotate)
     }
@@ -368,7 +368,7 @@ mod tests {
         assert_eq!(content.lines[2], "#");
         assert_eq!(content.lines[4], "  bind :5671 # keep");
         assert_eq!(content.lines[8], "  mode tcp");
-        // Our own part comes as it is.
+        // Our own part comes through unchanged.
         let ours: Vec<&str> = text.lines().skip(9).collect();
         assert_eq!(content.lines[9..], ours);
     }

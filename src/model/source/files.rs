@@ -43,7 +43,7 @@ log=${log:+$box_root$log} logs=$box_root$logs
 }
 pub(super) use environment;
 
-/// The same, for root only.
+/// Like `environment`, but for root only.
 macro_rules! settings {
     () => {
         concat!(
@@ -174,8 +174,8 @@ fn parse(text: &str) -> Option<NodeFiles> {
         None
     };
     if files.store == Some(MetadataStore::Khepri) {
-        // Left from a time on Mnesia: a node that started blank on 4.0 recorded only itself, and
-        // then joined a cluster on Khepri, where nothing is recorded.
+        // Left over from Mnesia: a node that started blank on 4.0 recorded only itself, and then joined
+        // a cluster on Khepri, where nothing is recorded.
         (files.members, files.disc, files.ran) = (Vec::new(), Vec::new(), None);
     }
     Some(files)

@@ -35,15 +35,15 @@ pub(super) const SCRIPT: Script = Script {
 pub struct MachineReport {
     /// Its clock, in whole seconds.
     pub clock: Option<Timestamp>,
-    /// The kernel's id of this boot: another one after each start.
+    /// The kernel's boot id, which changes with every boot.
     pub boot: Option<Shown>,
     /// The time since the host booted.
     pub uptime: Option<Duration>,
-    /// Processes that run or wait, over the last minute.
+    /// The one-minute load average.
     pub load: Option<f64>,
     /// Processors.
     pub processors: Option<u64>,
-    /// Bytes.
+    /// Memory, in bytes.
     pub memory: Option<Space>,
     /// The file systems of the system, the node's data and the logs.
     pub disks: Vec<(Shown, Space)>,
@@ -56,9 +56,9 @@ pub struct MachineReport {
 /// A size in bytes, and what is left of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Space {
-    /// All of it.
+    /// The total size.
     pub size: u64,
-    /// What can still be used.
+    /// The free space.
     pub free: u64,
 }
 

@@ -64,11 +64,11 @@ pub enum Package {
     Haproxy,
     /// keepalived.
     Keepalived,
-    /// It carries commands to the runtime socket of HAProxy.
+    /// Carries commands to HAProxy's runtime socket.
     Socat,
 }
 
-/// What installs packages on a host.
+/// A host's package manager.
 #[derive(
     Debug,
     Clone,
@@ -89,14 +89,14 @@ pub enum Manager {
     Apt,
     /// Red Hat and Fedora.
     Dnf,
-    /// Older ones of them.
+    /// Older Red Hat and Fedora releases.
     Yum,
 }
 
 /// A host's report about the packages.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PackageReport {
-    /// `None` if it has none that is known here.
+    /// The package manager; `None` if the host has none that rmqtop knows.
     pub manager: Option<Manager>,
     /// The versions that are installed.
     pub installed: BTreeMap<Package, Shown>,

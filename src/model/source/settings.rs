@@ -101,9 +101,9 @@ pub struct SettingsReport {
 /// How `SELinux` is set.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Selinux {
-    /// Whether it refuses anything now.
+    /// Whether it is enforcing now.
     pub is_enforcing: bool,
-    /// Whether it will after the next start of the host.
+    /// Whether it will be enforcing after the next boot.
     pub will_enforce: Option<bool>,
     /// Whether HAProxy may connect to any port.
     pub lets_haproxy_connect: Option<bool>,

@@ -29,7 +29,7 @@ pub enum Scope {
 }
 
 impl Scope {
-    /// Whether `host` itself is asked a question of this scope.
+    /// Whether `host` itself gets queries of this scope.
     pub fn covers(self, inventory: &Inventory, host: &HostEntry) -> bool {
         let has_keepalived = host.keepalived == Keepalived::Expected;
         match self {
@@ -73,7 +73,7 @@ pub enum Demand {
     Looking,
 }
 
-/// The load that a question causes on the other side.
+/// The load that a query causes on the other side.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cost {
     /// Almost none.
@@ -117,7 +117,7 @@ pub struct Script {
 /// A row of the table of sources.
 #[derive(Debug, Clone, Copy)]
 pub struct SourceSpec {
-    /// The kind of question.
+    /// The kind of query.
     pub kind: SourceKind,
     /// Which systems are asked.
     pub scope: Scope,
@@ -125,7 +125,7 @@ pub struct SourceSpec {
     pub demand: Demand,
     /// The load that it causes.
     pub cost: Cost,
-    /// The time between two questions, if it is polled.
+    /// The time between two queries, if it is polled.
     pub interval: Duration,
     /// The time limit for the complete answer.
     pub limit: Duration,
@@ -149,14 +149,13 @@ impl SourceKind {
             .expect("every kind has a row, as a test proves")
     }
 
-    /// Whether an answer takes seconds: such questions are only asked when a plan or a step needs
-    /// them.
+    /// Whether an answer takes seconds: such queries only run when a plan or a step needs them.
     pub fn is_costly(self) -> bool {
         self.spec().cost == Cost::Runtime
     }
 
     /// Whether the broker's work for an answer grows with the number of its queues or clients: such
-    /// questions are not repeated.
+    /// queries are not repeated.
     pub fn is_listing(self) -> bool {
         self.spec().cost == Cost::Listing
     }

@@ -1,4 +1,4 @@
-//! Owns what the rows of the table of sources have in common: each begins as one of these.
+//! Owns the defaults for the rows of the source table: each row starts from one of these.
 
 use super::{Cost, Demand, Payload, Scope, SourceKind, SourceSpec, System};
 use std::time::Duration;
@@ -7,7 +7,7 @@ pub(super) const fn secs(seconds: u64) -> Duration {
     Duration::from_secs(seconds)
 }
 
-/// A question to each node's management API, for runbooks.
+/// A query to each node's management API, for runbooks.
 pub(super) const NODE: SourceSpec = SourceSpec {
     kind: SourceKind::Management,
     scope: Scope::Node,
@@ -21,7 +21,7 @@ pub(super) const NODE: SourceSpec = SourceSpec {
     keep: |known, seen| seen.keep(&mut known.brokers, Payload::try_as_management),
 };
 
-/// A question that any node's management API answers for the whole cluster.
+/// A query that any node's management API answers for the whole cluster.
 pub(super) const CLUSTER: SourceSpec = SourceSpec {
     scope: Scope::Cluster,
     demand: Demand::Always,
@@ -52,8 +52,8 @@ pub(super) const CLIENTS: SourceSpec = SourceSpec {
     ..CLUSTER
 };
 
-/// A question to the host of each node over SSH, for runbooks. All hosts are asked in parallel; the
-/// first answer is used only after the last one has arrived.
+/// A query to the host of each node over SSH, for runbooks. All hosts are asked in parallel; the first
+/// answer is used only after the last one has arrived.
 pub(super) const SSH: SourceSpec = SourceSpec {
     cost: Cost::Runtime,
     limit: secs(7),

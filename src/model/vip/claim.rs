@@ -11,7 +11,7 @@ use std::net::IpAddr;
 /// Whether another host has a better claim than the holder.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Claim {
-    /// Another should hold it, and why.
+    /// Another host should hold the VIP, for this reason.
     Wrong(String),
     /// Another host is preferred, but does not take it, or it is unknown whether it does.
     Preferred(String),

@@ -17,7 +17,7 @@ pub enum Outlook {
     Ready,
     /// Something prevents it.
     Unable,
-    /// It is not known.
+    /// The outlook is unknown.
     Unknown,
 }
 
@@ -68,8 +68,8 @@ impl Model {
         }
     }
 
-    /// A host that does not answer from here may be healthy: only if its peers miss it too is it
-    /// unable.
+    /// A host that does not answer from here may be healthy: it only counts as unable if its peers miss
+    /// it too.
     fn of_silent(&self, host: &HostEntry, now: Moment) -> (Outlook, String) {
         let name = &host.name;
         let mut nodes = self.inventory.nodes();

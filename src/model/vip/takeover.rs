@@ -1,6 +1,6 @@
-//! Owns what happens to a virtual address if something fails on its holder: whether another host
-//! takes it, and how long that takes at most, by the rules of VRRP (RFC 5798, 6.1 and 6.4) as
-//! keepalived follows them.
+//! Predicts what happens to a virtual address if something fails on its holder: whether another host
+//! takes it, and how long that takes at most, by the rules of VRRP (RFC 5798, 6.1 and 6.4) as keepalived
+//! follows them.
 
 use crate::model::Model;
 use crate::model::moment::Moment;
@@ -34,7 +34,7 @@ pub enum Takeover {
     By(HostName, Duration),
     /// The VIP stays on a host that serves no clients, for this reason.
     Never(String),
-    /// It is not known, and why.
+    /// The outcome is unknown, for this reason.
     Unknown(String),
 }
 

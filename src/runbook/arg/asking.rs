@@ -1,5 +1,5 @@
-//! Owns what a form starts from: the cluster, and what the operator has selected or marked in it. A
-//! runbook that cannot act on what is marked says so; it never picks something else.
+//! Owns a form's starting context: the cluster, and what the operator selected or marked in it. A
+//! runbook that cannot act on the marked items says so; it never picks something else.
 
 use super::{Choice, Prompt};
 use crate::model::Model;
@@ -12,30 +12,30 @@ use crate::model::policy::usage::PolicyUse;
 use crate::model::subject::Subject;
 use std::collections::BTreeSet;
 
-/// What is known when a form is opened.
+/// The context in which a form opens.
 #[derive(Debug, Clone)]
 pub struct Asking<'a> {
-    /// What is known of the cluster.
+    /// The cluster model.
     pub model: &'a Model,
     /// The node acted on, where one is selected.
     pub node: Option<&'a NodeName>,
     /// The selected host, or the host of whatever is selected.
     pub host: Option<&'a HostName>,
-    /// The server of load balancers that is selected.
+    /// The selected load balancer server.
     pub server: Option<Subject>,
-    /// The policy that is selected.
+    /// The selected policy.
     pub policy: Option<&'a PolicyUse>,
     /// The queues that are marked, or else the selected one.
     pub queues: Vec<&'a QueueRow>,
     /// The connections that are marked, or else the selected one; for channels, their connections.
     pub connections: Vec<ConnectionRow>,
-    /// The messages that were looked at, if some of them are marked or selected.
+    /// The fetched messages, if any of them are marked or selected.
     pub looked: Option<&'a Looked>,
     /// Everything that is marked.
     pub marks: &'a BTreeSet<Subject>,
     /// The nodes that are marked, if there are several.
     pub marked: Vec<NodeName>,
-    /// This moment.
+    /// The current time.
     pub now: Moment,
 }
 

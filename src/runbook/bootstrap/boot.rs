@@ -1,5 +1,5 @@
-//! Owns the steps that make the programs of the cluster start with their hosts. Packages of Red Hat
-//! leave a service disabled.
+//! Owns the steps that make the programs of the cluster start with their hosts. Red Hat packages leave a
+//! service disabled.
 
 use super::SHORT;
 use crate::model::name::ServiceName;

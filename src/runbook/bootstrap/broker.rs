@@ -1,4 +1,4 @@
-//! Owns a declared broker and its way into the cluster: the cookie of the first one, membership, and its
+//! Owns a declared broker and how it joins the cluster: the first broker's cookie, membership, and its
 //! management API.
 
 use super::SHORT;
@@ -55,7 +55,7 @@ pub(super) fn all<'a>(asked: Asked<'a>, lacks: &'a [Lack<'_>]) -> Result<Vec<Bro
     Ok(brokers)
 }
 
-/// Whether nothing is lost when these join.
+/// Whether these brokers can join without losing anything.
 pub(super) fn blank(new: &[&Broker<'_>], first: &Broker<'_>) -> Answer {
     let full = new.iter().find(|broker| !broker.is_blank());
     let Some(full) = full else {
@@ -90,7 +90,7 @@ impl Broker<'_> {
         self.status.members().all(|member| member == self.node)
     }
 
-    /// Whether it is known to hold something.
+    /// Whether the broker is known to hold data.
     pub(super) fn is_used(&self) -> bool {
         self.status.holdings.is_some_and(|held| !held.is_fresh())
     }

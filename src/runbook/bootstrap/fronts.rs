@@ -43,8 +43,8 @@ pub(super) fn add(
     Ok(())
 }
 
-/// The steps for the files of a program, after `before` others. The program is enabled at boot
-/// first: a run that is started again would not notice that this is missing.
+/// The steps for the files of a program, after `before` others. The program is enabled at boot first: a
+/// repeated run would not notice that this is missing.
 fn forth(asked: Asked<'_>, files: &Files<'_>, program: Front, before: usize) -> Vec<Step> {
     let enabled = files.wanted.iter().map(|it| enable_front(it.host, program));
     let mut steps: Vec<Step> = enabled.collect();
@@ -54,7 +54,7 @@ fn forth(asked: Asked<'_>, files: &Files<'_>, program: Front, before: usize) -> 
         match program {
             // Nobody loses anything if the new file stays; the run can simply be started again.
             Front::Haproxy if takes_back.is_some() => None,
-            // Hosts that do not hear each other would all take the VIP.
+            // Hosts that miss each other's adverts would all take the VIP.
             Front::Haproxy | Front::Keepalived => Some(Step { takes_back, ..step }),
         }
     });

@@ -1,4 +1,4 @@
-//! Owns the names: a host that does not find the others by name gets them in its /etc/hosts.
+//! Owns name resolution: a host that cannot resolve the others gets them in its /etc/hosts.
 
 use super::broker::Broker;
 use crate::blueprint::hosts;
@@ -8,7 +8,7 @@ use crate::runbook::deploy::{self, file, forbidden};
 use crate::runbook::prelude::*;
 use std::net::IpAddr;
 
-/// If a host cannot find the others by name, adds them to its /etc/hosts.
+/// If a host cannot resolve the others, adds them to its /etc/hosts.
 pub(super) fn steps(asked: Asked<'_>, brokers: &[Broker<'_>]) -> Result<Vec<Step>, Refusal> {
     let stamp = Stamp::new(asked.now.wall);
     let (mut steps, mut table) = (Vec::new(), Vec::new());

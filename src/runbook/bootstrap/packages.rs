@@ -1,5 +1,5 @@
-//! Owns the packages: what a host lacks, whether its own package manager may and can install it, and whether
-//! the brokers are of one series afterwards.
+//! Owns the packages: what a host lacks, whether its own package manager may and can install it, and
+//! whether the brokers are on the same release series afterwards.
 
 use super::broker::Broker;
 use crate::action::PackageManner;
@@ -9,19 +9,19 @@ use crate::model::source::packages::{Manager, Package, release};
 use crate::runbook::judge::packages;
 use crate::runbook::prelude::*;
 
-/// A mirror may be slow, and another installation may hold the lock of the manager.
+/// A mirror may be slow, and another installation may hold the package manager's lock.
 const INSTALL: Duration = Duration::from_secs(900);
 
-/// What a host lacks, with the versions that come.
+/// The packages that a host lacks, with the versions to be installed.
 pub(super) struct Lack<'a> {
     pub(super) host: &'a HostEntry,
     manager: Manager,
     packages: Vec<(Package, Shown)>,
-    /// The node that will run there, if RabbitMQ comes: a new one, alone and blank.
+    /// The node that will run there if RabbitMQ gets installed: new, standalone and blank.
     pub(super) node: Option<(NodeStatus, Version)>,
 }
 
-/// What has to be installed on each host.
+/// The packages to install on each host.
 ///
 /// # Errors
 ///
@@ -79,7 +79,7 @@ fn missing_on(asked: Asked<'_>, host: &HostEntry) -> Result<Vec<Package>, Answer
         let runs_without = match package {
             Package::RabbitmqServer => has_broker(),
             Package::Haproxy | Package::Keepalived => has(machine, *package),
-            // Without a report nothing is known against it.
+            // Without a report, assume that it is present.
             Package::Socat => report.is_none(),
         };
         !is_installed && !runs_without
@@ -156,7 +156,7 @@ impl<'a> Lack<'a> {
         and(self.packages.iter().map(words))
     }
 
-    /// Lets the host's own manager install them.
+    /// The step that installs them with the host's package manager.
     pub(super) fn step(&self) -> Step {
         let (host, manager) = (self.host.name.clone(), self.manager);
         let title = format!("install {} on {host} with {manager}", self.words());

@@ -1,4 +1,4 @@
-//! Owns the first user: the one of the configuration, on a node that has only `guest`.
+//! Owns the first user: the configured one, created on a node that has only `guest`.
 
 use super::SHORT;
 use super::broker::Broker;

@@ -1,5 +1,5 @@
-//! Owns the checks that one plan has made: their results, in order, and the plan or the refusal
-//! that follows from them.
+//! Owns the checks that one plan has run: their results, in order, and the plan or the refusal that
+//! follows from them.
 
 use super::{
     BACKUP, CAPABILITY, COMPANY, Check, DISC, DRAINABLE, FRESH, LOSSES, MAJORITY, PARTITION,
@@ -18,7 +18,7 @@ pub struct Checks<'a> {
 }
 
 impl<'a> Checks<'a> {
-    /// Starts without any.
+    /// Starts with no checks.
     pub fn new(action: &'a Action) -> Self {
         let made = Vec::new();
         Self { action, made }
@@ -36,13 +36,13 @@ impl<'a> Checks<'a> {
         refusal.unwrap_or_else(|| checks.refused(check.title))
     }
 
-    /// Makes a check.
+    /// Runs a check.
     pub(in crate::runbook) fn make(&mut self, check: &Check, target: Target<'_>) {
         let answer = (check.judge)(target);
         self.found(check, answer);
     }
 
-    /// Makes checks, in order.
+    /// Runs checks, in order.
     pub(in crate::runbook) fn make_all<'c>(
         &mut self,
         checks: impl IntoIterator<Item = &'c Check>,
@@ -53,14 +53,13 @@ impl<'a> Checks<'a> {
         }
     }
 
-    /// Makes a check, but only warns if it does not hold.
+    /// Runs a check, but only warns if it fails.
     pub(in crate::runbook) fn advise(&mut self, check: &Check, target: Target<'_>) {
         self.make(&check.advising(), target);
     }
 
-    /// Makes a check for each member, and keeps the worst answers. A line that is the same for all
-    /// of these is shown once; one that names neither its member nor its host gets the member's
-    /// name.
+    /// Runs a check for each member, and keeps the worst answers. A line that is the same for all of
+    /// these is shown once; one that names neither its member nor its host gets the member's name.
     pub(in crate::runbook) fn make_each(&mut self, check: &Check, targets: &[Target<'_>]) {
         let answers = targets
             .iter()

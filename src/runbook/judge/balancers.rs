@@ -1,4 +1,4 @@
-//! Owns what clients notice: how the load balancers treat a member, according to their statistics;
+//! Owns the client-facing checks: how the load balancers treat a member, according to their statistics;
 //! its connections; the VIP. A server that is down does not show what an administrator set.
 
 use crate::invocation::haproxy::ServerState;
@@ -93,11 +93,11 @@ pub(crate) fn checked(
 /// Whether a server should get clients.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Admission {
-    /// It gets clients.
+    /// The server gets clients.
     Used,
-    /// It gets no new ones.
+    /// The server gets no new clients.
     Spared,
-    /// It gets none until its checks succeed.
+    /// The server gets no clients until its checks succeed.
     Down,
 }
 
@@ -138,8 +138,8 @@ fn found<'m>(model: &'m Model, row: &BalancerServer, now: Moment) -> Option<&'m 
     servers.find(|server| server.name.raw() == row.server.as_str())
 }
 
-/// Holds if one server has exactly what an administrator asked for. While its checks fail, HAProxy
-/// does not show whether it would be drained.
+/// Holds if one server is in exactly the requested admin state. While its checks fail, HAProxy does not
+/// show whether it would be drained.
 pub(crate) fn is_set(
     model: &Model,
     row: &BalancerServer,
@@ -164,7 +164,7 @@ pub(crate) fn is_set(
     so(fits(server, wanted), words)
 }
 
-/// Holds if one server gets no new clients, because it is set aside or down.
+/// Holds if one server gets no new clients, because it is taken out or down.
 pub(crate) fn is_idle(model: &Model, row: &BalancerServer, now: Moment) -> Answer {
     let on = &row.on;
     let Some(server) = found(model, row, now) else {
@@ -188,7 +188,7 @@ pub(crate) fn sessions_over(model: &Model, rows: &[BalancerServer], now: Moment)
     Answer::weighed(&left, &gaps, "no session is left".to_owned())
 }
 
-/// Whether a server is as an administrator wants it.
+/// Whether a server is in the wanted admin state.
 pub(crate) fn fits(server: &ServerRow, wanted: ServerState) -> bool {
     let status = &server.status;
     match wanted {
@@ -228,7 +228,7 @@ pub(crate) fn without(model: &Model, rows: &[BalancerServer], now: Moment) -> An
     Answer::gravest(answers)
 }
 
-/// Whether clients have another server on each of these load balancers while `node` is away.
+/// Whether clients have another server on each of these load balancers while `node` is down.
 pub(crate) fn others(model: &Model, node: &NodeName, on: &[HostName], now: Moment) -> Answer {
     if on.is_empty() {
         return moot("no load balancer is declared");

@@ -1,9 +1,9 @@
-//! Owns what a host says about its boots: whether it has booted again, and what starts with it.
+//! Owns the checks of a host's boots: whether it has rebooted, and which services start at boot.
 
 use crate::model::name::ServiceName;
 use crate::runbook::prelude::*;
 
-/// The id of its current boot.
+/// The host's current boot id.
 ///
 /// # Errors
 ///
@@ -15,7 +15,7 @@ pub(crate) fn id<'m>(model: &'m Model, host: &HostName, now: Moment) -> Result<&
     known.map_err(|why| format!("the boot id of {host} is not known: {why}"))
 }
 
-/// Whether it has booted since its boot had the id `before`.
+/// Whether the host has rebooted since its boot id was `before`.
 pub(crate) fn again(model: &Model, host: &HostName, before: &Shown, now: Moment) -> Answer {
     match id(model, host, now) {
         Ok(id) if id == before => no(format!("{host} has not rebooted")),
@@ -39,7 +39,7 @@ pub(crate) fn starts(
         found.map_or("", |(_, word)| word.as_str())
     });
     match word {
-        // `enabled-runtime` does not outlive the boot.
+        // `enabled-runtime` does not survive a reboot.
         Ok("enabled") => yes(format!("{words} starts when {host} boots")),
         Ok(word) if !word.is_empty() => no(format!("{words} is {word} on {host}")),
         Ok(_) => unknown(format!(

@@ -53,7 +53,7 @@ pub(crate) fn no_alarms(model: &Model, now: Moment) -> Answer {
     });
     let raised: Vec<_> = raised.collect();
     let words = raised.join("; ");
-    // The statistics of a member are late by up to five seconds, the health check is not.
+    // A member's statistics lag by up to five seconds; the health check does not.
     if !raised.is_empty() && model.checked_alarms(now).is_some_and(<[_]>::is_empty) {
         return unknown(format!(
             "{words}, according to its statistics; the health check no longer reports an alarm"
@@ -112,8 +112,7 @@ pub(crate) fn virtual_hosts_run(model: &Model, node: &NodeName, now: Moment) -> 
 
 pub(crate) fn company(target: Target<'_>) -> Answer {
     let Target { model, now, .. } = target;
-    // If the target is not a member, the members known to the one through which it is changed
-    // count.
+    // If the target is not a member, use the member list of the node through which it is changed.
     let of_cluster = |name: &NodeName| {
         let listed = |via: &NodeName| name == via || model.lists(via, name, now) == Some(true);
         target.via.is_none_or(listed)

@@ -1,4 +1,4 @@
-//! Owns whether a configuration file of a host says what a run wants of it.
+//! Checks whether a host's configuration file has the content that a run expects.
 
 use crate::model::name::Digest;
 use crate::model::source::config_files::{ConfigFile, ConfigKind, Content};
@@ -31,7 +31,7 @@ pub(crate) fn file<'m>(
 ) -> Result<&'m Content, String> {
     let report = report(model, host, kind, now)?;
     let content = report.content.as_ref();
-    // What is about to be installed has none yet.
+    // A program that is about to be installed has no file yet.
     let packages = super::packages::report(model, host, now);
     let comes = kind == ConfigKind::Haproxy
         && packages.is_some_and(|it| !it.installed.contains_key(&Package::Haproxy));
@@ -56,7 +56,7 @@ pub(crate) fn has(file: &Content, host: &HostName, text: &[String]) -> Answer {
     so(has, format!("{} on {host} is {not}as planned", file.path))
 }
 
-/// Whether it is this file, byte for byte.
+/// Whether the file matches this digest, byte for byte.
 pub(crate) fn is(file: &Content, host: &HostName, digest: &Digest) -> Answer {
     let is_same = file.digest == *digest;
     let not = if is_same { "" } else { "not " };
@@ -64,7 +64,7 @@ pub(crate) fn is(file: &Content, host: &HostName, digest: &Digest) -> Answer {
     so(is_same, words)
 }
 
-/// Whether its program has read it since it was changed.
+/// Whether the program has loaded the file since it last changed.
 pub(crate) fn is_read(file: &Content, host: &HostName) -> Answer {
     let path = &file.path;
     if file.is_read {

@@ -1,4 +1,4 @@
-//! Owns whether the observations behind a plan are current, or missing for a known reason.
+//! Checks whether the observations behind a plan are current, or missing for a known reason.
 
 use super::power::seen_by_all;
 use crate::model::reading::Reading;

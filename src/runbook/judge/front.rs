@@ -7,10 +7,10 @@ use crate::model::vrrp::Daemon;
 use crate::runbook::prelude::*;
 use std::net::IpAddr;
 
-/// What must answer to show whether it runs.
+/// The sources needed to tell whether the program runs.
 pub(crate) fn needs(program: Front) -> &'static [SourceKind] {
     match program {
-        // It may listen on the VIP only.
+        // HAProxy may listen on the VIP only.
         Front::Haproxy => &[SourceKind::Services, SourceKind::Haproxy, SourceKind::Vip],
         Front::Keepalived => &[SourceKind::Keepalived],
     }
@@ -117,7 +117,7 @@ pub(crate) fn ready(model: &Model, host: &HostName, address: IpAddr, now: Moment
     }
 }
 
-/// Whether clients are served while `program` is away from `host`.
+/// Whether clients are served while `program` is down on `host`.
 pub(crate) fn spare(model: &Model, host: &HostEntry, program: Front, now: Moment) -> Answer {
     let vips = model.vips(now);
     match program {

@@ -1,5 +1,5 @@
-//! Owns whether a node can join the cluster of another: what it holds, its release, and whether
-//! both find and trust each other.
+//! Checks whether a node can join another node's cluster: its data, its release, and whether both can
+//! reach and authenticate each other.
 
 use super::disk::{cookie_shared, own_word};
 use crate::model::broker::NodeStatus;
@@ -205,7 +205,7 @@ fn found(model: &Model, by: &NodeName, of: &NodeName, now: Moment) -> Answer {
 pub(crate) fn ports(target: Target<'_>, via: &NodeName) -> Answer {
     let pairs = [(target.node, via), (via, target.node)];
     let answer = reached(target.model, pairs, target.now);
-    // Its Erlang VM reaches the other now: only the way back may be closed.
+    // Its Erlang VM reaches the other one now, so only the reverse direction can be closed.
     if answer.verdict == Verdict::Failed && handshake(target, via).verdict == Verdict::Passed {
         return warning(answer.evidence);
     }
@@ -213,7 +213,7 @@ pub(crate) fn ports(target: Target<'_>, via: &NodeName) -> Answer {
 }
 
 /// Whether the first host of each pair reaches the ports of the second. Those of epmd and Erlang must be
-/// open; a closed port for clients or for the management API only matters to who uses it.
+/// open; a closed port for clients or for the management API only matters to those who use it.
 pub(crate) fn reached<'a>(
     model: &Model,
     pairs: impl IntoIterator<Item = (&'a NodeName, &'a NodeName)>,

@@ -163,7 +163,7 @@ pub(crate) fn stranger(target: Target<'_>) -> Answer {
         }
     }
     let status = own_word(model, node, &model.statuses, SourceKind::NodeStatus, now).ok();
-    // What the node believes only counts while it runs: it may belong to another cluster.
+    // The node's own member list only counts while it runs: it may belong to another cluster.
     let status = status.filter(|status| status.running.contains(node));
     let mates = status.into_iter().flat_map(NodeStatus::members);
     // A node that does not list the member has forgotten it, even if the member disagrees.

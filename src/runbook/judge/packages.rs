@@ -1,4 +1,4 @@
-//! Owns whether a host has the packages that it needs, by its own package manager.
+//! Checks whether a host has the packages it needs, according to its package manager.
 
 use crate::model::source::packages::{Package, PackageReport};
 use crate::runbook::prelude::*;

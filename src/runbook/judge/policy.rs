@@ -32,7 +32,7 @@ fn hosts_of(said: &[Said<'_>]) -> String {
     and(said.iter().map(|(host, _)| host))
 }
 
-/// Yes if all agree, otherwise who does not; a running member without a report leaves it open.
+/// Yes if all agree, otherwise lists those that do not; unknown if a running member has no report.
 fn unanimous(
     model: &Model,
     now: Moment,
@@ -112,9 +112,9 @@ pub(crate) fn others<'a>(
 /// Where a policy should be in force, according to one member.
 #[derive(Debug, Default)]
 struct Held<'a> {
-    /// Queues that have it.
+    /// Queues that have the policy.
     with: usize,
-    /// Classic queues that do not.
+    /// Classic queues that lack it.
     without: Vec<&'a QueueName>,
     /// Other queues without it: only the broker knows which keys their type accepts.
     strange: usize,

@@ -6,7 +6,7 @@ use crate::model::host::UnitState;
 use crate::model::observation::FailureKind;
 use crate::runbook::prelude::*;
 
-/// Which of these have their Erlang VM up, and which are `open`, each in words.
+/// Which of these nodes have their Erlang VM up, and which are undecided (`open`), as text.
 fn up(
     model: &Model,
     nodes: &[NodeName],
@@ -93,8 +93,8 @@ pub(crate) fn runtime_up(model: &Model, node: &NodeName, now: Moment) -> Answer 
     let word = unit.map_or("unknown", UnitState::word);
     let mut words = format!("no Erlang VM of {node} yet; its {service} is {word}");
     if unit == Some(&UnitState::Failed) {
-        // The unit of 4.3 allows 5 starts in 600 s, that of 3.10 systemd's own 5 in 10 s (`systemctl
-        // show -p StartLimitIntervalUSec`).
+        // The 4.3 unit allows 5 starts in 600 s; the 3.10 unit has systemd's default of 5 in 10 s
+        // (`systemctl show -p StartLimitIntervalUSec`).
         words = format!(
             "{words}; `systemctl status {service}` there shows why; after too many starts \
             (start-limit-hit) it needs `systemctl reset-failed {service}` first"

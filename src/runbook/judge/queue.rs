@@ -24,7 +24,7 @@ fn row(
     })
 }
 
-/// What `judge` says about a queue; the reason if the queue is not known.
+/// The answer of `judge` for a queue, or the reason why the queue is not known.
 pub(crate) fn of(
     model: &Model,
     vhost: &VhostName,
@@ -115,7 +115,7 @@ pub(crate) fn served(row: &QueueRow) -> Answer {
     }
 }
 
-/// Whether most of what was ready is gone. Publishers do not wait for a purge, so a busy queue may
+/// Whether most of the ready messages are gone. Publishers do not wait for a purge, so a busy queue may
 /// never be seen empty.
 pub(crate) fn purged(row: &QueueRow, from: u64) -> Answer {
     let queue = &row.name;

@@ -304,7 +304,8 @@ pub(crate) fn spread(model: &Model, page: &QueuePage, now: Moment) -> Answer {
         .count();
     let share = led.values().sum::<usize>().div_ceil(running.max(1));
     let leads = |node: &NodeName| led.get(node).copied().unwrap_or(0);
-    // Leads too much, and could give a queue to a replica whose member leads at least two fewer.
+    // This leader has too many queues, and could pass one to a replica whose member leads at least two
+    // fewer.
     let could_give = |row: &QueueRow| {
         let count = row.leader.as_ref().map_or(0, leads);
         count > share && row.online.iter().any(|other| leads(other) + 1 < count)

@@ -1,4 +1,4 @@
-//! Owns whether a policy may be set and does what it should: the user's rights, the release, the
+//! Checks whether a policy may be set and will work as intended: the user's rights, the release, the
 //! pattern, and other policies of the same priority.
 
 use crate::model::broker::Policy;
@@ -9,7 +9,7 @@ use crate::model::policy::pattern::{Pattern, lone_dots};
 use crate::runbook::prelude::*;
 use serde_json::Value;
 
-/// Makes all checks of a policy that is to be set.
+/// Runs all checks for a policy that is to be set.
 pub(crate) fn check(checks: &mut Checks<'_>, target: Target<'_>, ready: &Ready) {
     let rule = &ready.rule;
     checks.make(&MAY_CHANGE_POLICIES, target);

@@ -1,5 +1,5 @@
-//! Owns what becomes of the sessions of a server that gets no new clients, if the operator gave a
-//! deadline: they are counted until they have ended or the time is over, and the rest is shut.
+//! Owns the sessions of a server that gets no new clients, if the operator set a deadline: they are
+//! counted until they end or the deadline passes, and the rest are shut down.
 
 use super::ServerCommand;
 use crate::action::Patience;

@@ -13,9 +13,9 @@ use crate::runbook::prelude::*;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// Queues that are tried at each key, so that the answer comes at once.
+/// How many queues are tested on each key press, so that hints appear at once.
 const TRIED: usize = 20_000;
-/// Sentences about the effect; the plan has them all.
+/// How many sentences about the effect are shown; the plan has them all.
 const SENTENCES: usize = 4;
 
 fn vhost(typing: Typing<'_>) -> VhostName {
@@ -26,14 +26,14 @@ fn apply_to(typing: Typing<'_>) -> ApplyTo {
     ApplyTo::parse(typing.answers.text("apply-to")).unwrap_or_default()
 }
 
-/// The known queues, as many as are tried, and whether there are more.
+/// The known queues up to the test limit, and whether there are more.
 fn queues(model: &Model) -> (&[QueueRow], bool) {
     let page = model.queues.last();
     let rows = page.map_or(&[][..], |page| page.rows.as_slice());
     (rows.get(..TRIED).unwrap_or(rows), rows.len() > TRIED)
 }
 
-/// The policy as far as it is typed.
+/// The policy as typed so far.
 fn typed(typing: Typing<'_>) -> PolicyRule {
     let answers = typing.answers;
     PolicyRule {
@@ -157,7 +157,7 @@ pub(super) fn of_priority(typing: Typing<'_>) -> Vec<Hint> {
     doubts.map(|it| Hint::Doubt(conflict(it, &rule))).collect()
 }
 
-/// What may be wrong with the keys.
+/// Possible mistakes in the keys.
 pub(super) fn of_definition(typing: Typing<'_>) -> Vec<Hint> {
     let text = typing.answers.text("definition");
     let capability = typing.model.capability(typing.now);

@@ -164,7 +164,7 @@ fn blocked(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -> Option<S
     ))
 }
 
-/// How to restore the current policy, on this very cluster.
+/// How to restore the current policy, on this cluster.
 pub(super) fn undo(target: Target<'_>, back: Option<&Action>, name: &PolicyName) -> String {
     let Some(back) = back else {
         return format!(
@@ -182,7 +182,7 @@ pub(super) fn unread(known: &[Policy], name: &PolicyName) -> String {
     format!("{name} cannot be parsed here, so rmqtop cannot restore it; it sets {definition}")
 }
 
-/// For a policy that does not exist.
+/// The text for a policy that does not exist.
 pub(super) fn absent(before: &Policies, vhost: &VhostName, name: &PolicyName) -> String {
     let known = before.ready.iter().map(|ready| &ready.rule.name);
     let known = if before.ready.is_empty() {

@@ -1,5 +1,5 @@
-//! Owns the question which member stopped last, on Mnesia: each member recorded which others were
-//! running, and the journal of this machine has its own record. Pure. Nothing is guessed.
+//! Determines which member stopped last, on Mnesia: each member recorded which others were running, and
+//! the journal of this machine has its own record. Pure. Nothing is guessed.
 
 use crate::model::shutdown::{NodeFiles, Patience, StopRecord};
 use crate::runbook::prelude::*;
@@ -8,7 +8,7 @@ use crate::runbook::prelude::*;
 /// stopped it.
 const SAME_STOP: Duration = Duration::from_secs(120);
 
-/// A member's own record of its end.
+/// A member's own record of its shutdown.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Account<'a> {
     pub(super) node: &'a NodeName,
@@ -91,7 +91,7 @@ pub(super) fn of(accounts: &[Account<'_>], lost: &BTreeSet<NodeName>) -> StartOr
             }
         }
     }
-    // How many others outlived each one.
+    // How many other members outlived this one.
     let rank = |one: &Account<'_>| {
         let others = accounts.iter();
         others
@@ -135,7 +135,7 @@ pub(super) fn of_journal(record: &StopRecord, down: &[&NodeName]) -> Option<Vec<
     })
 }
 
-/// Whether the journal records the same stop as the disks. If they differ, the disks count.
+/// Whether the journal records the same stop as the disks. If they differ, the disks win.
 pub(super) fn compared(
     record: &StopRecord,
     waves: &[Vec<NodeName>],

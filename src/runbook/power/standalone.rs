@@ -79,7 +79,7 @@ fn force(survivor: Target<'_>, others: &[NodeName], down: Vec<NodeName>) -> Step
     let mut alone = vec![Question::self_reports(node)];
     let gone = |other| Question::not_member(other, node);
     alone.extend(others.iter().map(gone));
-    // Whoever came back since the plan was made would be cut off needlessly.
+    // A member that came back since planning would be cut off needlessly.
     let mut before = vec![
         Question::runtime_up(node),
         Question::none_runs(others.to_vec()),

@@ -1,5 +1,5 @@
-//! Owns the state of a cluster before it is started: which members run, are down, or cannot be
-//! started, the metadata store, and who must start first. Pure; makes the checks on the way.
+//! Owns the state of a cluster before it is started: which members run, are down, or cannot be started,
+//! the metadata store, and who must start first. Pure; runs the checks as it goes.
 
 use super::order::{self, Account, StartOrder};
 use crate::model::broker::Version;
@@ -20,9 +20,9 @@ pub(super) struct Roster<'a> {
     pub(super) lost: Vec<(NodeName, String)>,
     /// Nodes that are not touched, with the reason.
     pub(super) left: Vec<(NodeName, String)>,
-    /// From a running member, or else from the disks.
+    /// The metadata store, from a running member or else from the disks.
     pub(super) store: Option<MetadataStore>,
-    /// From the same source as the store.
+    /// The release, from the same source as the store.
     pub(super) version: Option<Version>,
 }
 

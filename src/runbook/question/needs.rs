@@ -1,5 +1,5 @@
-//! Owns what must be observed for the answers to questions: as little as possible, because some of it
-//! starts an Erlang VM on a host.
+//! Works out what must be observed to answer questions: as little as possible, because some of it starts
+//! an Erlang VM on a host.
 
 use super::Question;
 use crate::model::observation::SourceKind;
@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// What must be observed to answer some questions.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Needs {
-    /// These sources.
+    /// The sources to query.
     pub kinds: BTreeSet<SourceKind>,
     /// The sources that only these hosts, or the hosts of these nodes, need to answer.
     pub only: BTreeMap<SourceKind, BTreeSet<Subject>>,

@@ -1,5 +1,5 @@
-//! Owns what `rolling-restart --reboot` does instead of restarting a service: the VIP leaves the host in
-//! an orderly way, the host boots again, and whatever ran on it runs again.
+//! Owns what `rolling-restart --reboot` does instead of restarting a service: the VIP leaves the host
+//! cleanly, the host reboots, and its services start again.
 
 use crate::model::vip::VipView;
 use crate::runbook::judge::{boot, front};
@@ -16,13 +16,13 @@ const BACK: Duration = Duration::from_secs(360);
 /// The host of a member, which reboots.
 pub(super) struct Machine<'a> {
     target: Target<'a>,
-    /// The id of its boot when the plan is made.
+    /// The host's boot id at planning time.
     boot: Shown,
-    /// What runs there in front of the brokers.
+    /// The programs that run there in front of the brokers.
     fronts: Vec<(&'a HostEntry, Front)>,
     /// The VIPs that it holds.
     held: Vec<VipView>,
-    /// The host that takes them.
+    /// The host that takes over the VIPs.
     heir: Option<&'a HostEntry>,
 }
 
@@ -201,7 +201,7 @@ impl Machine<'_> {
         self.target.host.name.as_str()
     }
 
-    /// No VIP is on it.
+    /// The conditions that the host holds no VIP.
     fn without_vip(&self) -> Vec<Question> {
         let from = &self.target.host.name;
         let vips = self.target.model.inventory.vips.iter();
@@ -218,8 +218,8 @@ impl Machine<'_> {
         }
     }
 
-    /// Reboots it. `drained` are the steps that take the clients away; the last of them closes what is
-    /// left, so the VIP moves before it: whoever connects again is sent to another member at once.
+    /// Reboots the host. `drained` are the steps that take the clients away. The last of them closes the
+    /// remaining connections, so the VIP moves first: clients that reconnect go straight to another member.
     pub(super) fn rebooted(&self, mut drained: Vec<Step>, is_drained: Vec<Question>) -> Vec<Step> {
         let last = drained.pop();
         let after = [self.reboot(is_drained), self.back()];
@@ -231,7 +231,7 @@ impl Machine<'_> {
         let heir = self.heir?;
         let is_speaker = |(_, program): &&(&HostEntry, Front)| *program == Front::Keepalived;
         let (from, _) = self.fronts.iter().find(is_speaker)?;
-        // The heir may have been rebooted by this run.
+        // This run may have rebooted the successor.
         let programs = [Front::Haproxy, Front::Keepalived].into_iter();
         let runs = programs.filter(|program| has(heir, *program));
         let runs = runs.map(|program| Question::front_runs(&heir.name, program));

@@ -77,7 +77,7 @@ impl<'a> Target<'a> {
         Question::does_not_run(self.node)
     }
 
-    /// Its Erlang VM is down, according to its host.
+    /// The condition that its Erlang VM is down, according to its host.
     pub(crate) fn down(self) -> Question {
         self.seen_by_host(NodeState::Down)
     }

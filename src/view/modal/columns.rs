@@ -1,4 +1,4 @@
-//! Owns the look of the choice of columns.
+//! Owns the look of the column chooser.
 
 use super::super::Drawn;
 use super::super::glyphs::Glyph;

@@ -1,5 +1,5 @@
-//! Owns the look of a confirmation: the plan itself, and below it the empty input field, whose
-//! default is No. A destructive plan has a frame that shows it.
+//! Owns the look of a confirmation: the plan itself, and below it the empty input field, whose default
+//! is No. A destructive plan gets a distinct frame.
 
 use super::super::Drawn;
 use super::super::paint::{self, Focused};
@@ -55,7 +55,7 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, confirm: &Confirm) 
     }
 }
 
-/// What must be read before confirming.
+/// The text to read before confirming.
 fn shown(scene: &Scene<'_>, confirm: &Confirm, columns: usize) -> Lines {
     let heading = |words: String| vec![Span::styled(words, scene.bold(Role::Title))];
     // Lines keep their own indentation, so that the details of a step are below it.
@@ -136,7 +136,7 @@ fn ask(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, confirm: &Confirm) -> Op
     cursor
 }
 
-/// A name that must be typed; returns the column of the cursor.
+/// Draws the field for a name that must be typed; returns the cursor's column.
 fn field(buf: &mut Buffer, at: Rect, scene: &Scene<'_>, demand: &Demand, focused: Focused) -> u16 {
     let (what, name) = match &demand.need {
         Need::Target { kind, name } => (*kind, name),

@@ -127,7 +127,7 @@ impl Page<'_> {
         self.lines.push(spans);
     }
 
-    /// Writes a labelled figure or word, or a sign that it is missing.
+    /// Writes a labelled number or word, or a placeholder if it is missing.
     pub fn figure(&mut self, label: &str, value: Option<String>) {
         let value = vec![self.scene.figure(value)];
         self.fact(label, value);

@@ -19,9 +19,9 @@ use ratatui::text::Span;
 /// Columns before an answer: for the cursor, and for the labels.
 const MARGIN: u16 = 2;
 const LABELS: u16 = 16;
-/// Lines of questions that are always shown.
+/// The minimum number of question lines shown.
 const FEW: usize = 5;
-/// Lines of the frame, of the words about the runbook, and between the parts.
+/// Lines taken by the frame, the runbook's description, and the gaps between the parts.
 const AROUND: u16 = 5;
 
 /// Draws the form.
@@ -155,7 +155,7 @@ fn answers(scene: &Scene<'_>, form: &Form, room: usize) -> (Lines, Focus) {
     (lines, focus)
 }
 
-/// A sign below the character at which an answer is wrong, if that is in view.
+/// A marker below the character where an answer is invalid, if that character is visible.
 fn place(scene: &Scene<'_>, field: &FormField, columns: usize) -> Option<Vec<Span<'static>>> {
     let at = field.hints.iter().find_map(|hint| match hint {
         Hint::Fault(at) => Some(*at),

@@ -31,7 +31,7 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, scroll: Scroll) -> 
     }
 }
 
-/// Columns of the keys and of the names.
+/// The widths of the key and name columns.
 const KEYS: usize = 16;
 const NAMES: usize = 12;
 
@@ -76,7 +76,7 @@ fn lines(scene: &Scene<'_>, columns: usize) -> Lines {
     lines
 }
 
-/// The meaning of the signs.
+/// The legend of the symbols.
 fn signs(scene: &Scene<'_>) -> Lines {
     let mut lines: Lines = vec![vec![Span::styled("Signs", scene.bold(Role::Title))]];
     let signs = [

@@ -19,7 +19,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
 
-/// Columns of names, and of the corresponding rabbitmqctl commands.
+/// The widths of the columns for names and for the corresponding rabbitmqctl commands.
 const NAMES: usize = 19;
 const KNOWN_AS: usize = 26;
 

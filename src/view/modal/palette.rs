@@ -19,7 +19,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
 
-/// Columns of names, and of keys or other names.
+/// The widths of the columns for names and for keys or aliases.
 const NAMES: usize = 19;
 const KEYS: usize = 26;
 

@@ -33,7 +33,7 @@ fn heading(scene: &Scene<'_>, words: &'static str) -> Vec<Span<'static>> {
     vec![Span::styled(words, scene.bold(Role::Title))]
 }
 
-/// What will be lost, in sentences.
+/// The blast radius, in sentences.
 pub fn blast(scene: &Scene<'_>, plan: &Plan, columns: usize) -> Lines {
     let title = if plan.is_advice() {
         "What to do"

@@ -163,7 +163,7 @@ fn head(scene: &Scene<'_>, run: &Run, room: usize) -> Lines {
     lines
 }
 
-/// Who ran it, and what a drill has measured.
+/// Who started the run, and what a drill measured.
 fn facts(scene: &Scene<'_>, record: &RunRecord, room: usize) -> Lines {
     let mut lines = Lines::new();
     let at = |at: Timestamp| {

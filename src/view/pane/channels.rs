@@ -1,5 +1,5 @@
-//! Owns the table of channels: what each one may hold, holds, and moves. They are only asked for
-//! while somebody looks.
+//! Owns the table of channels: how many messages each may hold, holds and moves. Channels are polled
+//! only while they are on screen.
 
 use super::super::list::{Listing, Loaded};
 use super::super::modal::detail::Page;
@@ -24,7 +24,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Span;
 use std::borrow::Cow;
 
-/// Its name, by which the connections lead to it.
+/// The pane's name, which the connections pane links to.
 pub const NAME: &str = "channels";
 
 /// The pane. It has no key of its own.
@@ -160,7 +160,7 @@ pub(super) fn route(route: Option<&Route>, scene: &Scene<'_>) -> Vec<Span<'stati
     }
 }
 
-/// All that is known of one channel.
+/// Writes the details of one channel.
 fn detail(page: &mut Page<'_>, thing: &Subject) {
     let mut rows = listed(page.scene.app).iter();
     let found = rows.find(|row| Channels::subject(row) == *thing);

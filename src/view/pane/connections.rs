@@ -1,5 +1,5 @@
-//! Owns the table of connections: whose each one is, how it came to its broker, and whether it may
-//! publish. They are only asked for while somebody looks.
+//! Owns the table of connections: who owns each one, how it reached its broker, and whether it may
+//! publish. Connections are polled only while they are on screen.
 
 use super::super::list::{Listing, Loaded};
 use super::super::modal::detail::Page;
@@ -138,7 +138,7 @@ fn word(word: Option<&Shown>) -> Option<&str> {
     word.map(Shown::as_str)
 }
 
-/// What its application calls itself, or else its library.
+/// The name that the client application reports, or else its library.
 fn application(row: &ConnectionRow) -> Option<&Shown> {
     row.given_name.as_ref().or(row.library.as_ref())
 }
@@ -151,7 +151,7 @@ fn vhost(row: &ConnectionRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
     scene.word(Role::Dim, row.vhost.as_ref().map(|vhost| vhost.0.as_str()))
 }
 
-/// Its state, and since when it is blocked.
+/// The connection's state, and how long it has been blocked.
 fn state(row: &ConnectionRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
     let Some(mark) = words::held(row) else {
         return scene.word(Role::Dim, word(row.state.as_ref()));
@@ -176,7 +176,7 @@ fn client(row: &ConnectionRow) -> Option<String> {
     row.ends.map(|ends| ends.client.to_string())
 }
 
-/// All that is known of one connection.
+/// Writes the details of one connection.
 fn detail(page: &mut Page<'_>, thing: &Subject) {
     let mut rows = listed(page.scene.app).iter();
     let found = rows.find(|row| Connections::subject(row) == *thing);

@@ -197,7 +197,7 @@ fn details(finding: &Finding, is_selected: bool) -> Vec<&String> {
     }
 }
 
-/// How long it is known, in whole minutes; `None` for less.
+/// The age of the finding in whole minutes; `None` below one minute.
 fn known_for(scene: &Scene<'_>, finding: &Finding) -> Option<String> {
     let since = scene.at.wall.duration_since(finding.first_seen?);
     let since = Duration::try_from(since).ok()?;
@@ -277,8 +277,8 @@ fn hidden(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, count: usize) {
     paint::right(buf, at, words);
 }
 
-/// Whether the current state of any declared thing is unknown, or that of the queues: listing very
-/// many of them takes the broker seconds.
+/// Whether the current state of the queues or of any declared thing is unknown. The broker takes seconds
+/// to list very many queues.
 fn in_doubt(scene: &Scene<'_>) -> bool {
     let model = &scene.app.model;
     let at = scene.at;
@@ -298,11 +298,11 @@ fn in_doubt(scene: &Scene<'_>) -> bool {
             .any(|vip| vip.verdict == VipVerdict::Unknown)
 }
 
-/// No findings: shows on how many answers that is based, because silent sources would look the
-/// same.
+/// Draws the "no findings" state with the number of answers behind it, because silent sources would look
+/// the same.
 fn nothing(buf: &mut Buffer, body: Rect, scene: &Scene<'_>) {
     let all = scene.app.model.sources.values();
-    // The others are not polled all the time, so their answers may be old.
+    // The other sources are not polled all the time, so their answers may be old.
     let is_always_asked =
         |status: &&SourceStatus| status.source.kind.spec().demand == Demand::Always;
     let sources: Vec<&SourceStatus> = all.filter(is_always_asked).collect();

@@ -31,7 +31,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Span;
 use std::borrow::Cow;
 
-/// The width of a group with all its figures, and with the fewest.
+/// The width of a group with all its columns, and with the fewest.
 const GROUP: (u16, u16) = (47, 27);
 
 /// The pane.
@@ -97,7 +97,7 @@ impl Listing for Servers {
         let all = app.model.inventory.balancers();
         let readings = all.map(|(host, _)| app.model.balancers.get(&host.name).map(Loaded::by));
         let states: Vec<Loaded> = readings.map(|it| it.unwrap_or(Loaded::NotYet)).collect();
-        // Each load balancer says for itself why it does not answer.
+        // Each load balancer shows its own reason for not answering.
         let is_known = states.is_empty() || states.contains(&Loaded::Rows);
         if is_known {
             Loaded::Rows
@@ -140,7 +140,7 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         return;
     }
     if focus::<traffic::Traffic>(scene) == paint::Focused::Yes {
-        // One below the other, the load balancers may leave it no room.
+        // Stacked load balancers may leave no room for the traffic table.
         return traffic::draw(buf, body, scene);
     }
     let plan = Plan {

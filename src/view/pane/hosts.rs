@@ -1,5 +1,5 @@
-//! Owns the table of hosts: their services, and how much load, memory, disk and time they have.
-//! What a host says about itself is only asked for while somebody looks.
+//! Owns the table of hosts: their services, load, memory, disk and clock. A host's own metrics are
+//! polled only while they are on screen.
 
 use super::super::list::Listing;
 use super::super::modal::detail::Page;
@@ -58,7 +58,7 @@ struct HostRow<'a> {
     ahead: Option<i64>,
     /// Four digits of a salted digest of its Erlang cookie.
     cookie: Option<String>,
-    /// Whether most hosts have another one.
+    /// Whether its cookie differs from the one that most hosts have.
     has_odd_cookie: bool,
 }
 
@@ -164,7 +164,7 @@ fn word(mark: Option<&Mark>) -> Option<&str> {
     mark.map(|mark| mark.words.as_str())
 }
 
-/// Processes that run or wait, and the processors for them.
+/// The load average and the number of processors.
 fn load(row: &HostRow<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
     let known = row.machine.and_then(|it| it.load.zip(it.processors));
     let Some((load, processors)) = known else {
@@ -210,7 +210,7 @@ fn clock(row: &HostRow<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
     vec![scene.span(Role::Warn, format!("{sign}{off}"))]
 }
 
-/// What the host says about itself, and everything else that is known about it.
+/// Writes the host's own metrics and everything else known about it.
 fn detail(page: &mut Page<'_>, thing: &Subject) {
     let Subject::Host(host) = thing else {
         return;

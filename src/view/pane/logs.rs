@@ -1,5 +1,5 @@
-//! Owns the logs of all hosts as one list, the latest at its end. They are only read while somebody
-//! looks.
+//! Owns the logs of all hosts as one list, the latest at its end. Logs are read only while they are on
+//! screen.
 
 use super::super::list::{Listing, Loaded};
 use super::super::modal::detail::Page;
@@ -24,10 +24,10 @@ use ratatui::text::Span;
 use std::borrow::Cow;
 use std::sync::Arc;
 
-/// Its name, by which the hosts lead to it.
+/// The pane's name, which the hosts pane links to.
 pub const NAME: &str = "logs";
 
-/// Lines for logs that cannot be read, at most.
+/// The maximum number of lines about unreadable logs.
 const REMARKS: usize = 4;
 
 /// The pane. It has no key of its own.
@@ -167,7 +167,7 @@ fn level(row: &Arc<LogRow>, scene: &Scene<'_>) -> Vec<Span<'static>> {
     scene.word(mark.role, Some(mark.words))
 }
 
-/// The first line, and how many belong to it. The sign of its level stays if that column is dropped.
+/// An entry's first line and its line count. The level symbol stays if the level column is dropped.
 fn message(row: &Arc<LogRow>, scene: &Scene<'_>) -> Vec<Span<'static>> {
     let mark = words::level(row.entry.level);
     let mut spans = vec![

@@ -95,7 +95,7 @@ fn exchange(message: &Message) -> &str {
     }
 }
 
-/// Where and why it first died.
+/// Where and why the message was first dead-lettered.
 fn died(message: &Message) -> Option<String> {
     let death = message.first_death()?;
     Some(format!("{} in {}", death.reason, death.queue))

@@ -82,7 +82,7 @@ impl Listing for Nodes {
     fn rows(app: &App, at: Moment) -> Cow<'_, [Member<'_>]> {
         let members = app.model.nodes(at).into_iter().map(|view| {
             let host = view.host;
-            // Without a host of its own, what another member says counts.
+            // If the node has no host of its own, use another member's report.
             let reporter = || Some(app.model.views_on(&view.name, at).next()?.0);
             let reporter = host.map(|host| &host.name).or_else(reporter);
             let report = reporter.and_then(|reporter| app.model.brokers.get(reporter));

@@ -90,8 +90,8 @@ const CHARTS: (u16, u16) = (5, 12);
 
 type Draw = fn(&mut Buffer, Rect, &Scene<'_>);
 
-/// As many sections as fit, the most important first: messages, members, charts, queues. The charts
-/// take what is left.
+/// As many sections as fit, the most important first: messages, members, charts, queues. The charts take
+/// the remaining space.
 fn below_path(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let gap = 1;
     let members = load::height(scene);
@@ -105,7 +105,7 @@ fn below_path(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let has_members = take(members);
     let has_charts = take(CHARTS.0);
     let has_queues = take(depth::HEIGHT);
-    // What clients open and close is part of the messages, if there is room.
+    // Client churn is part of the messages section, if there is room.
     let messages_height = MESSAGES + if take(CHURN) { CHURN } else { 0 };
     let charts = (CHARTS.0 + room).min(CHARTS.1);
     let sections: [(bool, u16, Draw); 4] = [

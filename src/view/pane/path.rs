@@ -292,7 +292,7 @@ fn why(scene: &Scene<'_>, host: &HostName) -> String {
     failure.map_or_else(String::new, |failure| format!(": {}", kind_words(failure)))
 }
 
-/// A failure in two words; the complete sentence is among the findings.
+/// A two-word summary of a failure; the findings have the full sentence.
 fn kind_words(failure: &crate::model::observation::SourceFailure) -> String {
     failure.kind.to_string().replace('_', " ")
 }
@@ -323,7 +323,7 @@ fn sessions(
     spans
 }
 
-/// The sum of all figures; `None` if one is unknown, or there are none.
+/// The sum of all values; `None` if one is unknown, or there are none.
 fn sum(figures: impl Iterator<Item = Option<u64>>) -> Option<u64> {
     let figures: Vec<u64> = figures.collect::<Option<_>>()?;
     (!figures.is_empty()).then(|| figures.iter().sum())

@@ -69,7 +69,7 @@ impl Listing for PolicyList {
         Cow::Borrowed(&app.uses)
     }
 
-    /// The form of a policy tries its pattern on them.
+    /// The policy form tests its pattern against the exchanges.
     fn about(_app: &App) -> Option<Subject> {
         Some(Subject::Resources(Resource::Exchanges))
     }
@@ -95,7 +95,7 @@ impl Listing for PolicyList {
     }
 }
 
-/// Without the names of others, because a search for those would find this one too.
+/// Omits the names of other policies, because a search for them would also find this one.
 fn own_standing(it: &PolicyUse) -> String {
     let words = it.standing.words();
     words.split(':').next().unwrap_or_default().to_owned()

@@ -1,5 +1,5 @@
-//! Owns the table of queues: where each is led, how many of its replicas are online, and what lies
-//! in it. There may be a hundred thousand of them. `detail` shows one.
+//! Owns the table of queues: each queue's leader, online replicas and messages. There may be a hundred
+//! thousand queues. `detail` shows one.
 
 mod detail;
 
@@ -94,7 +94,7 @@ impl Listing for Queues {
         }
     }
 
-    /// Very many queues are only swept for the figures by which the list is sorted or filtered, or on demand.
+    /// A very long queue list is only swept on demand, or for the metrics it is sorted or filtered by.
     fn asks(app: &App) -> &'static [SourceKind] {
         let choice = &app.state_of(Self::ID).choice;
         let sweep = SWEEPS.iter().find(|(_, columns)| columns.iter().any(|it| choice.uses(it)));
@@ -132,7 +132,7 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     draw_listed::<Queues, _>(buf, area, scene, list);
 }
 
-/// The sweeps and the columns that need them; the first brings all figures.
+/// The sweeps and the columns that need them; the first fetches all metrics.
 static SWEEPS: [(SourceKind, &[&str]); 2] = [
     (
         SourceKind::Statistics,
@@ -141,7 +141,7 @@ static SWEEPS: [(SourceKind, &[&str]); 2] = [
     (SourceKind::Depths, &["ready", "unacked"]),
 ];
 
-/// Says how old the figures of very many queues are: those on screen, and those of the last sweep.
+/// The age of the metrics in a very long queue list: for the rows on screen, and for the last sweep.
 fn ages(scene: &Scene<'_>) -> Vec<Span<'static>> {
     let (app, model) = (scene.app, &scene.app.model);
     if !model.counts_apart {
@@ -191,12 +191,12 @@ fn policy(row: &QueueRow) -> Option<&str> {
     row.policy.as_ref().map(Shown::as_str)
 }
 
-/// In whole percent.
+/// The consumer capacity, in whole percent.
 fn capacity(row: &QueueRow) -> Option<f64> {
     row.figures().capacity.map(|share| (share * 100.0).round())
 }
 
-/// Its replicas in words; `None` where the broker has not counted them yet.
+/// The queue's replicas as text; `None` if the broker has not counted them yet.
 fn replicas(row: &QueueRow) -> Option<String> {
     let is_classic = matches!(row.queue_type, Some(QueueType::Classic));
     match (row.online.len(), row.members.len()) {
@@ -225,7 +225,7 @@ fn online(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
     scene.word(role, replicas(row))
 }
 
-/// The worst that is wrong with it; otherwise the broker's word, which may be `running` all the same.
+/// The queue's worst problem, or else the broker's state, which can be `running` despite a problem.
 fn state_word(row: &QueueRow) -> Option<&str> {
     match trouble(row) {
         None | Some(Trouble::Thin) if row.is_deserted => Some("no consumer"),
@@ -241,7 +241,7 @@ fn state(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
         .and_then(|node| scene.app.model.presence.get(node));
     let listed_at = scene.app.model.queues.seen_at();
     if trouble(row).is_none() && leader.is_some_and(|(runs, since)| !runs && *since >= listed_at) {
-        // The row is from before its leader stopped.
+        // The row predates the stop of the queue's leader.
         return vec![scene.span(Role::Unknown, "outdated")];
     }
     let role = match trouble(row) {

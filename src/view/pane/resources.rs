@@ -1,5 +1,5 @@
-//! Owns the panes of everything that the console only lists: one for each row of the table of
-//! resources, with its columns. They have names and no keys.
+//! Owns the panes of everything that the console only lists: one for each row of the table of resources,
+//! with its columns. These panes have names but no keys.
 
 use super::super::list::{Listing, Loaded};
 use super::super::modal::detail::Page;
@@ -24,11 +24,11 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use std::borrow::Cow;
 
-/// The width of a figure like `12.3k`.
+/// The width of a number like `12.3k`.
 const FIGURE: u16 = 6;
 /// The width of `2026-12-24 16:45`.
 const TIME: u16 = 16;
-/// The most columns that a resource has.
+/// The maximum number of columns of a resource.
 const MOST: usize = 8;
 
 /// The resources in row `R` of the table.
@@ -66,7 +66,7 @@ impl<const R: usize> Of<R> {
     ];
 }
 
-/// The column with this number; the first one again where there are fewer.
+/// The column with this index, or the first column if the resource has fewer.
 #[expect(clippy::indexing_slicing, reason = "checked when it is compiled")]
 const fn column<const R: usize, const C: usize>() -> Column<Of<R>> {
     let fields = RESOURCES[R].fields;
@@ -107,7 +107,7 @@ fn shape<const R: usize>(column: usize) -> Shape {
     field.map_or(Shape::Words, |field| field.shape)
 }
 
-/// A state that is a fault stands out.
+/// Highlights a state that is a fault.
 fn role<const R: usize>(row: &ResourceRow, column: usize) -> Role {
     let spec = Of::<R>::SPEC;
     let id = spec.fields.get(column).map(|field| field.id);
@@ -124,7 +124,7 @@ fn value(cell: &Cell, shape: Shape) -> Value<'_> {
         (Cell::Unknown, _) => Value::Unknown,
         (Cell::Word(word), _) => Value::text(word.as_str()),
         (Cell::Figure(count), Shape::Figures) => Value::Signed(whole(*count)),
-        // With all digits, so that the order of the texts is that of the times.
+        // Keep all digits, so that the texts sort in time order.
         (Cell::Figure(ms), Shape::Times) => time(*ms).map(|at| format!("{at:.3}")).into(),
         (Cell::Figure(figure), Shape::Rates | Shape::Words) => Some(*figure).into(),
     }

@@ -98,7 +98,7 @@ fn verdict(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, vip: &VipView) -> Re
         let entry = model.inventory.host(holder);
         // If HAProxy has already failed, the outcome is on screen.
         let has_failed = model.haproxy_runs(holder, scene.at) == Some(false);
-        // Of two holders, neither would take it over from the other.
+        // With two holders, neither would take the VIP over from the other.
         vip.holders.len() == 1 && !has_failed && entry.is_some_and(|entry| entry.balancer.is_some())
     };
     let foretold = vip.holders.first().filter(balances).map(|holder| {

@@ -105,13 +105,13 @@ impl Rgb {
 /// How many colours a terminal has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Depth {
-    /// All.
+    /// 24-bit colour.
     TrueColor,
-    /// 256.
+    /// 256 colours.
     Indexed,
-    /// Sixteen, which the terminal defines itself.
+    /// Sixteen colours, which the terminal defines itself.
     Sixteen,
-    /// None: weight and reversal only.
+    /// No colour: only font weight and reverse video.
     None,
 }
 

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 /// A question with its answer.
 #[derive(Debug, Clone)]
 pub struct FormField {
-    /// What is asked for.
+    /// The argument that the question asks for.
     pub arg: &'static Arg,
     /// The answer.
     pub input: Input,
@@ -26,20 +26,20 @@ pub struct FormField {
 pub enum Input {
     /// A line of text.
     Text(Field),
-    /// One of several.
+    /// A single choice.
     Pick {
         /// The choices.
         choices: Vec<Choice>,
-        /// The chosen one.
+        /// The index of the selected choice.
         at: usize,
     },
-    /// Any of several.
+    /// A multiple choice.
     Marks {
         /// The choices.
         choices: Vec<Choice>,
-        /// The marked ones.
+        /// The indexes of the marked choices.
         marked: BTreeSet<usize>,
-        /// What is marked at first.
+        /// The choices that are marked initially.
         first: Marked,
     },
 }
@@ -77,7 +77,7 @@ impl FormField {
         }))
     }
 
-    /// Adds what it is answered with.
+    /// Adds this field's answer to `answers`.
     pub(super) fn answer(&self, answers: &mut Answers) -> Result<(), Fault> {
         let key = self.arg.key;
         match &self.input {
@@ -127,7 +127,7 @@ impl FormField {
         }
     }
 
-    /// Takes over the answer of `earlier`, as far as it is still possible.
+    /// Copies the answer from `earlier`, as far as it is still valid.
     pub(super) fn recall(&mut self, earlier: &Self) {
         match (&mut self.input, &earlier.input) {
             (Input::Text(field), Input::Text(typed)) => *field = typed.clone(),
@@ -144,7 +144,7 @@ impl FormField {
         }
     }
 
-    /// What is chosen or marked.
+    /// The selected or marked choices.
     fn chosen(&self) -> impl Iterator<Item = &Choice> {
         let (choices, places) = match &self.input {
             Input::Text(_) => (&[][..], Vec::new()),
@@ -156,7 +156,7 @@ impl FormField {
         places.into_iter().filter_map(|at| choices.get(at))
     }
 
-    /// What is wrong with the typed text; an empty line is only checked when it is sent.
+    /// What is wrong with the typed text; an empty line is only checked on submit.
     pub(super) fn fault(&self) -> Option<String> {
         match &self.input {
             Input::Text(field) if !field.text().is_empty() => {

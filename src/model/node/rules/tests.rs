@@ -83,7 +83,7 @@ impl Seen {
         self
     }
 
-    /// Its engine started it this long ago.
+    /// Its container engine started it this long ago.
     fn contained(mut self, seconds: u64) -> Self {
         let service = self.0.service.get_or_insert_default();
         service.is_container = true;

@@ -9,9 +9,9 @@ use jiff::tz::{Offset, TimeZone};
 use jiff::{SignedDuration, Timestamp, ToSpan};
 use serde::Deserialize;
 
-/// Characters of a line that are kept.
+/// How many characters of a line are kept.
 const LONGEST: usize = 2000;
-/// Lines of an entry that are kept.
+/// How many lines of an entry are kept.
 const TALLEST: usize = 100;
 /// The longest time between the two copies of a message that `HAProxy` logs.
 const AGAIN: SignedDuration = SignedDuration::from_secs(1);
@@ -20,7 +20,7 @@ const AGAIN: SignedDuration = SignedDuration::from_secs(1);
 #[derive(Debug, Default)]
 struct Reader {
     page: LogPage,
-    /// The clock of the host, and its seconds before UTC.
+    /// The host's clock, and its UTC offset in seconds.
     clock: Timestamp,
     ahead: i32,
     /// The services of the programs.

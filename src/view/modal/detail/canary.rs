@@ -1,5 +1,5 @@
-//! Owns what the details say about the canary: whether a client could connect there, how long that
-//! took, and who answered.
+//! Owns the canary section of the details: whether a client could connect, how long that took, and which
+//! broker answered.
 
 use super::Page;
 use crate::model::canary::{CanaryPath, Greeting};
@@ -8,7 +8,7 @@ use crate::model::host::CanaryReport;
 use crate::view::theme::Role;
 
 impl Page<'_> {
-    /// The latest handshake on each of these ways; nothing if the canary is off.
+    /// Writes the latest handshake on each of these paths; nothing if the canary is off.
     pub(super) fn canary(&mut self, ways: &[(&str, CanaryPath)]) {
         let model = &self.scene.app.model;
         let tried: Vec<_> = ways

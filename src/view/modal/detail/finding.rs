@@ -1,4 +1,4 @@
-//! Owns the details of a finding, the findings about a thing, and what would be lost without it.
+//! Owns the details of a finding, the findings about a thing, and the impact of losing it.
 
 use super::Page;
 use crate::findings::{Finding, Severity, explanation};
@@ -85,7 +85,7 @@ impl Page<'_> {
         }
     }
 
-    /// What would happen if it failed now.
+    /// Writes what would happen if `thing` failed now.
     pub(super) fn without(&mut self, thing: &Subject) {
         let app = self.scene.app;
         let has_failed = matches!(thing, Subject::Node(node) if app.model.node(node, self.scene.at).state.is_away());

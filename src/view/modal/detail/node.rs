@@ -1,5 +1,5 @@
-//! Owns the details of a node: its state and figures, who uses its memory, where it listens, and how the
-//! nodes see each other.
+//! Owns the details of a node: its state and figures, what uses its memory, where it listens, and how
+//! the nodes see each other.
 
 use super::Page;
 use crate::model::balancer::ServerRow;
@@ -13,7 +13,7 @@ use crate::view::glyphs::Glyph;
 use crate::view::theme::Role;
 use ratatui::text::Span;
 
-/// How many users of memory are named.
+/// How many memory consumers are listed.
 const LARGEST: usize = 8;
 
 impl Page<'_> {
@@ -86,7 +86,7 @@ impl Page<'_> {
         }
     }
 
-    /// The servers that lead to a member.
+    /// Lists the HAProxy servers that point to a member.
     fn servers_before(&mut self, name: &NodeName) {
         self.heading("Behind these servers");
         let model = &self.scene.app.model;
@@ -121,7 +121,7 @@ impl Page<'_> {
         }
     }
 
-    /// Who uses its memory, and its plugins: asked while this is open.
+    /// The node's memory breakdown and plugins; polled only while its details are open.
     fn inside(&mut self, name: &NodeName) {
         let model = &self.scene.app.model;
         let reading = model.inside.of(&Subject::Node(name.clone()));

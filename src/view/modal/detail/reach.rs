@@ -1,5 +1,5 @@
-//! Owns how the details of a host show whether it and the hosts of the other nodes find each other:
-//! a line for each direction, a column for the name and for each port.
+//! Owns the section of a host's details that shows whether it and the other nodes' hosts can reach each
+//! other: a line per direction, and a column for name resolution and for each port.
 
 use super::Page;
 use crate::model::host::{Found, Met, NameReport, PortKind};
@@ -14,12 +14,12 @@ use crate::view::theme::Role;
 use ratatui::text::Span;
 use strum::IntoEnumIterator;
 
-/// Five of them fit beside a name into 80 columns.
+/// The cell width; five cells fit beside a name in 80 columns.
 const CELL: usize = 10;
 const NAME: usize = 18;
 
 impl Page<'_> {
-    /// Nothing for a host without a node, and for a node without others.
+    /// Writes nothing if the host has no node, or if there are no other nodes.
     pub(super) fn reach(&mut self, host: &HostName) {
         let app = self.scene.app;
         let nodes: Vec<(&HostEntry, &NodeName)> = app.model.inventory.nodes().collect();
@@ -59,7 +59,7 @@ impl Page<'_> {
         self.age_of(host);
     }
 
-    /// How the host with this report finds another.
+    /// The cells that show how the reporting host resolves and reaches another host.
     fn cells(
         &self,
         report: Option<&NameReport>,
@@ -93,7 +93,7 @@ impl Page<'_> {
             .collect()
     }
 
-    /// Says so if the answer of the host itself is old.
+    /// Adds a note if the host's own answer is stale.
     fn age_of(&mut self, host: &HostName) {
         let reading = self.scene.app.model.names.get(host);
         let limit = SourceKind::Names.spec().fresh;

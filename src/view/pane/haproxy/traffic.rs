@@ -76,7 +76,7 @@ impl<'a> Row<'a> {
         }
     }
 
-    /// A figure that only servers have.
+    /// A counter that only servers have.
     fn count(
         &self,
         figure: fn(&ServerRow) -> Option<u64>,

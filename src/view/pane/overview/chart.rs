@@ -97,7 +97,7 @@ fn one(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, chart: &Chart) {
     } else {
         Marker::Braille
     };
-    // Rounded up, so that a calm line does not run along the upper edge.
+    // Rounded up, so that a flat line does not run along the upper edge.
     let canvas = Canvas::default()
         .marker(marker)
         .x_bounds([-SPAN.as_secs_f64(), 0.0])
@@ -123,7 +123,7 @@ fn one(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, chart: &Chart) {
     labels(buf, body, scene, chart, top);
 }
 
-/// The time below the plot, in round steps.
+/// Draws the time axis below the plot, in round steps.
 fn axis(buf: &mut Buffer, at: Rect, scene: &Scene<'_>, plot: Rect) {
     let at = Rect {
         x: plot.x,

@@ -31,7 +31,7 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     ranking(buf, right, scene, (growing, &depth.growing, format::rate));
 }
 
-/// A title with the words for an empty list, the queues, and the format of their figures.
+/// A title with the text for an empty list, the queues, and the format of their values.
 type Ranking<'a> = (
     (&'static str, &'static str),
     &'a [Ranked],
@@ -79,7 +79,7 @@ fn ranking(
     }
 }
 
-/// Why very many queues have no figures.
+/// Why a very long queue list has no message counts.
 fn uncounted(scene: &Scene<'_>) -> String {
     let app = scene.app;
     match app.model.depths.failure() {

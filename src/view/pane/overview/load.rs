@@ -13,7 +13,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Span;
 use std::fmt::Display;
 
-/// With the title.
+/// The section's height, including its title.
 pub(super) fn height(scene: &Scene<'_>) -> u16 {
     let members = scene.app.model.members().len();
     u16::try_from(members).unwrap_or(u16::MAX).saturating_add(1)
@@ -45,7 +45,7 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         paint::fitted(buf, lead, scene, vec![short]);
         let gauges = gauges(node, clients(node), most);
         let mut x = lead.right() + 2;
-        // Where room is short, the bar of the clients goes first: they have no limit.
+        // If space is short, drop the clients bar first: clients have no limit.
         for (gauge, least) in gauges.into_iter().zip([18, 22, 0]) {
             let width = group.saturating_sub(2).max(least);
             let place = Rect { x, width, ..at }.intersection(at);
@@ -78,13 +78,13 @@ fn skew<Name: PartialEq + Display>(
     ))
 }
 
-/// The bars of a member; `most` is the greatest number of clients that any has.
+/// The bars of a member; `most` is the highest client count of any member.
 fn gauges(node: &NodeView<'_>, clients: Option<u64>, most: u64) -> [Gauge; 3] {
     let stats = node.stats;
     let memory = stats.and_then(|it| Some((it.memory_used?, it.memory_limit?)));
     let disk = stats.and_then(|it| Some((it.disk_free_limit?, it.disk_free?)));
     [
-        // Disk space is used up when what is free has shrunk to its limit.
+        // The disk counts as full when its free space has shrunk to the limit.
         gauge(
             "memory",
             memory,
@@ -120,7 +120,7 @@ fn gauge(label: &'static str, parts: Option<(u64, u64)>, figure: Option<String>)
     }
 }
 
-/// From this share on, a limit is near.
+/// A limit is near from this share upwards.
 const NEAR: f64 = 0.8;
 
 fn put(buf: &mut Buffer, at: Rect, scene: &Scene<'_>, gauge: Gauge) {

@@ -204,7 +204,7 @@ fn alarm_words(view: &crate::model::node::NodeView<'_>) -> Option<&'static str> 
     }
 }
 
-/// A node to which no load balancer leads.
+/// A node that no load balancer points to.
 pub(super) fn loose_node(
     scene: &Scene<'_>,
     node: &NodeName,
@@ -217,7 +217,7 @@ pub(super) fn loose_node(
         let mut all = model.inventory.balancers();
         all.any(|(host, _)| model.placed(node, host, scene.at) == wanted)
     };
-    // An unreadable line may lead there.
+    // An unreadable line may point to this node.
     if placed(Placed::Missing) && !placed(Placed::Unknown) {
         spans.push(scene.span(Role::Warn, "  behind no load balancer"));
     }

@@ -24,7 +24,7 @@ pub(in crate::view::pane) struct Branch {
     pub(super) depth: usize,
     /// The text that a filter searches.
     pub(in crate::view::pane) text: String,
-    /// Whether it, and everything behind it, is well.
+    /// Whether it and everything behind it are healthy.
     pub(in crate::view::pane) health: Health,
 }
 

@@ -18,10 +18,10 @@ use crate::model::text::Shown;
 use crate::view::list::Listing;
 use crate::view::pane::unasked;
 
-/// Consumers and bindings that are listed; there may be thousands.
+/// The maximum number of consumers and bindings listed; there may be thousands.
 const LISTED: usize = 50;
 
-/// All that is known of one queue.
+/// Writes the details of one queue.
 pub(super) fn detail(page: &mut Page<'_>, thing: &Subject) {
     let app = page.scene.app;
     let found = listed(app)
@@ -32,7 +32,7 @@ pub(super) fn detail(page: &mut Page<'_>, thing: &Subject) {
     };
     let reading = app.model.queue.of(thing);
     let report = reading.and_then(Reading::last).map(|report| &**report);
-    // The list of very many queues is up to a minute old, and does not count their messages.
+    // A very long queue list is up to a minute old and has no message counts.
     let limit = freshness_limit(SourceKind::Queue);
     let latest = reading.and_then(|reading| reading.current(page.scene.at, limit));
     let latest = latest.map(|report| report.row(&listed.name));
@@ -160,7 +160,7 @@ fn say_why(page: &mut Page<'_>, reading: Option<&Reading<Box<QueueReport>>>) {
     }
 }
 
-/// Says so if what follows is old.
+/// Adds a note if the data below is stale.
 fn age(page: &mut Page<'_>, reading: &Reading<Box<QueueReport>>) {
     let at = page.scene.at;
     let is_stale = reading.freshness(at, freshness_limit(SourceKind::Queue)) == Freshness::Stale;
@@ -220,7 +220,7 @@ fn consumes(page: &mut Page<'_>, consumer: &Consumer) {
     page.say(Role::Dim, &way(page, consumer));
 }
 
-/// How its connection reaches the broker, and its channel there.
+/// The route of a consumer's connection to the broker, and its channel number.
 fn way(page: &Page<'_>, consumer: &Consumer) -> String {
     let model = &page.scene.app.model;
     let route = consumer.ends.zip(consumer.node.as_ref());
@@ -234,7 +234,7 @@ fn way(page: &Page<'_>, consumer: &Consumer) -> String {
     };
     let node = consumer.node.as_ref();
     let node = node.map_or_else(String::new, |node| format!(" to {node}"));
-    // The rest of its name are both ends.
+    // The rest of the channel name is the connection's two endpoints.
     let channel = consumer.channel.as_ref().map(Shown::as_str);
     let number = channel.and_then(|name| name.rsplit_once(" ("));
     let number = number.map_or_else(String::new, |(_, number)| {
@@ -283,7 +283,7 @@ fn bindings(page: &mut Page<'_>, bindings: &[Binding]) {
     rest(page, made.len());
 }
 
-/// How many are not listed.
+/// Writes how many entries are not listed.
 fn rest(page: &mut Page<'_>, count: usize) {
     if let Some(more) = count.checked_sub(LISTED).filter(|more| *more > 0) {
         page.say(Role::Dim, &format!("and {more} more"));
