@@ -119,12 +119,17 @@ case_two_runs_at_once_are_refused() {
     eventually 30 "check ends with 0" check_ends_with 0
 }
 
+is_stopping() { # host
+    inside "$1" pgrep -f stop_app || closed "$1"
+}
+
 # Longer than it takes to notice a dead connection, shorter than the brokers' net tick.
 case_a_connection_lost_under_a_run_leaves_the_cluster_to_decide() {
     local id outcome
     config_file > /dev/null
     start first rmqtop_raw run restart-app "$NODE3" --execute --confirm "$NODE3" --format jsonl
     eventually 20 "the run has sent stop_app" sent stop_app
+    eventually 20 "stop_app has reached the host" is_stopping rabbit-node3
     "$LAB" cut rabbit-node3 --drop
     eventually 30 "the host is silent" status_shows 'node("node3").state == "unreachable"'
     "$LAB" heal rabbit-node3
@@ -137,7 +142,7 @@ case_a_connection_lost_under_a_run_leaves_the_cluster_to_decide() {
         done) eventually 30 "done, and check ends with 0" check_ends_with 0 ;;
         unknown | failed)
             expect "start-app was not begun after a stop that is not proved" \
-                jq -se 'map(.what | select(.event == "sending")) | length == 1' "$CASE_DIR/first.out"
+                jq -se 'map(.what | select(.event == "sending"))[-1].command | endswith("stop_app")' "$CASE_DIR/first.out"
             ;;
         *) fail "an outcome of done, unknown or failed, not '$outcome'" ;;
     esac
