@@ -7,7 +7,7 @@ only_on 4.3 \
     no_client_is_refused_while_members_stop a_proxy_that_finds_no_broker_is_undone \
     haproxy_and_keepalived_are_stopped_and_started \
     a_wrong_haproxy_cfg_reaches_no_running_haproxy haproxy_and_keepalived_get_log_files
-only_on 4.0 a_drill_measures_what_the_wire_shows
+only_on 4.0 a_drill_measures_what_the_wire_shows no_client_reaches_a_node_that_has_left
 only_on 3.10 the_proxy_is_written_and_restored the_vip_is_written_and_moves_without_haproxy
 
 is_on_both() { # server status
@@ -147,6 +147,36 @@ case_no_client_is_refused_while_members_stop() {
     eventually 40 "a client is refused" grep -q refused "$CASE_DIR/knock.out"
     figure "$(knocks served) clients served, $(knocks refused) refused where systemctl stopped a member"
     inside rabbit-node2 systemctl start rabbitmq-server
+}
+
+# All sessions that the load balancers have ever given to a server.
+sessions_of() { # server
+    local name
+    for name in "${LAB_BALANCERS[@]}"; do
+        in_operator curl -sS -f -m 5 "http://${LAB_ADDRESS[$name]}:8100/stats;csv"
+    done | awk -F , -v server="$1" '$2 == server { sum += $8 } END { print sum + 0 }'
+}
+
+has_more_sessions() { # server than
+    (($(sessions_of "$1") > $2))
+}
+
+# A node that has left still speaks AMQP, so HAProxy's own checks would let clients in.
+case_no_client_reaches_a_node_that_has_left() {
+    local before
+    start knock knock
+    eventually 10 "clients reach node3" has_more_sessions mq-node3 "$(sessions_of mq-node3)"
+    destroy leave "$THIRD"
+    expect_code 0
+    expect "its server is out" is_on_both mq-node3 MAINT
+    expect "it runs" app_runs rabbit-node3
+    before=$(sessions_of mq-node3)
+    eventually 20 "clients are served" more_knocks "$(knocks .)"
+    expect_same "sessions of the node that left" "$before" "$(sessions_of mq-node3)"
+    destroy join "$THIRD"
+    expect_code 0
+    eventually 20 "clients reach it again" has_more_sessions mq-node3 "$before"
+    expect_same "refused clients" 0 "$(knocks refused)"
 }
 
 config_of() { printf '%s' "$(host_root "$1")/etc/haproxy/haproxy.cfg"; }
