@@ -68,7 +68,10 @@ fn a_long_list_is_current_until_the_next_one_and_shows_its_age() {
 fn the_overview_counts_on_demand_and_says_how_long_ago() {
     let mut scene = many(3000);
     let mut stage = Stage::on(&scene);
-    shows(&stage.text(200, 50), &[&["very many: # counts them"]]);
+    shows(
+        &stage.text(200, 50),
+        &[&["press # to count so many queues"]],
+    );
     assert_eq!(stage.types("#"), [asks(&[SourceKind::Depths])]);
     stage.shows(scene.sees(0, swept(100)));
     let again = Payload::Queues(list(&many(3000)));

@@ -83,7 +83,7 @@ fn ranking(
 fn uncounted(scene: &Scene<'_>) -> String {
     let app = scene.app;
     match app.model.depths.failure() {
-        _ if !app.is_counting() => app.with_keys("very many: <count> counts them"),
+        _ if !app.is_counting() => app.with_keys("press <count> to count so many queues"),
         Some(why) => format!("not counted: {why}"),
         None => unasked(scene),
     }

@@ -88,7 +88,10 @@ fn state(page: &mut Page<'_>, row: &QueueRow, report: Option<&QueueReport>) {
 fn replicas(page: &mut Page<'_>, row: &QueueRow) {
     page.heading("Replicas");
     page.figure("leader", row.leader.as_ref().map(ToString::to_string));
-    for member in &row.members {
+    // The leader of a classic queue has nothing to be in sync with.
+    let is_classic = row.queue_type == Some(QueueType::Classic);
+    let is_copy = |it: &&_| !is_classic || row.leader.as_ref() != Some(*it);
+    for member in row.members.iter().filter(is_copy) {
         let is_online = row.online.contains(member);
         let role = if is_online { Role::Text } else { Role::Warn };
         let word = match (is_online, &row.queue_type) {
@@ -97,7 +100,9 @@ fn replicas(page: &mut Page<'_>, row: &QueueRow) {
             (true, _) => "online",
             (false, _) => "not online",
         };
-        page.say(role, &format!("{member}  {word}"));
+        let label = if is_classic { "mirror" } else { "replica" };
+        let words = page.scene.span_raw(role, format!("{member}  {word}"));
+        page.fact(label, vec![words]);
     }
     if let Some((synced, all)) = row.figures().synced.zip(row.figures().messages) {
         let (synced, all) = (format::count(synced), format::count(all));
