@@ -101,15 +101,19 @@ impl Courier {
             }
         };
         let mut on_their_way = String::new();
+        // Channels must outlive the connection. One that is dropped starts to close itself, lapin then
+        // cuts the connection without a goodbye, and the broker logs a warning.
+        let (mut channel, mut transfer) = (None, None);
         let work = async {
+            let channel = channel.insert(connection.create_channel().await?);
             match call {
                 MessageCall::Look(call) => {
-                    let looked = looking::look(&connection, call).await;
+                    let looked = looking::look(channel, call).await;
                     looked.map(CommandOutcome::Looked)
                 }
                 MessageCall::Move(call) => {
-                    let mut way = Transfer::new(call, &at.user, printed);
-                    let moved = timeout(limit, way.go(&connection, end)).await;
+                    let way = transfer.insert(Transfer::new(call, &at.user, printed));
+                    let moved = timeout(limit, way.go(&connection, channel, end)).await;
                     way.report();
                     on_their_way = way.in_both();
                     moved.unwrap_or_else(late).map(|()| ended(0, printed, ""))

@@ -15,7 +15,7 @@ use lapin::options::{
     ConfirmSelectOptions,
 };
 use lapin::types::{AMQPValue, FieldTable, ShortString};
-use lapin::{Channel, Confirmation, Connection};
+use lapin::{Channel, Confirmation};
 use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
@@ -26,14 +26,13 @@ const IDLE: Duration = Duration::from_millis(700);
 const LONGEST: Duration = Duration::from_secs(3);
 
 /// Looks at as many messages as asked for, or as there are.
-pub(super) async fn look(connection: &Connection, call: &MessageLook) -> Result<Looked, Ended> {
-    let channel = connection.create_channel().await?;
+pub(super) async fn look(channel: &Channel, call: &MessageLook) -> Result<Looked, Ended> {
     let count = usize::try_from(call.count).unwrap_or(usize::MAX);
     let taken = if let Some(start) = call.stream {
-        read(&channel, call, start, count).await?
+        read(channel, call, start, count).await?
     } else {
-        let taken = take(&channel, &call.queue, count).await?;
-        restore(&channel, &call.queue, call.delivery_limit, &taken).await?;
+        let taken = take(channel, &call.queue, count).await?;
+        restore(channel, &call.queue, call.delivery_limit, &taken).await?;
         taken
     };
     let messages = taken.iter().zip(1..).map(|(delivery, place)| {

@@ -74,8 +74,12 @@ impl<'a> Transfer<'a> {
         }
     }
 
-    pub(super) async fn go(&mut self, connection: &Connection, end: Instant) -> Result<(), Ended> {
-        let channel = connection.create_channel().await?;
+    pub(super) async fn go(
+        &mut self,
+        connection: &Connection,
+        channel: &Channel,
+        end: Instant,
+    ) -> Result<(), Ended> {
         let is_one_queue = matches!(self.call.to, Destination::Queue(_));
         let held = Instant::now();
         // The first message alone shows whether publishing works at all.
@@ -91,7 +95,7 @@ impl<'a> Transfer<'a> {
             let left = self.call.count - self.moved - self.stay.len() as u64;
             let most = window.min(usize::try_from(left).unwrap_or(WINDOW));
             // The broker's host may have died without closing the connection.
-            let round = timeout(ANSWER, self.round(connection, &channel, most)).await;
+            let round = timeout(ANSWER, self.round(connection, channel, most)).await;
             let is_empty = round
                 .map_err(|_elapsed| Ended::Lost("the broker no longer answers".to_owned()))??;
             if is_empty {
@@ -105,7 +109,7 @@ impl<'a> Transfer<'a> {
             }
         }
         let stay = self.stay.iter().map(|(delivery, _)| delivery);
-        restore(&channel, &self.call.from, self.call.delivery_limit, stay).await?;
+        restore(channel, &self.call.from, self.call.delivery_limit, stay).await?;
         match self.stay.first() {
             None => Ok(()),
             Some((_, reason)) => Err(Ended::Refused(format!(

@@ -123,7 +123,16 @@ letters_in() { # queue
         jq -c '[([.[].routing_key] | sort), any(.[]; .properties | objects | .headers | objects | has("x-death"))]'
 }
 
+# How often a broker has warned that rmqtop cut its connection.
+cut_connections() {
+    local name
+    for name in "${LAB_HOSTS[@]}"; do cat "$(host_root "$name")"/var/log/rabbitmq/rabbit@*.log; done |
+        grep -c 'warning.*closing AMQP connection.* - rmqtop' || true
+}
+
 case_messages_are_shown_and_dead_letters_published_again() {
+    local cut
+    cut=$(cut_connections)
     put_dead_letters
     rmqtop --read-only run queue-look dead --execute
     expect_code 2
@@ -160,6 +169,7 @@ case_messages_are_shown_and_dead_letters_published_again() {
     expect "the first message of a stream" says 'message 0, over the default exchange with key log'
     rmqtop run queue-look log --execute --limit 1
     expect "the last one" says 'message 1, over'
+    expect_same "warnings of the brokers about rmqtop" "$cut" "$(cut_connections)"
 }
 
 put_message_again() { # queue
