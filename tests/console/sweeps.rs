@@ -42,6 +42,30 @@ fn asks(kinds: &[SourceKind]) -> Effect {
 }
 
 #[test]
+fn a_queue_that_is_down_does_not_hide_the_age_of_the_other_rows() {
+    let mut scene = many(3000);
+    let mut page = list(&scene);
+    page.rows[0].facts_mut().state = Some(Shown::new("down"));
+    let figures = QueueFigures {
+        messages: Some(1),
+        ..QueueFigures::default()
+    };
+    let others = page.rows[1..200].iter();
+    let rows = others.map(|row| row.clone().counted(figures)).collect();
+    scene.sees(0, Payload::Queues(page));
+    scene.sees(
+        0,
+        Payload::OnScreen(QueuePage {
+            rows,
+            ..QueuePage::default()
+        }),
+    );
+    let mut stage = Stage::on(&scene);
+    stage.press("3");
+    shows(&stage.text(120, 40), &[&["Queues 3000", "rows ", " old"]]);
+}
+
+#[test]
 fn a_long_list_is_current_until_the_next_one_and_shows_its_age() {
     let mut scene = many(3000);
     scene.model.inventory.thresholds.age_s = Some(60);

@@ -147,9 +147,11 @@ fn ages(scene: &Scene<'_>) -> Vec<Span<'static>> {
     if !model.counts_apart {
         return Vec::new();
     }
-    let mut rows = table::around::<Queues>(app).filter_map(|row| listed(app).get(row));
+    let rows = || table::around::<Queues>(app).filter_map(|row| listed(app).get(row));
     let is_seen = |row| model.seen_on_screen(row, scene.at).is_some();
-    let are_seen = rows.all(is_seen);
+    // A queue that is down has no figures, however often it is asked for.
+    let is_blank = |row: &QueueRow| trouble(row).is_some() && !row.is_counted();
+    let are_seen = rows().all(|row| is_seen(row) || is_blank(row));
     let mut notes = Vec::new();
     if let Some(age) = model.on_screen.age(scene.at).filter(|_| are_seen) {
         notes.push(scene.span(Role::Dim, format!("  rows {} old", format::short_age(age))));
