@@ -1,5 +1,5 @@
-//! Owns plan execution: precheck, act, postcheck; events, journal, locks, cancellation. The only holder
-//! of `remote::Operate`.
+//! Owns plan execution: precheck, act, postcheck; events, journal, locks, cancellation. Nothing else
+//! sends a change.
 
 mod chart;
 pub mod control;

@@ -9,10 +9,10 @@
 //!  hosts, brokers, load balancers
 //!    │ read only
 //!    ▼
-//!  sources ──Observation──▶ model ──&──▶ findings ──&──▶ view ──▶ terminal, SVG
-//!                             │                            ▲
-//!                             ├──&──▶ timeline ──▶ app, cli (watch)
-//!                             └──&──▶ cli (status, check, lists)
+//!  sources ──Observation──▶ model ──&──▶ findings, timeline
+//!                             │            │
+//!                             ├────────────┴─▶ app, which holds all three ──&──▶ view ──▶ terminal, SVG
+//!                             └─ likewise ───▶ cli (status, check, watch, lists)
 //!  keys ─▶ keymap ─▶ Command ─▶ app::update ─▶ Effect ─▶ tui::runtime ─┐
 //!                             cli (plan, run, resume, runs) ───────────┤
 //!                                                                      ▼
@@ -24,7 +24,7 @@
 //!                             guard: Plan + Mode + Confirmation → Permit
 //!                                    ▼
 //!                             executor: Plan + Permit ─▶ journal ─▶ RunNews ─▶ app, cli
-//!                                    │ the only holder of Operate
+//!                                    │ the only sender of changes
 //!                                    ▼
 //!                             remote
 //! ```
@@ -93,7 +93,7 @@
 //! - **plan**: what would be done, shown completely in advance; **step**: one command, or one wait,
 //!   with what must hold before and after; **question**: put to the cluster; its answer decides how
 //!   a run continues.
-//! - **check**: a question that is asked before a plan is offered; **refusal**: why it is not.
+//! - **check**: a condition that is judged once, before a plan is offered; **refusal**: why it is not.
 //! - **permit**: the right to run exactly one plan; made in `guard` only.
 //! - **run**: a plan being carried out; **handle**: the run's id, its events and the means to stop
 //!   it, available before anything is prepared; **record**: the fold of its events; **journal**: the
@@ -102,6 +102,8 @@
 //! - **member**: a node of the cluster; **VIP**: the virtual address clients use; **holder**: the
 //!   host that has it; **standby**: a host that could take it over; **server**: a line of
 //!   HAProxy's backend that leads to a member.
+//! - **front**: HAProxy or keepalived; **balancer**: one HAProxy; **path**: the route of clients from the
+//!   VIP through a balancer and a server to a member.
 //! - **pane**: a screen of the console; **modal**: a dialog on top of it; **role**: what a colour means.
 
 pub mod action;

@@ -73,7 +73,7 @@ pub trait Backend: Send {
     /// Polls another configured cluster for its state.
     fn glance(&mut self, cluster: &str) -> BoxFuture<'static, Result<ClusterLine, String>>;
     /// Re-reads what `action` depends on and plans it. Changes nothing.
-    fn survey(&mut self, action: Action) -> BoxFuture<'static, Result<Plan, Refusal>>;
+    fn plan(&mut self, action: Action) -> BoxFuture<'static, Result<Plan, Refusal>>;
     /// Runs a plan that was shown and confirmed; `guard` compares what was typed. `follow` reports
     /// its events.
     fn execute(&mut self, plan: Plan, confirmation: Confirmation) -> Begun;

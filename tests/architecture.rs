@@ -271,7 +271,11 @@ const ROOMS: &[Room] = &[
 ];
 
 fn sources() -> Vec<(PathBuf, String)> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    files_in("src")
+}
+
+fn files_in(folder: &str) -> Vec<(PathBuf, String)> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder);
     let mut files = Vec::new();
     let mut folders = vec![root.clone()];
     while let Some(folder) = folders.pop() {
@@ -479,7 +483,7 @@ fn no_remote_command_goes_through_a_shell() {
 #[test]
 fn files_are_short_and_say_what_they_own() {
     let mut faults = Vec::new();
-    for (path, text) in sources() {
+    for (path, text) in [sources(), files_in("tests")].concat() {
         let lines = text.lines().count();
         if lines > 500 {
             faults.push(format!("{}: {lines} lines", path.display()));

@@ -43,7 +43,7 @@ fn tables() -> [(&'static str, String); 3] {
                 return format!("`:{}`", spec.name);
             }
             let chords: Vec<String> = spec.chords.iter().map(|key| format!("`{key}`")).collect();
-            format!("{} {}", chords.join(" "), spec.name)
+            format!("{} {}", chords.join(" or "), spec.name)
         });
         [
             group.title().to_owned(),
@@ -55,8 +55,11 @@ fn tables() -> [(&'static str, String); 3] {
         [format!("`{usage}`"), spec.about()]
     });
     let findings = CHECKS.iter().map(|check| {
-        let found = check.finds.iter().map(|it| (it.id, it.title));
-        let (ids, words): (Vec<&str>, Vec<&str>) = found.unzip();
+        let found = check
+            .finds
+            .iter()
+            .map(|it| (it.id, format!("{} ({})", it.title, it.id)));
+        let (ids, words): (Vec<&str>, Vec<String>) = found.unzip();
         [ids.join(", "), words.join("; ")]
     });
     [

@@ -41,7 +41,7 @@ pub enum Effect {
     /// Suspend the console and return to the shell until the shell resumes it.
     Suspend,
     /// Re-read what `action` depends on and plan it; answered by `Msg::Planned`.
-    Survey {
+    Plan {
         /// Returned with the answer.
         ticket: Ticket,
         /// The action that the operator asked for.
@@ -113,7 +113,7 @@ impl Effect {
             | Self::Save(_)
             | Self::Keep(_)
             | Self::Suspend => true,
-            Self::Survey { .. }
+            Self::Plan { .. }
             | Self::Execute { .. }
             | Self::Review { .. }
             | Self::Resume { .. }

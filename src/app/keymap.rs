@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_works_everywhere_works_above_a_pane() {
+    fn only_global_keys_work_in_a_modal() {
         let map = COMMANDS.iter().collect::<Keymap>();
         assert_eq!(map.in_modal(key!(esc)), Some(Command::Back));
         assert_eq!(map.in_modal(key!(a)), None);

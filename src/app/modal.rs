@@ -326,7 +326,7 @@ impl App {
                 if is_asking {
                     self.modals.push(Modal::Form(Box::new(form)));
                 }
-                self.survey(action, now)
+                self.ask_for_plan(action, now)
             }
             Err(fault) if is_asking => {
                 form.object(fault);
@@ -389,7 +389,7 @@ impl App {
         Vec::new()
     }
 
-    pub(super) fn survey(&mut self, action: Action, now: Moment) -> Vec<Effect> {
+    pub(super) fn ask_for_plan(&mut self, action: Action, now: Moment) -> Vec<Effect> {
         if !self.may_change() {
             return Vec::new();
         }
@@ -399,7 +399,7 @@ impl App {
             action: action.clone(),
             since: now,
         }));
-        vec![Effect::Survey { ticket, action }]
+        vec![Effect::Plan { ticket, action }]
     }
 
     fn answered(&mut self, top: Modal, answer: Answer, now: Moment) -> Vec<Effect> {

@@ -32,7 +32,7 @@ pub enum Msg {
     },
     /// Observations of the sources, in the order in which they arrived.
     Observed(Vec<Observation>),
-    /// The answer to `Effect::Survey`.
+    /// The answer to `Effect::Plan`.
     Planned {
         /// The request that this answers.
         ticket: Ticket,

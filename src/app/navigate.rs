@@ -123,12 +123,12 @@ impl App {
                 return self
                     .aside
                     .clone()
-                    .map_or_else(Vec::new, |action| self.survey(action, now));
+                    .map_or_else(Vec::new, |action| self.ask_for_plan(action, now));
             }
             Command::Undo => {
                 return self
                     .way_back(now)
-                    .map_or_else(Vec::new, |action| self.survey(action, now));
+                    .map_or_else(Vec::new, |action| self.ask_for_plan(action, now));
             }
             Command::LastView => self.trail.toggle_last(),
             Command::HistoryBack => self.trail.back(),

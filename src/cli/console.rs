@@ -241,7 +241,7 @@ impl Backend for Client {
         })
     }
 
-    fn survey(&mut self, action: Action) -> BoxFuture<'static, Result<Plan, Refusal>> {
+    fn plan(&mut self, action: Action) -> BoxFuture<'static, Result<Plan, Refusal>> {
         let engine = self.engine.clone();
         Box::pin(async move { engine.plan(&action).await })
     }

@@ -148,7 +148,7 @@ pub(super) async fn ask(
 }
 
 impl ApiFacts {
-    /// Takes the members, each with whether the name of its host can be resolved here.
+    /// Records each member, and whether its host name resolves on this machine.
     fn take_members(
         &mut self,
         target: &ApiTarget,

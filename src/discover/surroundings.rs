@@ -17,7 +17,7 @@ const PROGRAMS: [(&str, &str, &str); 3] = [
     ("keepalived", KEEPALIVED, "keepalived"),
 ];
 
-/// The user we are on a host, and what is on it.
+/// Our login on a host, and what is installed there.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Surroundings {
     pub(super) is_root: bool,

@@ -41,8 +41,8 @@ systemctl show "$1.service" --property=LoadState --property=ActiveState \
 echo
 if [ -r "/run/rmqtop/$1.out" ]; then head -c 65536 "/run/rmqtop/$1.out"; fi"#;
 
-/// A unit that ended is kept until its result has been fetched. Its file stays for a day, empty: it
-/// says that the command was begun.
+/// Removes a finished unit once its result is fetched. Its emptied output file stays for a day, as
+/// proof that the command started.
 const CLEAR: &str = r#"systemctl stop "$1.service" 2>/dev/null
 systemctl reset-failed "$1.service" 2>/dev/null
 : > "/run/rmqtop/$1.out""#;

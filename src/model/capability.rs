@@ -66,7 +66,7 @@ impl Capability {
             )),
             (_, Some(true)) => Some(format!("Khepri has no RAM nodes; this is {words}")),
             (None, _) | (_, None) => Some(format!(
-                "it is not known whether RAM nodes exist here; this is {words}"
+                "it is not known whether this cluster ({words}) supports RAM nodes"
             )),
             (Some(_), Some(false)) => None,
         }

@@ -13,7 +13,7 @@ use std::sync::Arc;
 #[derive(Clone)]
 pub struct Shown(Text);
 
-/// Two words of memory, and cheap to clone: a hundred thousand names are kept at once.
+/// Two pointers wide and cheap to clone, because the model may hold 100,000 names.
 #[derive(Clone)]
 enum Text {
     /// Nothing had to be escaped, as in nearly all names.

@@ -21,7 +21,7 @@ pub(super) static BOOTSTRAP: RunbookSpec = RunbookSpec {
     known_as: &["new cluster"],
     group: Group::Cluster,
     words: "build the configured cluster on new hosts",
-    details: "Names, plugins, user, cookie, members, load balancers and VIP. What already exists \
+    details: "Sets up host names, plugins, user, cookie, members, load balancers and VIP. What already exists \
         is kept: to add a host, add it to the configuration and run this again. With --install, apt, \
         dnf or yum installs what a host lacks (dnf and yum were tested only in a simulation).",
     args: &[Arg {

@@ -33,7 +33,7 @@ pub(super) static LOGS_SETUP: RunbookSpec = RunbookSpec {
     asks: &[Ask::Of(SourceKind::ConfigFiles)],
     outside: Some(Outside {
         programs: &[Program::Haproxy, Program::Keepalived],
-        why: "whose log the container engine keeps",
+        why: "which logs to the container engine",
         instead: "set the logging driver of the container; the logs pane shows what it prints",
     }),
     ..USUAL

@@ -46,8 +46,8 @@ pub(super) static START_NODE: RunbookSpec = RunbookSpec {
     known_as: &["systemctl start"],
     group: Group::Service,
     words: "start the service: app and Erlang VM",
-    details: "If systemd reports the service as failed, it is reset first. A member whose data is \
-        missing, as when a volume is not mounted, is not started blank.",
+    details: "If systemd reports the service as failed, it is reset first. It refuses a member \
+        whose data is missing, for example because a volume is not mounted.",
     tier: |_| Tier::Change,
     begins: &[NodeState::Down],
     takes_down: Down::Current,

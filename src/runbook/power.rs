@@ -58,7 +58,7 @@ pub(super) static START_CLUSTER: RunbookSpec = RunbookSpec {
 /// Running the CLI tool offline needs the broker's files.
 const OFFLINE: Outside = Outside {
     programs: &[Program::Broker],
-    why: "where no command can run while its broker is down",
+    why: "which cannot run commands while its broker is down",
     instead: "start a container of the same image with its volumes and a shell, and run `rabbitmqctl \
         forget_cluster_node --offline` there",
 };

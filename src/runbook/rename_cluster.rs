@@ -30,9 +30,9 @@ const DEADLINE: Duration = Duration::from_secs(60);
 /// The target is the member through which the name is changed.
 pub(super) fn plan(target: Target<'_>, name: &ClusterName) -> Result<Plan, Refusal> {
     let was = target.model.cluster_name();
-    let was = was.map_or("it is called now", |was| was.as_str());
+    let was = was.map_or_else(|| "by its old name".to_owned(), |was| format!("as {was}"));
     let blast = vec![format!(
-        "anything that refers to the cluster as {was} no longer recognises it: federation, \
+        "anything that refers to the cluster {was} no longer recognises it: federation, \
         shovels, dashboards; clients are not affected"
     )];
     let step = target

@@ -167,7 +167,7 @@ impl<'a> Asked<'a> {
                 ),
                 None => (
                     "is not in your configuration",
-                    "name a member of your configuration, or none",
+                    "name a configured member, or let rmqtop choose one",
                 ),
             };
             return checks.refuse(format!("{wanted} {reason}"), instead);

@@ -275,8 +275,8 @@ where
                 }
             }
             Effect::StopRun { run } => self.backend.stop_run(&run),
-            Effect::Survey { ticket, action } => {
-                let answer = self.backend.survey(action).map(Box::new);
+            Effect::Plan { ticket, action } => {
+                let answer = self.backend.plan(action).map(Box::new);
                 self.answer(answer.map(move |answer| Msg::Planned { ticket, answer }));
             }
             Effect::Review { ticket, run } => {

@@ -31,7 +31,7 @@ fn third_is(becomes: impl Fn(&mut Scene)) -> Stage {
 
 fn surveyed(effects: &[Effect]) -> Action {
     match effects {
-        [Effect::Survey { action, .. }] => action.clone(),
+        [Effect::Plan { action, .. }] => action.clone(),
         other => panic!("no plan was asked for: {other:?}"),
     }
 }
@@ -208,7 +208,7 @@ fn the_join_form_asks_for_the_member_and_the_node_type() {
     stage.press("down right");
     let text = stage.text(80, 24);
     assert!(
-        text.contains("not now: it is not known whether RAM nodes exist"),
+        text.contains("not now: it is not known whether this cluster"),
         "{text}"
     );
     assert!(stage.press("enter").is_empty());

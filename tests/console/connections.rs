@@ -337,7 +337,7 @@ fn all_connections_of_a_user_are_closed_from_one_of_them() {
     let text = stage.text(120, 40);
     assert!(text.contains("every connection of the user mail"), "{text}");
     let effects = stage.press("enter");
-    let [Effect::Survey { action, .. }] = effects.as_slice() else {
+    let [Effect::Plan { action, .. }] = effects.as_slice() else {
         panic!("{effects:?}");
     };
     assert_eq!(action.to_string(), "connection-close --user=mail");

@@ -45,7 +45,7 @@ fn executed(effects: &[Effect]) -> usize {
 fn an_action_is_surveyed_shown_confirmed_and_only_then_run() {
     let mut stage = Stage::on(&healthy());
     let effects = stage.press("2 shift-g a enter");
-    let [Effect::Survey { ticket, action }] = effects.as_slice() else {
+    let [Effect::Plan { ticket, action }] = effects.as_slice() else {
         panic!("{effects:?}");
     };
     assert_eq!(*action, Action::RestartApp { node: node(2) });
@@ -313,7 +313,7 @@ fn a_finding_is_answered_from_the_list_of_findings() {
     let mut stage = Stage::on(&cluster);
     let effects = stage.press("tab a enter");
     assert!(
-        matches!(effects.as_slice(), [Effect::Survey { action: Action::StartApp { node: about }, .. }] if *about == node(2)),
+        matches!(effects.as_slice(), [Effect::Plan { action: Action::StartApp { node: about }, .. }] if *about == node(2)),
         "{effects:?}"
     );
 }

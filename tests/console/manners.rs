@@ -348,7 +348,7 @@ fn a_plan_is_closed_reopened_and_undone() {
     };
     for keys in ["2 shift-g a enter", "esc 3 ctrl-p"] {
         let effects = stage.press(keys);
-        assert!(matches!(&effects[..], [Effect::Survey { action, .. }] if *action == plan.action));
+        assert!(matches!(&effects[..], [Effect::Plan { action, .. }] if *action == plan.action));
         let answer = Box::new(Ok(plan.clone()));
         stage.update(Msg::Planned {
             ticket: asked(&effects).ticket,
@@ -364,9 +364,7 @@ fn a_plan_is_closed_reopened_and_undone() {
     }
     assert_eq!(stage.press("esc ctrl-p"), [], "it is no longer aside");
     stage.types(":undo");
-    assert!(
-        matches!(&stage.press("enter")[..], [Effect::Survey { action, .. }] if *action == back)
-    );
+    assert!(matches!(&stage.press("enter")[..], [Effect::Plan { action, .. }] if *action == back));
 }
 
 #[test]

@@ -37,7 +37,7 @@ fn messages(queue: &str, deaths: usize) -> Stage {
 /// The action for which these keys ask a plan.
 pub(crate) fn planned(stage: &mut Stage, keys: &str) -> String {
     let effects = stage.press(keys);
-    let [Effect::Survey { action, .. }] = effects.as_slice() else {
+    let [Effect::Plan { action, .. }] = effects.as_slice() else {
         panic!("{effects:?}\n{}", stage.text(120, 40));
     };
     action.to_string()

@@ -97,7 +97,7 @@ fn faults_only_leaves_what_a_person_should_look_at() {
 
 fn surveyed(effects: &[Effect]) -> Action {
     match effects {
-        [Effect::Survey { action, .. }] => action.clone(),
+        [Effect::Plan { action, .. }] => action.clone(),
         other => panic!("no plan was asked for: {other:?}"),
     }
 }

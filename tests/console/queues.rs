@@ -87,7 +87,7 @@ fn the_cursor_stays_on_its_queue_when_others_come_and_go() {
 }
 
 #[test]
-fn a_filter_searches_every_column_and_faults_shows_incomplete_queues() {
+fn the_filter_searches_all_columns_and_ctrl_z_shows_queues_with_offline_replicas() {
     let mut stage = pane();
     stage.types("/single copy");
     stage.press("enter");
@@ -235,7 +235,7 @@ fn an_action_is_for_every_queue_that_is_marked() {
     let text = stage.text(120, 40);
     assert!(text.contains("mail") && text.contains("paid"), "{text}");
     let effects = stage.press("enter");
-    let [Effect::Survey { action, .. }] = effects.as_slice() else {
+    let [Effect::Plan { action, .. }] = effects.as_slice() else {
         panic!("{effects:?}");
     };
     assert_eq!(action.to_string(), "queue-purge mail paid");
@@ -380,7 +380,7 @@ fn a_runbook_from_the_palette_above_details_is_for_that_queue_and_not_for_the_ma
     stage.press("space j space j enter");
     stage.types(":queue-purge");
     let asked = stage.press("enter enter");
-    let is_it = |it: &Effect| matches!(it, Effect::Survey { action, .. } if action.to_string() == "queue-purge orders");
+    let is_it = |it: &Effect| matches!(it, Effect::Plan { action, .. } if action.to_string() == "queue-purge orders");
     assert!(asked.iter().any(is_it), "{asked:?}");
 }
 

@@ -22,7 +22,7 @@ pub(crate) fn healthy() -> Scene {
     Scene::healthy("3.10.8")
 }
 
-/// Healthy, and the queues are listed: there are none.
+/// A healthy cluster whose queue list is loaded and empty.
 fn listed() -> Scene {
     let mut cluster = healthy();
     cluster.sees(0, Payload::Queues(Cluster::healthy().queue_page()));

@@ -72,7 +72,7 @@ impl Backend for Scripted {
     fn look_into(&mut self, thing: Option<&Subject>) {
         self.note(format!("look into {thing:?}"));
     }
-    fn survey(&mut self, action: Action) -> BoxFuture<'static, Result<Plan, Refusal>> {
+    fn plan(&mut self, action: Action) -> BoxFuture<'static, Result<Plan, Refusal>> {
         self.note(format!("survey {action}"));
         async { Ok(plan()) }.boxed()
     }

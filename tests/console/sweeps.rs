@@ -118,7 +118,7 @@ fn the_overview_counts_on_demand_and_says_how_long_ago() {
 }
 
 #[test]
-fn very_many_queues_are_only_saved_with_a_recent_count() {
+fn saving_a_long_queue_list_needs_recent_message_counts() {
     let save = |stage: &mut Stage| {
         stage.types(":save-csv");
         stage.press("enter").contains(&Effect::Save(SavedAs::Csv))

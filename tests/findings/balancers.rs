@@ -261,7 +261,7 @@ fn one_closed_frontend_is_a_warning_and_all_closed_mean_that_the_process_is_stop
 }
 
 #[test]
-fn backup_servers_are_no_loss_while_they_are_not_needed() {
+fn idle_backup_servers_raise_no_finding() {
     let mut cluster = healthy();
     let report = with(|report| {
         for at in 1..3 {

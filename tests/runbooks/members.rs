@@ -83,7 +83,7 @@ fn the_plans_say_what_they_do() {
 /// Every other command works; the cluster follows a little later.
 #[rstest]
 #[tokio::test(start_paused = true)]
-async fn all_goes_well_and_the_second_run_sends_nothing(
+async fn each_runbook_succeeds_and_a_second_run_sends_nothing(
     #[values("stop-app", "start-app", "stop-node", "start-node", "drain", "revive")] name: &str,
     #[values("3.10.8", "4.0.5", "4.3.6")] version: &str,
 ) {

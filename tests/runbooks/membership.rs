@@ -124,7 +124,7 @@ async fn two_fresh_nodes_join_the_first() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn all_goes_well_and_the_second_run_sends_nothing() {
+async fn each_runbook_succeeds_and_a_second_run_sends_nothing() {
     for name in ALL {
         let count = commands(&plan(name, &before(name)).unwrap());
         let ran = twice(&action(name), before(name), count).await;

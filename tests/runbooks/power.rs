@@ -149,7 +149,7 @@ fn the_plans_say_what_they_do() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn all_goes_well_and_the_second_run_sends_nothing() {
+async fn each_runbook_succeeds_and_a_second_run_sends_nothing() {
     for name in ALL {
         let count = steps_sent(name);
         let ran = twice(&action(name), before(name), count).await;

@@ -24,7 +24,7 @@ pub(crate) struct Asked {
 /// The only plan request among `effects`.
 pub(crate) fn asked(effects: &[Effect]) -> Asked {
     for effect in effects {
-        if let Effect::Survey { ticket, .. } = effect {
+        if let Effect::Plan { ticket, .. } = effect {
             return Asked { ticket: *ticket };
         }
     }

@@ -99,7 +99,7 @@ pub(super) fn end_words(outcome: &CommandOutcome, deadline: Duration) -> String 
         CommandOutcome::Looked(_) => "the messages are back in their queue".to_owned(),
         CommandOutcome::NotSent(error) => format!("not sent: {error}"),
         CommandOutcome::Lost(error) => {
-            format!("connection lost after it was sent, it may have run: {error}")
+            format!("the command was sent and may have run, but the connection was lost: {error}")
         }
         CommandOutcome::TimedOut => {
             format!(

@@ -198,7 +198,7 @@ impl Evidence {
                 if failure.kind == FailureKind::NotConfigured {
                     format!("no SSH is configured for {host}, so its services cannot be seen")
                 } else {
-                    format!("the services of {host} cannot be seen: {failure}")
+                    format!("cannot read the services on {host}: {failure}")
                 }
             });
             return why.into_iter().collect();

@@ -160,7 +160,7 @@ pub(crate) fn data_there(target: Target<'_>) -> Answer {
             "{blank}, but it is a member: it would start blank, outside its cluster"
         ))
         .instead(format!(
-            "mount the file system that belongs there; if its data is lost for good: forget \
+            "mount the node's data volume; if the data is lost for good: forget \
             {node}, then start-node and join"
         )),
         Some(false) => yes(format!("{blank}, and it is not a member: it starts blank")),

@@ -58,7 +58,7 @@ pub(crate) fn holdings(target: Target<'_>) -> Answer {
             "{words}, the cluster only {cluster} queues: joining destroys the node's queues"
         ))
         .instead("join the other way round, or delete its queues first"),
-        None => unknown(format!("{words}; how many the cluster holds is not known")),
+        None => unknown(format!("{words}; the cluster's queue count is not known")),
     }
 }
 

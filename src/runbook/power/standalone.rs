@@ -106,7 +106,7 @@ fn blast(survivor: &NodeName, others: &[NodeName]) -> Vec<String> {
         "quorum queues and streams with most of their replicas on the others stay without a \
         majority: they can only be deleted and declared again"
             .to_owned(),
-        "move the data of each other node aside before its service starts again: wipe NODE, then \
+        "before you start any other node again, move its data aside: wipe NODE, then \
          join NODE"
             .to_owned(),
     ]

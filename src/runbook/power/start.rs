@@ -71,7 +71,7 @@ fn by_discs<'a>(
             let (lost, newest) = (and(lost), and(newest));
             return checks.refuse(
                 format!(
-                    "{lost} ran longer than {newest}, and cannot be started: the others would wait \
+                    "{lost} stopped after {newest} and cannot be started: the others would wait \
                      for it and time out"
                 ),
                 format!(

@@ -160,7 +160,7 @@ async fn a_page_gets_the_login_it_asks_for_and_its_refusal_affects_no_other() {
 }
 
 #[tokio::test]
-async fn a_refused_page_means_that_haproxy_is_down_only_if_clients_are_refused_too() {
+async fn haproxy_is_down_only_if_both_stats_and_client_ports_refuse() {
     let closed = || {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         listener.local_addr().unwrap().port()

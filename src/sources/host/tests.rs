@@ -76,7 +76,7 @@ async fn an_inactive_unit_is_no_error_and_without_epmd_no_erlang_vm_runs() {
 }
 
 #[tokio::test]
-async fn an_epmd_that_cannot_be_asked_is_not_an_empty_one() {
+async fn a_failed_epmd_query_means_unknown_not_empty() {
     let script = Script::new()
         .answer(units(), 0, &blocks(["active"; 2]), "")
         .fail(

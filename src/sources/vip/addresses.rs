@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn events_change_the_table_once() {
+    fn a_repeated_address_event_changes_nothing() {
         let vip: IpAddr = "192.168.0.200".parse().unwrap();
         let mut table = Table::parse(LISTING);
         let added = parse_event(VIP).unwrap();

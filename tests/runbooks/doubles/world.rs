@@ -96,7 +96,7 @@ pub(crate) struct World {
     pub(crate) holders: VecDeque<Option<String>>,
     /// The locks that were taken.
     pub(crate) keepers: Vec<Keeper>,
-    /// The connection, and every lock with it, is lost with the n-th command.
+    /// The n-th command drops the connection, and with it every lock.
     pub(crate) lose_locks_after: Option<usize>,
     /// Why no host makes a key or encrypts its cookie.
     pub(crate) seals_nothing: Option<&'static str>,

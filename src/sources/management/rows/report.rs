@@ -84,7 +84,7 @@ fn increases(details: Raw<'_>) -> Vec<u64> {
     pairs.map(|(one, next)| next.saturating_sub(*one)).collect()
 }
 
-/// An object; without keys some releases send a list, or an empty text.
+/// Parses an object. Some releases send an empty one as a list or an empty string.
 fn keys(raw: Raw<'_>) -> Keys {
     wire::exactly(raw).unwrap_or_default()
 }
