@@ -152,7 +152,7 @@ pub(super) fn lint(
     defects
 }
 
-/// Lines that count for nothing, or for too much.
+/// Lines that have no effect, or more effect than intended.
 fn lines(source: &Source) -> Vec<Defect> {
     let config = read(&source.text);
     let refused = config.refused.iter().map(|line| {

@@ -295,7 +295,7 @@ pub enum Met {
     Refused,
     /// No packet came back: a firewall drops them, or the host is off.
     Silent,
-    /// There is no route, or a firewall reports that there is none.
+    /// There is no route, or a firewall claims so.
     Rejected,
 }
 

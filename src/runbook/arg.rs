@@ -415,7 +415,7 @@ impl Answers {
         self.0.get(key).map_or(&[], Vec::as_slice)
     }
 
-    /// The raw answer; empty if there is none.
+    /// The raw answer; empty if it was not given.
     pub(super) fn text(&self, key: &str) -> &str {
         self.all(key).first().map_or("", String::as_str)
     }

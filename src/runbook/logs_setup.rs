@@ -99,7 +99,7 @@ fn wanted<'a>(
         let line = line.trim();
         line.starts_with("log 127.0.0.1") || line.starts_with("log localhost")
     };
-    // A configuration split over several files may log there too. Listening for nothing does no
+    // A configuration split over several files may log there too. An unused listener does no
     // harm.
     let may_send = |file: &Content| file.lines.iter().any(sends);
     let sends = host.balancer.is_some() && proxy.map_or(true, may_send);

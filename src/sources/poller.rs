@@ -159,7 +159,7 @@ async fn late<S: Source + ?Sized>(source: &S, limit: Duration) -> SourceFailure 
 struct Pause {
     /// If there is a reason to ask.
     least: Duration,
-    /// If there is none.
+    /// Without such a reason.
     usual: Duration,
 }
 

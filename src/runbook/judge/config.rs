@@ -5,7 +5,7 @@ use crate::model::source::config_files::{ConfigFile, ConfigKind, Content};
 use crate::model::source::packages::Package;
 use crate::runbook::prelude::*;
 
-/// The report of `host` on the files of this kind, or why there is none.
+/// The report of `host` on the files of this kind, or why it is missing.
 pub(crate) fn report<'m>(
     model: &'m Model,
     host: &HostName,
