@@ -1,5 +1,5 @@
-//! Reads the source and fails if a dependency between rooms points the wrong way: which room may
-//! use which other room and which outside crates, how long files may be, and how they begin.
+//! Checks the layering of the source: which other rooms (top-level modules) and external crates
+//! each room may use, how long files may be, and how they must begin.
 
 #![expect(
     clippy::unwrap_used,
@@ -11,14 +11,14 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// A room, and what it may use of the crate and of the outside. Its own modules are always allowed.
+/// A room, with the modules and external crates it may use. It may always use its own modules.
 struct Room {
     name: &'static str,
     rooms: &'static [&'static str],
     outside: &'static [&'static str],
 }
 
-/// Crates and functions that mean I/O, drawing, or reading the clock.
+/// Crates and functions that do I/O, draw, or read the clock.
 const WATCHED: [&str; 16] = [
     "tokio::",
     "tokio_util::",
@@ -89,7 +89,7 @@ const ROOMS: &[Room] = &[
             "model::broker::NodeType",
             "model::queue::Condition",
             "model::message::Start",
-            // The scripts that answer sources are next to the code that parses their output.
+            // The scripts that sources run live next to the code that parses their output.
             "model::source",
         ],
         outside: &["secrecy::"],
@@ -162,7 +162,7 @@ const ROOMS: &[Room] = &[
             "Instant::now",
         ],
     },
-    // It finds out what to configure, and only reads, like the sources.
+    // Discovers what to configure. Like the sources, it only reads.
     Room {
         name: "discover",
         rooms: &[
@@ -371,7 +371,7 @@ fn every_dependency_points_the_right_way() {
     assert!(faults.is_empty(), "{}", faults.join("\n"));
 }
 
-/// The list in `lib.rs` names exactly the rooms that each room uses, and those all stand below it.
+/// The list in `lib.rs` names exactly the rooms that each room uses, all of them listed below it.
 #[test]
 fn the_documentation_lists_the_real_imports() {
     let all = sources();
@@ -400,7 +400,7 @@ fn the_documentation_lists_the_real_imports() {
     assert_eq!(below, known.collect());
 }
 
-/// A pane is public, so the compiler does not notice one that nobody lists.
+/// A pane is public, so the compiler does not notice if it is missing from the table.
 #[test]
 fn every_pane_is_in_the_table() {
     let all = sources();
@@ -414,8 +414,8 @@ fn every_pane_is_in_the_table() {
     }
 }
 
-/// The core of the simulator gets the time as an argument and does no I/O, or a run could not be
-/// repeated.
+/// The core of the simulator takes the time as an argument and does no I/O, so that runs are
+/// reproducible.
 #[test]
 fn the_simulated_world_is_pure() {
     for (path, text) in sources() {
@@ -455,7 +455,7 @@ fn only_the_demo_uses_the_simulator() {
 }
 
 #[test]
-fn only_the_guard_makes_a_permit() {
+fn only_the_guard_creates_a_permit() {
     for (path, text) in sources() {
         if room_of(&path) != "guard" {
             assert!(
@@ -481,7 +481,7 @@ fn no_remote_command_goes_through_a_shell() {
 }
 
 #[test]
-fn files_are_short_and_say_what_they_own() {
+fn files_are_short_and_start_with_a_module_comment() {
     let mut faults = Vec::new();
     for (path, text) in [sources(), files_in("tests")].concat() {
         let lines = text.lines().count();

@@ -28,7 +28,7 @@ fn with(line: &str, instead: &str) -> String {
 }
 
 #[test]
-fn the_cluster_of_the_article_is_read_completely() {
+fn parses_the_whole_sample_cluster() {
     let config = parse(ARTICLE).unwrap();
     let cluster = config.choose(None).unwrap();
     assert_eq!(
@@ -67,7 +67,7 @@ fn the_cluster_of_the_article_is_read_completely() {
 }
 
 #[test]
-fn a_token_takes_the_place_of_user_and_password() {
+fn a_token_replaces_user_and_password() {
     let text = with(
         "username = \"monitor\"\npassword_env = \"RMQTOP_PASSWORD\"",
         "token_command = \"get-token rabbitmq\"",
@@ -80,7 +80,7 @@ fn a_token_takes_the_place_of_user_and_password() {
 }
 
 #[test]
-fn the_canary_uses_tls_only_with_the_name_in_the_certificate() {
+fn canary_tls_requires_tls_name() {
     let canary = |keys: &str| {
         let text = with(
             "username = \"canary\"",
@@ -102,7 +102,7 @@ fn the_canary_uses_tls_only_with_the_name_in_the_certificate() {
 }
 
 #[test]
-fn several_vips_are_a_list() {
+fn vip_accepts_a_list() {
     let text = with(
         "vip = \"192.168.0.200\"",
         "vip = [\"192.168.0.200\", \"fd00::200\"]",
@@ -114,7 +114,7 @@ fn several_vips_are_a_list() {
 }
 
 #[test]
-fn a_host_without_ssh_is_reached_by_its_name_and_local_by_loopback() {
+fn address_defaults_to_the_host_name_or_to_loopback_if_local() {
     let text = with("ssh = \"root@192.168.0.15\"", "");
     let config = parse(&text).unwrap();
     let host = &config.clusters["prod"].inventory.hosts[2];
@@ -311,7 +311,7 @@ fn a_mistake_is_reported_with_its_line(
 }
 
 #[test]
-fn a_page_over_tls_can_have_its_own_authority_and_user() {
+fn an_https_stats_page_can_have_its_own_ca_and_user() {
     let page = "stats = \"https://192.168.0.12:8100/stats\", ca_file = \"lb-ca.pem\", username = \"mon\", password_file = \"lb.secret\"";
     let text = with("stats = \"http://192.168.0.12:8100/stats\"", page);
     let config = parse(&text).unwrap();
@@ -328,7 +328,7 @@ fn a_page_over_tls_can_have_its_own_authority_and_user() {
 }
 
 #[test]
-fn a_socket_needs_ssh_only_where_there_are_no_stats() {
+fn a_socket_needs_ssh_only_if_there_is_no_stats_page() {
     let hosts = [
         "stats = \"http://lb:8100/stats\", socket = \"/a.sock\" }",
         "socket = \"/a.sock\" }\nssh = \"local\"",
@@ -345,7 +345,7 @@ fn a_socket_needs_ssh_only_where_there_are_no_stats() {
 }
 
 #[test]
-fn a_file_without_a_cluster_is_refused_with_a_hint_how_to_begin() {
+fn a_file_without_a_cluster_is_refused_and_suggests_init() {
     for text in [
         "",
         "# Nothing yet.\n",
@@ -360,7 +360,7 @@ fn a_file_without_a_cluster_is_refused_with_a_hint_how_to_begin() {
 }
 
 #[test]
-fn a_cluster_is_chosen_by_name_or_default_or_if_it_is_the_only_one() {
+fn a_cluster_name_is_required_only_if_the_choice_is_ambiguous() {
     let mut config = parse(ARTICLE).unwrap();
     config.default_cluster = None;
     assert_eq!(config.choose(None).unwrap().name, "prod");

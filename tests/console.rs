@@ -1,5 +1,5 @@
-//! The console without a terminal: screens at every size as text, and keys through the real input,
-//! update and draw.
+//! Tests the console without a terminal: renders screens as text at every size, and sends keys
+//! through the real input, update and draw code.
 
 #![expect(
     clippy::unwrap_used,

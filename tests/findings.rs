@@ -117,7 +117,7 @@ fn nothing_is_wrong_with_a_healthy_cluster() {
 }
 
 #[test]
-fn a_stopped_app_is_the_cause_and_the_servers_are_its_consequence() {
+fn a_stopped_app_is_the_root_cause_of_its_down_servers() {
     let mut cluster = healthy();
     cluster.app_stopped(2);
     assert_eq!(state(&cluster, 2), NodeState::AppStopped);
@@ -148,7 +148,7 @@ fn a_stopped_app_is_the_cause_and_the_servers_are_its_consequence() {
 }
 
 #[test]
-fn the_states_are_distinguished() {
+fn node_states_are_distinguished() {
     let mut cluster = healthy();
     cluster.service_stopped(2);
     assert_eq!(state(&cluster, 2), NodeState::Down);
@@ -182,7 +182,7 @@ fn the_states_are_distinguished() {
 }
 
 #[test]
-fn a_node_whose_own_api_is_off_runs_if_its_peers_say_so() {
+fn a_node_without_its_api_counts_as_running_if_its_peers_say_so() {
     let mut cluster = healthy();
     cluster.fails(2, SourceKind::Management, FailureKind::Refused);
     assert_eq!(state(&cluster, 2), NodeState::Running);
@@ -193,7 +193,7 @@ fn a_node_whose_own_api_is_off_runs_if_its_peers_say_so() {
 }
 
 #[test]
-fn a_running_runtime_alone_does_not_make_an_app_stopped() {
+fn a_running_erlang_vm_alone_does_not_imply_a_stopped_app() {
     let mut cluster = healthy();
     for number in 0..3 {
         cluster.fails(number, SourceKind::Management, FailureKind::Unauthorized);
@@ -227,7 +227,7 @@ fn stale_data_is_not_taken_as_healthy() {
 }
 
 #[test]
-fn a_server_that_is_down_although_its_node_runs_is_a_finding_of_its_own() {
+fn a_down_server_with_a_running_node_is_a_separate_finding() {
     let mut cluster = healthy();
     cluster.sees(0, Payload::Haproxy(balancer(&[1])));
     assert_eq!(ids(&cluster), vec![is("D2", Severity::Warning, "mq-node2")]);
@@ -271,7 +271,7 @@ fn servers_are_matched_by_address_and_only_then_by_name() {
         None,
         "a known address of no host is not matched by name"
     );
-    // It may be node3's own, so it is unknown whether another server is left.
+    // The unmatched address may belong to node3, so it is unknown whether another server is left.
     let now = cluster.now;
     let (last, unknown) = cluster.model.last_server_on(&node(1), now);
     assert_eq!((last.len(), unknown.contains(&host(0))), (0, false));
@@ -312,7 +312,7 @@ fn a_reported_partition_is_critical() {
 }
 
 #[test]
-fn views_that_differ_for_a_moment_are_not_a_partition_yet() {
+fn briefly_differing_views_are_not_a_partition() {
     let mut cluster = healthy();
     cluster.passes(Duration::from_secs(2));
     cluster.sees(0, Payload::Management(view(0, VERSION, &[2])));
@@ -338,7 +338,7 @@ fn views_that_differ_for_a_moment_are_not_a_partition_yet() {
 }
 
 #[test]
-fn haproxy_down_matters_most_where_the_vip_is() {
+fn a_failed_haproxy_is_critical_only_on_the_vip_holder() {
     let down = |cluster: &mut Scene, number| {
         let report = ServiceReport {
             haproxy: Some(UnitState::Failed),

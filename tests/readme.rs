@@ -29,7 +29,7 @@ fn section(heading: &str) -> &'static str {
 }
 
 #[test]
-fn it_is_short() {
+fn the_readme_is_short() {
     assert!(README.lines().count() <= 250, "{}", README.lines().count());
 }
 
@@ -86,7 +86,7 @@ fn with_table(text: &str, heading: &str, table: &str) -> String {
     format!("{}{table}{}", &text[..begin], &text[end..])
 }
 
-/// `RMQTOP_BLESS=1` writes them anew.
+/// Set `RMQTOP_BLESS=1` to regenerate the tables.
 #[test]
 fn the_tables_match_the_program() {
     let made = tables()
@@ -128,8 +128,8 @@ fn sources(folder: &Path, all: &mut String) {
     }
 }
 
-/// Every id that a check can give must be explained, or it would be missing from the README; and only
-/// what can be given is explained.
+/// Every id that a check can report needs an explanation, or the README would miss it. No other id
+/// may have one.
 #[test]
 fn every_finding_is_explained_and_no_id_is_used_twice() {
     let mut text = String::new();
@@ -190,7 +190,7 @@ const NOT_RUN: [(&str, &str); 12] = [
 ];
 
 #[test]
-fn every_command_is_run_or_has_a_reason_why_not() {
+fn every_command_is_run_or_explicitly_exempt() {
     let blocks = README.split("\n```sh\n").skip(1);
     let lines = blocks.flat_map(|block| block.split("\n```").next().unwrap().lines());
     let listed: BTreeSet<&str> = lines

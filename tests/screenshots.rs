@@ -60,7 +60,8 @@ fn shot(stage: &mut Stage, name: &str, (width, height): (u16, u16)) {
     );
 }
 
-/// The console after this recording of the embedded cluster, with active clients (`tests/demo`).
+/// The console after replaying these recordings of the embedded cluster with active clients
+/// (`tests/demo`).
 fn recorded(names: &[&str]) -> Stage {
     let mut stage = Stage::on(&Scene::unseen());
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/recorded");
@@ -79,7 +80,7 @@ fn recorded(names: &[&str]) -> Stage {
 
 /// Each pane with active clients, at its usual width and at the smallest.
 #[test]
-fn every_pane() {
+fn draws_every_pane() {
     let mut stage = recorded(&["healthy"]);
     for (keys, name) in [
         ("1", "overview"),
@@ -104,7 +105,7 @@ fn every_pane() {
 }
 
 #[test]
-fn overview_app_stopped() {
+fn draws_a_cluster_with_a_stopped_app() {
     let mut stage = recorded(&["healthy", "app-stopped"]);
     stage.press("tab");
     shot(&mut stage, "overview-app-stopped", (120, 40));
@@ -119,7 +120,7 @@ fn overview_app_stopped() {
 }
 
 #[test]
-fn dead_letters() {
+fn draws_dead_letters() {
     let mut stage = recorded(&["healthy"]);
     let letter = |number| {
         let body = format!(r#"{{"order":{},"currency":"EUR"}}"#, 4710 + number);
@@ -150,13 +151,13 @@ fn dead_letters() {
 }
 
 #[test]
-fn overview_host_dead() {
+fn draws_the_overview_with_a_dead_host() {
     let mut stage = Stage::on(&Scene::holder_dead("4.0.5"));
     shot(&mut stage, "overview-host-dead", (120, 40));
 }
 
 #[test]
-fn overview_unknown() {
+fn draws_the_overview_before_any_data_arrives() {
     let cluster = Scene::healthy("4.0.5");
     let mut empty = cluster.clone();
     empty.model = rmqtop::model::Model::new(cluster.model.inventory.clone());
@@ -165,7 +166,7 @@ fn overview_unknown() {
 }
 
 #[test]
-fn vip() {
+fn draws_a_vip_that_moved() {
     let mut stage = Stage::on(&Scene::healthy("4.3.0"));
     let mut cluster = Scene::healthy("4.3.0");
     cluster.sees(0, Payload::Vip(addresses(0, Vip::Absent)));
@@ -178,7 +179,7 @@ fn vip() {
 }
 
 #[test]
-fn action_menu_confirm_run() {
+fn draws_the_action_menu_confirmation_and_run() {
     let mut cluster = Scene::healthy("3.10.8");
     let mut stage = Stage::on(&cluster);
     stage.press("2 shift-g a");
@@ -204,7 +205,7 @@ fn action_menu_confirm_run() {
 }
 
 #[test]
-fn refused() {
+fn draws_a_refusal() {
     let mut stage = Stage::on(&Scene::healthy("4.3.0"));
     let effects = stage.press("2 shift-g a enter");
     let plans::Asked { ticket } = plans::asked(&effects);
@@ -216,7 +217,7 @@ fn refused() {
 }
 
 #[test]
-fn read_only_and_help_and_detail() {
+fn draws_the_read_only_menu_help_details_and_palette() {
     let mut cluster = Scene::healthy("3.10.8");
     cluster.app_stopped(2);
     let mut stage = Stage::watching(&cluster);
@@ -233,7 +234,7 @@ fn read_only_and_help_and_detail() {
 }
 
 #[test]
-fn action_menu_of_the_cluster_and_forms() {
+fn draws_the_cluster_action_menu_and_forms() {
     let mut cluster = Scene::healthy("3.10.8");
     cluster.app_stopped(2);
     let mut stage = Stage::on(&cluster);
@@ -254,7 +255,7 @@ fn action_menu_of_the_cluster_and_forms() {
 }
 
 #[test]
-fn runs() {
+fn draws_the_list_of_runs() {
     let mut stage = Stage::on(&Scene::healthy("3.10.8"));
     let dated = |id: &str, count: usize| {
         let mut events = run_events(count);

@@ -119,7 +119,7 @@ impl Seat {
         }
     }
 
-    /// Reads output for this long: a confirmation accepts no key before it could have been read.
+    /// Reads output for this long: a confirmation ignores keys until the user could have read it.
     fn look_on(&mut self, time: Duration) {
         let end = Instant::now() + time;
         while let Some(left) = end.checked_duration_since(Instant::now()) {
@@ -205,7 +205,7 @@ fn parser(rows: u16, cols: u16) -> vt100::Parser {
 }
 
 #[test]
-fn it_starts_follows_a_resize_and_quits() {
+fn the_console_starts_handles_a_resize_and_quits() {
     let folder = tempfile::tempdir().unwrap();
     let mut seat = Seat::console(&config(folder.path()), 24, 80);
     seat.wait_for("quay");
@@ -221,7 +221,7 @@ fn it_starts_follows_a_resize_and_quits() {
 }
 
 #[test]
-fn a_broker_that_refuses_is_named_and_the_console_goes_on() {
+fn a_refused_connection_is_shown_and_the_console_keeps_running() {
     let folder = tempfile::tempdir().unwrap();
     let mut seat = Seat::console(&config(folder.path()), 50, 200);
     seat.wait_for("refused");
@@ -233,7 +233,7 @@ fn a_broker_that_refuses_is_named_and_the_console_goes_on() {
     assert_eq!(seat.ended_cleanly(), 0);
 }
 
-/// Without the password it is asked for, and the typed text is not shown.
+/// The console prompts for a missing password and does not echo it.
 #[test]
 fn a_missing_password_is_asked_for_and_never_shown() {
     let folder = tempfile::tempdir().unwrap();
@@ -246,7 +246,7 @@ fn a_missing_password_is_asked_for_and_never_shown() {
     std::fs::write(&path, text).unwrap();
     let mut seat = Seat::console(&path, 50, 200);
     seat.wait_for("password of u on quay (NOT_SET_ANYWHERE is not set): ");
-    // The echo is turned off right after the question.
+    // The echo is turned off right after the prompt.
     seat.look_on(Duration::from_millis(300));
     seat.type_keys(b"canary-7f3a\n");
     seat.wait_for("1 Overview");
@@ -270,7 +270,7 @@ fn signals_restore_the_terminal() {
 
 /// Runs a runbook on the embedded cluster by keys alone, and leaves nothing behind.
 #[test]
-fn the_demo_runs_a_runbook_by_keys_and_leaves_nothing() {
+fn the_demo_runs_a_runbook_by_keyboard_and_leaves_no_files() {
     let home = tempfile::tempdir().unwrap();
     let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_rmqtop"));
     command.args(["demo", "--release", "4.0"]);
@@ -322,7 +322,7 @@ fn child_that_panics() {
 }
 
 #[test]
-fn without_a_terminal_it_says_so() {
+fn the_console_reports_that_it_needs_a_terminal() {
     let folder = tempfile::tempdir().unwrap();
     let output = Command::new(env!("CARGO_BIN_EXE_rmqtop"))
         .args(["--config", &config(folder.path())])

@@ -14,7 +14,7 @@ use rmqtop::sim::world::Release;
 use rstest::rstest;
 use tokio::sync::mpsc::{self, Receiver};
 
-/// Applies what is seen until these kinds are known.
+/// Applies observations until a source of each of these kinds has reported.
 async fn until(model: &mut Model, seen: &mut Receiver<Observation>, kinds: &[SourceKind]) {
     let is_known = |model: &Model| {
         let known = |kind: &SourceKind| model.sources.iter().any(|((seen, _), _)| seen == kind);
@@ -78,7 +78,7 @@ async fn a_few_of_thousands_of_clients_bypass_the_load_balancers() {
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_queue_is_asked_about_as_soon_as_its_details_are_open(
+async fn queue_details_are_fetched_as_soon_as_they_are_opened(
     #[values(Release::R310, Release::R43)] release: Release,
 ) {
     let demo = begin(Scenario::Healthy, release).await;

@@ -1,5 +1,5 @@
-//! The handle of a run, from its confirmation on: what is not permitted, who else holds the cluster,
-//! who stops it, who follows it, and how it is resumed after its process was killed.
+//! The life of a run after its confirmation: permissions, the cluster lock, stopping it, following
+//! it, and resuming it after its process was killed.
 
 use crate::begin;
 use crate::runs::{confirmation, node};
@@ -68,7 +68,7 @@ async fn a_run_without_permission_does_not_start() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_run_that_is_stopped_at_once_sends_nothing() {
+async fn a_run_that_is_stopped_immediately_sends_nothing() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
     let engine = demo.engine();
     let handle = started(&engine, &restart(&engine).await);
@@ -79,7 +79,7 @@ async fn a_run_that_is_stopped_at_once_sends_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cluster_that_another_run_holds_is_left_alone() {
+async fn a_run_does_not_start_while_another_holds_the_cluster_lock() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
     let engine = demo.engine();
     let plan = restart(&engine).await;
@@ -101,7 +101,7 @@ async fn a_cluster_that_another_run_holds_is_left_alone() {
     assert_eq!(outcome, RunOutcome::Done);
 }
 
-/// The events of `run`, until its journal is read.
+/// Collects the events of `run` until its journal is reported.
 async fn followed(mut news: Receiver<RunNews>, run: &RunId) -> Vec<RunEvent> {
     let mut events = Vec::new();
     loop {
@@ -145,8 +145,8 @@ async fn every_follower_of_a_run_gets_the_events_of_its_journal() {
     assert_eq!(second, written);
 }
 
-/// Runs `plan` like a process that is killed when its first command has ended: nothing of the run
-/// continues once its async runtime is gone.
+/// Runs `plan` as if its process were killed right after the first command: dropping the async
+/// runtime stops the whole run.
 fn killed(engine: &Engine, plan: &Plan) -> RunId {
     let process = Builder::new_current_thread().enable_all().build();
     process.unwrap().block_on(async {
@@ -188,9 +188,9 @@ async fn a_run_is_resumed_after_its_process_was_killed() {
     assert!(over.reason.contains("it is done"), "{over:?}");
 }
 
-/// The machine that began the run is gone, with its journal.
+/// The machine that started the run is gone, and so is its journal.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_run_is_finished_by_another_machine() {
+async fn another_machine_can_finish_a_run() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
     let plan = restart(&demo.engine()).await;
     let (first, dying) = (demo.engine(), demo.engine());
@@ -210,7 +210,7 @@ async fn a_run_is_finished_by_another_machine() {
     assert!(!found.runs[&run].goes_on);
     assert_eq!(journals(&colleague), 0);
 
-    // The member that the plan restarts does not confirm it.
+    // The host that the plan changes cannot vouch for the copy of the journal.
     let mut misled = colleague.clone();
     misled
         .links

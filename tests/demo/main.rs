@@ -1,5 +1,5 @@
-//! The embedded cluster under the real program: sources, findings, plans, guard, executor and
-//! journal are the product's own; only the cluster is simulated.
+//! Runs the real program against the embedded cluster. Sources, findings, plans, guard, executor
+//! and journal are production code; only the cluster is simulated.
 
 #![expect(
     clippy::unwrap_used,
@@ -32,7 +32,7 @@ pub(crate) async fn begin(scenario: Scenario, release: Release) -> Demo {
     begin_with(None, scenario, release).await
 }
 
-/// Starts a scenario with this many queues; `None`: its own number.
+/// Starts a scenario with this many queues, or with its default number if `None`.
 pub(crate) async fn begin_with(queues: Option<u64>, scenario: Scenario, release: Release) -> Demo {
     Demo::begin(&DemoArgs {
         scenario,
@@ -45,7 +45,7 @@ pub(crate) async fn begin_with(queues: Option<u64>, scenario: Scenario, release:
     .unwrap()
 }
 
-/// The findings that count: each one that is not a consequence, with its subject.
+/// The root-cause findings above info level, each with its subject.
 pub(crate) fn roots(model: &Model) -> Vec<(String, String)> {
     let all = findings::all(model, clock::now());
     let counts =

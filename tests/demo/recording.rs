@@ -1,6 +1,6 @@
-//! Records what the sources see of the embedded cluster while its clients work: a quarter of an hour, then
-//! everything, then everything after one app was stopped. `tests/screenshots.rs` draws it. `RMQTOP_RECORD=1`
-//! writes the recording anew.
+//! Records what the sources see of the embedded cluster under client load: 15 minutes of totals,
+//! then every source, then every source again after one app has stopped. `tests/screenshots.rs`
+//! draws the recording. Set `RMQTOP_RECORD=1` to regenerate it.
 
 use crate::begin;
 use rmqtop::engine::Engine;
@@ -15,10 +15,10 @@ use std::path::Path;
 use std::time::Duration;
 use strum::IntoEnumIterator;
 
-/// How far the figures of a chart are apart.
+/// The interval between the samples of a chart.
 const EVERY: Duration = Duration::from_secs(15);
 
-/// When it begins.
+/// The start time of the recording.
 fn begun() -> Moment {
     Moment::new(Duration::ZERO, "2026-11-22T13:47:16Z".parse().unwrap())
 }
@@ -66,7 +66,7 @@ async fn every_source_can_be_recorded_and_read_again() {
         SourceKind::Management,
     ];
     for sample in 0..60 {
-        // Lists are long, and only their last change is drawn.
+        // Lists are long and only the latest is drawn, so record them in the last sample only.
         let kinds = if sample == 59 {
             &totals[..]
         } else {

@@ -1,4 +1,5 @@
-//! What the steady refresh costs among very many queues, and that their list still follows a change.
+//! The cost of regular polling with very many queues, and that the queue list still picks up
+//! changes.
 
 use crate::begin_with;
 use rmqtop::model::name::{QueueName, VhostName};
@@ -16,7 +17,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-/// A port in front of `port` that adds the size of all answers to `bytes`.
+/// Starts a proxy to `port` that adds the size of all responses to `bytes`. Returns its port.
 async fn metered(port: u16, bytes: Arc<AtomicUsize>) -> u16 {
     let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
     let own = listener.local_addr().unwrap().port();
@@ -40,8 +41,8 @@ async fn metered(port: u16, bytes: Arc<AtomicUsize>) -> u16 {
     own
 }
 
-/// What the brokers send for one round of everything that is polled on a screen of 50 queues. The
-/// poller's own tests prove that a long list is not part of it.
+/// The bytes that the brokers send in one polling round with 50 queues on screen. The poller's own
+/// tests prove that a round does not include a long list.
 async fn bytes_of_a_round(queues: u64) -> usize {
     let mut demo = begin_with(Some(queues), Scenario::Healthy, Release::R43).await;
     let bytes = Arc::new(AtomicUsize::new(0));
@@ -64,7 +65,7 @@ async fn bytes_of_a_round(queues: u64) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_steady_round_is_as_small_among_100_000_queues_as_among_3000() {
+async fn polling_100_000_queues_costs_about_as_much_as_polling_3000() {
     let least = bytes_of_a_round(3000).await;
     for queues in [10_000, 100_000] {
         let bytes = bytes_of_a_round(queues).await;
@@ -77,7 +78,7 @@ async fn a_steady_round_is_as_small_among_100_000_queues_as_among_3000() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_new_queue_among_very_many_is_listed_long_before_the_list_is_due() {
+async fn a_new_queue_appears_long_before_the_next_scheduled_listing() {
     let demo = begin_with(Some(2100), Scenario::Healthy, Release::R43).await;
     let engine = demo.engine();
     let (tell, mut seen) = mpsc::channel(1024);
@@ -99,7 +100,7 @@ async fn a_new_queue_among_very_many_is_listed_long_before_the_list_is_due() {
             }
         }
     };
-    // The broker first rests sixty times as long as the list took, however busy this machine is.
+    // The poller first waits 60 times as long as the listing took, however busy this machine is.
     let rest = took.unwrap() * 60;
     timeout(rest + RARELY / 4, is_listed).await.unwrap();
     watch.close().await;

@@ -20,7 +20,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use strum::IntoEnumIterator;
 
-/// Every command and request of `plan` needs only what `rmqtop rights` lists for its runbook.
+/// Asserts that `plan` needs only the rights that `rmqtop rights` lists for its runbook.
 pub(crate) fn are_listed(demo: &Demo, plan: &Plan) {
     let runbook = Runbook::from(&plan.action);
     let group = runbook.spec().group;
@@ -40,10 +40,11 @@ pub(crate) fn are_listed(demo: &Demo, plan: &Plan) {
     }
 }
 
-/// What `are_listed` compares is what runs here: a runbook that no test runs would not be compared.
+/// `are_listed` only checks runbooks that these tests run, so they must run every runbook.
 #[test]
-fn every_runbook_is_compared() {
-    // It needs hosts on which no node has been started yet, and the embedded cluster has none.
+fn the_rights_of_every_runbook_are_checked() {
+    // Bootstrap needs hosts on which no node has been started yet, and the embedded cluster has
+    // none.
     let elsewhere = [Runbook::Bootstrap];
     let files = fs::read_dir("tests/demo").unwrap();
     let text: String = files
@@ -58,7 +59,7 @@ fn every_runbook_is_compared() {
     }
 }
 
-/// Notes which programs are run as root.
+/// Records which programs are run as root.
 #[derive(Debug)]
 struct Noted {
     link: Arc<dyn Observe>,
@@ -109,7 +110,7 @@ async fn every_program_that_a_source_runs_as_root_is_listed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_healthy_cluster_has_what_it_needs() {
+async fn a_healthy_cluster_grants_every_required_right() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
     let parts = demo.engine().rights().await;
     assert_eq!(parts[0].purpose, "watching");

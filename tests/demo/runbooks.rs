@@ -49,8 +49,8 @@ async fn a_service_is_stopped_started_and_restarted(
     all_well(&demo).await;
 }
 
-/// Each is silent for a while, and comes back with everything that ran on it. Clients always have a way
-/// in: the VIP leaves its host before.
+/// Each host goes silent for a while, then comes back with all its services. Clients can always
+/// connect, because the VIP moves away before its host reboots.
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_host_reboots_in_turn(#[values(Release::R310, Release::R43)] release: Release) {
@@ -76,7 +76,7 @@ async fn every_host_reboots_in_turn(#[values(Release::R310, Release::R43)] relea
     all_well(&demo).await;
 }
 
-/// The plan names the releases in between, and the features that are lost on the way. It sends
+/// The plan names the intermediate releases and the features that the upgrade removes. It sends
 /// nothing.
 #[rstest]
 #[case(Release::R310, "3.10 → 3.11 → 3.12 → 3.13 → 4.2 → 4.3", true)]
@@ -116,10 +116,10 @@ async fn the_upgrade_path_to_a_newer_release_is_shown(
     assert!(plan.blast_radius.contains(&last.to_owned()), "{plan:#?}");
 }
 
-/// Whichever side is trusted, the members of the other restart, and all agree again.
+/// Whichever side is trusted, the members on the other side restart, and all agree again.
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_partition_is_ended(
+async fn the_cluster_recovers_from_a_partition(
     #[values(Release::R310, Release::R40)] release: Release,
     #[values(0, 2)] trusted: usize,
 ) {
@@ -142,7 +142,7 @@ async fn a_partition_is_ended(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_lost_member_is_forgotten_on_the_disk_of_the_last_survivor() {
+async fn a_lost_member_is_forgotten_offline_on_the_last_survivor() {
     let demo = begin(Scenario::LostLastNode, Release::R310).await;
     let (lost, survivor) = (node(2), node(1));
     let forget = Action::ForgetOffline {
@@ -156,7 +156,7 @@ async fn a_lost_member_is_forgotten_on_the_disk_of_the_last_survivor() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_hanging_node_is_killed_and_started() {
+async fn a_hung_node_is_killed_and_started() {
     let demo = begin(Scenario::HungNode, Release::R43).await;
     let kill = Action::StopNode {
         node: node(2),
@@ -169,7 +169,7 @@ async fn a_hanging_node_is_killed_and_started() {
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn replicas_shrink_grow_and_spread(
+async fn quorum_queues_shrink_grow_and_rebalance(
     #[values(Release::R310, Release::R40, Release::R43)] release: Release,
 ) {
     let demo = begin(Scenario::Healthy, release).await;
@@ -254,7 +254,7 @@ async fn mirrors_are_created_and_synchronised() {
         })
     };
     assert_eq!(mirrors(&demo, "orders.paid").0.len(), 3);
-    // A mirror that was away is missing the messages published meanwhile.
+    // A mirror that was down misses the messages published in the meantime.
     let away = demo.simulation.stage.with(|world| {
         let queue = world
             .queues()
@@ -285,10 +285,11 @@ async fn mirrors_are_created_and_synchronised() {
     assert_eq!(mirrors(&demo, "audit").0.len(), 2);
 }
 
-/// HAProxy on its host listens on an AMQP port too, and is not mistaken for the stopped broker.
+/// HAProxy on the same host also listens on an AMQP port. It must not be mistaken for the stopped
+/// broker.
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_beside_a_load_balancer_is_forgotten_and_rejoins(
+async fn a_member_on_a_load_balancer_host_is_forgotten_and_rejoins(
     #[values(Release::R310, Release::R43)] release: Release,
 ) {
     let demo = begin(Scenario::Healthy, release).await;
@@ -349,8 +350,8 @@ async fn a_queue_is_purged_and_deleted(#[values(Release::R310, Release::R43)] re
         limit: 0,
     };
     done(&demo, shift).await;
-    // One of each type, without clients, because a queue that was empty in the plan must still be
-    // empty.
+    // Use one queue of each type without clients: a queue that was empty at planning time must
+    // still be empty.
     demo.simulation.stage.declare(66).await;
     for name in ["orders.paid.8", "orders.new.8"] {
         let (vhost, queue) = (VhostName::new("/"), QueueName::new(name));
@@ -392,7 +393,7 @@ async fn shown(demo: &Demo, queue: &str) -> Arc<Looked> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn dead_letters_are_shown_and_published_again() {
+async fn dead_letters_are_shown_and_replayed() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
     let dead = "mail.dead";
     let looked = shown(&demo, dead).await;
@@ -413,7 +414,7 @@ async fn dead_letters_are_shown_and_published_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn connections_are_closed_one_by_one_or_those_of_a_user() {
+async fn connections_are_closed_by_name_or_by_user() {
     let demo = begin(Scenario::Healthy, Release::R310).await;
     let open = async || {
         let engine = demo.engine();
@@ -448,12 +449,12 @@ async fn connections_are_closed_one_by_one_or_those_of_a_user() {
     assert!(names(&before).is_disjoint(&names(&after)));
 }
 
-/// Both load balancers get the rules of rsyslog and logrotate.
+/// Both load balancers get rsyslog and logrotate rules.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn haproxy_and_keepalived_get_log_files() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
     let setup = Action::LogsSetup { hosts: Vec::new() };
-    // A failure on the second host must undo the first one too: only later steps can do that.
+    // A failure on the second host must also roll back the first, so the undo steps come last.
     let steps = demo.engine().plan(&setup).await.unwrap().steps;
     let undoes: Vec<bool> = steps.iter().map(|it| it.takes_back.is_some()).collect();
     assert_eq!(undoes, [[false; 6], [true; 6]].concat());

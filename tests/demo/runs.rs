@@ -25,7 +25,7 @@ pub(crate) fn node(at: usize) -> NodeName {
     NodeName::parse(&format!("rabbit@rabbit-node{}", at + 1)).unwrap()
 }
 
-/// What confirms `plan`.
+/// The confirmation that `plan` requires.
 pub(crate) fn confirmation(plan: &Plan) -> Confirmation {
     let typed = needs(plan).into_iter().map(|need| need.name().to_owned());
     Confirmation {
@@ -34,8 +34,8 @@ pub(crate) fn confirmation(plan: &Plan) -> Confirmation {
     }
 }
 
-/// Plans `action` on the current state, confirms it, and runs it to its end: the plan, and the
-/// events.
+/// Plans `action` on the current state, confirms it, and runs it to completion. Returns the plan
+/// and the events.
 pub(crate) async fn run(demo: &Demo, action: &Action) -> Result<(Plan, Vec<RunEvent>), Refusal> {
     let engine = demo.engine();
     let plan = engine.plan(action).await?;
@@ -52,7 +52,7 @@ pub(crate) async fn run(demo: &Demo, action: &Action) -> Result<(Plan, Vec<RunEv
     Ok((plan, events))
 }
 
-/// Runs the action to its end; it must have something to do.
+/// Runs the action, asserts that it succeeds, and returns the commands sent.
 pub(crate) async fn done(demo: &Demo, action: Action) -> Vec<String> {
     let events = match run(demo, &action).await {
         Ok((_, events)) => events,
@@ -73,7 +73,7 @@ pub(crate) async fn done(demo: &Demo, action: Action) -> Vec<String> {
     sent
 }
 
-/// Plans again, and must find nothing to do.
+/// Runs the action again and asserts that it sends nothing.
 pub(crate) async fn again(demo: &Demo, action: Action) {
     let sent = done(demo, action).await;
     assert_eq!(sent, Vec::<String>::new());
@@ -197,7 +197,7 @@ async fn haproxy_and_keepalived_are_stopped_started_and_reloaded(
         order,
     };
     done(&demo, service(ServiceOrder::Stop)).await;
-    // A VIP on its way to another host would refuse the next run.
+    // The next run would be refused while the VIP is still moving to another host.
     let is_held = |found: &[(String, String)]| found.iter().all(|(id, _)| id != "D6");
     until(&demo, |found| !found.is_empty() && is_held(found)).await;
     again(&demo, service(ServiceOrder::Stop)).await;
@@ -211,7 +211,7 @@ async fn haproxy_and_keepalived_are_stopped_started_and_reloaded(
     all_well(&demo).await;
 }
 
-/// rabbit-node1 has the higher priority, so that its keepalived stays stopped.
+/// rabbit-node1 has the higher priority, so its keepalived has to stay stopped.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_vip_moves_and_comes_back() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
@@ -242,7 +242,7 @@ fn last(demo: &Demo) -> RunRecord {
 #[case::hang(Failing::Hang)]
 #[case::host(Failing::Host)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_drill_measures_what_clients_notice_and_leaves_no_trace(#[case] mode: Failing) {
+async fn a_drill_measures_client_downtime_and_leaves_no_trace(#[case] mode: Failing) {
     let demo = begin(Scenario::Healthy, Release::R43).await;
     done(&demo, Action::VipDrill { mode }).await;
     let record = last(&demo);
@@ -271,7 +271,7 @@ async fn a_drill_measures_what_clients_notice_and_leaves_no_trace(#[case] mode: 
 /// If the weight is smaller than the difference between the priorities, the check cannot move the
 /// VIP.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_failed_drill_repairs_its_fault() {
+async fn a_failed_drill_undoes_the_injected_fault() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
     let light = Event::Scripts(Script::Works, 2);
     demo.simulation.stage.with(|world| world.happen(&light));
@@ -295,9 +295,9 @@ async fn a_failed_drill_repairs_its_fault() {
     assert_eq!(demo.simulation.stage.with(unit), Unit::Active);
 }
 
-/// A proxy that somebody else wrote becomes ours, and the old file comes back byte for byte.
+/// rmqtop adopts an existing proxy section; undo restores the old file byte for byte.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_proxy_of_the_brokers_is_written_and_restored() {
+async fn the_haproxy_config_is_deployed_and_restored() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
     let file = |at: usize| {
         let of = |world: &mut World| world.host(at).unwrap().haproxy_cfg.lines.clone();
@@ -330,10 +330,10 @@ async fn the_proxy_of_the_brokers_is_written_and_restored() {
     all_well(&demo).await;
 }
 
-/// An instance that somebody else wrote becomes ours, without a move of the VIP; from then on the VIP stays
-/// where it went when HAProxy died.
+/// rmqtop adopts an existing VRRP instance without moving the VIP. From then on, the VIP does not
+/// move back after an HAProxy failure.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_vip_is_written_and_restored() {
+async fn the_keepalived_config_is_deployed_and_restored() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
     let file = |at: usize| {
         let of = |world: &mut World| world.host(at).unwrap().keepalived.clone();
@@ -353,7 +353,7 @@ async fn the_vip_is_written_and_restored() {
     );
     let sent = done(&demo, deploy(Some("VI_1"), None)).await;
     assert_eq!(sent.len(), 4, "{sent:#?}");
-    // The one that holds the VIP comes last.
+    // The holder of the VIP comes last.
     assert!(sent[0].contains("priority 90"), "{sent:#?}");
     again(&demo, deploy(None, None)).await;
     all_well(&demo).await;
@@ -368,7 +368,7 @@ async fn the_vip_is_written_and_restored() {
     all_well(&demo).await;
 }
 
-/// Clients stay where they landed when a member went away.
+/// Clients that failed over to another member do not move back by themselves.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn clients_come_back_to_a_member_that_was_away() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
@@ -383,9 +383,9 @@ async fn clients_come_back_to_a_member_that_was_away() {
     all_well(&demo).await;
 }
 
-/// The alarm comes back with the old limit after a restart.
+/// A restart restores the old limit, and the alarm returns.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_higher_limit_ends_an_alarm() {
+async fn raising_the_limit_clears_an_alarm() {
     let demo = begin(Scenario::MemoryAlarm, Release::R43).await;
     until(&demo, |found| found.iter().any(|(id, _)| id == "D10")).await;
     let relief = |limit: &str| Action::AlarmRelief {
@@ -398,9 +398,9 @@ async fn a_higher_limit_ends_an_alarm() {
     all_well(&demo).await;
 }
 
-/// Its clients leave, and come back once it is used again.
+/// Its clients leave, and come back once it is back in service.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_server_is_drained_and_used_again() {
+async fn a_server_is_drained_and_put_back_into_service() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
     let told = |to: &str, shut_after: Option<&str>| Action::LbServer {
         server: Shown::new("mq-node3"),
@@ -476,13 +476,13 @@ async fn a_cluster_that_waits_for_a_lost_member_is_recovered(
 /// The member that stopped first waits for the others: it does not start alone.
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_wrong_start_order_fails(
+async fn a_member_started_out_of_order_waits_for_its_peers(
     #[values(Release::R310, Release::R40, Release::R43)] release: Release,
 ) {
     let demo = begin(Scenario::Healthy, release).await;
     done(&demo, Action::StopCluster).await;
     let stage = &demo.simulation.stage;
-    // The member that saw most others when it stopped was the first to stop.
+    // Find the member that stopped first.
     let first = stage.with(|world| {
         let hosts = world.hosts().iter().enumerate();
         let first = hosts.min_by_key(|(_, host)| host.broker.ended);

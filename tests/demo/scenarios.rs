@@ -1,4 +1,4 @@
-//! Each scenario is identified by its finding, and shows no false ones.
+//! Each scenario produces its expected finding and no false ones.
 
 use crate::{begin, begin_with, roots};
 use rmqtop::cli::demo::Demo;
@@ -37,7 +37,7 @@ async fn a_scenario_shows_its_finding_and_no_others(
     assert_eq!(ids, expected, "{found:#?}");
 }
 
-/// The findings after this much time, once the ports have followed.
+/// The findings after `time` has passed and the simulated ports have caught up.
 async fn found_after(demo: &Demo, time: Duration) -> Vec<String> {
     demo.simulation.stage.skip(time);
     demo.simulation.settled().await;
@@ -45,10 +45,10 @@ async fn found_after(demo: &Demo, time: Duration) -> Vec<String> {
     found.into_iter().map(|(id, _)| id).collect()
 }
 
-/// Without anybody's help, one fault leads to the next.
+/// If nobody intervenes, one fault leads to the next.
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_incident_unfolds(
+async fn each_stage_of_the_incident_shows_its_finding(
     #[values(Release::R310, Release::R40, Release::R43)] release: Release,
 ) {
     let demo = begin(Scenario::Incident, release).await;
@@ -71,7 +71,7 @@ async fn the_incident_unfolds(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_busy_cluster_is_healthy() {
-    // An unoptimised build on a busy machine lists 100,000 more slowly than a broker may.
+    // A debug build on a busy machine would time out listing 100,000 queues.
     let demo = begin_with(Some(20_000), Scenario::Busy, Release::R43).await;
     let found = roots(&look(&demo.engine()).await);
     assert_eq!(found, []);
@@ -96,11 +96,11 @@ async fn mnesia_remembers_a_partition_that_has_ended(
     assert_eq!(found, expected);
 }
 
-/// A member that has just fallen silent delays the others: they still answer for themselves, and
-/// nothing false is reported about them.
+/// A member that has just hung slows the others down. They still report their own state, and no
+/// false finding names them.
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_that_just_fell_silent_delays_the_others(
+async fn a_hung_member_causes_no_false_findings_about_its_peers(
     #[values(Release::R310, Release::R43)] release: Release,
 ) {
     let demo = begin(Scenario::Healthy, release).await;

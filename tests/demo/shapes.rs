@@ -170,7 +170,7 @@ async fn answers_have_the_recorded_keys(
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_that_is_away_looks_as_recorded(
+async fn a_stopped_member_matches_the_recording(
     #[values(Release::R310, Release::R40, Release::R43)] release: Release,
 ) {
     let demo = begin(Scenario::AppStopped, release).await;
@@ -186,7 +186,7 @@ async fn a_member_that_is_away_looks_as_recorded(
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_drained_member_looks_as_recorded(
+async fn a_drained_member_matches_the_recording(
     #[values(Release::R310, Release::R40, Release::R43)] release: Release,
 ) {
     let demo = begin(Scenario::Healthy, release).await;
@@ -206,7 +206,7 @@ async fn a_drained_member_looks_as_recorded(
     assert_eq!(node["being_drained"], real["being_drained"]);
 }
 
-/// The header up to the column that ends it, and the cells of a line that have a value.
+/// The header up to its `-` end marker, and the non-empty cells in the row of `server`.
 fn csv(text: &str, server: &str) -> (Vec<String>, Vec<(String, String)>) {
     let mut lines = text.lines();
     let header = lines.next().unwrap().trim_start_matches("# ");

@@ -23,7 +23,7 @@ use serde_json::{Value, json};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-/// How long the simulated cluster may take to come to rest after a line.
+/// How long the simulated cluster may take to settle after a line.
 const REST: Duration = Duration::from_secs(15);
 /// Longer than checks, elections and boots of the simulated cluster take.
 const A_WHILE: Duration = Duration::from_secs(5);
@@ -61,7 +61,7 @@ fn ended(step: &Step, outcome: &StepOutcome) -> String {
 
 fn a_run(plan: &Plan, events: &[RunEvent]) -> Value {
     let step = |at: usize| &plan.steps[at];
-    // The name of what is moved aside contains the time.
+    // The name of a directory that is moved aside contains a timestamp.
     let time = Regex::new("-[0-9]{8}-[0-9]{6}").unwrap();
     let (mut sent, mut steps, mut end) = (Vec::new(), Vec::new(), None);
     for event in events {
@@ -131,7 +131,7 @@ async fn stands(demo: &Demo) -> Value {
     })
 }
 
-/// A fault, or its end, caused by hand.
+/// Parses a line that injects or clears a fault.
 fn event(words: &[&str]) -> Event {
     let [_, what, host] = words else {
         panic!("{words:?}");
@@ -204,7 +204,7 @@ async fn comes_to(demo: &Demo, wanted: &Value) -> Result<(), Value> {
     }
 }
 
-/// The differences between the two.
+/// The differences between the real and the simulated result.
 fn differences(real: &Value, simulated: &Value) -> Vec<String> {
     let (real, simulated) = (real.as_object().unwrap(), simulated.as_object().unwrap());
     let mut all = Vec::new();
@@ -234,7 +234,7 @@ fn differences(real: &Value, simulated: &Value) -> Vec<String> {
 
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn it_ends_like_that_of_a_real_cluster(
+async fn the_simulator_behaves_like_a_real_cluster(
     #[values(Release::R310, Release::R40, Release::R43)] release: Release,
 ) {
     // As in the lab: two empty queues and no clients.

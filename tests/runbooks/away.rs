@@ -1,5 +1,5 @@
-//! A member that stops for a while: its clients are sent elsewhere first, and come back once
-//! HAProxy's checks succeed, or once the member serves again.
+//! Stopping a member temporarily: its clients are redirected first, and return once HAProxy's
+//! checks succeed or the member is back in service.
 
 use crate::cluster::{Cluster, Life, node};
 use crate::doubles::{Act, Reply, World, act};
@@ -28,8 +28,8 @@ fn kill() -> Action {
     }
 }
 
-/// Clients are sent elsewhere before a member stops, but its servers do not stay drained: however
-/// it is started again, with rmqtop or without, HAProxy's checks bring the clients back.
+/// Clients are redirected before a member stops, but its servers do not stay drained. Whether it is
+/// started again with or without rmqtop, HAProxy's checks bring the clients back.
 #[rstest]
 #[case::app(Action::StopApp { node: node(2) }, Life::Running)]
 #[case::service(stop(), Life::Running)]
@@ -53,14 +53,14 @@ async fn the_health_checks_bring_a_stopped_member_back(#[case] action: Action, #
     assert_eq!((ran.cluster.out, ran.cluster.spared), (vec![], vec![]));
 }
 
-/// A restart that ended between stop and start left the servers drained: the next start first puts
-/// them back into use, so that their checks bring the member back.
+/// A restart that failed between stop and start left the servers drained. The next start first sets
+/// them to ready, so that their checks bring the member back.
 #[rstest]
 #[case(Action::StartNode { node: node(2) }, Life::Down)]
 #[case(Action::StartApp { node: node(2) }, Life::AppStopped)]
 #[case(Action::RestartApp { node: node(2) }, Life::AppStopped)]
 #[tokio::test(start_paused = true)]
-async fn servers_left_drained_by_a_failed_restart_are_used_again(
+async fn servers_left_drained_by_a_failed_restart_are_set_to_ready(
     #[case] action: Action,
     #[case] life: Life,
 ) {
@@ -106,7 +106,7 @@ async fn a_step_that_may_leave_a_server_drained_is_not_done(
         panic!("{}", ran.story());
     };
     assert!(reason.contains(words), "{reason}");
-    // What to do by hand names both load balancers.
+    // The manual instructions name both load balancers.
     let (_, by_hand) = reason.split_once("back into service").unwrap();
     assert_eq!(
         by_hand.matches("mq-node3 ready` on rabbit-node").count(),
@@ -137,10 +137,10 @@ async fn clients_leave_before_a_restart_and_come_back_after_it(#[case] action: A
     assert_eq!((ran.cluster.out, ran.cluster.spared), (vec![], vec![]));
 }
 
-/// Where HAProxy checks nothing, nothing would bring a stopped member back: its server is left alone,
-/// and the plan says what that means.
+/// Without a health check, nothing would bring a stopped member back. Its server is left alone, and
+/// the plan explains the consequence.
 #[test]
-fn a_server_that_is_not_checked_is_named() {
+fn the_plan_warns_about_a_server_without_a_health_check() {
     let mut cluster = Cluster::healthy();
     cluster.odd_rows = vec![(2, "no check", 1)];
     let plan = plan(&stop(), &cluster);

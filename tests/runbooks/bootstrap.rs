@@ -1,4 +1,5 @@
-//! `bootstrap` on blank hosts: which steps it needs, what it installs or refuses, and what new queues become.
+//! `bootstrap` on blank hosts: which steps it needs, what it installs or refuses, and the default
+//! type of new queues.
 
 use crate::cluster::{Cluster, host};
 use rmqtop::action::{Action, PackageManner};
@@ -31,7 +32,7 @@ fn blank(release: &str) -> Model {
     cluster.model(Moment::ORIGIN)
 }
 
-/// The third host has no RabbitMQ, and would get this version.
+/// The third host has no RabbitMQ, and apt offers this version.
 fn without_broker(candidate: Option<&str>) -> Model {
     let mut model = blank("4.3.6");
     model.contents.remove(&host(2));
@@ -128,7 +129,7 @@ fn incompatible_packages_are_not_installed(#[case] candidate: Option<&str>, #[ca
     Err("the default queue type can be changed from RabbitMQ 3.12 on")
 )]
 #[case("4.3.6", QueueDefault::Quorum, Ok("--default-queue-type quorum"))]
-fn new_queues_have_copies_as_the_release_allows(
+fn new_queues_are_replicated_if_the_release_supports_it(
     #[case] release: &str,
     #[case] wanted: QueueDefault,
     #[case] expected: Result<&str, &str>,
@@ -170,10 +171,7 @@ fn the_clocks_of_the_hosts_are_compared(#[case] ahead: [u64; 3], #[case] verdict
 #[case("disabled", true)]
 #[case("masked", false)]
 #[case("enabled", false)]
-fn a_broker_that_would_not_start_with_its_host_is_enabled(
-    #[case] word: &str,
-    #[case] is_enabled: bool,
-) {
+fn a_disabled_broker_service_is_enabled(#[case] word: &str, #[case] is_enabled: bool) {
     let mut model = blank("4.3.6");
     let reading = model.machines.get_mut(&host(1)).unwrap();
     let mut report = reading.last().unwrap().clone();

@@ -1,4 +1,4 @@
-//! Whether the replicas on a member have caught up, by the list of queues and by the members.
+//! Whether the replicas on a member have caught up, according to the queue list and the members.
 
 use crate::cluster::{Cluster, Life, host, node};
 use rmqtop::model::broker::QueueType;
@@ -9,14 +9,14 @@ use rmqtop::model::text::Shown;
 use rmqtop::runbook::question::Question;
 use rstest::rstest;
 
-/// The list comes from the leader's last statistics, while the members answer for the present. Four
+/// The list reflects the leader's last statistics, while the members report the current state. Four
 /// of five replicas are one more than a majority, so it is unknown which one lags.
 #[rstest]
 #[case::three(3, &[], true)]
 #[case::four(4, &[], true)]
 #[case::five(5, &[], false)]
 #[case::another_member_does_not_say_so(3, &[1], false)]
-fn a_list_that_lags_behind(
+fn members_can_overrule_a_stale_queue_list(
     #[case] members: usize,
     #[case] mute: &[usize],
     #[case] has_caught_up: bool,
@@ -46,9 +46,9 @@ fn a_list_that_lags_behind(
     assert_eq!(answer.holds(), has_caught_up, "{answer:?}");
 }
 
-/// Both report a replica that is down.
+/// Both the queue list and the members report a replica that is down.
 #[test]
-fn a_replica_that_is_away() {
+fn a_replica_on_a_down_member_is_not_online() {
     let now = Moment::ORIGIN;
     let cluster = Cluster::of(3)
         .with_queue("orders", QueueType::Quorum, &[0, 1, 2])
@@ -71,7 +71,7 @@ fn a_replica_that_is_away() {
 #[case(r#"{"ha-mode":"nodes","ha-params":["rabbit@rabbit-node1","rabbit@away"]}"#, &[0], true)]
 #[case(r#"{"max-length":1}"#, &[0], true)]
 #[case("{}", &[0], true)]
-fn mirrors_that_are_not_back(
+fn waits_for_as_many_mirrors_as_the_policy_requires(
     #[case] definition: &str,
     #[case] copies: &[usize],
     #[case] are_back: bool,
@@ -125,7 +125,7 @@ fn an_exclusive_queue_is_not_waited_for(#[case] exclusive: Option<bool>, #[case]
 #[case::old_streams("3.10.8", 3, &["s012", "s012"], true)]
 #[case::replicas_on_three_of_five("4.3.6", 5, &["q012", "q012", "q102", "q201"], true)]
 #[case::one_could_give("4.3.6", 5, &["q012", "q012", "q102"], false)]
-fn leaders(
+fn leaders_are_spread_as_far_as_replicas_allow(
     #[case] version: &str,
     #[case] members: usize,
     #[case] queues: &[&str],
@@ -149,7 +149,7 @@ fn leaders(
 
 /// A node that left the cluster may still answer, but only for itself.
 #[test]
-fn the_cluster_name_is_the_one_that_its_members_report() {
+fn the_cluster_name_comes_from_current_members_only() {
     let now = Moment::ORIGIN;
     let cluster = Cluster::of(3);
     let mut model = cluster.model(now);

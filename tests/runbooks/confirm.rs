@@ -57,7 +57,7 @@ fn a_disruptive_plan_needs_the_name_of_its_node(
 }
 
 #[test]
-fn a_missing_confirmation_is_shown_as_it_must_be_typed() {
+fn a_wrong_confirmation_shows_what_to_type() {
     let confirmation = Confirmation {
         execute: Execute::Yes,
         typed: vec!["rabbit@\u{1b}[2J".to_owned()],
@@ -70,7 +70,7 @@ fn a_missing_confirmation_is_shown_as_it_must_be_typed() {
 }
 
 #[test]
-fn a_superfluous_name_is_noted() {
+fn an_extra_name_is_reported_as_ignored() {
     let confirmation = Confirmation {
         execute: Execute::Yes,
         typed: vec![NODE.to_owned(), "prod".to_owned()],
@@ -84,7 +84,7 @@ fn a_superfluous_name_is_noted() {
 #[case(Requested::Watch, AccessRule::ReadWrite, Some(ReadOnly::Session))]
 #[case(Requested::Operate, AccessRule::ReadOnly, Some(ReadOnly::Cluster { cluster: "prod".to_owned() }))]
 #[case(Requested::Watch, AccessRule::ReadOnly, Some(ReadOnly::Cluster { cluster: "prod".to_owned() }))]
-fn in_monitor_mode_there_is_no_permit(
+fn monitor_mode_never_grants_a_permit(
     #[case] requested: Requested,
     #[case] rule: AccessRule,
     #[case] reason: Option<ReadOnly>,

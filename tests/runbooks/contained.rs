@@ -1,5 +1,5 @@
-//! Programs in containers: commands that work are sent into the container, and the others are
-//! refused with manual instructions.
+//! Programs in containers: supported commands run inside the container; the others are refused with
+//! manual instructions.
 
 use crate::cluster::{Cluster, node};
 use rmqtop::action::{Action, PackageManner};
@@ -10,7 +10,7 @@ use rmqtop::runbook;
 use rmqtop::runbook::export::{self, Ways};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Every broker runs in the container `mq`, and HAProxy of the first host in `lb`.
+/// Every broker runs in the container `mq`, and the first host's HAProxy in `lb`.
 fn contained() -> Model {
     let mut model = Cluster::untold().model(Moment::ORIGIN);
     let name = |text: &str| Some(ServiceName::parse(text).unwrap());
@@ -22,7 +22,7 @@ fn contained() -> Model {
 }
 
 #[test]
-fn operations_that_containers_do_not_allow_are_refused_with_a_reason() {
+fn actions_unsupported_in_containers_are_refused_with_a_reason() {
     let model = contained();
     let first: HostName = model.inventory.hosts[0].name.clone();
     let deploy = |hosts: Vec<HostName>| Action::LbDeploy {
@@ -50,14 +50,14 @@ fn operations_that_containers_do_not_allow_are_refused_with_a_reason() {
         let forbidden = runbook::forbids(&action, &model, Moment::ORIGIN);
         assert_eq!(forbidden.as_ref(), Some(&refusal.reason));
     }
-    // Another host's HAProxy is no container.
+    // Another host's HAProxy does not run in a container.
     let other = deploy(vec![model.inventory.hosts[1].name.clone()]);
     let forbidden = runbook::forbids(&other, &model, Moment::ORIGIN);
     assert_eq!(forbidden, None);
 }
 
 #[test]
-fn a_script_goes_into_the_container() {
+fn an_exported_script_runs_commands_in_the_container() {
     let model = contained();
     let action = Action::RestartApp { node: node(2) };
     let plan = runbook::plan(&action, &model, Moment::ORIGIN).unwrap();

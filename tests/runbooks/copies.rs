@@ -1,6 +1,6 @@
-//! The copies of the journal on the hosts: written before each command, no reason to fail, and enough
-//! for another machine to go on. Every scripted host also checks that it knows a command before it
-//! gets it.
+//! Journal copies on the hosts: they are written before each command, a failed copy does not fail
+//! the run, and another machine can resume from them. Every scripted host also checks that a
+//! command is in its copy before the command arrives.
 
 use crate::doubles::{Act, Ran, World, restart};
 use rmqtop::executor::event::{RunEventKind, RunOutcome};
@@ -18,7 +18,7 @@ fn text(ran: &Ran) -> String {
     fs::read_to_string(journal::path_of(&ran.state, &ran.id)).unwrap()
 }
 
-/// What a host answers that keeps this copy.
+/// Parses the answer of a host that holds this copy.
 fn told(ran: &Ran, copy: &str) -> Result<JournalCopy, String> {
     let answer = format!("journal {}\n{copy}\nend\n", ran.id);
     let mut copies = HostRuns::read(&answer).unwrap().copies;
@@ -36,7 +36,7 @@ async fn every_host_learns_how_the_run_ended() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_host_that_hangs_costs_seconds_and_is_named_once() {
+async fn a_hung_host_costs_only_seconds_and_is_reported_once() {
     let usual = a_run().await.record().elapsed;
     let mut world = World::healthy([Act::works(), Act::works()]);
     world.keeps_nothing = Some(2);
@@ -53,9 +53,9 @@ async fn a_host_that_hangs_costs_seconds_and_is_named_once() {
     assert_eq!(missing, [("rabbit-node3", "no answer within 3 s")]);
 }
 
-/// A laptop that was asleep while a colleague went on with its run.
+/// A laptop wakes up after a colleague has resumed its run.
 #[tokio::test(start_paused = true)]
-async fn the_first_machine_stops_before_its_next_command() {
+async fn a_run_resumed_elsewhere_stops_before_its_next_command() {
     let mut world = World::healthy([Act::works()]);
     world.resumed_after = Some(1);
     let ran = restart(world).await;

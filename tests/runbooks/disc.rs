@@ -1,6 +1,6 @@
-//! The runbooks that touch a host's disc, `wipe` and `cookie-align`, and the checks of names and
-//! cookies before a join: their plans, refusals, a fault at every step, and that the second run
-//! sends nothing. No cookie is ever reported.
+//! The runbooks that touch a host's disk (`wipe` and `cookie-align`), and the name and cookie
+//! checks before a join. Covers plans, refusals, a fault at every step, and that a second run sends
+//! nothing. No cookie is ever reported.
 
 use crate::cluster::{Cluster, Life, host, node};
 use crate::doubles::{Outlines, World, act, commands, faulted, overtaken, twice};
@@ -17,7 +17,7 @@ use rmqtop::runbook;
 use rmqtop::runbook::plan::{Plan, Refusal, Verdict};
 use rstest::rstest;
 
-/// Each runbook by a name that also says from where it starts; on member 3.
+/// The test cases, named after runbook and starting state. All act on member 3.
 const ALL: [&str; 5] = [
     "wipe",
     "wipe-stopped",
@@ -43,7 +43,7 @@ fn before(name: &str) -> Cluster {
     cluster.strangers = vec![2];
     match name {
         "wipe" => cluster.laden = vec![2],
-        // As a member that was kicked out.
+        // Like a member that was kicked out.
         "wipe-stopped" => cluster.lives[2] = Life::AppStopped,
         "wipe-empty" => {
             cluster.lives[2] = Life::Down;
@@ -69,7 +69,7 @@ fn plan(name: &str) -> Plan {
 }
 
 #[test]
-fn the_plans_say_what_they_do() {
+fn plans_match_the_snapshot() {
     let mut outlines = Outlines::default();
     for name in ALL {
         outlines.plan(name, &plan(name));
@@ -87,14 +87,14 @@ async fn each_runbook_succeeds_and_a_second_run_sends_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_fault_at_every_step() {
+async fn handles_a_fault_at_every_step() {
     for name in ALL {
         let count = commands(&plan(name));
         faulted(&action(name), &before(name), count, 70).await;
     }
 }
 
-/// Output that is not a key is not reported, and nothing of the change is sent.
+/// Output that is not a key is not reported, and the change is not sent.
 #[tokio::test(start_paused = true)]
 async fn a_cookie_that_cannot_be_encrypted_is_not_copied() {
     let name = "cookie-align-stopped";
@@ -110,13 +110,13 @@ async fn a_cookie_that_cannot_be_encrypted_is_not_copied() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_cluster_changes_meanwhile() {
+async fn a_run_is_refused_if_the_cluster_changed_since_planning() {
     for name in ALL {
         overtaken(&action(name), before(name)).await;
     }
 }
 
-/// What the refusal names, and what to do instead.
+/// Asserts that `action` is refused with this reason and this alternative.
 fn refused(action: &Action, model: &Model, reason: &str, instead: &str) {
     let refusal = planned(action, model).unwrap_err();
     let told = refusal.instead.unwrap_or_default();
@@ -201,7 +201,7 @@ fn join() -> Action {
 }
 
 #[test]
-fn the_reason_a_node_cannot_join_is_named() {
+fn a_refused_join_gives_the_reason() {
     let mut cluster = Cluster::healthy();
     cluster.strangers = vec![2];
     cluster.odd_cookies = vec![2];
@@ -231,7 +231,7 @@ fn the_reason_a_node_cannot_join_is_named() {
     refused(&join(), &model, "cannot resolve", "/etc/hosts");
 }
 
-/// One port is enough, in one direction; a closed port of another kind only warns.
+/// One Erlang port blocked in one direction refuses the join; a blocked API port only warns.
 #[test]
 fn a_closed_port_keeps_a_node_from_joining() {
     let mut cluster = Cluster::healthy();
@@ -255,7 +255,7 @@ fn a_closed_port_keeps_a_node_from_joining() {
 }
 
 #[test]
-fn a_cluster_without_any_api_says_what_is_missing() {
+fn a_join_without_any_api_names_the_missing_plugin() {
     let mut cluster = Cluster::healthy();
     cluster.lives = vec![Life::AppStopped; 3];
     let model = cluster.model(Moment::ORIGIN);
@@ -283,7 +283,7 @@ fn a_disc_member_does_not_join_as_ram() {
     );
 }
 
-/// A volume that is not mounted: a blank node would start under the name of a member.
+/// If the data volume is not mounted, a blank node would start under a member's name.
 #[test]
 fn a_member_without_its_data_is_not_started() {
     let mut cluster = Cluster::healthy().with_life(2, Life::Down);
@@ -316,7 +316,7 @@ fn a_member_without_its_data_is_not_started() {
     let action = Action::StartNode { node: node(2) };
     assert!(runbook::plan(&action, &model, Moment::ORIGIN).is_ok());
 
-    // A forgotten node crashes again and again because of its old data.
+    // A forgotten node keeps crashing because of its old data.
     cluster.wiped.clear();
     let model = cluster.model(Moment::ORIGIN);
     let refusal = runbook::plan(&action, &model, Moment::ORIGIN).unwrap_err();

@@ -1,4 +1,5 @@
-//! What each change does to the cluster of a test, one file per command. Knows no expected result.
+//! The effect of each change on the test cluster, one file per command. Contains no expected
+//! results.
 
 mod api;
 mod ctl;
@@ -12,7 +13,7 @@ use crate::cluster::{Cluster, node as name_of};
 use rmqtop::invocation::Change;
 use rmqtop::model::name::{NodeName, ServiceName};
 
-/// `change` was run on the host of member `on`.
+/// Applies `change` as if it had run on the host of member `on`.
 pub(crate) fn take_effect(cluster: &mut Cluster, on: usize, change: &Change) {
     match change {
         Change::Ctl { node, verb, .. } => ctl::take_effect(cluster, index(node), verb),
@@ -38,7 +39,7 @@ pub(crate) fn take_effect(cluster: &mut Cluster, on: usize, change: &Change) {
     }
 }
 
-/// Which member a node is.
+/// The member index of a node.
 fn index(name: &NodeName) -> usize {
     (0..9).find(|index| name_of(*index) == *name).unwrap()
 }

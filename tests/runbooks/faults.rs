@@ -1,5 +1,5 @@
-//! A fault at every step: the command fails, is not answered, is lost before or after its effect;
-//! the cluster changes meanwhile; the journal fails. The reported events are those in the journal.
+//! A fault at every step: a command fails, times out, or is lost before or after it takes effect;
+//! the cluster changes; the journal fails. The reported events must match the journal.
 
 use crate::cluster::{Cluster, Life};
 use crate::doubles::{
@@ -18,7 +18,7 @@ const NOW: Option<Duration> = Some(Duration::ZERO);
 const SOON: Option<Duration> = Some(Duration::from_secs(4));
 const LATE: Option<Duration> = Some(Duration::from_secs(100));
 
-/// `act` applies to the first command and all others work, or the other way round.
+/// A world in which the command of `step` behaves like `act` and the other command works.
 fn world(step: &str, act: Act) -> World {
     match step {
         "stop-app" => World::healthy([act, Act::works()]),
@@ -69,7 +69,7 @@ async fn all_goes_well() {
 #[case::times_out('?', Act::new(None, Reply::TimedOut))]
 #[case::times_out_but_works('+', Act::new(LATE, Reply::TimedOut))]
 #[tokio::test(start_paused = true)]
-async fn a_command_goes_wrong(
+async fn a_faulty_command_ends_its_step_with_the_right_outcome(
     #[case] mark: char,
     #[case] act: Act,
     #[values("stop-app", "start-app")] step: &str,
@@ -92,8 +92,8 @@ async fn a_command_goes_wrong(
     );
 }
 
-/// A command that gave up, was killed, or whose end was not seen may still take effect: that is not
-/// a failure, and a resumed run waits for the effect before it sends anything else.
+/// A command may still take effect if it gave up, was killed, or was not seen to finish. That is
+/// not a failure, and a resumed run waits for the effect before it sends anything else.
 #[rstest]
 #[case(Reply::Exit(75), true)]
 #[case(Reply::Killed, true)]
@@ -136,8 +136,7 @@ async fn an_effect_that_cannot_be_observed_is_unknown(
     assert_eq!(ran.marks(), marks, "{}", ran.story());
 }
 
-/// A single check before a command that sees too little does not decide: it is repeated for a
-/// while.
+/// An inconclusive check before a command is not final: it is retried for a while.
 #[rstest]
 #[case::for_a_moment(Some(4), 2)]
 #[case::for_good(None, 0)]
@@ -174,7 +173,7 @@ async fn a_source_that_fails_before_a_command_is_asked_again(
 #[case::vip_moved("VIP 192.168.0.200", |cluster: &mut Cluster| cluster.holder = Some(1))]
 #[case::upgraded("3.10.25", |cluster: &mut Cluster| cluster.version = "3.10.25".to_owned())]
 #[tokio::test(start_paused = true)]
-async fn the_cluster_changed_since_the_plan(
+async fn a_run_is_refused_if_the_cluster_changed_since_planning(
     #[case] subject: &str,
     #[case] moves: fn(&mut Cluster),
 ) {
@@ -189,9 +188,9 @@ async fn the_cluster_changed_since_the_plan(
     assert_written(&ran);
 }
 
-/// A queue was declared since, so the member now gives another answer.
+/// A queue was declared after planning, so the member now answers differently.
 #[tokio::test(start_paused = true)]
-async fn the_quorum_is_asked_again_right_before_the_stop() {
+async fn quorum_is_checked_again_right_before_the_stop() {
     use rmqtop::model::broker::QueueType;
     let mut world = World::healthy([]);
     world.meanwhile.insert(1, |cluster| {
@@ -236,7 +235,7 @@ async fn a_stopped_app_is_started_and_not_stopped_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_load_balancer_that_stays_away_fails_the_run() {
+async fn a_server_that_stays_out_of_service_fails_the_run() {
     let mut world = World::healthy([Act::works(), Act::works()]);
     // HAProxy keeps the server out of use while the app starts.
     world.meanwhile.insert(2, |cluster| cluster.maint = vec![2]);
@@ -244,7 +243,7 @@ async fn a_load_balancer_that_stays_away_fails_the_run() {
     assert_eq!((ran.sent.len(), ran.marks().as_str()), (2, "++X"));
 }
 
-/// No audit line, no action. At each event whose loss must stop the run.
+/// No audit line, no action. Tests each event whose loss must stop the run.
 #[rstest]
 #[case::announcing("---", |what: &RunEventKind| matches!(what, RunEventKind::Announced { .. }), 0)]
 #[case::sending_stop("---", |what: &RunEventKind| matches!(what, RunEventKind::Sending { step: 0, .. }), 0)]
@@ -252,7 +251,7 @@ async fn a_load_balancer_that_stays_away_fails_the_run() {
 #[case::sending_start("+--", |what: &RunEventKind| matches!(what, RunEventKind::Sending { step: 1, .. }), 1)]
 #[case::start_ended("+++", |what: &RunEventKind| matches!(what, RunEventKind::StepEnded { step: 1, .. }), 2)]
 #[tokio::test(start_paused = true)]
-async fn the_journal_fails(
+async fn a_journal_failure_stops_the_run(
     #[case] marks: &str,
     #[case] fails_at: fn(&RunEventKind) -> bool,
     #[case] sent: usize,
@@ -265,7 +264,7 @@ async fn the_journal_fails(
 }
 
 #[tokio::test(start_paused = true)]
-async fn another_plan_is_not_run() {
+async fn a_permit_for_another_plan_is_refused() {
     let world = World::healthy([]);
     let mut other = plan(&world.cluster);
     let permit = confirmed(&other);
@@ -282,7 +281,7 @@ async fn another_plan_is_not_run() {
 
 /// A reader of the journal sees the run as it was when its process was killed.
 #[tokio::test(start_paused = true)]
-async fn every_prefix_of_a_run_is_a_record() {
+async fn every_prefix_of_a_journal_is_a_valid_record() {
     let ran = restart(World::healthy([Act::works(), Act::works()])).await;
     let events = ran.journal();
     for count in 1..events.len() {
@@ -301,7 +300,7 @@ async fn every_prefix_of_a_run_is_a_record() {
 /// The elapsed times never decrease, and the output of a command is kept in a form that is safe to
 /// show.
 #[tokio::test(start_paused = true)]
-async fn time_and_order_are_kept() {
+async fn events_are_in_time_order_and_output_is_escaped() {
     let begun = clock();
     let ran = restart(World::healthy([Act::works(), Act::works()])).await;
     let elapsed: Vec<Duration> = ran.events.iter().map(|event| event.elapsed).collect();

@@ -1,5 +1,5 @@
-//! A run is followed by its journal while another process writes it: by the console's follower,
-//! and by `rmqtop runs ID --follow`.
+//! Following a run's journal while another process writes it, both in the console and with
+//! `rmqtop runs ID --follow`.
 
 use crate::doubles::{Act, Ran, World, holder, restart};
 use rmqtop::engine::follow::Follower;
@@ -13,7 +13,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-/// A run that went well, and the lines of its journal.
+/// A successful run, and the lines of its journal.
 async fn a_run() -> (Ran, Vec<String>) {
     let ran = restart(World::healthy([Act::works(), Act::works()])).await;
     let text = fs::read_to_string(path(&ran.state, &ran)).unwrap();
@@ -124,7 +124,7 @@ async fn the_command_line_follows_until_the_end() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_command_line_says_when_its_process_was_ended() {
+async fn the_command_line_reports_a_run_whose_process_died() {
     let (ran, lines) = a_run().await;
     let home = tempfile::tempdir().unwrap();
     let state = StateDir::at(&home.path().join("rmqtop")).unwrap();

@@ -1,4 +1,4 @@
-//! A server is treated alike by every load balancer: all of them obey, or none.
+//! A server's state changes on all load balancers or on none.
 
 use crate::cluster::{Cluster, Life};
 use crate::doubles::{Act, Reply, World, act, twice};
@@ -20,7 +20,7 @@ fn tell(server: &str, to: &str) -> Action {
     }
 }
 
-/// Drains it, and shuts the sessions that are left after this time.
+/// Drains `server`, and closes the sessions that remain after this time.
 fn empty(server: &str, after: &str) -> Action {
     Action::LbServer {
         server: Shown::new(server),
@@ -55,7 +55,8 @@ async fn a_server_is_taken_out_and_put_back_everywhere(#[case] to: &str) {
     assert!(back.cluster.spared.is_empty() && back.cluster.out.is_empty());
 }
 
-/// The second load balancer refuses, does not answer, or is lost: the first one uses the server again.
+/// The second load balancer refuses, does not answer, or is lost: the first puts the server back
+/// into service.
 #[rstest]
 #[case::refuses(Reply::Exit(69))]
 #[case::is_late(Reply::TimedOut)]
@@ -107,7 +108,7 @@ async fn a_change_that_could_not_be_undone_is_reported() {
     "rabbit@rabbit-node3 is not a member: clients would reach another cluster's broker"
 )]
 #[case::weightless("mq-node3", "weight=5", Cluster { maint: vec![2], ..Cluster::healthy() }, "mq-node3 is MAINT on rabbit-node1: it gets no clients, whatever its weight")]
-fn a_server_is_left_as_it_is(
+fn an_unsafe_or_impossible_server_change_is_refused(
     #[case] server: &str,
     #[case] to: &str,
     #[case] cluster: Cluster,
@@ -123,9 +124,9 @@ fn stranger() -> Cluster {
     cluster
 }
 
-/// One load balancer that takes no commands is enough: then nothing is sent to the others either.
+/// If even one load balancer accepts no commands, nothing is sent to the others either.
 #[test]
-fn every_load_balancer_must_take_commands() {
+fn every_load_balancer_must_accept_commands() {
     let mut cluster = Cluster::healthy();
     cluster.untold = vec![1];
     let refusal = refusal(&tell("mq-node3", "drain"), &cluster);
@@ -137,9 +138,9 @@ fn every_load_balancer_must_take_commands() {
     );
 }
 
-/// The sessions are counted until the deadline, and only then shut.
+/// The sessions are counted until the deadline, and only then closed.
 #[tokio::test(start_paused = true)]
-async fn sessions_that_stay_are_shut_at_the_deadline() {
+async fn remaining_sessions_are_closed_at_the_deadline() {
     let action = empty("mq-node3", "90s");
     let now = Moment::ORIGIN;
     let plan = runbook::plan(&action, &busy().model(now), now).unwrap();
@@ -148,7 +149,8 @@ async fn sessions_that_stay_are_shut_at_the_deadline() {
         "mq-node3 gets no new clients; its 4 sessions can continue for 1m30s, then the rest are \
          closed: their clients reconnect, and unacknowledged messages are redelivered"
     );
-    // One load balancer's clients are all that the scripted cluster counts: the other has none left.
+    // The scripted cluster has one session count for both load balancers, so the second has none
+    // left to close.
     let ran = twice(&action, busy(), 3).await;
     assert_eq!(ran.cluster.connections, [2, 2, 0]);
     assert_eq!(ran.cluster.spared, [(0, 2), (1, 2)]);
@@ -157,15 +159,15 @@ async fn sessions_that_stay_are_shut_at_the_deadline() {
     assert!(ended.contains(counted), "{ended}");
 }
 
-/// Nothing is shut if all clients have left before.
+/// No sessions are closed if all clients have already left.
 #[tokio::test(start_paused = true)]
 async fn a_server_without_sessions_is_only_drained() {
     twice(&empty("mq-node3", "90s"), Cluster::healthy(), 2).await;
 }
 
-/// A session that could not be shut is no reason to send clients to a server that was to be empty.
+/// Failing to close a session is no reason to send new clients to a server being emptied.
 #[tokio::test(start_paused = true)]
-async fn a_server_stays_drained_if_its_sessions_are_not_shut() {
+async fn a_server_stays_drained_if_closing_its_sessions_fails() {
     let acts = [Act::works(), Act::works(), Act::new(None, Reply::Exit(69))];
     let ran = act(World::new(busy(), acts), &empty("mq-node3", "0s")).await;
     let RunOutcome::Failed { reason } = &ran.outcome else {
@@ -178,9 +180,9 @@ async fn a_server_stays_drained_if_its_sessions_are_not_shut() {
     assert_eq!(record.closed(), None, "it can be resumed");
 }
 
-/// A drained server needs no command, but its sessions do.
+/// An already drained server needs no command, but closing its sessions does.
 #[test]
-fn sessions_are_not_shut_without_a_socket() {
+fn closing_sessions_requires_a_socket() {
     let cluster = Cluster {
         untold: vec![1],
         spared: vec![(0, 2), (1, 2)],

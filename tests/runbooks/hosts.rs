@@ -1,4 +1,4 @@
-//! The locks of the hosts, and commands in units that outlive their sender.
+//! Host locks, and commands that run in units and outlive the process that sent them.
 
 use crate::cluster::{Cluster, Life, node};
 use crate::doubles::{Act, Ran, World, act, holder, restart, resume, unheld};
@@ -143,9 +143,9 @@ async fn the_result_of_a_unit_is_fetched(
 }
 
 /// The process was killed before its command reached the host. The command may still arrive for a
-/// moment, so the run waits a little, but not for the step's whole time.
+/// moment, so the run waits a little, but not for the step's full timeout.
 #[tokio::test(start_paused = true)]
-async fn a_command_that_never_arrived_is_soon_sent() {
+async fn a_command_that_never_arrived_is_resent_after_a_short_wait() {
     let ran = restart(World::healthy([Act::works(), Act::works()])).await;
     killed_while_sending(&ran);
     let begun = Instant::now();
@@ -157,8 +157,8 @@ async fn a_command_that_never_arrived_is_soon_sent() {
     assert!(took < Duration::from_secs(30), "{took:?}");
 }
 
-/// systemd continues a job whose caller died, but there is no unit of ours that shows it: the run
-/// waits for the step's whole time and sends nothing again.
+/// systemd continues a job whose caller died, but no unit of ours shows it. The run waits for up to
+/// the step's full timeout and resends nothing.
 #[tokio::test(start_paused = true)]
 async fn a_service_that_is_still_starting_is_awaited() {
     let down = Cluster::untold().with_life(2, Life::Down);

@@ -1,4 +1,5 @@
-//! Ctrl-c: the first lets the step end, the second leaves at once and says what is unknown.
+//! Ctrl-c: the first press lets the step finish; the second exits immediately and reports what is
+//! unknown.
 
 use crate::cluster::Cluster;
 use crate::doubles::{Act, Reply, World, confirmed, execute, holder, plan, restart_with};
@@ -34,7 +35,7 @@ async fn the_first_interrupt_stops_after_the_step() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_second_interrupt_leaves_a_running_step() {
+async fn the_second_interrupt_abandons_a_running_step() {
     let world = World::healthy([Act::new(None, Reply::Silence)]);
     let ran = restart_with(
         world,
@@ -50,12 +51,12 @@ async fn the_second_interrupt_leaves_a_running_step() {
     assert!(matches!(ran.outcome, RunOutcome::Unknown { .. }));
     assert_eq!(ran.journal(), ran.events);
     assert_eq!(ran.marks(), "?--");
-    // Whoever resumes the run must know what may still be running.
+    // The operator who resumes the run must know what may still be running.
     assert!(ran.story().contains("stop_app"), "{}", ran.story());
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_second_interrupt_leaves_while_the_cluster_is_awaited() {
+async fn the_second_interrupt_stops_waiting_for_the_cluster() {
     let world = World::healthy([Act::new(None, Reply::Exit(0))]);
     let ran = restart_with(
         world,
@@ -73,7 +74,7 @@ async fn the_second_interrupt_leaves_while_the_cluster_is_awaited() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn after_an_interrupt_before_the_first_command_nothing_is_sent() {
+async fn nothing_is_sent_if_interrupted_before_the_first_command() {
     let world = World::healthy([]);
     let ran = restart_with(
         world,
@@ -91,12 +92,12 @@ async fn after_an_interrupt_before_the_first_command_nothing_is_sent() {
     assert_eq!(ran.marks(), "---");
 }
 
-/// If nothing was sent yet, the first is enough, and it does not wait for a slow check.
+/// If nothing was sent yet, one interrupt is enough, and it does not wait for a slow check.
 #[rstest]
 #[case::interrupted(|controller: &Controller| { controller.interrupt(); })]
 #[case::terminated(Controller::terminate)]
 #[tokio::test(start_paused = true)]
-async fn before_the_first_command_one_interrupt_ends_the_run(#[case] stop: fn(&Controller)) {
+async fn one_interrupt_ends_a_run_that_has_sent_nothing(#[case] stop: fn(&Controller)) {
     let mut world = World::healthy([]);
     world.slow_from = Some((1, Duration::from_secs(14)));
     let begun = Instant::now();
@@ -120,9 +121,9 @@ async fn before_the_first_command_one_interrupt_ends_the_run(#[case] stop: fn(&C
     assert_eq!(ran.journal(), ran.events);
 }
 
-/// A run that begins with a wait has sent nothing for as long as it waits.
+/// A run that starts with a wait has not sent anything yet.
 #[tokio::test(start_paused = true)]
-async fn a_wait_before_the_first_command_ends_with_the_first_interrupt() {
+async fn one_interrupt_ends_a_wait_before_the_first_command() {
     let mut plan = plan(&Cluster::untold());
     let wait = Step {
         change: None,
@@ -175,7 +176,7 @@ async fn an_interrupt_also_ends_the_wait_for_a_host_lock() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn during_the_last_step_the_first_interrupt_changes_nothing() {
+async fn one_interrupt_during_the_last_step_changes_nothing() {
     let world = World::healthy([Act::works(), Act::works()]);
     let ran = restart_with(
         world,

@@ -1,5 +1,5 @@
-//! The journal's promise: whatever happens to the file, a reader gets the first events as written,
-//! or an error.
+//! Whatever happens to a journal file, a reader gets either an unaltered prefix of its events or an
+//! error.
 
 use crate::doubles::{Act, Ran, World, restart};
 use proptest::prelude::*;
@@ -29,7 +29,7 @@ async fn a_truncated_journal_reads_as_a_prefix() {
         let lines = String::from_utf8_lossy(&bytes[..length])
             .matches('\n')
             .count();
-        // The last line already counts if only its line end is missing.
+        // The last line already counts if only its newline is missing.
         assert!(events.len() == lines || events.len() == lines + 1);
         if length == bytes.len() || (length > 0 && bytes[length - 1] == b'\n') {
             assert_eq!((events.len(), tail), (lines, Tail::Whole));
@@ -38,7 +38,7 @@ async fn a_truncated_journal_reads_as_a_prefix() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn lines_cannot_be_moved_left_out_doubled_or_taken_from_another_run() {
+async fn swapped_missing_duplicate_and_foreign_lines_are_detected() {
     let (ran, path, bytes) = a_run().await;
     let (_other, _, foreign) = a_run().await;
     let text = String::from_utf8(bytes).unwrap();
@@ -106,7 +106,7 @@ fn recorded() -> &'static Recorded {
 }
 
 #[tokio::test(start_paused = true)]
-async fn it_is_private_and_never_overwritten() {
+async fn a_journal_is_private_and_never_overwritten() {
     let (ran, path, _) = a_run().await;
     let mode = |path: &std::path::Path| fs::metadata(path).unwrap().permissions().mode() & 0o777;
     assert_eq!(mode(&path), 0o600);
@@ -118,7 +118,7 @@ async fn it_is_private_and_never_overwritten() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn it_is_never_opened_through_a_symlink() {
+async fn a_journal_is_never_opened_through_a_symlink() {
     let (ran, _, _) = a_run().await;
     let id = RunId::parse("laid").unwrap();
     std::os::unix::fs::symlink("/dev/null", ran.state.runs().join("laid.jsonl")).unwrap();
@@ -129,7 +129,7 @@ async fn it_is_never_opened_through_a_symlink() {
 }
 
 #[test]
-fn a_run_id_from_outside_is_not_used_as_a_path() {
+fn a_run_id_cannot_contain_a_path() {
     for bad in ["", "../x", "a/b", "a.b", "a b", "a\n"] {
         assert_eq!(RunId::parse(bad), None, "{bad:?}");
     }

@@ -22,7 +22,7 @@ fn plan(action: &Action, cluster: &Cluster) -> Result<Plan, Refusal> {
 
 /// The list of all queues is only requested if it can change the plan.
 #[test]
-fn a_plan_that_needs_no_queues_does_not_change_without_them() {
+fn plans_that_skip_the_queue_list_do_not_depend_on_it() {
     let queues = || {
         Cluster::healthy()
             .with_queue("orders", QueueType::Quorum, &[2, 0])
@@ -121,7 +121,7 @@ fn an_incomplete_list_gives_a_lower_bound_for_what_a_stop_affects() {
 }
 
 /// New queues, and a broker that keeps no statistics, report no message counts; the total of all
-/// queues is just as late.
+/// queues lags too.
 #[rstest]
 #[case::some(None, 80)]
 #[case::none(Some(0), 0)]
@@ -180,16 +180,16 @@ fn many() -> Cluster {
 /// The members themselves report whether a quorum depends on them, so no queues are listed for
 /// that.
 #[tokio::test(start_paused = true)]
-async fn a_run_lists_no_queues_if_the_members_can_answer() {
+async fn a_run_skips_the_queue_list_if_the_members_can_answer() {
     let action = Action::RestartApp { node: node(2) };
     let ran = act(World::new(many(), [Act::works(), Act::works()]), &action).await;
     assert_eq!(ran.outcome, RunOutcome::Done);
     assert_eq!(ran.listings, []);
 }
 
-/// A wait that needs the list spares the broker: listing takes at most a twentieth of the time.
+/// A wait that needs the list limits the load on the broker: listing takes at most 5% of the time.
 #[tokio::test(start_paused = true)]
-async fn a_wait_does_not_list_all_queues_again_and_again() {
+async fn queue_listings_are_throttled_during_a_wait() {
     let mut cluster = many();
     cluster.queues.push(Queue {
         name: "invoices".to_owned(),

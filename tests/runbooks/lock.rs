@@ -31,7 +31,7 @@ async fn the_second_operator_sees_who_holds_the_lock() {
     ClusterLock::take(&state, "prod", &mine).unwrap();
 }
 
-/// Names of clusters are free text; two never share a file, and none leaves the directory.
+/// Cluster names are free text. No two share a lock file, and none can escape the directory.
 #[tokio::test]
 async fn each_name_has_its_own_lock() {
     let (_home, state) = state();
@@ -76,9 +76,9 @@ async fn a_dead_holder_releases_the_lock() {
     ClusterLock::take(&state, "prod", &mine).unwrap();
 }
 
-/// The text of a killed holder stays behind, and its process id may have been reused.
+/// A killed holder leaves its details in the lock file, and its process id may have been reused.
 #[tokio::test]
-async fn text_without_a_lock_names_no_holder() {
+async fn a_stale_lock_file_has_no_holder() {
     let (_home, state) = state();
     let mine = holder(&RunId("20261122-140231-7f3a".to_owned()));
     let lock = ClusterLock::take(&state, "prod", &mine).unwrap();
@@ -119,7 +119,7 @@ async fn checking_the_holder_does_not_block_the_lock() {
     });
 }
 
-/// Of many processes at once, exactly one gets it.
+/// When many try at the same time, exactly one gets the lock.
 #[tokio::test]
 async fn exactly_one_of_many_gets_the_lock() {
     let (_home, state) = state();

@@ -7,7 +7,7 @@ use rmqtop::action::{Action, RestartManner, StopManner};
 use rmqtop::executor::event::RunOutcome;
 use rstest::rstest;
 
-/// The runbooks that P4 (alarms) and P11 (another server) guard.
+/// The runbooks guarded by P4 (no alarms) and P11 (another server is available).
 fn guarded() -> Vec<Action> {
     let node = node(2);
     vec![

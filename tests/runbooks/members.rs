@@ -55,7 +55,7 @@ fn plan(name: &str, cluster: &Cluster) -> Result<Plan, Refusal> {
 }
 
 #[test]
-fn the_plans_say_what_they_do() {
+fn plans_match_the_snapshot() {
     let mut outlines = Outlines::default();
     let names = [
         "stop-app",
@@ -80,7 +80,7 @@ fn the_plans_say_what_they_do() {
     insta::assert_snapshot!("plans", outlines.text());
 }
 
-/// Every other command works; the cluster follows a little later.
+/// Every command works, and the cluster shows its effect a little later.
 #[rstest]
 #[tokio::test(start_paused = true)]
 async fn each_runbook_succeeds_and_a_second_run_sends_nothing(
@@ -94,11 +94,11 @@ async fn each_runbook_succeeds_and_a_second_run_sends_nothing(
     assert_eq!(ran.sent.len(), 1);
 }
 
-/// A fault at every step: it fails, it does nothing, it is lost before and after its effect, it is
-/// not answered in time, or nothing can be seen after it.
+/// The command fails, does nothing, is lost before or after it takes effect, times out, or cannot
+/// be observed afterwards.
 #[rstest]
 #[tokio::test(start_paused = true)]
-async fn a_fault_at_the_step(
+async fn handles_a_fault_at_the_first_step(
     #[values("stop-app", "start-app", "stop-node", "start-node", "drain", "revive")] name: &str,
     #[values(
         ("fails", 'X'),
@@ -130,7 +130,7 @@ async fn a_fault_at_the_step(
 /// The second of two commands goes wrong: the service is left stopped, and the run says so.
 #[rstest]
 #[tokio::test(start_paused = true)]
-async fn a_fault_at_the_second_step(
+async fn handles_a_fault_at_the_second_step(
     #[values(("fails", "+X-"), ("lost_before", "+?-"), ("lost_after", "+++"), ("late", "+++"))]
     (fault, marks): (&str, &str),
 ) {
@@ -157,15 +157,15 @@ fn fault_of(fault: &str) -> Act {
 
 #[rstest]
 #[tokio::test(start_paused = true)]
-async fn the_cluster_changes_meanwhile(
+async fn a_run_is_refused_if_the_cluster_changed_since_planning(
     #[values("stop-app", "start-app", "stop-node", "start-node", "drain", "revive")] name: &str,
 ) {
     overtaken(&action(name), before(name)).await;
 }
 
-/// Exit 69 of `rabbitmq-upgrade drain` may still mean that it is drained: the cluster decides.
+/// `rabbitmq-upgrade drain` may exit with 69 and still drain the node: the cluster state decides.
 #[tokio::test(start_paused = true)]
-async fn a_drain_that_complains_may_have_worked() {
+async fn a_drain_that_exits_with_an_error_may_have_worked() {
     let complains = Act::new(Some(Duration::ZERO), Reply::Exit(69));
     let ran = act(World::new(before("drain"), [complains]), &action("drain")).await;
     assert_eq!(ran.outcome, RunOutcome::Done, "{}", ran.story());
@@ -205,7 +205,7 @@ fn a_second_member_is_not_taken_out_of_service(
     assert!(failed("P5") && failed("P6"));
 }
 
-/// Its own API is closed, so that it cannot be asked; all queues are listed, and none needs it.
+/// Its API is closed, so it cannot be asked. The full queue list shows that no queue needs it.
 #[test]
 fn a_drained_member_may_be_stopped() {
     let mut cluster = before("stop-node");
@@ -217,8 +217,8 @@ fn a_drained_member_may_be_stopped() {
     assert!(refusal.reason.contains("orders"), "{}", refusal.reason);
 }
 
-/// Until 3.11.19 the API does not say who is in maintenance mode: the tools are asked, where a member
-/// runs and has closed its API. It can be stopped directly, on every release.
+/// Until 3.11.19 the API does not report maintenance mode, so the CLI tools are asked if a running
+/// member has closed its API. A drained member can be stopped directly on every release.
 #[rstest]
 #[case("3.10.8", None)]
 #[case("4.0.5", Some(false))]
@@ -252,7 +252,7 @@ fn a_dead_load_balancer_does_not_prevent_the_stop_of_a_broker() {
     assert_eq!(p11.verdict, Verdict::Warning, "{:?}", p11.evidence);
 }
 
-/// The only member of a cluster has no other server beside it, and can be restarted all the same.
+/// A single-node cluster has no other server to take its clients, but can still be restarted.
 #[rstest]
 #[case(Action::RestartNode { node: node(0) })]
 #[case(Action::StopNode { node: node(0), manner: StopManner::Orderly })]

@@ -13,7 +13,7 @@ use rmqtop::runbook::plan::{Plan, Refusal, Verdict};
 use rmqtop::runbook::question::Question;
 use rstest::rstest;
 
-/// Every runbook here, by a name that also says from where it starts; on member 3.
+/// The test cases, named after runbook and starting state. All act on member 3.
 const ALL: [&str; 13] = [
     "join",
     "join-stopped",
@@ -98,7 +98,7 @@ fn plan(name: &str, cluster: &Cluster) -> Result<Plan, Refusal> {
 }
 
 #[test]
-fn the_plans_say_what_they_do() {
+fn plans_match_the_snapshot() {
     let mut outlines = Outlines::default();
     for name in ALL {
         let plan = plan(name, &before(name)).unwrap_or_else(|refusal| panic!("{name}: {refusal}"));
@@ -133,7 +133,7 @@ async fn each_runbook_succeeds_and_a_second_run_sends_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_fault_at_every_step() {
+async fn handles_a_fault_at_every_step() {
     for name in ALL {
         let count = commands(&plan(name, &before(name)).unwrap());
         faulted(&action(name), &before(name), count, 69).await;
@@ -141,20 +141,20 @@ async fn a_fault_at_every_step() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_cluster_changes_meanwhile() {
+async fn a_run_is_refused_if_the_cluster_changed_since_planning() {
     for name in ALL {
         overtaken(&action(name), before(name)).await;
     }
 }
 
-/// Which steps are sent follows the version.
+/// From 4.1 on, a join needs no `stop_app`.
 #[rstest]
 #[case::mnesia("3.10.8", None, &["stop_app", "join_cluster", "start_app"])]
 #[case::mnesia_4("4.0.5", Some(false), &["stop_app", "join_cluster", "start_app"])]
 #[case::khepri_4("4.0.5", Some(true), &["stop_app", "join_cluster", "start_app"])]
 #[case::from_4_1("4.1.4", Some(true), &["join_cluster", "start_app"])]
 #[case::khepri_only("4.3.6", Some(true), &["join_cluster", "start_app"])]
-fn joining_follows_the_version(
+fn join_commands_depend_on_the_version(
     #[case] version: &str,
     #[case] khepri: Option<bool>,
     #[case] expected: &[&str],
@@ -213,7 +213,7 @@ fn actions_that_this_version_does_not_support_are_refused(
 #[rstest]
 #[case("join-ram")]
 #[case("node-type")]
-fn ram_members_exist_on_mnesia_4_0(#[case] name: &str) {
+fn ram_members_are_allowed_on_4_0_with_mnesia(#[case] name: &str) {
     let mut cluster = before(name);
     cluster.version = "4.0.5".to_owned();
     cluster.khepri = Some(false);
@@ -263,7 +263,7 @@ fn actions_that_would_lose_data_are_refused() {
 /// The dead member has one of two replicas: the other one alone has no majority to remove it, and
 /// would never have a leader again. A stream without another replica online is just as bad.
 #[test]
-fn a_member_is_kept_if_a_queue_cannot_agree_to_remove_its_replica() {
+fn forget_is_refused_if_a_queue_has_no_quorum_to_drop_the_replica() {
     let pair = before("forget-dead").with_queue("pair", QueueType::Quorum, &[1, 2]);
     assert!(
         refused("forget-dead", &pair).contains("pair"),
@@ -282,7 +282,7 @@ fn a_member_is_kept_if_a_queue_cannot_agree_to_remove_its_replica() {
 
 /// The only replica of a stream is lost with its member: the plan names the stream.
 #[test]
-fn a_stream_with_its_only_replica_there_is_named() {
+fn the_plan_names_a_stream_that_loses_its_only_replica() {
     let cluster = before("forget-dead").with_queue("events", QueueType::Stream, &[2]);
     let plan = plan("forget-dead", &cluster).unwrap();
     let lost = "1 queue with the only usable copy here will be deleted: events; 40 messages lost";
@@ -295,7 +295,7 @@ fn a_stream_with_its_only_replica_there_is_named() {
 }
 
 #[test]
-fn a_member_named_for_a_join_must_be_usable() {
+fn the_target_of_a_join_must_be_usable() {
     let now = Moment::ORIGIN;
     let join = |to| Action::Join {
         node: node(2),
@@ -370,13 +370,13 @@ fn a_member_is_kept_while_the_replicas_of_a_stream_are_unknown(#[case] name: &st
     assert!(runbook::plan(&action(name), &plain.model(now), now).is_ok());
 }
 
-/// 4.3 removes no replicas from a member whose app is stopped: nothing is sent before that is
-/// known.
+/// 4.3 cannot remove replicas from a member whose app is stopped, so `leave` is refused up front
+/// and suggests `forget`.
 #[rstest]
 #[case("4.3.6", Life::AppStopped, false)]
 #[case("4.3.6", Life::Running, true)]
 #[case("4.0.5", Life::AppStopped, true)]
-fn a_stopped_member_with_replicas_is_forgotten(
+fn a_stopped_member_with_replicas_cannot_leave_on_4_3(
     #[case] version: &str,
     #[case] life: Life,
     #[case] may_leave: bool,

@@ -55,7 +55,7 @@ fn a_healthy_cluster_gets_a_plan() {
 }
 
 #[test]
-fn the_holder_of_the_vip_is_a_warning() {
+fn restarting_the_vip_holder_gives_a_warning() {
     let plan = plan(&Cluster::healthy(), 0).unwrap();
     let p10 = plan
         .preflight
@@ -72,7 +72,7 @@ fn the_holder_of_the_vip_is_a_warning() {
 }
 
 #[test]
-fn a_second_stop_is_refused_with_the_queues_it_would_take_down() {
+fn a_second_stop_is_refused_and_names_the_affected_queues() {
     let cluster = busy().with_life(1, Life::AppStopped);
     let refusal = plan(&cluster, 2).unwrap_err();
     assert!(
@@ -87,7 +87,7 @@ fn a_second_stop_is_refused_with_the_queues_it_would_take_down() {
 }
 
 #[test]
-fn without_anything_replicated_a_second_stop_is_allowed_on_mnesia_only() {
+fn only_mnesia_allows_a_second_stop_if_nothing_is_replicated() {
     let mnesia = Cluster::healthy().with_life(1, Life::Down);
     let plan_made = plan(&mnesia, 2).unwrap();
     let p6 = plan_made
@@ -96,7 +96,7 @@ fn without_anything_replicated_a_second_stop_is_allowed_on_mnesia_only() {
         .find(|check| check.id == "P6")
         .unwrap();
     assert_eq!(p6.verdict, Verdict::Warning);
-    // It is unknown here what members without a majority do.
+    // The partition handling setting is unknown, so members in a minority might pause.
     assert!(
         p6.evidence[0].contains("pause_minority"),
         "{:?}",
@@ -128,7 +128,7 @@ fn an_alarm_anywhere_forbids_the_stop() {
 }
 
 #[test]
-fn an_unknown_alarm_state_forbids_it_too() {
+fn an_unknown_alarm_state_forbids_the_stop() {
     let mut cluster = Cluster::healthy();
     cluster.statless = vec![1];
     cluster.mute = vec![(SourceKind::Alarms, 0)];
@@ -159,7 +159,7 @@ fn the_health_check_reports_alarms_if_the_statistics_do_not() {
 }
 
 #[test]
-fn the_last_server_of_a_load_balancer_stays() {
+fn the_last_server_of_a_load_balancer_is_not_stopped() {
     let mut cluster = Cluster::healthy();
     cluster.maint = vec![0, 1];
     let refusal = plan(&cluster, 2).unwrap_err();
@@ -172,7 +172,7 @@ fn the_last_server_of_a_load_balancer_stays() {
 }
 
 #[test]
-fn a_load_balancer_that_cannot_be_asked_forbids_it() {
+fn an_unresponsive_load_balancer_forbids_the_stop() {
     let mut cluster = Cluster::healthy();
     cluster.mute = vec![(SourceKind::Haproxy, 1)];
     let refusal = plan(&cluster, 2).unwrap_err();
@@ -180,7 +180,7 @@ fn a_load_balancer_that_cannot_be_asked_forbids_it() {
 }
 
 #[test]
-fn quorum_that_cannot_be_asked_is_estimated_but_never_assumed() {
+fn quorum_is_estimated_but_never_assumed_if_its_check_times_out() {
     let mut cluster = busy();
     cluster.mute = vec![(SourceKind::QuorumCritical, 2)];
     let refusal = plan(&cluster, 2).unwrap_err();
@@ -198,7 +198,7 @@ fn a_stale_source_is_named_with_its_age() {
     let cluster = Cluster::healthy();
     let mut model = cluster.model(Moment::ORIGIN);
     let now = Moment::ORIGIN.later(Duration::from_secs(16));
-    // All but the management API of node 1 answer again.
+    // Every source answers again, except the management API of node 1.
     let mut later = cluster.clone();
     later.mute = vec![(SourceKind::Management, 0)];
     for observation in later.look(&crate::cluster::EVERYTHING, now) {
@@ -214,12 +214,12 @@ fn a_stale_source_is_named_with_its_age() {
     assert_eq!(verdicts(&refusal)["P1"], Verdict::Failed);
 }
 
-/// Its plugin is off, or it has other users: the reports of the other members are enough unless the
-/// plan acts on it.
+/// Its management plugin is off, or it has different users. The other members' reports are enough
+/// unless the plan acts on this member.
 #[rstest]
 #[case::closed(FailureKind::Refused)]
 #[case::another_password(FailureKind::Unauthorized)]
-fn a_member_without_management_does_not_prevent_the_restart_of_another(#[case] kind: FailureKind) {
+fn a_member_without_management_does_not_block_other_restarts(#[case] kind: FailureKind) {
     let cluster = Cluster::healthy();
     let now = Moment::ORIGIN;
     let mut model = cluster.model(now);
@@ -238,7 +238,7 @@ fn a_member_without_management_does_not_prevent_the_restart_of_another(#[case] k
 }
 
 #[test]
-fn a_member_that_is_down_is_silent_as_expected() {
+fn no_answer_is_expected_from_a_member_that_is_down() {
     let plan = plan(&Cluster::healthy().with_life(2, Life::HostDead), 1).unwrap();
     let p1 = plan
         .preflight
@@ -254,7 +254,7 @@ fn a_member_that_is_down_is_silent_as_expected() {
 }
 
 #[test]
-fn an_unknown_member_is_refused_with_the_known_ones() {
+fn an_unknown_member_is_refused_and_known_ones_are_listed() {
     let action = Action::RestartApp {
         node: NodeName::parse("rabbit@elsewhere").unwrap(),
     };
@@ -292,7 +292,7 @@ fn a_stopped_app_is_only_started() {
 /// On 4.0 it is unknown whether the store is Mnesia or Khepri until the feature flags have been
 /// read.
 #[test]
-fn an_unknown_metadata_store_forbids_it() {
+fn an_unknown_metadata_store_forbids_the_stop() {
     let mut cluster = Cluster::healthy();
     cluster.version = "4.0.5".to_owned();
     let now = Moment::ORIGIN;
@@ -303,7 +303,7 @@ fn an_unknown_metadata_store_forbids_it() {
 }
 
 #[test]
-fn a_cluster_of_one_is_judged_by_its_host() {
+fn a_single_node_cluster_is_verified_through_its_host() {
     let mut cluster = Cluster::of(1);
     cluster.balancers.clear();
     let plan = plan(&cluster, 0).unwrap();
@@ -312,10 +312,10 @@ fn a_cluster_of_one_is_judged_by_its_host() {
     insta::assert_snapshot!("cluster_of_one", outlines.text());
 }
 
-/// On Mnesia with nothing replicated the last running member may be restarted; the members that
-/// are away are no witnesses.
+/// On Mnesia with nothing replicated the last running member may be restarted; members that are
+/// down cannot confirm its state.
 #[test]
-fn without_a_witness_the_host_is_asked() {
+fn the_host_confirms_the_stop_if_no_peer_is_running() {
     let mut cluster = Cluster::healthy()
         .with_life(0, Life::Down)
         .with_life(1, Life::Down);
@@ -330,7 +330,7 @@ fn without_a_witness_the_host_is_asked() {
 }
 
 #[test]
-fn the_fingerprint_follows_what_matters_and_nothing_else() {
+fn the_fingerprint_changes_only_with_relevant_state() {
     let now = Moment::ORIGIN;
     let of = |cluster: &Cluster| plan(cluster, 2).unwrap().fingerprint;
     let calm = of(&Cluster::healthy());
@@ -350,7 +350,7 @@ fn the_fingerprint_follows_what_matters_and_nothing_else() {
 }
 
 #[test]
-fn a_plan_survives_json() {
+fn a_plan_round_trips_through_json() {
     let plan = plan(&busy(), 2).unwrap();
     let text = serde_json::to_string(&plan).unwrap();
     let back: Plan = serde_json::from_str(&text).unwrap();
@@ -360,7 +360,7 @@ fn a_plan_survives_json() {
 
 /// If the operator is not root, the script uses sudo as rmqtop does.
 #[test]
-fn the_script_goes_through_sudo_where_rmqtop_does() {
+fn the_script_uses_sudo_where_rmqtop_does() {
     let plan = plan(&Cluster::untold(), 2).unwrap();
     let ways = Ways {
         ssh: &BTreeMap::new(),

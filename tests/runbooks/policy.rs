@@ -1,5 +1,5 @@
 //! Policies and mirrors: what a plan promises, what it refuses, and a run with a fault at every
-//! place where one can be.
+//! possible point.
 
 use crate::cluster::policies::rule;
 use crate::cluster::{Cluster, Life};
@@ -96,7 +96,7 @@ fn plans_say_which_queues_gain_and_lose_which_keys() {
 }
 
 #[test]
-fn a_script_holds_the_request_whole_and_no_password() {
+fn a_script_contains_the_whole_request_but_no_password() {
     let odd = PolicyRule {
         name: PolicyName(Shown::new("it's; $(id)")),
         apply_to: ApplyTo::All,
@@ -113,7 +113,7 @@ fn a_script_holds_the_request_whole_and_no_password() {
 }
 
 #[test]
-fn a_key_that_the_release_does_not_know_is_named_and_refused() {
+fn a_key_that_the_release_does_not_support_is_refused() {
     let refused = |version: &str, rule: PolicyRule| {
         planned(&release(with_queues(), version), &set(rule)).unwrap_err()
     };
@@ -148,7 +148,7 @@ fn a_key_that_the_release_does_not_know_is_named_and_refused() {
 }
 
 #[test]
-fn without_mirrors_the_single_copies_are_named() {
+fn mirroring_is_refused_on_4_0_and_unreplicated_queues_are_named() {
     let cluster = release(with_queues(), "4.0.5");
     for action in [majority(), sync("orders")] {
         let refusal = planned(&cluster, &action).unwrap_err();
@@ -228,11 +228,11 @@ async fn setting(act_: Act) -> crate::doubles::Ran {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_policy_is_set_and_proved_by_the_others() {
+async fn a_policy_is_set_and_confirmed_by_the_other_members() {
     let ran = setting(Act::new(Some(Duration::ZERO), Reply::Exit(201))).await;
     assert_eq!((ran.sent.len(), ran.marks().as_str()), (1, "+"));
     assert_eq!(ran.cluster.policies, [ha_all()]);
-    // And once more: nothing is sent.
+    // A second run sends nothing.
     let again = act(World::new(ran.cluster, []), &set(ha_all())).await;
     assert_eq!(again.outcome, RunOutcome::Done);
     assert!(
@@ -243,7 +243,7 @@ async fn a_policy_is_set_and_proved_by_the_others() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_policy_is_cleared_and_proved_by_the_others() {
+async fn a_policy_is_cleared_and_confirmed_by_the_other_members() {
     let cluster = with_queues().with_policy(ha_all());
     let world = World::new(
         cluster,
@@ -258,7 +258,7 @@ async fn a_policy_is_cleared_and_proved_by_the_others() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_refusal_of_the_broker_is_quoted_and_ends_the_run() {
+async fn a_broker_error_is_quoted_and_ends_the_run() {
     for status in [400, 401, 403, 404, 405] {
         let ran = setting(Act::new(None, Reply::Exit(status))).await;
         let RunOutcome::Failed { reason } = &ran.outcome else {
@@ -270,7 +270,7 @@ async fn a_refusal_of_the_broker_is_quoted_and_ends_the_run() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn after_a_lost_connection_the_cluster_decides() {
+async fn cluster_state_decides_the_outcome_after_a_lost_connection() {
     let late = Some(Duration::from_secs(7));
     for reply in [Reply::Lost, Reply::TimedOut, Reply::Exit(500)] {
         let ran = setting(Act::new(late, reply)).await;
@@ -288,7 +288,7 @@ async fn after_a_lost_connection_the_cluster_decides() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_says_otherwise_fails_the_run_and_a_silent_one_leaves_it_unknown() {
+async fn a_run_fails_if_a_node_disagrees_and_is_unknown_if_one_is_silent() {
     let works = || Act::new(Some(Duration::ZERO), Reply::Exit(201));
     let mut cluster = with_queues();
     cluster.behind = Some(2);
@@ -322,7 +322,7 @@ async fn a_node_that_says_otherwise_fails_the_run_and_a_silent_one_leaves_it_unk
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_policy_that_someone_else_made_meanwhile_is_not_overwritten() {
+async fn a_policy_created_since_planning_is_not_overwritten() {
     let mut world = World::new(with_queues(), []);
     world.meanwhile.insert(1, |cluster| {
         cluster
@@ -338,7 +338,7 @@ async fn a_policy_that_someone_else_made_meanwhile_is_not_overwritten() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_member_that_stopped_meanwhile_stops_the_run() {
+async fn a_run_is_refused_if_a_member_stopped_since_planning() {
     let mut world = World::new(with_queues(), []);
     world
         .meanwhile

@@ -1,5 +1,6 @@
-//! The runbooks of whole clusters: their order, plans and refusals, a fault at every step, and that
-//! the second run sends nothing. A cluster stopped from one machine can be started from another.
+//! The runbooks for whole clusters: their order, plans and refusals, a fault at every step, and
+//! that the second run sends nothing. A cluster stopped from one machine can be started from
+//! another.
 
 use crate::cluster::{Cluster, Life, host, node};
 use crate::doubles::{Act, Outlines, Ran, Reply, World, act, clock, faulted, resume, twice};
@@ -15,7 +16,7 @@ use rmqtop::runbook::plan::{Plan, Refusal, Verdict};
 use rstest::rstest;
 use std::time::Duration;
 
-/// Every runbook here, by a name that also says from where it starts.
+/// The test cases, named after runbook and starting state.
 const ALL: [&str; 11] = [
     "stop-cluster",
     "stop-cluster-ram",
@@ -45,7 +46,8 @@ fn action(name: &str) -> Action {
     }
 }
 
-/// All down, the third member last; each remembers the members that ran when it stopped.
+/// All members are down, and the third stopped last. Each remembers which members were running when
+/// it stopped.
 fn down() -> Cluster {
     let mut cluster = Cluster::healthy();
     cluster.lives = vec![Life::Down; 3];
@@ -133,13 +135,13 @@ fn works(name: &str) -> World {
     World::new(before(name), (0..steps_sent(name)).map(|_| Act::soon()))
 }
 
-/// How many commands it sends where all goes well.
+/// How many commands a successful run sends.
 async fn sends(name: &str) -> usize {
     act(works(name), &action(name)).await.sent.len()
 }
 
 #[test]
-fn the_plans_say_what_they_do() {
+fn plans_match_the_snapshot() {
     let mut outlines = Outlines::default();
     for name in ALL {
         let plan = plan(name, &before(name)).unwrap_or_else(|refusal| panic!("{name}: {refusal}"));
@@ -158,7 +160,7 @@ async fn each_runbook_succeeds_and_a_second_run_sends_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_fault_at_every_step() {
+async fn handles_a_fault_at_every_step() {
     for name in ALL {
         let count = sends(name).await;
         faulted(&action(name), &before(name), count, 1).await;
@@ -329,7 +331,7 @@ fn a_member_that_runs_without_a_majority_can_continue_alone() {
     assert_eq!(plan.definitions, [node(0)]);
 }
 
-/// The whole rack lost power: each saw all others to the end.
+/// The whole rack lost power: each member saw all the others running until the end.
 #[test]
 fn members_that_went_down_together_start_together() {
     let mut cluster = down();
@@ -341,7 +343,7 @@ fn members_that_went_down_together_start_together() {
 
 /// A missing member that did not stop last does not prevent the others from starting.
 #[test]
-fn a_member_lost_before_the_last_one_is_left_out() {
+fn a_lost_member_that_did_not_stop_last_is_left_out() {
     let mut cluster = down().with_life(0, Life::HostDead);
     cluster.ran.remove(&0);
     let plan = plan_on(&Action::StartCluster, &cluster).unwrap();
@@ -353,7 +355,7 @@ fn a_member_lost_before_the_last_one_is_left_out() {
 
 /// The journal of the stop is found again, and compared with what the disks record.
 #[tokio::test(start_paused = true)]
-async fn the_journal_remembers_the_stop() {
+async fn the_journal_records_the_stop_order() {
     let ran = act(works("stop-cluster"), &Action::StopCluster).await;
     assert_eq!(ran.outcome, RunOutcome::Done, "{}", ran.story());
     let mut record = last_stop(&ran.state, "prod").unwrap().unwrap();
@@ -385,7 +387,7 @@ async fn the_journal_remembers_the_stop() {
     reversed.stopped.reverse();
     let otherwise = judged(reversed);
     assert_eq!(same_stop(&otherwise), Verdict::Warning);
-    // The disks decide; only the queue count differs from the one recorded for this stop.
+    // The disks decide the start order; the journal only affects the expected queue count.
     let started = |plan: &Plan| {
         let acts = plan.steps.iter().filter(|step| step.change.is_some());
         acts.map(|step| step.host.clone()).collect::<Vec<_>>()

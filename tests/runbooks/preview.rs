@@ -31,7 +31,7 @@ fn policy(number: usize) -> impl Strategy<Value = PolicyRule> {
     )
 }
 
-/// Up to five queues, three policies, and the one that is set: new, or in the place of another.
+/// Up to five queues, up to three policies, and a policy to set, which is new or replaces another.
 fn scene() -> impl Strategy<Value = (Cluster, PolicyRule)> {
     let queue = ("[abc]{1,3}", any::<bool>());
     let queues = prop::collection::vec(queue, 0..5);
@@ -53,7 +53,7 @@ fn scene() -> impl Strategy<Value = (Cluster, PolicyRule)> {
     )
 }
 
-/// What is in force on each queue.
+/// The effective policy of each queue.
 fn in_force(cluster: &Cluster) -> Vec<(String, Option<Shown>, Option<Shown>)> {
     let page: QueuePage = cluster.queue_page();
     let rows = page.rows.into_iter();
@@ -73,7 +73,7 @@ fn told(cluster: &Cluster, action: &Action) -> Vec<String> {
     plan.blast_radius
 }
 
-/// Each queue whose policy changes is named with both, and no other is said to change.
+/// The plan names each queue whose policy changes, with its old and new policy, and no other queue.
 fn agrees(before: &Cluster, call: ApiCall, told: &[String]) -> Result<(), TestCaseError> {
     let mut after = before.clone();
     let at = ApiAddress {

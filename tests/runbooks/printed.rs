@@ -45,7 +45,7 @@ async fn the_output_of_a_command_is_reported_while_it_runs() {
 
 /// If a command prints endlessly, only 200 lines are reported.
 #[tokio::test(start_paused = true)]
-async fn a_flood_is_bounded() {
+async fn endless_output_is_truncated() {
     let mut world = World::healthy([Act::works(), Act::works()]);
     world.prints = vec!["x\n"; 300];
     let ran = restart(world).await;

@@ -1,5 +1,5 @@
-//! A queue is purged or deleted: what the plan says of its messages and consumers, what it refuses,
-//! and a run with a fault at every place where one can be.
+//! Purging and deleting queues: what the plan says about messages and consumers, what it refuses,
+//! and a run with a fault at every possible point.
 
 use crate::cluster::Cluster;
 use crate::doubles::{Act, Outlines, World, act, faulted, overtaken};
@@ -91,7 +91,7 @@ async fn a_queue_is_purged_and_deleted_and_faults_end_the_run() {
 
 /// Minutes may pass between the plan and its confirmation.
 #[tokio::test(start_paused = true)]
-async fn a_queue_that_was_shown_empty_is_not_deleted_with_messages() {
+async fn a_queue_that_is_no_longer_empty_is_not_deleted() {
     let mut world = World::new(with_queues(), []);
     world
         .meanwhile
@@ -129,7 +129,7 @@ fn moving(action: &Action, arguments: &str) -> Result<Plan, Refusal> {
 }
 
 #[test]
-fn a_plan_for_the_first_messages_warns_if_a_look_may_have_changed_their_order() {
+fn a_partial_move_warns_if_queue_look_may_have_reordered_messages() {
     let warns = |from, limit, arguments| {
         let plan = moving(&shift(from, "empty", limit), arguments).unwrap();
         format!("{plan:?}").contains("perhaps not those that queue-look showed")

@@ -1,5 +1,5 @@
-//! Whatever the cluster looks like, no plan takes it below a quorum. The oracle counts for
-//! itself and shares no code with the planner.
+//! Whatever the cluster looks like, no plan takes it below a quorum. The oracle does its own
+//! counting and shares no code with the planner.
 
 use crate::cluster::{Cluster, Life, Queue, node};
 use proptest::prelude::*;

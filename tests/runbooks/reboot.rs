@@ -36,26 +36,26 @@ fn plan(cluster: &Cluster, only: &[usize]) -> Result<Plan, Refusal> {
 }
 
 #[test]
-fn the_plan_says_what_it_does() {
+fn the_plan_matches_the_snapshot() {
     let mut outlines = Outlines::default();
     outlines.plan("all", &plan(&cluster(), &[]).unwrap());
     insta::assert_snapshot!("plans", outlines.text());
 }
 
 #[test]
-fn the_action_in_words() {
+fn the_action_displays_and_round_trips_through_json() {
     let action = reboots(&[2]);
     let words = "rolling-restart --only rabbit@rabbit-node3 --reboot";
     assert_eq!(action.to_string(), words);
     let json = serde_json::to_string(&action).unwrap();
     assert_eq!(serde_json::from_str::<Action>(&json).unwrap(), action);
-    // Older journals do not say how.
+    // Older journals do not record the manner of the restart.
     let old = r#"{"runbook":"rolling-restart","only":[]}"#;
     let old: Action = serde_json::from_str(old).unwrap();
     assert_eq!(old.to_string(), "rolling-restart");
 }
 
-/// Whatever would not come back, or would go with the host, is named with the answer.
+/// The refusal names whatever would not come back or would go down with the host, and the remedy.
 #[test]
 fn unsafe_reboots_are_refused() {
     let mut outlines = Outlines::default();
@@ -82,9 +82,9 @@ fn unsafe_reboots_are_refused() {
     insta::assert_snapshot!("refusals", outlines.text());
 }
 
-/// A service that does not start with a host which stays up forbids nothing.
+/// A disabled service does not matter on a host that is not rebooted.
 #[test]
-fn only_hosts_that_reboot_are_asked() {
+fn only_hosts_that_reboot_are_checked() {
     let mut cluster = cluster();
     cluster.switched_off = vec![(1, "haproxy")];
     assert!(plan(&cluster, &[2]).is_ok());
@@ -92,7 +92,7 @@ fn only_hosts_that_reboot_are_asked() {
 
 /// A load balancer without a member stays as it is, and the plan says so.
 #[test]
-fn a_host_without_a_member_stays() {
+fn a_host_without_a_member_is_not_rebooted() {
     let mut model = cluster().model(Moment::ORIGIN);
     let mut front = model.inventory.hosts[2].clone();
     (front.name, front.machine, front.node) = (host(7), host(7), None);
@@ -104,7 +104,7 @@ fn a_host_without_a_member_stays() {
     assert!(plan.steps.iter().all(|step| step.host != host(7)));
 }
 
-/// The holder of the VIP comes last, and gives it up before; each host boots once.
+/// The holder of the VIP comes last, and releases it before rebooting; each host boots once.
 #[tokio::test(start_paused = true)]
 async fn every_host_reboots_once() {
     let ran = act(World::new(cluster(), vec![Act::soon(); 30]), &reboots(&[])).await;
@@ -118,7 +118,7 @@ async fn every_host_reboots_once() {
     assert_eq!(whole, [reboot, reboot, "systemctl stop keepalived", reboot]);
 }
 
-/// The connection always breaks with the host: its next boot is the proof.
+/// A reboot always drops the connection; the host's next boot proves success.
 #[tokio::test(start_paused = true)]
 async fn a_lost_connection_is_not_a_failure() {
     let late = Act::new(Some(Duration::from_secs(200)), Reply::Lost);
@@ -152,7 +152,7 @@ async fn the_run_stops_at_a_host_that_does_not_come_back() {
     assert_eq!(resumed.world.cluster.boots, [2; 3]);
 }
 
-/// The VIP came to a host whose turn it is: nothing is taken away from its clients.
+/// The VIP moved to the host that is next to reboot: the run stops rather than cut off its clients.
 #[tokio::test(start_paused = true)]
 async fn a_vip_that_moved_meanwhile_ends_the_run() {
     let mut cluster = cluster();

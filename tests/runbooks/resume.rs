@@ -1,5 +1,6 @@
 //! Resuming a run whose process was killed at any line of its journal, whether its last command
-//! took effect or not: the cluster ends up complete, and no command that took effect is sent twice.
+//! took effect or not: the cluster ends up fully running, and no command that took effect is sent
+//! twice.
 
 use crate::cluster::{Cluster, Life, node};
 use crate::doubles::{Act, Ran, Reply, Resumed, World, act, plan, restart, resume};
@@ -133,7 +134,7 @@ async fn a_run_killed_anywhere_is_resumed_to_success() {
     assert!(tried > 30, "{tried}");
 }
 
-/// The effect of commands at the time of the kill is not guessed.
+/// The run does not guess the effect of a command that was in flight when its process was killed.
 #[tokio::test(start_paused = true)]
 async fn an_unobservable_step_stays_unknown_and_nothing_is_sent() {
     let (ran, path, bytes) = a_good_run().await;
@@ -156,7 +157,7 @@ async fn an_unobservable_step_stays_unknown_and_nothing_is_sent() {
 
 /// A command that was sent and still runs is awaited, not sent again.
 #[tokio::test(start_paused = true)]
-async fn a_command_that_still_runs_is_awaited() {
+async fn a_command_that_is_still_running_is_awaited() {
     let (ran, path, bytes) = a_good_run().await;
     cut_after(&path, &bytes, &ran.journal(), |what| {
         matches!(what, RunEventKind::Sending { step: 1, .. })
@@ -210,7 +211,7 @@ async fn no_second_unit_is_started_beside_a_running_one(#[case] at_work: usize) 
 
 /// If the host cannot say whether the unit runs, nothing else is sent.
 #[tokio::test(start_paused = true)]
-async fn a_unit_that_is_not_shown_may_still_run() {
+async fn nothing_is_sent_while_the_state_of_a_unit_is_unknown() {
     let (ran, path, bytes) = a_good_run().await;
     cut_after(&path, &bytes, &ran.journal(), |what| {
         matches!(what, RunEventKind::Sending { step: 0, .. })
@@ -227,7 +228,7 @@ async fn a_unit_that_is_not_shown_may_still_run() {
 
 /// Only the sources that identify the cluster, and those for the unfinished steps, are asked.
 #[tokio::test(start_paused = true)]
-async fn only_the_sources_of_unfinished_steps_are_asked() {
+async fn only_the_sources_of_unfinished_steps_are_polled() {
     let (ran, path, bytes) = a_good_run().await;
     cut_after(&path, &bytes, &ran.journal(), |what| {
         matches!(what, RunEventKind::StepEnded { step: 1, .. })
@@ -250,7 +251,7 @@ async fn only_the_sources_of_unfinished_steps_are_asked() {
 
 /// The preconditions of a step also apply when it is resumed.
 #[tokio::test(start_paused = true)]
-async fn a_precondition_that_no_longer_holds_stops_it() {
+async fn a_failed_precondition_stops_a_resumed_run() {
     let (ran, path, bytes) = a_good_run().await;
     cut_after(&path, &bytes, &ran.journal(), |what| {
         matches!(what, RunEventKind::Sending { step: 0, .. })
@@ -268,7 +269,7 @@ async fn a_precondition_that_no_longer_holds_stops_it() {
 
 /// If nothing had been sent, the whole fingerprint of the plan is compared, as at its start.
 #[tokio::test(start_paused = true)]
-async fn before_the_first_command_the_fingerprint_decides() {
+async fn the_fingerprint_must_match_if_nothing_was_sent_yet() {
     let (ran, path, bytes) = a_good_run().await;
     cut_after(&path, &bytes, &ran.journal(), |what| {
         matches!(what, RunEventKind::StepStarted { step: 0 })
@@ -342,7 +343,7 @@ async fn closed_runs_stay_closed() {
 
 /// Another cluster behind the same name, or one whose members changed.
 #[tokio::test(start_paused = true)]
-async fn the_cluster_must_be_the_one_of_the_plan() {
+async fn the_cluster_must_match_the_plan() {
     let now = crate::doubles::clock();
     let healthy = Cluster::untold();
     let plan = plan(&healthy);
@@ -381,7 +382,7 @@ async fn the_cluster_must_be_the_one_of_the_plan() {
 
 /// A journal that was cut at any byte can be continued, and its events stay correct.
 #[tokio::test(start_paused = true)]
-async fn cut_at_any_byte_it_can_be_reopened() {
+async fn a_journal_truncated_at_any_byte_can_be_reopened() {
     let (ran, path, bytes) = a_good_run().await;
     let truth = ran.journal();
     for length in 0..bytes.len() {

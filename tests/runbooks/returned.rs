@@ -1,5 +1,6 @@
-//! Members that cannot boot, or hang: one that was forgotten comes back, one has another cookie, one
-//! answers nothing. What is sent, in which order, with a fault at every command, and what is refused.
+//! Members that hang or cannot boot: a forgotten member that returns, one with the wrong cookie,
+//! and one that does not respond. Covers the commands and their order, a fault at every command,
+//! and refusals.
 
 use crate::cluster::{Cluster, Life, node};
 use crate::doubles::{Act, World, act, commands, faulted, overtaken, twice};
@@ -38,7 +39,7 @@ fn stop() -> Action {
     }
 }
 
-/// It died, was forgotten, and its host came back.
+/// A node that died and was forgotten, and whose host came back.
 fn forgotten(life: Life) -> Cluster {
     let mut cluster = Cluster::healthy().with_life(2, life);
     cluster.strangers = vec![2];
@@ -46,14 +47,14 @@ fn forgotten(life: Life) -> Cluster {
     cluster
 }
 
-/// It left, and runs as a cluster of its own.
+/// A node that left and runs as a cluster of its own.
 fn blank() -> Cluster {
     let mut cluster = Cluster::healthy();
     cluster.strangers = vec![2];
     cluster
 }
 
-/// A member whose service ends again and again.
+/// A member whose service keeps crashing.
 fn broken() -> Cluster {
     Cluster::healthy().with_life(2, Life::Restarting)
 }
@@ -100,7 +101,7 @@ fn a_forgotten_member_is_stopped_wiped_and_joined(#[case] life: Life) {
     );
 }
 
-/// It starts to run, or joins, between two steps: a node that is a working member again is left
+/// The node comes up or joins between two steps. Once it is a working member again, it is left
 /// alone.
 #[rstest]
 #[case::boots(rejoin(), broken(), 2, |cluster: &mut Cluster| cluster.lives[2] = Life::Running)]
@@ -108,7 +109,7 @@ fn a_forgotten_member_is_stopped_wiped_and_joined(#[case] life: Life) {
 #[case::joins_blank(rejoin(), forgotten(Life::Restarting), 5, back)]
 #[case::wiped(Action::Wipe { node: node(2) }, forgotten(Life::Restarting), 2, back)]
 #[tokio::test(start_paused = true)]
-async fn a_member_that_serves_again_is_not_stopped(
+async fn a_member_that_has_recovered_is_not_stopped(
     #[case] action: Action,
     #[case] before: Cluster,
     #[case] after: usize,
@@ -132,7 +133,7 @@ fn back(cluster: &mut Cluster) {
 
 /// From 4.1 on `join_cluster` stops the app itself.
 #[test]
-fn on_a_newer_release_its_app_is_not_stopped_before() {
+fn rejoin_skips_stop_app_on_newer_releases() {
     let mut cluster = forgotten(Life::Restarting);
     cluster.version = "4.3.6".to_owned();
     let plan = planned(&rejoin(), &cluster).unwrap();
@@ -160,7 +161,7 @@ fn a_member_that_is_still_listed_is_forgotten_between_stop_and_start() {
 #[case::cookie(align(), with_another_cookie())]
 #[case::kill(kill(), Cluster::untold().with_life(2, Life::Hung))]
 #[tokio::test(start_paused = true)]
-async fn success_a_fault_at_every_command_and_a_changing_cluster(
+async fn each_runbook_handles_success_faults_and_cluster_changes(
     #[case] action: Action,
     #[case] before: Cluster,
 ) {
@@ -199,7 +200,7 @@ fn start_node_names_the_runbook_for_a_member_that_cannot_boot() {
 /// It was cut off and forgotten but never stopped: neither command would find the cluster that it
 /// needs.
 #[test]
-fn a_node_that_does_not_know_that_it_was_forgotten_neither_joins_nor_leaves() {
+fn a_node_unaware_that_it_was_forgotten_cannot_join_or_leave() {
     let alive = forgotten(Life::Running);
     let join = Action::Join {
         node: node(2),
@@ -218,13 +219,13 @@ fn a_node_that_does_not_know_that_it_was_forgotten_neither_joins_nor_leaves() {
 
 /// A booting member waits for its peers; that does not make it a non-member.
 #[test]
-fn a_member_that_boots_is_not_wiped() {
+fn a_booting_member_is_not_wiped() {
     let booting = Cluster::healthy().with_life(2, Life::Starting);
     assert!(planned(&rejoin(), &booting).is_err());
 }
 
 #[test]
-fn a_hanging_node_needs_kill_and_a_running_one_refuses_it() {
+fn kill_is_required_for_a_hung_node_and_refused_for_a_running_one() {
     let hung = Cluster::healthy().with_life(2, Life::Hung);
     let node = node(2);
     let restart = Action::RestartNode { node: node.clone() };
@@ -244,9 +245,9 @@ fn a_hanging_node_needs_kill_and_a_running_one_refuses_it() {
     );
 }
 
-/// It cannot be asked, so its checks only warn: they would forbid an orderly stop, but not a kill.
+/// A hung node cannot be asked, so checks that would forbid an orderly stop only warn for a kill.
 #[test]
-fn a_plan_to_kill_warns_of_what_it_cannot_check() {
+fn a_kill_plan_warns_about_what_it_cannot_check() {
     let mut cluster = Cluster::untold().with_life(2, Life::Hung);
     cluster.maint = vec![0, 1];
     let plan = planned(&kill(), &cluster).unwrap();
@@ -266,7 +267,7 @@ fn a_plan_to_kill_warns_of_what_it_cannot_check() {
 #[rstest]
 #[case::kill(kill())]
 #[case::stop(stop())]
-fn a_journal_keeps_how_a_node_was_stopped(#[case] action: Action) {
+fn the_journal_records_how_a_node_was_stopped(#[case] action: Action) {
     let written = serde_json::to_string(&action).unwrap();
     assert_eq!(serde_json::from_str::<Action>(&written).unwrap(), action);
     // As earlier releases wrote it.

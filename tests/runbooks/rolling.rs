@@ -46,7 +46,7 @@ fn cluster(version: &str) -> Cluster {
     cluster
 }
 
-/// A step as a short word for what it does, with its member.
+/// A short label for each step with a command: what it does, and to which member.
 fn word(plan: &Plan) -> Vec<String> {
     let acts = plan.steps.iter().filter(|step| step.change.is_some());
     acts.map(|step| {
@@ -65,7 +65,7 @@ fn told(sent: &[String]) -> Vec<&str> {
 }
 
 #[test]
-fn the_plans_say_what_they_do() {
+fn plans_match_the_snapshot() {
     let mut mirrored = cluster("3.10.8").with_queue("old", QueueType::Classic, &[0, 1]);
     mirrored.untold = vec![1];
     let mut outlines = Outlines::default();
@@ -81,7 +81,7 @@ fn the_plans_say_what_they_do() {
 #[case(None, &[], &[0, 1, 2])]
 #[case(Some(0), &[2, 0], &[2, 0])]
 #[case(Some(0), &[0, 2, 0], &[2, 0])]
-fn the_holder_comes_last(
+fn the_vip_holder_restarts_last(
     #[case] holder: Option<usize>,
     #[case] only: &[usize],
     #[case] order: &[usize],
@@ -106,7 +106,10 @@ fn the_holder_comes_last(
 #[case(&[1, 2], "prod")]
 #[case(&[2], "rabbit@rabbit-node3")]
 #[case(&[2, 2], "rabbit@rabbit-node3")]
-fn confirmed_by(#[case] only: &[usize], #[case] name: &str) {
+fn confirmation_needs_the_node_name_for_one_node_else_the_cluster(
+    #[case] only: &[usize],
+    #[case] name: &str,
+) {
     let plan = plan(only, &cluster("4.0.5")).unwrap();
     let needs = needs(&plan);
     assert_eq!(
@@ -119,7 +122,7 @@ fn confirmed_by(#[case] only: &[usize], #[case] name: &str) {
 }
 
 #[test]
-fn the_action_in_words() {
+fn the_action_displays_as_its_command_line() {
     assert_eq!(rolling(&[]).to_string(), "rolling-restart");
     assert_eq!(
         rolling(&[2]).to_string(),
@@ -127,7 +130,7 @@ fn the_action_in_words() {
     );
 }
 
-/// Only a complete cluster can do without a member; the refusal names what to do first.
+/// Only a fully healthy cluster can spare a member; the refusal says what to do first.
 #[test]
 fn unsafe_restarts_are_refused() {
     let mut outlines = Outlines::default();
@@ -167,10 +170,12 @@ fn unsafe_restarts_are_refused() {
     insta::assert_snapshot!("refusals", outlines.text());
 }
 
-/// Every command works; the cluster follows at once.
+/// Every command works and takes effect immediately.
 #[rstest]
 #[tokio::test(start_paused = true)]
-async fn all_goes_well(#[values("3.10.8", "4.0.5", "4.3.6")] version: &str) {
+async fn a_run_without_faults_restarts_every_member(
+    #[values("3.10.8", "4.0.5", "4.3.6")] version: &str,
+) {
     let cluster = cluster(version);
     let plan = plan(&[], &cluster).unwrap();
     let ran = act(World::new(cluster, vec![Act::works(); 21]), &rolling(&[])).await;
@@ -215,7 +220,8 @@ async fn every_check_matches_servers_to_members_again(
     assert!(ran.cluster.spared.is_empty());
 }
 
-/// What an administrator took out stays out; a load balancer that accepts no commands is awaited.
+/// A server that an administrator took out stays out. The run only waits for a load balancer that
+/// accepts no commands.
 #[tokio::test(start_paused = true)]
 async fn a_server_in_maint_stays_there() {
     let mut cluster = cluster("4.3.6");
@@ -253,7 +259,7 @@ async fn a_server_in_maint_stays_there() {
 /// A fault at each command for one member: where the run ends, and what it says is left to do.
 #[rstest]
 #[tokio::test(start_paused = true)]
-async fn a_fault_at_every_step(
+async fn handles_a_fault_at_every_step(
     #[values(
         ("fails", 'X'),
         ("does_nothing", 'X'),
@@ -306,10 +312,10 @@ fn fault_of(fault: &str) -> Act {
     }
 }
 
-/// A member that runs but does not serve gets no clients yet; during an alarm the next member is
-/// not stopped.
+/// A member gets no clients until its virtual hosts are running, and the next member is not stopped
+/// during an alarm.
 #[tokio::test(start_paused = true)]
-async fn it_waits_for_virtual_hosts_and_alarms() {
+async fn waits_for_virtual_hosts_to_start_and_alarms_to_clear() {
     let mut world = World::new(cluster("4.3.6"), vec![Act::works(); 14]);
     world.lose_after = Some((5, |cluster| cluster.vhosts_down = vec![(1, "a".to_owned())]));
     let ran = act(world, &rolling(&[1, 2])).await;
@@ -338,10 +344,10 @@ async fn it_waits_for_virtual_hosts_and_alarms() {
     );
 }
 
-/// Another member is lost after each command for the first: the run ends before it stops one more,
-/// but continues with steps that only bring a member back.
+/// Another member is lost after each command in turn. The run stops no further member, but
+/// continues with steps that only bring a member back.
 #[tokio::test(start_paused = true)]
-async fn another_member_is_lost_meanwhile() {
+async fn losing_another_member_fails_the_run() {
     for after in 1..=5 {
         let mut world = World::new(cluster("4.3.6"), vec![Act::works(); 7]);
         world.lose_after = Some((after, |cluster| cluster.lives[0] = Life::Down));
@@ -452,7 +458,7 @@ fn happened(cluster: &mut Cluster, ran: &Ran, step: usize) {
 /// Names that the runtime socket could read as commands are not sent: that load balancer gets no
 /// command.
 #[test]
-fn a_strange_name_is_never_sent() {
+fn an_unsafe_name_is_never_sent_to_haproxy() {
     let now = clock();
     let cluster = cluster("4.0.5");
     let mut model = cluster.model(now);

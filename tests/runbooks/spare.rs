@@ -1,5 +1,5 @@
-//! Clients are kept away from a node that is no member: before it goes, and until it has joined
-//! again. Other states of its servers are left as they are.
+//! Clients are kept away from a non-member, from before it leaves until it has rejoined. Other
+//! states of its servers are left alone.
 
 use crate::cluster::{Cluster, Life, host, node};
 use crate::doubles::{Act, Ran, Reply, World, act, commands};
@@ -67,7 +67,7 @@ fn stranger() -> Cluster {
     cluster
 }
 
-/// A node that is not a member and has contents.
+/// A node that is not a member and holds data.
 fn laden() -> Cluster {
     Cluster {
         laden: vec![2],
@@ -82,7 +82,7 @@ fn laden() -> Cluster {
 #[case::forgotten_dead(forget(), Cluster::healthy().with_life(2, Life::HostDead))]
 #[case::wiped(wipe(), laden())]
 #[tokio::test(start_paused = true)]
-async fn its_servers_are_taken_out_first_and_stay_out(
+async fn servers_of_a_removed_node_are_taken_out_first_and_stay_out(
     #[case] action: Action,
     #[case] before: Cluster,
 ) {
@@ -109,11 +109,11 @@ fn inner_net() -> Cluster {
     }
 }
 
-/// A step is proved by the server that its command changed, whatever the plan knew about the ports
-/// and addresses of its member.
+/// A step is verified on the server that its command changed, whatever the plan knew about the
+/// member's ports and addresses.
 #[rstest]
 #[tokio::test(start_paused = true)]
-async fn the_proof_checks_the_servers_that_the_step_changed(
+async fn a_step_is_verified_on_the_servers_it_changed(
     #[values(mqtt(), inner_net())] before: Cluster,
     #[values(leave(), forget(), wipe())] action: Action,
 ) {
@@ -131,9 +131,9 @@ async fn the_proof_checks_the_servers_that_the_step_changed(
     assert!(ran.cluster.second_out.is_empty(), "{}", ran.story());
 }
 
-/// Once it is a member again, and serves, clients come back.
+/// Clients return once the node is a member again and ready to serve.
 #[tokio::test(start_paused = true)]
-async fn a_node_that_has_joined_again_is_used_again() {
+async fn a_node_that_has_rejoined_gets_clients_again() {
     let left = done(&leave(), &Cluster::healthy()).await.cluster;
     let ran = done(&join(), &left).await;
     let told = told(&ran);
@@ -208,9 +208,9 @@ async fn a_server_that_gets_no_clients_anyway_is_left_alone(
     );
 }
 
-/// A person who took the server of a member out had a reason.
+/// An operator who took a member's server out had a reason.
 #[test]
-fn a_member_server_that_a_person_took_out_stays_out() {
+fn a_member_server_taken_out_by_hand_stays_out() {
     let mut cluster = Cluster::healthy();
     cluster.maint = vec![2];
     let plan = plan(&join(), &cluster);
@@ -220,7 +220,7 @@ fn a_member_server_that_a_person_took_out_stays_out() {
 /// The server of a node that is not a member stays out too, unless an earlier run took it out. The
 /// plan says so.
 #[test]
-fn a_non_member_server_that_a_person_took_out_stays_out() {
+fn a_non_member_server_taken_out_by_hand_stays_out() {
     let rejoin = Action::Rejoin {
         node: node(2),
         to: None,
@@ -243,7 +243,7 @@ fn a_non_member_server_that_a_person_took_out_stays_out() {
 
 /// The journal remembers which servers a run took out, until another run puts them back.
 #[tokio::test(start_paused = true)]
-async fn the_journal_knows_what_was_taken_out() {
+async fn the_journal_records_which_servers_were_taken_out() {
     let names = |ran: &Ran| {
         let out = taken_out(&ran.state, "prod").unwrap();
         let out = out.into_iter();
@@ -264,7 +264,7 @@ async fn the_journal_knows_what_was_taken_out() {
     assert!(names(&done(&rejoin, &stale).await).is_empty());
 }
 
-/// A person takes a server out after the plan was made: the run has nothing to undo there.
+/// An operator takes a server out after the plan was made: the run has nothing to undo there.
 #[rstest]
 #[case(Action::RollingRestart { only: vec![node(2)], manner: RestartManner::Service }, Life::Running, "drain")]
 #[case(Action::Rejoin { node: node(2), to: None }, Life::AppStopped, "maint")]
@@ -324,8 +324,8 @@ fn a_load_balancer_without_a_socket_is_named() {
     assert!(!words.contains("HAProxy"), "{words}");
 }
 
-/// A socket that refused commands when it was tried forbids nothing: the plan names its HAProxy and
-/// sends it none.
+/// A socket known to refuse commands does not block the plan: the plan names that HAProxy and sends
+/// it nothing.
 #[rstest]
 #[case::leaves(leave(), Cluster::healthy())]
 #[case::forgotten_dead(forget(), Cluster::healthy().with_life(2, Life::HostDead))]

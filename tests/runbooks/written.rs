@@ -1,4 +1,4 @@
-//! What runbooks write into haproxy.cfg and keepalived.conf where the configuration asks for something.
+//! What runbooks write to haproxy.cfg and keepalived.conf for a given rmqtop configuration.
 
 use crate::cluster::{Cluster, host, node};
 use rmqtop::action::Action;
@@ -89,7 +89,7 @@ fn edits(action: &Action, model: &Model) -> Result<Vec<Vec<String>>, Refusal> {
     Ok(edits.collect())
 }
 
-/// The load balancers have these files now.
+/// Gives the load balancers these haproxy.cfg files.
 fn holds(model: &mut Model, texts: &[String]) {
     for (index, text) in texts.iter().enumerate() {
         let file = content("/etc/haproxy/haproxy.cfg", text);
@@ -103,7 +103,7 @@ fn holds(model: &mut Model, texts: &[String]) {
     }
 }
 
-/// These files with another password than the configuration has.
+/// The same files with a password that differs from the configured one.
 fn outdated(texts: &[String]) -> Vec<String> {
     let other = |text: &String| text.replace(PASSWORD, OTHER_PASSWORD);
     texts.iter().map(other).collect()
@@ -121,7 +121,7 @@ fn outdated(texts: &[String]) -> Vec<String> {
     "192.168.0.12:5672",
     "bind :5671 ssl crt /etc/mq.pem"
 )]
-fn the_proxy_has_the_ports_of_the_configuration(
+fn the_proxy_uses_the_configured_ports(
     #[case] blueprint: BlueprintEntry,
     #[case] server: &str,
     #[case] bind: &str,
@@ -134,7 +134,7 @@ fn the_proxy_has_the_ports_of_the_configuration(
 }
 
 #[test]
-fn the_page_asks_for_the_login_that_rmqtop_uses() {
+fn the_stats_page_requires_the_login_that_rmqtop_uses() {
     let mut model = model(BlueprintEntry::default());
     let lines = written(&PROXY, &model).unwrap();
     assert!(!lines.iter().any(|it| it.contains("auth")), "{lines:#?}");
@@ -149,7 +149,7 @@ fn the_page_asks_for_the_login_that_rmqtop_uses() {
 }
 
 #[test]
-fn a_page_gets_a_new_password() {
+fn an_outdated_stats_password_is_replaced() {
     let mut model = model(BlueprintEntry::default());
     for host in &mut model.inventory.hosts {
         if let Some(balancer) = &mut host.balancer {
@@ -157,7 +157,7 @@ fn a_page_gets_a_new_password() {
         }
     }
     let files = edits(&PROXY, &model).unwrap();
-    // The holder of the VIP is the last to change, and the first of the cluster.
+    // The holder of the VIP is the first host but is edited last, so reverse the order.
     let files = files.iter().rev().map(|lines| lines.join("\n"));
     let files: Vec<String> = files.collect();
     holds(&mut model, &files);
@@ -175,9 +175,9 @@ fn a_page_gets_a_new_password() {
     assert_eq!(edits(&PROXY, &model).unwrap().len(), 2);
 }
 
-/// The first of two hosts that got a password would not hear the other, and both would take the VIP.
+/// The first host to get a VRRP password would ignore the other, and both would take the VIP.
 #[test]
-fn a_pair_that_runs_gets_no_password() {
+fn adding_a_vrrp_password_to_a_running_pair_is_refused() {
     let deploy = Action::VipDeploy {
         hosts: Vec::new(),
         adopt: Some(Shown::new("VI_1")),
@@ -204,7 +204,7 @@ fn a_pair_that_runs_gets_no_password() {
 #[case::of_a_port(AmqpTls::IfNeeded, Some(5671), &[("amqp", 5672), ("amqp/ssl", 5671)], Some((5671, true)))]
 #[case::wanted(AmqpTls::Always, None, &[("amqp", 5672), ("amqp/ssl", 5681)], Some((5681, true)))]
 #[case::behind_another_port(AmqpTls::Always, Some(15671), &[("amqp", 5672)], Some((15671, true)))]
-fn messages_are_reached_where_the_broker_and_the_configuration_say(
+fn the_amqp_port_depends_on_listeners_and_configuration(
     #[case] tls: AmqpTls,
     #[case] port: Option<u16>,
     #[case] listed: &[(&str, u16)],

@@ -1,6 +1,6 @@
-//! Owns the article's cluster: three members, two load balancers, one VIP, or a variation or fault
-//! of it. It produces observations as the sources do (`reports`), so that tests use the real model.
-//! Members are counted from 0. Knows no expected result.
+//! The article's cluster (three members, two load balancers, one VIP), with variations and faults.
+//! It produces observations as the sources do (`reports`), so that tests use the real model.
+//! Members are counted from 0. Contains no expected results.
 
 mod disc;
 mod fronts;
@@ -83,16 +83,16 @@ pub(crate) struct Cluster {
     pub(crate) mute: Vec<(SourceKind, usize)>,
     /// Servers that HAProxy keeps in MAINT.
     pub(crate) maint: Vec<usize>,
-    /// Load balancers, each with a server that it keeps in DRAIN.
+    /// (load balancer, server) pairs in DRAIN.
     pub(crate) spared: Vec<(usize, usize)>,
-    /// Load balancers, each with a server that was set to MAINT.
+    /// (load balancer, server) pairs that were set to MAINT.
     pub(crate) out: Vec<(usize, usize)>,
     /// Load balancers whose runtime socket is not configured.
     pub(crate) untold: Vec<usize>,
-    /// The port to which a second backend of every HAProxy leads; then the configuration names no
+    /// The server port of a second backend on every HAProxy. If set, the configuration names no
     /// backend.
     pub(crate) second: Option<u16>,
-    /// Load balancers, each with a server of that backend in MAINT or DRAIN.
+    /// (load balancer, server) pairs of that backend in MAINT or DRAIN.
     pub(crate) second_out: Vec<(usize, usize)>,
     /// Status and weight that HAProxy reports for running members, if not the usual ones.
     pub(crate) odd_rows: Vec<(usize, &'static str, u64)>,
@@ -104,14 +104,14 @@ pub(crate) struct Cluster {
     pub(crate) ram: Vec<usize>,
     /// Nodes that are not members: each is a blank cluster of its own.
     pub(crate) strangers: Vec<usize>,
-    /// Strangers that are not blank.
+    /// Non-members that are not blank.
     pub(crate) laden: Vec<usize>,
-    /// Strangers that still consider themselves members: with the data on their disk they can run
-    /// on, but not boot.
+    /// Non-members that still consider themselves members. With the data on their disk they can
+    /// keep running, but cannot boot.
     pub(crate) stale: Vec<usize>,
     /// Hosts that have an Erlang cookie of their own.
     pub(crate) odd_cookies: Vec<usize>,
-    /// Pairs of hosts: packets of the first to this port of the second are lost.
+    /// (from, to, port): packets from one host to this port of the other are dropped.
     pub(crate) cut: Vec<(usize, usize, PortKind)>,
     /// Hosts whose node's data was moved aside, with the new path.
     pub(crate) aside: Vec<(usize, String)>,
@@ -125,7 +125,7 @@ pub(crate) struct Cluster {
     pub(crate) lagging: Vec<String>,
     /// Tags of the user of the management API.
     pub(crate) tags: Vec<String>,
-    /// The members that ran when a member stopped, if not all.
+    /// For each stopped member, the members that were running when it stopped, if not all.
     pub(crate) ran: BTreeMap<usize, Vec<usize>>,
     /// Members whose service systemd considers failed, and does not start before a reset.
     pub(crate) failed: Vec<usize>,
@@ -135,7 +135,7 @@ pub(crate) struct Cluster {
     pub(crate) wiped: Vec<usize>,
     /// How often each host has booted.
     pub(crate) boots: Vec<u32>,
-    /// Hosts, each with a service that does not start when they boot.
+    /// (host, service) pairs: the service does not start at boot.
     pub(crate) switched_off: Vec<(usize, &'static str)>,
     /// Load balancers whose keepalived is stopped.
     pub(crate) unkept: Vec<usize>,
@@ -147,7 +147,7 @@ impl Cluster {
         Self::of(3)
     }
 
-    /// Healthy, with load balancers that accept no commands: a plan has the broker's steps alone.
+    /// Healthy, with load balancers that accept no commands: a plan has only the broker's steps.
     pub(crate) fn untold() -> Self {
         let untold = vec![0, 1];
         Self {

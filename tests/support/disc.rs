@@ -51,7 +51,7 @@ impl Cluster {
         all.collect()
     }
 
-    /// The same cookie for all but the odd ones.
+    /// The same cookie for all hosts except those in `odd_cookies`.
     pub(super) fn cookie(&self, index: usize) -> CookieReport {
         let own = if self.odd_cookies.contains(&index) {
             index + 1
@@ -65,7 +65,7 @@ impl Cluster {
         }
     }
 
-    /// Which boot it is, and what starts with it.
+    /// The boot id, and the services that start at boot.
     pub(super) fn machine(&self, index: usize) -> MachineReport {
         let start = |unit: &'static str| {
             let is_off = self.switched_off.contains(&(index, unit));

@@ -55,7 +55,7 @@ impl Cluster {
     }
 }
 
-/// The servers that a run left so, according to the journal.
+/// The names of these servers, as the journal records those that a run took out or drained.
 pub(super) fn left(so: &[(usize, usize)]) -> BTreeSet<(HostName, HaproxyName, HaproxyName)> {
     let name = |text: &str| HaproxyName::parse(text).unwrap();
     let of = |(on, at): &(usize, usize)| {

@@ -1,4 +1,4 @@
-//! Owns a plan, a refusal and the events of a run, for drawing. The texts are realistic; nothing is
+//! A plan, a refusal and the events of a run, for drawing. The texts are realistic; nothing is
 //! planned or run here.
 
 use super::cluster::{host, node};

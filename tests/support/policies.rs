@@ -1,5 +1,5 @@
-//! Owns what the simulated cluster reports about policies and the user. Patterns are `^` followed
-//! by plain letters, so that no regex engine is needed or shared with the code under test.
+//! What the simulated cluster reports about policies and the user. Patterns are `^` followed by
+//! plain letters, so that no regex engine is needed or shared with the code under test.
 
 use super::{Cluster, Queue};
 use rmqtop::model::broker::{ApiUser, Policy, PolicyView};
@@ -37,7 +37,7 @@ impl Cluster {
         self
     }
 
-    /// The matching policy with the highest priority; of equals the newest.
+    /// The matching policy with the highest priority; the newest wins a tie.
     fn on(&self, queue: &Queue) -> Option<&PolicyRule> {
         let prefix = |rule: &PolicyRule| rule.pattern.raw().trim_start_matches('^').to_owned();
         self.policies

@@ -191,7 +191,7 @@ impl Cluster {
             .collect()
     }
 
-    /// The broker's own rule: critical if no more members are up than a majority needs.
+    /// The broker's own rule: a member is critical if only a bare majority, or less, is up.
     pub(crate) fn critical(&self, index: usize) -> QuorumVerdict {
         let mut members: Vec<QuorumMember> = self
             .queues
@@ -371,7 +371,7 @@ impl Cluster {
         }
     }
 
-    /// The statistics of one HAProxy, with its own server states. If it is down, that is reported.
+    /// The statistics of one HAProxy with its own server states. DOWN takes precedence over DRAIN.
     pub(super) fn balancer_of(&self, index: usize) -> BalancerReport {
         let mut report = self.balancer();
         let servers = report

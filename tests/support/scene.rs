@@ -1,6 +1,6 @@
-//! Owns what is known about the article's cluster at a moment: a model built from observations, as
-//! in the program. A test changes one thing at the source that would see it, and checks the result.
-//! `cluster` makes the observations. Knows no expected result.
+//! What is known about the article's cluster at a moment: a model built from observations, as in
+//! the program. A test changes one thing at the source that would see it, and checks the result.
+//! `cluster` makes the observations. Contains no expected results.
 
 use super::cluster::{Cluster, Life, host};
 use rmqtop::model::Model;
@@ -38,7 +38,7 @@ fn with_stopped(version: &str, stopped: &[usize]) -> Cluster {
 pub(crate) struct Scene {
     /// What is known.
     pub(crate) model: Model,
-    /// This moment.
+    /// The current time.
     pub(crate) now: Moment,
 }
 
@@ -96,7 +96,7 @@ impl Scene {
         self.observe_as(SourceId::new(kind, host(member)), outcome)
     }
 
-    /// A source reports what was asked about this thing alone, or why it cannot.
+    /// A source reports on a single subject, or fails to.
     pub(crate) fn sees_of(
         &mut self,
         thing: &Subject,
@@ -169,7 +169,7 @@ impl Scene {
         scene
     }
 
-    /// The nodes other than this one see it stopped.
+    /// The other nodes see this member as stopped.
     pub(crate) fn others_see_stopped(&mut self, member: usize) -> &mut Self {
         for other in (0..3).filter(|other| *other != member) {
             let version = self.model.brokers[&host(other)]
@@ -196,9 +196,9 @@ impl Scene {
 /// Whether a host holds the VIP.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Vip {
-    /// It does.
+    /// It holds the VIP.
     Held,
-    /// It does not.
+    /// It does not hold the VIP.
     Absent,
 }
 
@@ -212,7 +212,7 @@ pub(crate) fn services(member: usize) -> ServiceReport {
     Cluster::healthy().services(member)
 }
 
-/// keepalived on a host, as far as it runs.
+/// The report of keepalived on a host, with its daemon in this state.
 pub(crate) fn keepalived(member: usize, daemon: Daemon) -> VrrpReport {
     VrrpReport {
         daemon,

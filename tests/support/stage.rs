@@ -1,5 +1,5 @@
-//! Owns a console without a terminal: keys go through the real input, update and draw, and the
-//! screen is a buffer. Knows no expected screen.
+//! A console without a terminal: keys go through the real input, update and draw, and the screen is
+//! a buffer. Contains no expected screens.
 
 use super::scene::Scene;
 use crokey::KeyCombination;
@@ -28,9 +28,9 @@ use std::time::Duration;
 pub(crate) struct Stage {
     /// The state.
     pub(crate) app: App,
-    /// This moment.
+    /// The current time.
     pub(crate) now: Moment,
-    /// Colours and signs.
+    /// Colours and glyphs.
     pub(crate) theme: Theme,
 }
 
@@ -73,7 +73,7 @@ impl Stage {
         stage
     }
 
-    /// The model becomes this cluster's.
+    /// Replaces the model with this cluster's.
     pub(crate) fn shows(&mut self, cluster: &Scene) {
         self.app.model = cluster.model.clone();
         self.sees(Vec::new());
@@ -90,7 +90,7 @@ impl Stage {
         self
     }
 
-    /// Something happens. A run that this leads to is begun.
+    /// Sends `msg` to the app. If that requests a run, reports the run as started.
     pub(crate) fn update(&mut self, msg: Msg) -> Vec<Effect> {
         let effects = self.app.update(msg, self.now);
         for effect in &effects {
@@ -108,12 +108,12 @@ impl Stage {
         effects
     }
 
-    /// A run of this console reports.
+    /// Delivers an event from a run of this console.
     pub(crate) fn ran(&mut self, event: RunEvent) -> Vec<Effect> {
         self.update(Msg::Runs(RunNews::Event(Box::new(event))))
     }
 
-    /// The journals of these runs are read.
+    /// Delivers these runs as if read from their journals.
     pub(crate) fn reads(&mut self, kept: Vec<Kept>) -> Vec<Effect> {
         let look = Look { kept, older: 0 };
         self.update(Msg::Runs(RunNews::Journals(Ok(look))))
@@ -141,7 +141,7 @@ impl Stage {
         effects
     }
 
-    /// The things in the list in focus, in the order in which they are shown.
+    /// The subjects in the focused list, in display order.
     pub(crate) fn listed(&self) -> Vec<Subject> {
         let rows = self.app.list().open(&self.app, self.now);
         let index = self.app.list_state().index().iter();
@@ -204,7 +204,7 @@ pub(crate) fn has_row(text: &str, parts: &[&str]) -> bool {
     })
 }
 
-/// Fails unless every one of these has a row that shows all its parts, from left to right.
+/// Asserts that, for each entry of `rows`, some row shows all its parts from left to right.
 #[track_caller]
 pub(crate) fn shows(text: &str, rows: &[&[&str]]) {
     for parts in rows {
@@ -212,7 +212,7 @@ pub(crate) fn shows(text: &str, rows: &[&[&str]]) {
     }
 }
 
-/// The first cell of the first place with this text.
+/// The first cell of the first occurrence of this text.
 pub(crate) fn cell<'b>(buf: &'b Buffer, words: &str) -> &'b Cell {
     for (y, row) in rows(buf).iter().enumerate() {
         if let Some(at) = row.find(words) {

@@ -1,4 +1,4 @@
-//! A journal with a fault.
+//! A journal with an injected fault.
 
 use rmqtop::executor::event::{RunEvent, RunEventKind};
 use rmqtop::executor::journal::{Audit, Durability, Journal, JournalError};
@@ -14,7 +14,7 @@ pub(super) struct FullDisc {
 }
 
 impl FullDisc {
-    /// `journal` until `fails_at` says so.
+    /// Behaves like `journal` until `fails_at` returns true.
     pub(super) fn new(journal: Journal, fails_at: fn(&RunEventKind) -> bool) -> Self {
         Self {
             journal,

@@ -1,4 +1,4 @@
-//! Plans on a scripted world, confirms, runs to the end, and resumes runs.
+//! Plans, confirms, executes and resumes runs on a scripted world.
 
 use super::audit::FullDisc;
 use super::clock;
@@ -37,7 +37,7 @@ fn planned(cluster: &Cluster, action: &Action) -> Plan {
     runbook::plan(action, &cluster.model(now), now).unwrap()
 }
 
-/// The permit for it.
+/// The permit for `plan`.
 pub(crate) fn confirmed(plan: &Plan) -> Permit {
     let typed = needs(plan).into_iter().map(|need| need.name().to_owned());
     let confirmation = Confirmation {
@@ -47,12 +47,12 @@ pub(crate) fn confirmed(plan: &Plan) -> Permit {
     permit(plan, &Mode::Operate, &confirmation).unwrap()
 }
 
-/// Plans on the world as it is, and runs that to its end.
+/// Plans a restart of member 3's app and runs it to completion.
 pub(crate) async fn restart(world: World) -> Ran {
     restart_with(world, |_| false, |_, _| {}).await
 }
 
-/// Plans `action` on the world as it is, and runs that to its end.
+/// Plans `action` and runs it to completion.
 pub(crate) async fn act(world: World, action: &Action) -> Ran {
     let plan = planned(&world.cluster, action);
     let permit = confirmed(&plan);

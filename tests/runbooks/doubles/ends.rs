@@ -22,16 +22,16 @@ pub(crate) struct Ran {
     pub(crate) listings: Vec<Instant>,
     /// The cluster as the run left it.
     pub(crate) cluster: Cluster,
-    /// The copies of its journal, by the place of the host.
+    /// The copies of its journal, by host index.
     pub(crate) copies: BTreeMap<usize, Journals>,
     pub(crate) state: StateDir,
     pub(crate) id: RunId,
-    /// The directory of its state, which lives as long as this value.
+    /// Its state directory, which lives as long as this value.
     pub(super) _home: TempDir,
 }
 
 impl Ran {
-    /// The record made from the events that were reported while it ran.
+    /// The record built from the events reported during the run.
     pub(crate) fn record(&self) -> RunRecord {
         RunRecord::fold(&self.events).unwrap()
     }
@@ -66,7 +66,7 @@ impl Ran {
         ends.map(mark).collect()
     }
 
-    /// The record for a person: each step with its end, what was sent, and the run's end.
+    /// The record in readable form: each step's outcome, the commands sent, and the run's outcome.
     pub(crate) fn story(&self) -> String {
         let mut story = String::new();
         for step in self.record().steps {
@@ -97,7 +97,7 @@ impl Ran {
 /// A resumed run.
 pub(crate) struct Resumed {
     pub(crate) outcome: RunOutcome,
-    /// The contents of the journal before.
+    /// The contents of the journal before the run was resumed.
     pub(crate) before: Vec<RunEvent>,
     /// The events added since.
     pub(crate) events: Vec<RunEvent>,

@@ -18,7 +18,7 @@ use rmqtop::runbook::question::Needs;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// Looks at the world.
+/// Observes the world.
 #[derive(Debug)]
 pub(super) struct Watcher(pub(super) Shared);
 
@@ -95,7 +95,7 @@ impl Observe for Link {
 }
 
 impl Link {
-    /// A key, or an encrypted cookie: both are words.
+    /// A key, or an encrypted cookie: each is a single word.
     fn sealed(&self) -> Output {
         let fault = self.0.lock().unwrap().seals_nothing;
         Output {

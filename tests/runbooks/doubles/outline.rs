@@ -1,5 +1,5 @@
 //! A plan without its texts: verdicts, commands in order, and the checks before and after each
-//! step. A difference here means that something else is done to a cluster.
+//! step. A change here means that the plan does something different to the cluster.
 
 use rmqtop::model::name::NodeName;
 use rmqtop::runbook::export;
@@ -50,7 +50,7 @@ impl Outlines {
         writeln!(self.0, "{name}: {reason}\n  instead: {instead}").unwrap();
     }
 
-    /// The text of them all, with the names of the tests' members and hosts cut short.
+    /// All outlines as text, with node names shortened.
     pub(crate) fn text(&self) -> String {
         self.0.replace("rabbit@rabbit-node", "node")
     }

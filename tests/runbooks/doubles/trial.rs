@@ -1,5 +1,5 @@
-//! What every runbook is put through: all goes well and the second run sends nothing, a fault at
-//! each of its commands, and a cluster that changes between the plan and the first act.
+//! The standard tests for every runbook: a successful run and a second one that sends nothing, a
+//! fault at each command, and a cluster that changes between planning and the first command.
 
 use super::drive::act;
 use super::ends::Ran;
@@ -32,9 +32,10 @@ pub(crate) async fn twice(action: &Action, before: Cluster, count: usize) -> Ran
     ran
 }
 
-/// The n-th of `count` commands goes wrong, those before it work: it ends with the code `fails`, is
-/// lost before its effect, is not answered in time, or nothing can be seen after it. The run ends
-/// there, and nothing is sent after it. Where only the answer was lost, the run goes on.
+/// Injects a fault at each of the `count` commands in turn; earlier commands work. The command
+/// exits with code `fails`, is lost before it takes effect, times out, or cannot be observed
+/// afterwards. The run must end there and send nothing more. If only the reply was lost, the run
+/// must continue.
 pub(crate) async fn faulted(action: &Action, before: &Cluster, count: usize, fails: i32) {
     let faults = [
         ("fails", Act::new(None, Reply::Exit(fails))),
@@ -74,7 +75,7 @@ pub(crate) async fn faulted(action: &Action, before: &Cluster, count: usize, fai
     }
 }
 
-/// Another member is lost between the plan and the first act: nothing is sent.
+/// Another member is lost between the plan and the first command: nothing is sent.
 pub(crate) async fn overtaken(action: &Action, before: Cluster) {
     let mut world = World::new(before, []);
     world

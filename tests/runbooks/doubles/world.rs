@@ -16,7 +16,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The answer of a host that makes a key, or encrypts its cookie: a word of 200 characters.
+/// What a host returns as a key or an encrypted cookie: one word of 200 characters.
 pub(crate) const SEALED: &str = "QUJDREVGR0hJSktMTU5PUFFSU1RVVldYWVphYmNkZWZnaGlqa2xtbm9wcXJzdHV2\
     d3h5ejAxMjM0NTY3ODlBQkNERUZHSElKS0xNTk9QUVJTVFVWV1hZWmFiY2RlZmdoaWprbG1ub3BxcnN0dXZ3eHl6MDEy\
     MzQ1Njc4OUFCQ0RFRkdISUpLTE1OT1BRUlNUVVZXWFlaYWJjZGVm";
@@ -30,14 +30,14 @@ pub(crate) enum Reply {
     NotSent,
     Lost,
     TimedOut,
-    /// Nothing, ever.
+    /// No reply ever arrives.
     Silence,
 }
 
 /// The effect and the reply of one command.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Act {
-    /// When the command takes effect, counted from its sending; `None` if never.
+    /// The delay between sending the command and its effect; `None` if it has no effect.
     pub(crate) effect: Option<Duration>,
     pub(crate) reply: Reply,
 }
@@ -80,11 +80,11 @@ pub(crate) struct World {
     pub(crate) meanwhile: BTreeMap<usize, Happening>,
     /// What happens to the cluster once the n-th command has had its effect.
     pub(crate) lose_after: Option<(usize, Happening)>,
-    /// Sources that do not answer after the n-th command.
+    /// No source answers after the n-th command.
     pub(crate) blind_after: Option<usize>,
     /// How long every observation from the n-th on takes, counted from 1.
     pub(crate) slow_from: Option<(usize, Duration)>,
-    /// What units of an earlier process ended with.
+    /// The results of units that an earlier process started.
     pub(crate) left: BTreeMap<String, Output>,
     /// How often units of an earlier process are still found running.
     pub(crate) at_work: usize,
@@ -92,17 +92,17 @@ pub(crate) struct World {
     pub(crate) unshown: bool,
     /// What each command prints while it runs, a line a second.
     pub(crate) prints: Vec<&'static str>,
-    /// Who holds the third host at each try to lock it; `None`: nobody.
+    /// The holder of the third host's lock at each attempt to take it; `None` if it is free.
     pub(crate) holders: VecDeque<Option<String>>,
     /// The locks that were taken.
     pub(crate) keepers: Vec<Keeper>,
     /// The n-th command drops the connection, and with it every lock.
     pub(crate) lose_locks_after: Option<usize>,
-    /// Why no host makes a key or encrypts its cookie.
+    /// The error with which every host fails to create a key or encrypt its cookie.
     pub(crate) seals_nothing: Option<&'static str>,
     /// The copies of journals on the host of each member.
     pub(crate) copies: BTreeMap<usize, Journals>,
-    /// The host that never answers when it is to keep a copy.
+    /// The host that hangs when asked to store a journal copy.
     pub(crate) keeps_nothing: Option<usize>,
     /// Another machine resumes the run right after the n-th command.
     pub(crate) resumed_after: Option<usize>,
@@ -163,7 +163,7 @@ impl World {
         // Hosts of one machine share a copy, on the first of them.
         let copies = self.copies.get(&on).or_else(|| self.copies.get(&0));
         let copy = copies.and_then(|copies| copies.of(&self.run()));
-        // Others are sent at once, because they can be repeated.
+        // Commands without a unit are safe to repeat, so they do not wait for the copy.
         let is_awaited = change.needs_unit() && self.keeps_nothing != Some(on);
         assert!(
             !is_awaited || copy == Some(written.as_str()),
@@ -198,7 +198,7 @@ impl World {
         RunId::parse(self.journal.file_stem().unwrap().to_str().unwrap()).unwrap()
     }
 
-    /// What another machine adds to every copy when it goes on.
+    /// Appends to every copy, as another machine does when it resumes the run.
     fn resume_elsewhere(&mut self) {
         let run = self.run();
         for copies in self.copies.values_mut() {

@@ -29,7 +29,7 @@ pub(super) fn take_effect(cluster: &mut Cluster, call: &ApiCall) {
     }
 }
 
-/// Messages go from one queue to another.
+/// Moves messages from one queue to another.
 pub(super) fn pass_on(cluster: &mut Cluster, call: &MessageCall) {
     let MessageCall::Move(call) = call else {
         return;

@@ -5,7 +5,7 @@ use crate::cluster::{Cluster, Life};
 use rmqtop::invocation::CtlVerb;
 use rmqtop::model::broker::NodeType;
 
-/// A verb on member `at`.
+/// Applies `verb` to member `at`.
 pub(super) fn take_effect(cluster: &mut Cluster, at: usize, verb: &CtlVerb) {
     match verb {
         CtlVerb::StopApp => cluster.lives[at] = Life::AppStopped,

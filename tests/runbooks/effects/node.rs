@@ -61,7 +61,7 @@ fn await_majority(cluster: &mut Cluster, on: usize) {
     }
 }
 
-/// It runs, and all others are no longer members.
+/// Starts member `at` alone and removes all other members.
 pub(super) fn standalone(cluster: &mut Cluster, at: usize) {
     assert_ne!(cluster.lives[at], Life::Down, "no Erlang VM to force");
     cluster.lives[at] = Life::Running;

@@ -5,7 +5,7 @@ use crate::cluster::Cluster;
 use rmqtop::invocation::QueuesVerb;
 use rmqtop::model::broker::QueueType;
 
-/// A verb, through any member.
+/// Applies `verb`; it does not matter which member runs it.
 pub(super) fn take_effect(cluster: &mut Cluster, verb: &QueuesVerb) {
     let members = cluster.members();
     let quorum = cluster
