@@ -1,6 +1,6 @@
-//! Owns the findings, that is, what is wrong, in words. There is one check per file; each finding
-//! has an id, severity, subject, a sentence, evidence, ranked causes and the runbook that answers
-//! it. Pure functions over the model.
+//! Owns the findings: descriptions of what is wrong. There is one check per file; each finding has
+//! an id, a severity, a subject, a title, evidence, ranked causes and the runbook that fixes it.
+//! Pure functions over the model.
 
 pub mod accepted;
 mod alarm;
@@ -38,7 +38,7 @@ use crate::model::subject::{self, Subject};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-/// How bad it is. Ordered: the worst is the greatest.
+/// How serious a finding is, ordered from least to most severe.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::Display,
 )]
@@ -49,16 +49,16 @@ pub enum Severity {
     Info,
     /// It is unknown whether something is wrong.
     Unknown,
-    /// Redundancy or comfort is lost.
+    /// Redundancy or convenience is lost.
     Warning,
-    /// Service or data is lost, or the next fault will lose it.
+    /// Service or data is lost, or will be at the next fault.
     Critical,
 }
 
 /// Something that is wrong.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Finding {
-    /// Rule id: `D1` … `D22` of the correlation rules, `N…`, `Q…`, `S…`, `V…` for plain states.
+    /// The rule id: `D1` … `D22` for correlation rules; `N…`, `Q…`, `S…`, `V…` for plain states.
     pub id: String,
     /// Its severity.
     pub severity: Severity,
@@ -67,31 +67,31 @@ pub struct Finding {
     pub subject: Subject,
     /// One sentence.
     pub title: String,
-    /// What clients feel, one fact per line; empty for what follows from another finding.
+    /// The impact on clients, one fact per line; empty for a consequence of another finding.
     pub impact: Vec<String>,
     /// The facts behind it, one per line.
     pub evidence: Vec<String>,
     /// Likely causes, the likeliest first.
     pub causes: Vec<String>,
-    /// The runbook that answers it.
+    /// The runbook that fixes it.
     pub runbook: Option<Remedy>,
-    /// When it was first seen, as far as is remembered.
+    /// When it was first seen, according to the history.
     pub first_seen: Option<Timestamp>,
     /// Why the operator accepts it; such findings do not count.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub accepted: Option<String>,
-    /// Whether a run under way causes it; such findings do not alarm.
+    /// Whether a run in progress causes it; such findings raise no alert.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub expected: bool,
-    /// Rules of the findings that follow from this one.
+    /// The rule ids of its consequences.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub consequences: Vec<String>,
-    /// The finding it follows from; consequences are shown below their root and do not count.
+    /// Its root cause; consequences are shown below their root and do not count.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub consequence_of: Option<Root>,
 }
 
-/// A finding that others follow from.
+/// A finding that causes other findings.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Root {
     /// Its rule.
@@ -123,7 +123,7 @@ impl Root {
     }
 }
 
-/// A function that looks for some findings in the whole model, with what each of them means.
+/// A function that searches the model for findings, together with their explanations.
 #[derive(Debug)]
 pub struct Check {
     look: fn(&Model, Moment) -> Vec<Finding>,
@@ -141,13 +141,13 @@ pub struct Explanation {
     pub title: &'static str,
     /// What it means for clients and for the cluster.
     pub means: &'static str,
-    /// The sources that must answer for it to be found.
+    /// The data sources needed to detect it.
     pub needs: &'static str,
-    /// What to do, or to look at first.
+    /// What to do or check first.
     pub next: &'static str,
 }
 
-/// Every check; the place to add one.
+/// All checks. Add new ones here.
 pub static CHECKS: [Check; 15] = [
     member::CHECK,
     release::CHECK,
@@ -166,7 +166,7 @@ pub static CHECKS: [Check; 15] = [
     source::CHECK,
 ];
 
-/// Everything that can be found, in the order of the checks.
+/// The explanations of all possible findings, in check order.
 pub fn explanations() -> impl Iterator<Item = &'static Explanation> {
     CHECKS.iter().flat_map(|check| check.finds)
 }
@@ -254,7 +254,7 @@ impl Finding {
         self
     }
 
-    /// Makes it a consequence of this finding, if that is reported.
+    /// Marks it as a consequence of `root`, provided that `root` is reported.
     fn follows(mut self, root: impl Into<Option<Root>>) -> Self {
         self.consequence_of = root.into();
         self
@@ -270,8 +270,8 @@ impl Finding {
         self.answered_by(Remedy::from(runbook).with(arguments))
     }
 
-    /// Offers the start of a program on `host`, or says how a person starts it where no command
-    /// reaches the host.
+    /// Offers the runbook that starts `program` on `host`, or gives the manual command if rmqtop
+    /// has no access to the host.
     fn offers_start(self, host: &HostEntry, program: Front) -> Self {
         let name = &host.name;
         if host.access != Access::None {
@@ -284,7 +284,7 @@ impl Finding {
         self.causes([format!("next: {start} on {name}")])
     }
 
-    /// The runbook that answers it, as it is typed after `plan` or `run`.
+    /// The runbook that fixes it, as typed after `plan` or `run`.
     pub fn command(&self) -> Option<String> {
         Some(self.runbook.as_ref()?.command(&self.subject))
     }

@@ -1,5 +1,5 @@
-//! Owns what is wrong in the files of RabbitMQ, HAProxy and keepalived: each read as its program reads it, and
-//! against the others that are given with it. Pure: the caller reads the files.
+//! Owns the lints for RabbitMQ, HAProxy and keepalived files. Each file is parsed as its program
+//! would parse it, and checked against the other files given. Pure: the caller reads the files.
 
 mod check;
 pub mod cluster;
@@ -51,10 +51,10 @@ pub enum Kind {
     /// Settings of RabbitMQ as Erlang terms.
     #[strum(to_string = "a file of Erlang terms")]
     Terms,
-    /// The names of hosts with their addresses.
+    /// Host names and their addresses.
     #[strum(to_string = "/etc/hosts")]
     Hosts,
-    /// A template of a configuration tool, which is no file of either program.
+    /// A template for a configuration management tool, which the programs do not read directly.
     #[strum(to_string = "a template")]
     Template,
     /// Something else.
@@ -141,18 +141,18 @@ impl Source {
         }
     }
 
-    /// The host that sent it.
+    /// The host that the file came from.
     fn host(&self) -> Option<&str> {
         self.name.split_once(":/").map(|(host, _)| host)
     }
 
-    /// The line with this number, from 1.
+    /// The line with this 1-based number.
     pub fn line(&self, number: usize) -> &str {
         let line = self.text.lines().nth(number.saturating_sub(1));
         line.unwrap_or_default()
     }
 
-    /// A defect for `part` of a line, or for all of it where it does not have that.
+    /// A defect that marks `part` of a line, or the whole line if `part` is not found in it.
     fn defect(
         &self,
         rule: &'static Rule,
@@ -192,7 +192,7 @@ impl Defect {
         }
     }
 
-    /// The host where it is, or the cluster.
+    /// The name of the affected host or cluster.
     pub fn place(&self) -> &str {
         self.file.split(':').next().unwrap_or_default()
     }
@@ -230,7 +230,7 @@ fn of<'a>(sources: &'a [Source], kinds: &[Kind], wanted: Kind) -> Vec<&'a Source
         .collect()
 }
 
-/// Everything that is wrong, file by file and from top to bottom. Files of several hosts may be among them.
+/// All defects, by file and then by line. The files may come from several hosts.
 pub fn all(sources: &[Source]) -> Vec<Defect> {
     judged(sources, &Known::default())
 }
@@ -271,8 +271,8 @@ fn judged(sources: &[Source], known: &Known) -> Vec<Defect> {
     defects
 }
 
-/// `# rmqtop: accept L5 REASON` on the line of the defect, or in the comment above it. What is critical
-/// is never accepted.
+/// Looks for `# rmqtop: accept L5 REASON` on the defect's line or in the comment above it. Critical
+/// defects cannot be accepted.
 fn accepted(source: &Source, defect: &Defect) -> Option<Acceptance> {
     let above = defect
         .line
@@ -291,13 +291,13 @@ fn accepted(source: &Source, defect: &Defect) -> Option<Acceptance> {
     is_minor.then_some(Acceptance { reason, place })
 }
 
-/// A line of a file for people: what follows a word that announces a secret is left out.
+/// Redacts a line for display: drops everything after a word that introduces a secret.
 pub fn shown(line: &str) -> String {
     const SECRETS: [&str; 5] = ["auth", "pass", "password", "secret", "token"];
     let mut end = 0;
     for word in line.split_inclusive(char::is_whitespace) {
         let lower = word.to_lowercase();
-        // The word itself may go on with the secret.
+        // The secret may be part of the word itself.
         if ["authorization", "password=", "passwd"]
             .iter()
             .any(|it| lower.contains(it))

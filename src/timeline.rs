@@ -1,5 +1,5 @@
-//! Owns what changes in a cluster: the differences between two looks at the model, and their words.
-//! `watch` prints them, the console keeps them as its timeline. Pure.
+//! Owns the changes in a cluster: the differences between two snapshots of the model, and their
+//! descriptions. `watch` prints them, and the console keeps them as its timeline. Pure.
 
 mod queues;
 
@@ -21,16 +21,16 @@ use serde::{Serialize, Serializer};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-/// Client connections come and go: only a change by this many is reported.
+/// Client connections come and go, so only a change of at least this many is reported.
 const CONNECTIONS: u64 = 100;
 
 /// What changed. `from` is absent the first time something is seen.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(rename_all = "snake_case", tag = "event")]
 pub enum Change {
-    /// The VIP is on another host than its last holder.
+    /// The VIP moved from its last holder to another host.
     VipMoved {
-        /// Which.
+        /// The VIP.
         address: IpAddr,
         /// The previous holders.
         from: Vec<HostName>,
@@ -41,7 +41,7 @@ pub enum Change {
     },
     /// The verdict or the holders of a VIP changed.
     Vip {
-        /// Which.
+        /// The VIP.
         address: IpAddr,
         /// Its state before.
         from: Option<VipState>,
@@ -53,7 +53,7 @@ pub enum Change {
     },
     /// A member's state changed.
     Node {
-        /// Which.
+        /// The member.
         node: NodeName,
         /// Its state before.
         from: Option<NodeState>,
@@ -77,7 +77,7 @@ pub enum Change {
     },
     /// A source started to fail, or answers again.
     Source {
-        /// Which.
+        /// The source.
         source: SourceId,
         /// Why it fails.
         error: Option<Shown>,
@@ -86,9 +86,9 @@ pub enum Change {
     Leaders {
         /// The node that led them before.
         from: NodeName,
-        /// Where they are.
+        /// The node that leads them now.
         to: NodeName,
-        /// How many.
+        /// The number of queues.
         queues: u64,
     },
     /// A policy was set, changed or cleared.
@@ -109,14 +109,14 @@ pub enum Change {
         /// How many there are.
         to: u64,
     },
-    /// Something is wrong.
+    /// A finding opened.
     FindingOpened {
-        /// What.
+        /// The finding.
         finding: Finding,
     },
     /// The finding cleared, or its severity changed; in that case it also opens again.
     FindingClosed {
-        /// What.
+        /// The finding.
         finding: Finding,
         /// Its new severity, if it continues.
         #[serde(skip)]
@@ -140,7 +140,7 @@ type FindingKey = (String, Subject, Severity);
 /// Policies by vhost and name.
 type Policies = BTreeMap<(VhostName, Shown), Policy>;
 
-/// The last look at the model.
+/// The state of the model at the last call, used to detect changes.
 #[derive(Debug, Clone, Default)]
 pub struct Differences {
     vips: BTreeMap<IpAddr, VipState>,
@@ -151,7 +151,7 @@ pub struct Differences {
     servers: BTreeMap<(HostName, Shown, Shown), ServerStatus>,
     failing: BTreeMap<SourceId, Shown>,
     leaders: Leaders,
-    /// With the generation of the list.
+    /// The policies, with the generation of their list.
     policies: Option<(u64, Policies)>,
     connections: Option<u64>,
     findings: BTreeMap<FindingKey, Finding>,
@@ -245,7 +245,7 @@ impl Differences {
 
     fn look_at_sources(&mut self, model: &Model, found: &mut Vec<Change>) {
         let statuses = model.sources.values();
-        // What the configuration leaves out was never asked, so nothing changed.
+        // A source that is not configured was never queried, so its failure is not a change.
         let failing: BTreeMap<SourceId, Shown> = statuses
             .filter_map(|status| {
                 let failure = status.failure.as_ref();
@@ -253,8 +253,8 @@ impl Differences {
                 Some((status.source.clone(), failure.message.clone()))
             })
             .collect();
-        // A question to the whole cluster is listed under the host that answers it; if it
-        // disappears, it was answered too.
+        // A cluster-wide query is listed under whichever host handles it, so a failure that
+        // disappears from the list has been resolved too.
         let over = self.failing.keys().filter(|it| !failing.contains_key(it));
         found.extend(over.map(|source| Change::Source {
             source: source.clone(),
@@ -362,7 +362,7 @@ impl Change {
         }
     }
 
-    /// The finding that opened or closed, if it is that.
+    /// The finding that opened or closed, if any.
     pub fn finding(&self) -> Option<&Finding> {
         if let Self::FindingOpened { finding } | Self::FindingClosed { finding, .. } = self {
             Some(finding)
@@ -441,7 +441,7 @@ fn in_haproxys_words<S: Serializer>(
     status.as_ref().map(ToString::to_string).serialize(out)
 }
 
-/// Hosts in a sentence.
+/// Joins host names for use in a sentence.
 pub fn names(hosts: &[HostName]) -> String {
     let names: Vec<&str> = hosts.iter().map(HostName::as_str).collect();
     if names.is_empty() {

@@ -1,5 +1,5 @@
-//! Owns findings that the operator knows and accepts, with a reason: they stay visible and do not
-//! count, until their date. What clients feel is never accepted.
+//! Owns the findings that the operator has accepted, with a reason. They stay visible but do not
+//! count until the acceptance expires. Critical findings cannot be accepted.
 
 use super::{Finding, Severity};
 use crate::model::Model;
@@ -36,7 +36,7 @@ pub(super) fn mark(model: &Model, findings: &mut [Finding], now: Moment) {
 ///
 /// # Errors
 ///
-/// Why it counts although the configuration accepts it.
+/// Returns why it still counts, although the configuration accepts it.
 pub fn accepts(
     accepted: &[Accepted],
     id: &str,

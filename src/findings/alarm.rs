@@ -41,7 +41,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
                     (`df -h`)",
                 ),
             ),
-            // `rabbit_alarm` (until 3.x): it accepts no new connections until this ends.
+            // `rabbit_alarm` (up to 3.x): the node accepts no new connections during the alarm.
             Resource::Other(word) if word.raw().contains("file") => {
                 (": it accepts no new connections", None)
             }
@@ -64,8 +64,8 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     model.alarms(now).iter().map(found).collect()
 }
 
-/// A limit far from the other members' limits. The limit is then the cause, not the memory or disk
-/// usage.
+/// Detects a limit far from the other members' limits. The cause is then the limit, not memory or
+/// disk usage.
 fn odd_limit(model: &Model, alarm: &Alarm, now: Moment) -> Option<String> {
     let nodes = model.nodes(now);
     let limits = |is_own: bool| {
@@ -99,7 +99,7 @@ fn odd_limit(model: &Model, alarm: &Alarm, now: Moment) -> Option<String> {
     ))
 }
 
-/// The figures behind it; `None` if the member reports none, or reports them from before the alarm.
+/// The usage and limit behind the alarm; `None` if they are missing or predate the alarm.
 fn figures(model: &Model, alarm: &Alarm, now: Moment) -> Option<String> {
     let stats = model.node(&alarm.node, now).stats?;
     match alarm.resource {

@@ -1,5 +1,5 @@
-//! Owns what is wrong with a load balancer itself: H1 (it is down), H2 (it has no backend for the
-//! brokers), H3 (its frontend accepts no clients), D4 (it has no server left for them).
+//! Owns the faults of a load balancer itself: H1 (it is down), H2 (it has no backend for the
+//! brokers), H3 (its frontend accepts no clients), D4 (it has no usable server).
 
 mod cause;
 
@@ -168,7 +168,7 @@ fn explained(
             finding.offers_start(host, Front::Haproxy)
         }
         Some(UnitState::Inactive) => {
-            // The engines do not tell a crash from a stop.
+            // Container engines do not distinguish a crash from a stop.
             let finding = if host.services.is_container(service) {
                 let log = host.services.log_of(service);
                 finding.causes([format!(
@@ -203,7 +203,7 @@ fn no_backend(host: &HostEntry, report: &BalancerReport) -> Option<Finding> {
         .balancer
         .as_ref()
         .and_then(|entry| entry.backend.as_deref());
-    // It may be on a line that could not be read.
+    // The backend may be on a line that could not be parsed.
     if report.may_lack_servers(declared.unwrap_or_default()) {
         return None;
     }
@@ -294,7 +294,7 @@ fn shut(host: &HostEntry, report: &BalancerReport, backend: &Backend) -> Vec<Fin
     entrances.iter().filter_map(finding).collect()
 }
 
-/// The evidence if only server names suggest that a backend belongs to the brokers.
+/// The evidence line for a backend that is matched to the brokers only by server names.
 pub(super) fn guess(backend: &Backend) -> String {
     format!(
         "{} is matched to the nodes only by server names; set `backend` in your configuration to \
@@ -303,8 +303,7 @@ pub(super) fn guess(backend: &Backend) -> String {
     )
 }
 
-/// The subject of D4: the load balancer if the backend is known to be the brokers', else the
-/// backend.
+/// The subject of D4: the backend if the brokers have several, otherwise the load balancer.
 fn subject_of(
     model: &Model,
     host: &HostEntry,
@@ -320,7 +319,7 @@ fn subject_of(
     }
 }
 
-/// The D4 which reports that this backend of `on` has no server left.
+/// The D4 finding for this backend of `on`, if it has no server left.
 pub(super) fn emptied(
     model: &Model,
     on: &HostName,
@@ -333,8 +332,7 @@ pub(super) fn emptied(
         .then(|| Root::new("D4", subject_of(model, host, report, backend)))
 }
 
-/// The finding which reports that the HAProxy on `host` is down, has no server left, or accepts no
-/// clients.
+/// The finding that reports HAProxy on `host` as down, out of servers, or not accepting clients.
 pub(super) fn fault(model: &Model, host: &HostEntry, now: Moment) -> Option<Root> {
     let Some(report) = model.balancer(&host.name, now) else {
         return tells(model, &host.name, now).then(|| Root::balancer(&host.name));
@@ -351,8 +349,8 @@ pub(super) fn fault(model: &Model, host: &HostEntry, now: Moment) -> Option<Root
     })
 }
 
-/// Offers to move the VIP to a standby whose HAProxy has servers in the same backend. It does not
-/// move by itself: it stays with a running HAProxy, even one without servers.
+/// Offers to move the VIP to a standby whose HAProxy has servers in the same backend. The VIP does
+/// not move by itself: it stays with a running HAProxy, even one without servers.
 fn relieved(
     model: &Model,
     host: &HostEntry,

@@ -1,6 +1,6 @@
-//! Owns what the canary shows by trying what clients do: D19 (the VIP keeps them out), D20 (a load
-//! balancer does), and S6 (its own login is wrong). Nothing is concluded from a handshake that was not
-//! tried, or is old.
+//! Owns the findings of the canary, which connects like a client: D19 (connections through the VIP
+//! fail), D20 (connections through a load balancer fail) and S6 (the canary's own login is wrong).
+//! A handshake that is stale or was never tried proves nothing.
 
 use super::{Check, Explanation, Finding, Root, Severity, balancer};
 use crate::model::Model;
@@ -70,8 +70,8 @@ pub(super) fn tells(model: &Model, source: &SourceId, now: Moment) -> bool {
     };
     match model.greeting(&way, now) {
         None | Some(Greeting::Served(_) | Greeting::Unfit(_)) => true,
-        // The brokers may be behind a firewall that lets only the load balancers through, and these
-        // may listen only at the VIP.
+        // A firewall may let only the load balancers reach the brokers, and the load balancers may
+        // listen only on the VIP.
         Some(Greeting::Failed(_)) => answering(model, now).iter().any(|(other, _)| *other != way),
     }
 }
@@ -120,7 +120,7 @@ fn at_vip(model: &Model, vip: &VipView, now: Moment) -> Option<Finding> {
     if others.is_empty() {
         return None;
     }
-    // If its holder is not known, it may be any load balancer.
+    // If the holder is unknown, it could be any load balancer.
     let mut may_hold = model.inventory.balancers().map(|(host, _)| host);
     let culprit = may_hold.find(|host| {
         let holds = vip.holders.is_empty() || vip.is_held_on(&host.name, &model.inventory);
@@ -214,8 +214,8 @@ fn at_balancer(model: &Model, host: &HostEntry, now: Moment) -> Option<Finding> 
     })
 }
 
-/// Whether HAProxy may listen only at a VIP (`bind <VIP>:5671`), so that a refusal at the host's own
-/// address proves nothing: its frontend is open, somewhere.
+/// Whether HAProxy may be listening only on a VIP (`bind <VIP>:5671`). Its frontend is open on some
+/// address, so a refusal on the host's own address proves nothing.
 fn is_at_vip(model: &Model, host: &HostEntry, now: Moment) -> bool {
     let report = model.balancer(&host.name, now);
     let is_open = report.is_some_and(|report| {
@@ -267,7 +267,7 @@ fn unfit(model: &Model, now: Moment) -> Option<Finding> {
         None if failures.is_empty() => return None,
         None => "the canary cannot log in: its password or a file cannot be read",
     };
-    // The others who see no member do not warn either.
+    // If no member is visible, report unknown instead of a warning, as the other checks do.
     let severity = if super::is_blind(model, now) {
         Severity::Unknown
     } else {
@@ -281,7 +281,7 @@ fn unfit(model: &Model, now: Moment) -> Option<Finding> {
     )]))
 }
 
-/// One line for each reason, with the places that gave it.
+/// One line per failure reason, listing where it occurred.
 fn by_reason(failures: &[&SourceFailure]) -> Vec<String> {
     let mut places: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for failure in failures {

@@ -18,8 +18,8 @@ pub(super) const CHECK: Check = Check {
     }],
 };
 
-/// From this share on, in percent, there is little time left. Until 3.13 a node accepts no more clients
-/// once connections take nine tenths of its descriptors (`file_handle_cache`).
+/// At this usage, in percent, little time is left. Up to 3.13 a node stops accepting clients once
+/// connections take 90 % of its descriptors (`file_handle_cache`).
 const NEAR: u64 = 75;
 const FULL: u64 = 88;
 

@@ -1,5 +1,5 @@
-//! Owns how clients reach the members: D13 (hardly any client uses a member that was away, because
-//! those that moved stay where they are) and D14 (some connect past the load balancers).
+//! Owns how clients reach the members: D13 (a member that was down has hardly any clients, because
+//! they reconnected elsewhere and stayed there) and D14 (some clients bypass the load balancers).
 
 use super::{Check, Explanation, Finding, Severity};
 use crate::action::Runbook;

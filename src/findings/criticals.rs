@@ -6,11 +6,11 @@ use crate::model::moment::Moment;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// A finding that lasts for less time wakes nobody: while a fault begins or ends, its consequences
-/// may be reported without it for a moment.
+/// A shorter finding raises no alert: as a fault begins or ends, its consequences may briefly be
+/// reported without their root cause.
 const LASTS: Duration = Duration::from_secs(3);
 
-/// A finding that is missing for less time is not over yet: one answer may have been late.
+/// A finding must be absent this long to count as cleared: one response may have been late.
 const STAYS_AWAY: Duration = Duration::from_secs(30);
 
 /// The critical findings, and which of them were already reported.
@@ -32,22 +32,22 @@ struct Critical {
 pub struct Alert {
     /// The finding as last seen.
     pub finding: Finding,
-    /// Which of the two.
+    /// Whether it opened or closed.
     pub edge: Edge,
 }
 
-/// The beginning or the end.
+/// Whether an alert opens or closes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display, strum::IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]
 pub enum Edge {
-    /// It has lasted long enough to wake somebody.
+    /// The finding has lasted long enough to raise an alert.
     Opened,
-    /// It is over.
+    /// The finding has cleared.
     Closed,
 }
 
 impl Criticals {
-    /// What must be reported now.
+    /// Returns the alerts that are due now.
     pub fn look(&mut self, findings: &[Finding], now: Moment) -> Vec<Alert> {
         let critical = findings.iter();
         let critical = critical.filter(|it| it.counts() && it.severity == Severity::Critical);
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn an_alert_opens_once_it_lasts_and_closes_once_it_stays_clear() {
+    fn alerts_open_and_close_after_a_delay() {
         assert_eq!(events("..##.."), [], "it was too short");
         assert_eq!(events("#########"), [(3, "opened")]);
         let away = |seconds| format!("#####{}", ".".repeat(seconds));

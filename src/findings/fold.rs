@@ -9,10 +9,10 @@ use crate::model::node::StateRule;
 use crate::model::subject::Subject;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Partition, majority, backend, server: there are no deeper consequences.
+/// The longest chain of consequences is partition, majority, backend, server.
 const LEVELS: usize = 3;
 
-/// Puts every finding in its place.
+/// Links each finding to its root cause, and sorts them all.
 pub(super) fn fold(model: &Model, mut findings: Vec<Finding>, now: Moment) -> Vec<Finding> {
     let torn = partition::torn(model, now);
     let apart = partition::root(model, now);
@@ -38,8 +38,8 @@ pub(super) fn fold(model: &Model, mut findings: Vec<Finding>, now: Moment) -> Ve
             .into_iter()
             .chain(by_member.into_iter().flatten())
             .chain(named);
-        // Unusable queues, and clients that are kept out, are never folded into a less severe
-        // finding; a partition becomes as severe as they are.
+        // Findings about unusable queues or clients that cannot connect are never folded into a
+        // less severe finding. A partition takes on their severity instead.
         let least = if is_of_queues(finding) || is_of_ways(finding) {
             finding.severity
         } else {
@@ -67,14 +67,14 @@ fn is_of_queues(finding: &Finding) -> bool {
     matches!(finding.id.as_str(), "Q1" | "Q2")
 }
 
-/// The canary tried what clients do.
+/// Whether it is a canary finding about a path that clients take.
 fn is_of_ways(finding: &Finding) -> bool {
     matches!(finding.id.as_str(), "D19" | "D20")
 }
 
-/// Anything between the sides of a partition may fail. A fault of a single host is not a
-/// consequence, nor is that of a member about which more is known than its peers report. Among the
-/// sources, only silence of the broker itself follows.
+/// Whether a partition explains the finding. Anything that crosses the partition may fail, but the
+/// fault of a single host is not a consequence, nor is a member's fault with evidence beyond its
+/// peers' reports. A source failure counts only if the broker itself is not answering.
 fn follows_partition(
     model: &Model,
     finding: &Finding,
@@ -95,7 +95,7 @@ fn follows_partition(
     }
 }
 
-/// A consequence of a consequence moves to the root cause.
+/// Attaches indirect consequences directly to the root cause.
 fn settle(findings: &mut [Finding], apart: Option<&Root>) {
     let causes: BTreeMap<Root, Root> = findings
         .iter()

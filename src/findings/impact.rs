@@ -12,7 +12,7 @@ const OF_THE_WAY: [&str; 17] = [
     "V2", "V3",
 ];
 
-/// Adds to every finding that has no other above it what clients feel.
+/// Adds the impact on clients to every root finding.
 pub(super) fn add(model: &Model, findings: &mut [Finding], now: Moment) {
     let mut queues: BTreeMap<(String, String), Vec<String>> = BTreeMap::new();
     for finding in findings.iter().filter(|finding| finding.id == "Q1") {

@@ -1,6 +1,6 @@
-//! Owns N1 (a member is not running, or that is not known), N2 (it is in maintenance mode), N4 (it
-//! runs but is not a member) and N5 (too few run for a majority). The wording of a state depends on
-//! the row of the table that decided it.
+//! Owns N1 (a member is not running, or its state is unknown), N2 (it is in maintenance mode), N4
+//! (it is running but is not a member) and N5 (too few are running for a majority). The wording
+//! depends on which row of the state table matched.
 
 mod words;
 
@@ -119,7 +119,8 @@ fn left_behind(model: &Model, node: &NodeView<'_>) -> Option<String> {
     (count > 0).then(|| format!("classic queues that stay on it: {count}"))
 }
 
-/// Declared and alive, but not in the members' lists: clients sent there see a different broker.
+/// N4: the node is declared and running, but the members do not list it. Clients sent there see a
+/// different broker.
 fn stranger(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> {
     let name = &node.name;
     let own = model.broker(&node.host?.name, now);
@@ -156,7 +157,7 @@ fn stranger(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> 
     ))
 }
 
-/// The loss of the majority, shown above the findings on single members.
+/// N5: the majority is lost. It is shown above the findings about individual members.
 fn majority(model: &Model, nodes: &[NodeView<'_>], now: Moment) -> Option<Finding> {
     let members = nodes.iter().filter(|node| node.member != Some(false));
     let (mut all, mut away) = (0_usize, Vec::new());

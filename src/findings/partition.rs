@@ -1,5 +1,6 @@
-//! Owns N3 (the brokers report a partition, Mnesia until 4.2) and D16 (their views disagree, the
-//! only way to detect one from 4.3 on): running members that do not see each other, with the sides.
+//! Owns N3 (the brokers report a partition; Mnesia, up to 4.2) and D16 (their views disagree, the
+//! only sign of a partition from 4.3 on). Both name the sides: running members that cannot see each
+//! other.
 
 use super::{Check, Explanation, Finding, Root, Severity};
 use crate::action::Runbook;
@@ -77,9 +78,9 @@ pub(super) fn torn(model: &Model, now: Moment) -> BTreeSet<NodeName> {
     pairs.into_iter().flat_map(|(a, b)| [a, b]).collect()
 }
 
-/// Each member that reports another as not running, although that one answers and says that it
-/// runs. A member that does not answer here may be dead, and its peers notice that one after the
-/// other.
+/// Pairs in which the first member reports the second as not running, while the second answers and
+/// says that it is. A member that does not answer is skipped: it may be dead, and its peers notice
+/// that at different times.
 fn denials(model: &Model, now: Moment) -> BTreeSet<(NodeName, NodeName)> {
     let mut pairs = BTreeSet::new();
     for name in model.members() {
@@ -199,7 +200,7 @@ fn sides(model: &Model, pairs: &BTreeSet<(NodeName, NodeName)>) -> String {
             None => sides.push(vec![name.clone()]),
         }
     }
-    // Members of one side that reach some of another side: only some links are cut.
+    // If a member can reach a member on another side, only some links are cut.
     let crossed = sides.iter().enumerate().any(|(at, side)| {
         let others = sides.iter().skip(at + 1).flatten();
         let mut links = others.flat_map(|other| side.iter().map(move |one| (one, other)));
@@ -219,7 +220,7 @@ fn sides(model: &Model, pairs: &BTreeSet<(NodeName, NodeName)>) -> String {
     }
 }
 
-/// Peers that disagree about a member that does not answer itself: it may be going down.
+/// Reports members that do not answer and that their peers disagree about: they may be going down.
 fn doubts(model: &Model, now: Moment) -> Vec<Finding> {
     model
         .members()

@@ -82,7 +82,7 @@ fn has_servers(model: &Model, on: &HostName, now: Moment) -> bool {
     })
 }
 
-/// The servers of a load balancer that belong to no declared host, if all could be read.
+/// Lists a load balancer's servers that match no declared host, if all servers could be parsed.
 fn strangers(model: &Model, on: &HostName, now: Moment) -> Option<String> {
     let host = model.inventory.host(on)?;
     let report = model.balancer(on, now)?;

@@ -1,6 +1,6 @@
-//! Owns Q1 (queues that no client can use), Q2 (queues that the next fault stops), Q3 (queues hidden
-//! from this user) and Q4 (queues that grow since their consumers left). Queues with the same trouble and the same missing nodes share one
-//! finding, however many they are.
+//! Owns Q1 (queues that no client can use), Q2 (queues that one more fault would stop), Q3 (queues
+//! hidden from this user) and Q4 (queues that have grown since their consumers left). Queues with
+//! the same problem and the same missing nodes share one finding, however many there are.
 
 use super::{Check, Explanation, Finding, Root, Severity};
 use crate::model::broker::{QueuePage, QueueRow};
@@ -54,7 +54,7 @@ pub(super) const CHECK: Check = Check {
     ],
 };
 
-/// A consumer that restarts is back after this time.
+/// A restarting consumer should be back within this time.
 const RETURNS: Duration = Duration::from_secs(60);
 
 /// How many queues the evidence names.
@@ -92,7 +92,8 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     dated.collect()
 }
 
-/// Some queues are meant to fill without a consumer. Those that had one, and grow now, are not.
+/// Q4. Some queues are meant to fill up without a consumer, so only those that lost their consumers
+/// and are growing count.
 fn deserted(model: &Model, page: &QueuePage, now: Moment) -> Option<Finding> {
     if model.deserted.is_empty() {
         return None;

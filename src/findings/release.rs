@@ -25,7 +25,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let mut releases: BTreeMap<String, Vec<NodeName>> = BTreeMap::new();
     for view in model.nodes(now) {
         let is_member = view.state == NodeState::Running && view.member != Some(false);
-        // What was last known of a member may be a release that it no longer runs.
+        // A member's last known release may be out of date.
         let version = view.stats.and_then(|stats| stats.version.as_ref());
         if let Some(version) = version.filter(|_| is_member) {
             let release = version.to_string();

@@ -1,23 +1,23 @@
-//! Owns the runbook that answers a finding. It is a `Runbook`, so that no finding can name one that does
-//! not exist.
+//! Owns the runbook that fixes a finding. It is stored as a `Runbook`, so a finding cannot name one
+//! that does not exist.
 
 use crate::action::Runbook;
 use crate::model::subject::Subject;
 use serde::{Serialize, Serializer};
 use std::fmt;
 
-/// A runbook with its arguments. It reads `start-app`, `stop-node --kill` or `service lb2 keepalived
-/// start`: what the finding is about is left out.
+/// A runbook with its arguments. It is displayed without the finding's subject: `start-app`,
+/// `stop-node --kill` or `service lb2 keepalived start`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Remedy {
-    /// Which one.
+    /// The runbook.
     pub runbook: Runbook,
     arguments: String,
     takes_subject: bool,
 }
 
 impl Remedy {
-    /// A runbook that acts on what the finding is about.
+    /// A runbook that acts on the finding's subject.
     pub fn for_subject(runbook: Runbook) -> Self {
         Self {
             takes_subject: true,
@@ -25,13 +25,13 @@ impl Remedy {
         }
     }
 
-    /// The same with these arguments, as they are typed.
+    /// Sets the arguments, as typed on the command line.
     pub(super) fn with(self, arguments: impl Into<String>) -> Self {
         let arguments = arguments.into();
         Self { arguments, ..self }
     }
 
-    /// What is typed after `plan` or `run`, for a finding about `subject`.
+    /// The text to type after `plan` or `run` for a finding about `subject`.
     pub(super) fn command(&self, subject: &Subject) -> String {
         if self.takes_subject {
             format!("{self} {}", subject.name())

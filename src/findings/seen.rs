@@ -9,17 +9,17 @@ use std::collections::BTreeMap;
 /// How long a cleared finding is remembered.
 const KEPT: SignedDuration = SignedDuration::from_hours(24);
 
-/// A finding that began this many times within a day counts as one that comes and goes.
+/// A finding that opens this many times within a day counts as intermittent.
 const OFTEN: usize = 3;
 
-/// A finding that is missing for less time is not over yet: one answer may have been late.
+/// A finding must be absent longer than this to count as cleared: one response may have been late.
 const GAP: SignedDuration = SignedDuration::from_secs(30);
 
 /// The findings of the last day, by rule and subject.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Seen(BTreeMap<String, Known>);
 
-/// A finding as it was seen last.
+/// A finding as last seen.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Known {
     /// Its rule.
@@ -30,9 +30,9 @@ pub struct Known {
     pub severity: Severity,
     /// Its title.
     pub title: String,
-    /// When it was seen last.
+    /// When it was last seen.
     pub last_seen: Timestamp,
-    /// When it began, each time within a day.
+    /// The times at which it opened during the last day.
     begun: Vec<Timestamp>,
     /// Whether the last check still found it, or missed it only briefly.
     is_open: bool,
@@ -41,7 +41,7 @@ pub struct Known {
 }
 
 impl Seen {
-    /// Notes on each finding since when it is known, and whether it comes and goes.
+    /// Records the findings, and annotates each with when it began and whether it is intermittent.
     pub fn note(&mut self, findings: &mut [Finding], now: Timestamp) {
         // Whole seconds, as everywhere in the JSON.
         let now = Timestamp::from_second(now.as_second()).unwrap_or(now);
@@ -76,7 +76,7 @@ impl Seen {
         self.0.retain(|_, known| {
             let missing = now.duration_since(known.last_seen);
             known.is_open &= missing <= GAP;
-            // The latest start belongs to a finding that is still open.
+            // Always keep the latest start time, which an open finding needs.
             let is_recent = |begun: &Timestamp| now.duration_since(*begun) <= KEPT;
             let last = known.begun.last().copied();
             known

@@ -19,7 +19,7 @@ use crate::model::words::and;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// HAProxy needs some checks to notice that a node started: `rise`, each after `inter`.
+/// HAProxy needs `rise` checks, `inter` apart, to notice that a node has started.
 const UNNOTICED: Duration = Duration::from_secs(15);
 
 pub(super) const CHECK: Check = Check {
@@ -136,14 +136,15 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         .collect()
 }
 
-/// A note if it is not certain that these are servers of the brokers.
+/// A note to add if these servers may not belong to the brokers.
 fn guessed(model: &Model, seen: &Seen<'_>) -> Option<String> {
     let mut sights = seen.sights.iter();
     let sight = sights.find(|sight| model.is_guessed(sight.on, sight.backend))?;
     Some(balancer::guess(sight.backend))
 }
 
-/// The first D4 that explains it: on every load balancer, its backend has no other server left.
+/// The first D4 that explains the server, provided that its backend has no server left on any load
+/// balancer.
 fn emptied(model: &Model, seen: &Seen<'_>, now: Moment) -> Option<Root> {
     let backends = seen.sights.iter();
     let mut roots = backends.map(|sight| balancer::emptied(model, sight.on, sight.backend, now));
@@ -304,7 +305,7 @@ fn unexplained(model: &Model, seen: &Seen<'_>, now: Moment) -> Finding {
 /// S2.
 fn consequence(model: &Model, seen: &Seen<'_>) -> Finding {
     let (down, up) = (seen.with(Usage::Down), seen.up());
-    // The runbook is with the finding on the node.
+    // The node's finding offers the runbook.
     let finding = Finding::new(
         "S2",
         Severity::Warning,
@@ -388,7 +389,7 @@ fn way_out(server: &ServerRow) -> String {
 
 const READY: &str = "state ready";
 
-/// What puts a server back into use that a person took out.
+/// The setting that re-enables a server that an operator took out of use.
 fn way_out_of(server: &ServerRow) -> Option<&'static str> {
     Some(match &server.status {
         ServerStatus::Up(_) | ServerStatus::NoCheck => "weight 100%",

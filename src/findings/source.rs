@@ -1,6 +1,6 @@
-//! Owns S1: a source does not answer. Names the system that fails. A failure that follows from a
-//! member's state is listed under the finding on that member; one that the configuration intends is
-//! not reported.
+//! Owns S1: a source does not answer. The finding names the failing system. A failure caused by a
+//! member's state is listed under that member's finding; one that is expected from the
+//! configuration is not reported.
 
 use super::{Check, Explanation, Finding, Root, Severity};
 use crate::model::Model;
@@ -32,8 +32,8 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         let (Some(failure), Some(system)) = (&status.failure, source.kind.spec().silence) else {
             continue;
         };
-        // Sources that are asked only for a plan are not polled, so an old failure says nothing
-        // about now.
+        // Sources that are queried only for a plan are not polled, so an old failure says nothing
+        // about their current state.
         let is_asked_again = matches!(source.kind.spec().demand, Demand::Always | Demand::Looking);
         if !is_asked_again && now.since(status.attempted_at) > source.kind.spec().fresh {
             continue;
@@ -68,7 +68,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     found.collect()
 }
 
-/// What several sources have in common; without a host it concerns the whole cluster.
+/// A cause shared by several sources; without a host, it concerns the whole cluster.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Cause<'a> {
     system: System,
@@ -87,12 +87,12 @@ fn finding(model: &Model, cause: &Cause<'_>, met: &[(SourceKind, &str)]) -> Find
     let subject = host.unwrap_or_else(|| model.subject());
     Finding::new("S1", severity(cause.kind), subject, title(cause, met))
         .evidence(lines)
-        // The cause is the finding that this one follows from.
+        // A consequence needs no cause of its own: its root finding is the cause.
         .causes(self::cause(cause.system, cause.kind).filter(|_| cause.root.is_none()))
         .follows(cause.root.clone())
 }
 
-/// Names the system, and its behaviour if that is known.
+/// Names the system and, if known, how it fails.
 fn title(cause: &Cause<'_>, met: &[(SourceKind, &str)]) -> String {
     let system = match (cause.system, cause.host) {
         (System::Api, None) => "the management API".to_owned(),
@@ -116,7 +116,7 @@ fn title(cause: &Cause<'_>, met: &[(SourceKind, &str)]) -> String {
     };
     let of_all = |(kind, _): &(SourceKind, &str)| *kind != SourceKind::Management;
     if cause.system == System::Api && !cause.kind.is_of_login() && met.iter().all(of_all) {
-        // It answers, but questions that need all members are late or fail.
+        // The API answers, but requests that involve all members are slow or fail.
         let host = cause
             .host
             .map_or_else(String::new, |host| format!(" from {host}"));
@@ -144,7 +144,7 @@ fn title(cause: &Cause<'_>, met: &[(SourceKind, &str)]) -> String {
     }
 }
 
-/// What is missing, in words.
+/// Lists the sources that cannot be read.
 fn names(met: &[(SourceKind, &str)]) -> String {
     let names: BTreeSet<String> = met
         .iter()
@@ -155,7 +155,7 @@ fn names(met: &[(SourceKind, &str)]) -> String {
 
 /// What explains the failure of a source.
 enum Reason {
-    /// The operator asked for it, or another finding says the same.
+    /// The configuration intends it, or another finding already reports it.
     Known,
     /// This finding.
     Finding(Root),
@@ -179,11 +179,12 @@ fn reason(
         return Reason::Known;
     }
     let node = entry.and_then(|entry| entry.node.as_ref());
-    // An address in front of several members is no member's own.
+    // An address in front of several members does not belong to any one of them.
     let node = node.filter(|node| model.inventory.host_of(node).is_some());
     if let Some(node) = node {
         let view = model.node(node, now);
-        // `rabbitmqctl` is only asked on suspicion, which the node's own API has settled since.
+        // `rabbitmqctl` is run only while a node is suspect, and its own API has since confirmed
+        // that it is running.
         if source.kind == SourceKind::NodeStatus && view.known.own_runs {
             return Reason::Known;
         }
@@ -200,7 +201,7 @@ fn reason(
     if is_silent && super::balancer::tells(model, host, now) {
         return Reason::Finding(Root::balancer(host));
     }
-    // A member that just fell silent delays every answer until its peers have noticed.
+    // A member that has just stopped answering delays all responses until its peers notice.
     let holds_up = |state| matches!(state, NodeState::Unreachable | NodeState::Hung);
     let holder = model
         .nodes(now)

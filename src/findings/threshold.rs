@@ -1,4 +1,4 @@
-//! Owns T1: a figure is beyond a threshold that the operator set in the configuration.
+//! Owns T1: a value has crossed a threshold that the operator configured.
 
 use super::{Check, Explanation, Finding, Severity};
 use crate::model::Model;
@@ -132,7 +132,7 @@ fn disks(model: &Model, least: u64, now: Moment) -> Vec<Finding> {
     fullest.collect()
 }
 
-/// Sources that answered longer ago than allowed.
+/// Sources whose last response is older than the threshold.
 fn ages(model: &Model, most: Duration, now: Moment) -> Vec<Finding> {
     let always = model.sources.values().filter(|status| {
         let spec = model.spec_of(status.source.kind);

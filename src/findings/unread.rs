@@ -65,7 +65,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     findings
 }
 
-/// The owner of a line, as far as it can be read.
+/// Names the proxy and server of a line, as far as they could be parsed.
 fn whose(line: &UnreadLine) -> Option<String> {
     let proxy = line.proxy.as_ref()?;
     Some(match &line.server {

@@ -69,7 +69,7 @@ pub(super) const CHECK: Check = Check {
 /// longer is reported. A graceful handover takes 0.8 s (VRRP: skew time only).
 const HANDOVER: Duration = Duration::from_secs(1);
 
-/// After this time, every reachable daemon has been polled again.
+/// By this time after a move, every reachable daemon has been polled again.
 const ASKED: Duration = Duration::from_secs(15);
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
@@ -87,9 +87,8 @@ fn is_passing(model: &Model, vip: &VipView, now: Moment) -> bool {
         VipVerdict::None | VipVerdict::Split => model
             .holders_changed(vip.address)
             .is_some_and(|at| now.since(at) < HANDOVER),
-        // The state of the daemons is polled, while the holder of the address is streamed: until
-        // each host has been asked since the move, the old holder's daemon may be the one that was
-        // stopped.
+        // Daemon states are polled, but address changes are streamed. Until every host has been
+        // polled since the move, the old holder's daemon may have stopped unnoticed.
         VipVerdict::WrongHolder => model.holders_changed(vip.address).is_some_and(|at| {
             !model
                 .inventory
@@ -117,7 +116,7 @@ fn is_passing(model: &Model, vip: &VipView, now: Moment) -> bool {
     }
 }
 
-/// Whether the daemons on `host` were looked at since.
+/// Whether the daemons on `host` have been polled since `at`.
 fn asked_since(model: &Model, host: &HostEntry, at: Moment) -> bool {
     let services = model.services.get(&host.name).and_then(Reading::seen_at);
     let vrrp = model.vrrp.get(&host.name).and_then(Reading::seen_at);
@@ -245,7 +244,8 @@ fn of_shut(model: &Model, now: Moment) -> Option<Root> {
     down.map(|host| Root::balancer(&host.name))
 }
 
-/// The holder or its standby is not known; whether clients are served may still be.
+/// V3: the holder or its standby is unknown, though it may still be known whether clients are
+/// served.
 fn unknown(model: &Model, vip: &VipView, now: Moment) -> Finding {
     let address = vip.address;
     let holder = and(&vip.holders);
@@ -300,9 +300,9 @@ enum Through {
     Served(String),
     Refused(String),
     Silent(String),
-    /// Without a canary only a connection is tried: it was accepted.
+    /// The port accepted a connection; without a canary nothing more is tried.
     Open,
-    /// It was not accepted.
+    /// The port did not accept a connection.
     Shut,
     NotTried,
 }
@@ -325,7 +325,7 @@ fn through(model: &Model, vip: &VipView, now: Moment) -> Through {
         };
     };
     let line = format!("an AMQP handshake through it fails: {failure}");
-    // A machine that reaches nothing proves nothing.
+    // If this machine cannot reach anything, the failure proves nothing.
     let reaches_some = model
         .sources
         .values()
@@ -341,7 +341,7 @@ fn through(model: &Model, vip: &VipView, now: Moment) -> Through {
     }
 }
 
-/// The clients that the load balancers count: they arrive through the address.
+/// The session count of each load balancer; those clients arrive through the VIP.
 fn sessions(model: &Model, now: Moment) -> Vec<String> {
     let balancers = model.inventory.balancers();
     let counts = balancers.filter_map(|(host, _)| {

@@ -1,5 +1,5 @@
-//! Owns what would be lost without a host, node, load balancer, server or VIP: for `what-if`, and for the
-//! details of the console. The figures are those by which plans are checked.
+//! Owns what would be lost without a host, node, load balancer, server or VIP, for `what-if` and
+//! the console's detail views. Plans are checked against the same numbers.
 
 use super::Severity;
 use crate::model::Model;
@@ -31,7 +31,7 @@ impl Effect {
     }
 }
 
-/// The thing that an operator names: a VIP, a host, a node, or a server of the load balancers.
+/// Resolves a name given by the operator to a VIP, host, node or load balancer server.
 pub fn named(model: &Model, word: &str) -> Option<Subject> {
     let inventory = &model.inventory;
     if let Ok(address) = word.parse() {

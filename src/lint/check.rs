@@ -6,7 +6,7 @@ use super::rules::{BAD_CHECK, NOT_EXECUTABLE};
 use super::{Defect, Kind, Source};
 use crate::syntax::keepalived::{Statement, read_alone};
 
-/// Words of the shell before a command.
+/// Shell words that can precede a command.
 const BEFORE: [&str; 13] = [
     "if", "then", "elif", "else", "do", "while", "until", "!", "{", "time", "sudo", "exec",
     "command",
@@ -106,7 +106,7 @@ struct Code<'a> {
     commands: Vec<Vec<String>>,
 }
 
-/// The commands of a line. A quoted text is one word; comments are left out.
+/// Splits a line into commands. A quoted string is one word; comments are dropped.
 fn commands(line: &str) -> Vec<Vec<String>> {
     let (mut all, mut words, mut word) = (Vec::new(), Vec::new(), String::new());
     let mut quote = None;
@@ -139,7 +139,7 @@ fn taken(word: &mut String) -> Option<String> {
     (!word.is_empty()).then_some(word)
 }
 
-/// The name of a program without its folder.
+/// The name of a program without its directory.
 fn name(word: &str) -> &str {
     word.rsplit('/').next().unwrap_or(word)
 }
@@ -210,7 +210,7 @@ fn orders(words: &[String], verbs: &[&str], program: &str) -> bool {
     }
 }
 
-/// `ps` also lists the `grep` itself, and a search for a part of a name also finds the script.
+/// `ps` also lists the `grep` itself, and a partial name match also finds the script.
 fn finds_itself(source: &Source, commands: &[Vec<String>]) -> bool {
     let is_named = name(&source.name).contains("haproxy");
     let has = |words: &[String], word: &str| words.iter().any(|it| it == word);

@@ -1,4 +1,4 @@
-//! Owns the lints of a whole cluster: its files as their hosts send them, the hosts themselves, and
+//! Owns the lints for a whole cluster: the files fetched from its hosts, the hosts themselves, and
 //! what its members report.
 
 use super::rules::NOT_OWN_ADDRESS;
@@ -26,7 +26,7 @@ pub struct Linted {
     pub sources: Vec<Source>,
     /// What is wrong.
     pub defects: Vec<Defect>,
-    /// What could not be judged, one sentence each.
+    /// What could not be checked, one sentence each.
     pub unread: Vec<String>,
 }
 
@@ -42,14 +42,14 @@ impl Linted {
         }
     }
 
-    /// Judges a cluster by the answers that it gave: its hosts, and what its members report.
+    /// Checks a cluster from the collected data: its hosts, and what its members report.
     pub fn of(model: &Model, now: Moment) -> Self {
         let mut linted = Self::read(model, now);
         linted.defects.extend(members::lint(model, now));
         linted.accepting(model, now)
     }
 
-    /// Like `of`, for a configuration that lets nothing be changed.
+    /// Like `of`, but for a read-only configuration.
     pub fn of_watched(model: &Model, now: Moment) -> Self {
         let mut linted = Self::read(model, now);
         linted.defects.extend(members::lint(model, now));
@@ -57,7 +57,7 @@ impl Linted {
         linted.accepting(model, now)
     }
 
-    /// Judges only its hosts and their files.
+    /// Checks only the hosts and their files.
     pub fn of_hosts(model: &Model, now: Moment) -> Self {
         Self::read(model, now).accepting(model, now)
     }
@@ -82,7 +82,7 @@ impl Linted {
         linted
     }
 
-    /// Whether a defect is in a file of keepalived, or keeps HAProxy from taking over.
+    /// Whether a defect is in a keepalived file, or prevents HAProxy from taking over.
     pub fn decides_the_holder(&self, defect: &Defect) -> bool {
         let source = self.sources.iter().find(|it| it.name == defect.file);
         let is_of_keepalived = source.is_some_and(|it| it.kind() == Kind::Keepalived);
@@ -106,7 +106,7 @@ impl Linted {
         self
     }
 
-    /// The files of a host, without secrets and without what no rule needs.
+    /// Adds a host's files, without secrets or content that no rule needs.
     fn files_of(&mut self, model: &Model, host: &HostEntry) {
         let name = &host.name;
         if host.access == Access::None {

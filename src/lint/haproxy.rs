@@ -1,5 +1,5 @@
-//! Owns what is wrong in a haproxy.cfg. Rules for AMQP are applied to the proxies that lead to brokers, by
-//! their ports; a line may come from the `defaults` that a proxy inherits.
+//! Owns the lints for haproxy.cfg. The AMQP rules apply to the proxies whose ports show that they
+//! lead to brokers. A line may come from the `defaults` that a proxy inherits.
 
 use super::rules::{
     HTTP_MODE, IDLE_LIMIT, KEEPS_SESSIONS, KNOWN_PASSWORD, NO_CHECK, NO_LEGENDS, NO_SOCKET,
@@ -15,7 +15,7 @@ use std::time::Duration;
 const AMQP: [u16; 2] = [5671, 5672];
 const TLS: u16 = 5671;
 const MANAGEMENT: [u16; 2] = [15671, 15672];
-/// The limits of L8. With heartbeats of 60 seconds, a frame is sent every 30 seconds.
+/// The thresholds for L8. With a 60-second heartbeat, a frame is sent every 30 seconds.
 const TOO_SHORT: Duration = Duration::from_secs(30);
 const SHORT: Duration = Duration::from_secs(120);
 /// Below [`TOO_SHORT`] connections break between two heartbeats.
@@ -82,7 +82,7 @@ pub(super) fn lint(source: &Source) -> Vec<Defect> {
         }
     }
     defects.extend(proxies.iter().flat_map(|proxy| statistics(source, proxy)));
-    // A file with only part of a configuration has no `global` section, which is no defect.
+    // A partial configuration file has no `global` section, and that is not a defect.
     let global = all.iter().find(|section| section.kind() == "global");
     if let Some(global) = global.filter(|_| leads_to_brokers) {
         defects.extend(socket(source, global, &all));
@@ -253,13 +253,14 @@ fn asks(back: &Proxy<'_>) -> bool {
     }
 }
 
-/// `timeout tunnel` counts, or else the shorter of the others.
+/// Checks the idle timeout: `timeout tunnel` if set, otherwise the shorter of `timeout client` and
+/// `timeout server`.
 fn idle(source: &Source, back: &Proxy<'_>, fronts: &[&Proxy<'_>]) -> Option<Defect> {
     let sides = ["tunnel", "client", "server"];
     let of = |proxy: &Proxy<'_>, side: &str| -> Option<(Duration, usize)> {
         let line = proxy.says(&["timeout", side])?;
         let limit = line.word(2).and_then(duration)?;
-        // 0 is no limit.
+        // 0 means no limit.
         (limit > Duration::ZERO).then_some((limit, line.number))
     };
     let all = || fronts.iter().copied().chain([back]);
@@ -324,7 +325,7 @@ fn statistics(source: &Source, proxy: &Proxy<'_>) -> Vec<Defect> {
     let logins: Vec<&Line> = logins.collect();
     let is_known = |line: &&&Line| line.word(2).is_some_and(|login| KNOWN.contains(&login));
     let known = logins.iter().find(is_known).copied();
-    // A condition may allow it to a few people only.
+    // A condition may restrict admin access to a few people.
     let admin = proxy
         .says(&["stats", "admin"])
         .filter(|line| line.word(3).is_none_or(|word| word == "TRUE"));
@@ -352,7 +353,7 @@ fn statistics(source: &Source, proxy: &Proxy<'_>) -> Vec<Defect> {
     defects
 }
 
-/// Whether a rule lets only some people in.
+/// Whether a rule restricts access.
 fn is_guarded(proxy: &Proxy<'_>) -> bool {
     let refuses = |line: &Line| {
         ["deny", "reject", "auth", "tarpit", "silent-drop"]

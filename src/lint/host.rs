@@ -1,5 +1,5 @@
-//! Owns what is wrong on a host outside of the files of its programs: services that do not start with
-//! it, who may read its Erlang cookie, and what its kernel or `SELinux` will refuse.
+//! Owns the lints for a host, apart from its configuration files: services that do not start at
+//! boot, access to its Erlang cookie, and what its kernel or `SELinux` will block.
 
 use super::rules::{COOKIE, NOT_AT_BOOT, NOT_OWN_ADDRESS, SELINUX};
 use super::{Defect, Kind, Source};
@@ -35,7 +35,7 @@ fn on(model: &Model, host: &HostEntry, sources: &[Source]) -> Vec<Defect> {
     defects
 }
 
-/// Services that belong on the host and are switched off.
+/// Services that the host needs but that do not start at boot.
 fn at_boot(model: &Model, host: &HostEntry) -> Vec<Defect> {
     let names = &host.services;
     let belong = [
@@ -56,7 +56,7 @@ fn at_boot(model: &Model, host: &HostEntry) -> Vec<Defect> {
     .collect()
 }
 
-/// The Erlang VM refuses a cookie that the group or others may use, and needs to read it itself.
+/// The Erlang VM must be able to read its cookie, and rejects one that group or others can access.
 fn of_cookie(host: &str, cookie: &CookieFile) -> Option<Defect> {
     let user = cookie.user.as_ref();
     let words = if cookie.mode & 0o077 != 0 {
@@ -84,8 +84,8 @@ fn of_selinux(host: &str, selinux: &Selinux) -> Option<Defect> {
     })
 }
 
-/// HAProxy does not start with an address that the host does not have, unless it is allowed to: on
-/// every host but the holder that is the VIP.
+/// Unless non-local binding is allowed, HAProxy cannot start with an address that the host does not
+/// have. That applies to the VIP on every host but its holder.
 fn of_vip(proxy: &Source, vips: &[IpAddr], settings: &SettingsReport) -> Option<Defect> {
     let sections = sections(&proxy.text);
     let mut binds = sections.iter().flat_map(|it| it.all("bind"));

@@ -1,11 +1,10 @@
-//! Owns what is wrong in the files that give addresses to names (hosts(5)): members find each other
-//! by the names of their hosts.
+//! Owns the lints for hosts(5) files. Members find each other by host name.
 
 use super::rules::NAMES_DIFFER;
 use super::{Defect, Known, Source};
 use std::net::IpAddr;
 
-/// Names that mean something else on every host.
+/// Names that resolve differently on every host.
 const OWN: [&str; 4] = ["localhost", "gateway", "_gateway", "host.docker.internal"];
 
 /// A name with its address in a file.
@@ -17,7 +16,7 @@ struct Entry<'a> {
     address: IpAddr,
 }
 
-/// Whether every line gives names to an address.
+/// Whether every line maps an address to names.
 pub(super) fn is_one(text: &str) -> bool {
     let lines = text.lines().map(bare);
     let mut lines = lines.filter(|line| !line.is_empty()).peekable();
@@ -51,7 +50,7 @@ fn entries(source: &Source) -> Vec<Entry<'_>> {
     entries.collect()
 }
 
-/// Compares the files, and each with the members that are known.
+/// Compares the files with each other and with the known members.
 pub(super) fn lint(sources: &[&Source], known: &Known) -> Vec<Defect> {
     let files: Vec<Vec<Entry<'_>>> = sources.iter().map(|source| entries(source)).collect();
     let entries = files
@@ -70,7 +69,7 @@ pub(super) fn lint(sources: &[&Source], known: &Known) -> Vec<Defect> {
     defects.collect()
 }
 
-/// The name of another member leads back to this host.
+/// Detects that another member's name resolves to this host.
 fn loops(entry: &Entry<'_>, known: &Known) -> Option<String> {
     let own = known.name_on(entry.source.host()?)?;
     let name = entry.name;
@@ -82,8 +81,8 @@ fn loops(entry: &Entry<'_>, known: &Known) -> Option<String> {
     })
 }
 
-/// Most files, or the first of as many, have an address of the same family for the name that this one
-/// lacks.
+/// Detects that this file lacks the address that most files give for the name, within the same
+/// address family. On a tie, the first file wins.
 fn differs(entry: &Entry<'_>, file: &[Entry<'_>], files: &[Vec<Entry<'_>>]) -> Option<String> {
     let is_alike = |it: &&Entry<'_>| {
         it.name == entry.name

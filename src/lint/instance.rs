@@ -75,8 +75,8 @@ impl<'a> Instance<'a> {
 }
 
 impl<'a> Tracked<'a> {
-    /// The weight, with its statement; `None` without a weight, when a failure puts the instance
-    /// into FAULT.
+    /// The weight and its statement; `None` if there is no weight, in which case a failure puts the
+    /// instance into FAULT.
     pub(super) fn weight(&self) -> Option<(&'a Statement, i64)> {
         let after = self.at.words.iter().skip_while(|word| *word != "weight");
         let here = after.take(2).last().and_then(|word| word.parse().ok());

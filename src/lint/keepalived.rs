@@ -1,5 +1,5 @@
-//! Owns what is wrong in the keepalived.conf of a host, and what does not match between hosts:
-//! instances with the same router id belong together.
+//! Owns the lints for a host's keepalived.conf, and for mismatches between hosts. Instances with
+//! the same router id belong together.
 
 use super::instance::{Instance, last};
 use super::rules::{
@@ -11,7 +11,7 @@ use crate::model::source::config_files::{OTHER_PASSWORD, PASSWORD as UNSAID};
 use crate::syntax::keepalived::{Config, Files, Statement, read};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// keepalived ignores the rest of a password.
+/// keepalived ignores password characters beyond this length.
 const PASSWORD: usize = 8;
 
 /// Whether this is the placeholder for a password that was redacted on its host.
@@ -63,7 +63,7 @@ pub(super) fn lint(sources: &[&Source]) -> Vec<Defect> {
     defects
 }
 
-/// After a missing brace keepalived reads on, and ignores an instance inside another block.
+/// After a missing brace keepalived keeps parsing, and ignores an instance nested in another block.
 fn blocks(source: &Source, config: &Config) -> Option<Defect> {
     let heads = ["vrrp_instance", "vrrp_script", "global_defs"];
     let inside = config.body.iter().flat_map(Statement::inner);
@@ -170,7 +170,7 @@ fn alone(instance: &Instance<'_>, is_whole: bool) -> Vec<Defect> {
     defects
 }
 
-/// What is wrong between the hosts of a VIP, the highest priority first.
+/// Defects between the hosts that share a VIP; `hosts` is sorted by descending priority.
 fn together(hosts: &[Instance<'_>]) -> Vec<Defect> {
     let Some((first, others)) = hosts.split_first() else {
         return Vec::new();
@@ -244,7 +244,7 @@ fn too_light(first: &Instance<'_>, second: &Instance<'_>) -> Vec<Defect> {
     defects
 }
 
-/// Settings that differ, so that one host ignores the other.
+/// Mismatched settings that make one host ignore the other.
 fn differ(first: &Instance<'_>, second: &Instance<'_>) -> Vec<Defect> {
     let source = second.source;
     let other = &first.source.name;

@@ -1,10 +1,10 @@
-//! Owns where HAProxy and keepalived log, as their files say.
+//! Owns the lint for where HAProxy and keepalived are configured to log.
 
 use super::rules::SHARED_FACILITY;
 use super::{Defect, Source};
 use crate::syntax::haproxy::{Line, sections};
 
-/// The line with the options of keepalived, from 1, and what they say.
+/// The 1-based number of the line with keepalived's options, and the options themselves.
 pub(super) fn options(text: &str) -> Option<(usize, &str)> {
     (1..).zip(text.lines()).find_map(|(number, line)| {
         let names = ["KEEPALIVED_OPTIONS=", "DAEMON_ARGS="];

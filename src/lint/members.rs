@@ -21,7 +21,7 @@ use crate::model::words::{and, some};
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-/// The smallest limit of open files that a package of RabbitMQ sets.
+/// The lowest open file limit that any RabbitMQ package sets.
 const FILES: u64 = 32_768;
 
 /// Two members, each of which depends on the other.
@@ -56,7 +56,7 @@ pub(super) fn lint(model: &Model, now: Moment) -> Vec<Defect> {
     defects
 }
 
-/// A majority of four is three: like three members, they can do without only one.
+/// A majority of four is three, so four members tolerate only one failure, just like three.
 fn number(members: usize) -> Option<(&'static Rule, String)> {
     match members {
         2 => {
@@ -161,8 +161,8 @@ fn policies(model: &Model, now: Moment) -> Vec<(&'static Rule, String)> {
     found
 }
 
-/// Hosts that find no address for the name of another member. `getent` may show another name of a host
-/// than the one that was asked for, so only a host that found too few is sure to lack one.
+/// Hosts that cannot resolve another member's name. `getent` may return a different name for a host
+/// than the one requested, so a name counts as missing only if too few addresses were found.
 fn names(model: &Model) -> Vec<Defect> {
     let hosts = model.inventory.nodes().map(|(_, node)| node.host_part());
     let hosts: BTreeSet<&str> = hosts.collect();
@@ -190,7 +190,7 @@ fn names(model: &Model) -> Vec<Defect> {
     found
 }
 
-/// Stable feature flags that are switched off.
+/// Stable feature flags that are disabled.
 fn flags(model: &Model) -> Option<String> {
     let flags = model.resources.of(&Subject::Resources(Resource::Flags));
     let (_, off) = stable_flags(flags?.last()?);
@@ -206,7 +206,7 @@ fn deprecated(model: &Model) -> Option<String> {
     ))
 }
 
-/// A user that may change everything, where rmqtop may change nothing.
+/// Reports an administrator user in a read-only configuration.
 pub(super) fn rights(model: &Model) -> Option<Defect> {
     let user = model
         .user

@@ -1,5 +1,5 @@
-//! Owns what is wrong in the rabbitmq.conf of a member, and what does not match between members, or
-//! between them and HAProxy. Settings in Erlang terms replace these: of them only the names count.
+//! Owns the lints for a member's rabbitmq.conf, and for mismatches between members or with HAProxy.
+//! Settings in Erlang terms override that file; only their names are considered.
 
 use super::rules::{
     DISK_LIMIT, GUEST, MEMBERS_DIFFER, MEMORY_LIMIT, ONLY_LOCAL, OVERRIDDEN, PARTITIONS,
@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 pub(super) const SMALL_DISK: u64 = 50_000_000;
 /// The largest share of the memory that RabbitMQ's production checklist recommends.
 const MEMORY: f64 = 0.7;
-/// The shortest heartbeat that its example file recommends, in seconds.
+/// The shortest heartbeat that RabbitMQ's example file recommends, in seconds.
 const HEARTBEAT: u64 = 6;
 /// Settings that clients notice, with the default if it is the same in every release.
 const SHARED: [(&str, Option<&str>); 9] = [
@@ -109,7 +109,8 @@ impl<'a> Member<'a> {
     }
 }
 
-/// Whether a file is a list of Erlang terms, as advanced.config is. In others `[` begins a heading.
+/// Whether a file is a list of Erlang terms, like advanced.config. In other files `[` starts a
+/// section heading.
 pub(super) fn is_terms(text: &str) -> bool {
     let mut lines = text.lines().map(str::trim_start);
     let first = lines.find(|line| !line.is_empty() && !line.starts_with('%'));
@@ -117,7 +118,7 @@ pub(super) fn is_terms(text: &str) -> bool {
     rest.is_some_and(|rest| !rest.starts_with(char::is_alphanumeric))
 }
 
-/// The host of a file that one sent, or else the folder of a file with a usual name.
+/// The host that a file came from, or else its directory if it has a standard file name.
 fn owner(name: &str) -> &str {
     if let Some((host, _)) = name.split_once(":/") {
         return host;
@@ -176,7 +177,7 @@ fn partitions(member: &Member<'_>, known: &Known) -> Option<Defect> {
         let words = "Khepri, which keeps the metadata of this cluster, ignores this setting";
         return Some(said.defect(&IGNORED, words));
     }
-    // Neither of two members is a majority: with pause_minority both would stop.
+    // One of two members is not a majority: with pause_minority both would stop.
     let has_majority = known.members.is_empty() || known.members.len() > 2;
     (has_majority && said.value() == Some("ignore")).then(|| {
         let words =
@@ -287,7 +288,8 @@ fn differ(first: &Member<'_>, other: &Member<'_>, known: &Known) -> Vec<Defect> 
     differ.collect()
 }
 
-/// Whether HAProxy sends the header that the brokers expect, if all of them expect the same.
+/// Checks that HAProxy and the brokers agree on the PROXY protocol, provided that all brokers are
+/// set alike.
 fn greeting(proxy: &Source, members: &[Member<'_>]) -> Option<Defect> {
     let expects = |member: &Member<'_>| {
         let said = member.says("proxy_protocol");
@@ -303,7 +305,7 @@ fn greeting(proxy: &Source, members: &[Member<'_>]) -> Option<Defect> {
         let mut words = line.words.iter();
         words.any(|word| word.text.starts_with("send-proxy"))
     };
-    // Which defaults a server inherits does not matter here: with any, nothing is claimed.
+    // Skip the check if any `default-server` sends the header, whichever servers inherit it.
     let mut usual = sections.iter().flat_map(|it| it.all("default-server"));
     if usual.any(sends) {
         return None;

@@ -8,7 +8,8 @@ use crate::findings::Severity;
 pub struct Rule {
     /// Its id.
     pub id: &'static str,
-    /// `Critical` loses clients now, `Warning` at the next fault or maintenance; `Info` is worth knowing.
+    /// `Critical` loses clients now, `Warning` at the next fault or maintenance; `Info` is just
+    /// worth knowing.
     pub severity: Severity,
     /// The defect, as a noun phrase.
     pub title: &'static str,
@@ -16,7 +17,7 @@ pub struct Rule {
     pub means: &'static str,
 }
 
-/// Makes a constant of each row, and the table of them all.
+/// Defines a constant for each row, and a table of all rules.
 macro_rules! rules {
     ($($name:ident $id:literal $severity:ident $title:literal => $means:literal;)*) => {
         $(#[doc = $title] pub const $name: Rule = Rule {
@@ -26,7 +27,7 @@ macro_rules! rules {
             means: $means,
         };)*
 
-        /// Every rule there is.
+        /// All rules.
         pub const ALL: &[Rule] = &[$($name),*];
     };
 }

@@ -35,9 +35,9 @@ fn article() -> Vec<Source> {
     ]
 }
 
-/// The list was written before the rules.
+/// The expected list was written before the rules.
 #[test]
-fn the_article_s_files_have_exactly_these_defects() {
+fn article_files_have_exactly_the_expected_defects() {
     let expected = [
         ("haproxy.cfg", 2, "L12"),
         ("haproxy.cfg", 41, "L4"),
@@ -109,7 +109,7 @@ const GOOD: &str = "global\n    stats socket /run/haproxy/admin.sock level admin
 #[case::known_password("defaults\n", "listen stats\n    mode http\n    bind :1936\n    stats enable\n    \
     stats auth admin:admin\n    stats show-legends\n\ndefaults\n", &[(8, "L10")])]
 #[case::not_amqp("10.0.0.1:5672", "10.0.0.1:3306 no-check", &[])]
-fn a_proxy_is_judged_by_its_effective_settings(
+fn proxy_is_linted_by_its_effective_settings(
     #[case] old: &str,
     #[case] new: &str,
     #[case] expected: &[(usize, &str)],
@@ -119,9 +119,9 @@ fn a_proxy_is_judged_by_its_effective_settings(
     assert_eq!(found, expected);
 }
 
-/// A frontend and its backend are judged together, whichever comes first.
+/// A frontend and its backend are checked together, whichever comes first.
 #[test]
-fn a_backend_is_judged_with_its_frontends() {
+fn backend_is_linted_together_with_its_frontends() {
     let text = "frontend in\n    bind :5672\n    timeout client 20s\n    default_backend mq\n\
         backend mq\n    balance leastconn\n    option httpchk\n    timeout server 3h\n    \
         server a 10.0.0.1 check on-marked-down shutdown-sessions\n";
@@ -141,7 +141,11 @@ const INSTANCE: &str = "vrrp_script up {\n  script \"/usr/bin/pgrep -x haproxy\"
 #[case::master("BACKUP", "MASTER", &[(5, "LN21")])]
 #[case::no_check("  track_script {\n    up\n  }\n", "", &[(4, "LN25")])]
 #[case::long_password("nopreempt", "nopreempt\n  authentication {\n    auth_pass canary-7f3a\n  }", &[(8, "LN20")])]
-fn an_instance_is_judged(#[case] old: &str, #[case] new: &str, #[case] expected: &[(usize, &str)]) {
+fn finds_defects_in_a_vrrp_instance(
+    #[case] old: &str,
+    #[case] new: &str,
+    #[case] expected: &[(usize, &str)],
+) {
     let defects = all(&[source("a", &INSTANCE.replacen(old, new, 1))]);
     let found: Vec<(usize, &str)> = defects.iter().map(|it| (it.line, it.rule.id)).collect();
     assert_eq!(found, expected);
@@ -152,7 +156,11 @@ fn an_instance_is_judged(#[case] old: &str, #[case] new: &str, #[case] expected:
 #[case::address("10.0.0.9/24", "10.0.0.8/24", &["a has different addresses"])]
 #[case::weight("}\nvrrp_instance", "  weight 5\n}\nvrrp_instance", &[])]
 #[case::interval("priority 100", "priority 90\n  advert_int 3", &["a has a different advert_int"])]
-fn hosts_of_a_vip_are_compared(#[case] old: &str, #[case] new: &str, #[case] expected: &[&str]) {
+fn finds_mismatches_between_hosts_that_share_a_vip(
+    #[case] old: &str,
+    #[case] new: &str,
+    #[case] expected: &[&str],
+) {
     let other = source("b", &INSTANCE.replacen(old, new, 1));
     let defects = all(&[source("a", INSTANCE), other]);
     let words: Vec<&str> = defects.iter().map(|defect| defect.words.as_str()).collect();
@@ -160,7 +168,7 @@ fn hosts_of_a_vip_are_compared(#[case] old: &str, #[case] new: &str, #[case] exp
 }
 
 #[test]
-fn files_are_known_by_their_content() {
+fn file_kind_is_detected_from_content() {
     let kind = |text: &str| source("x", text).kind();
     assert_eq!(kind("listen a\n  bind {{ port }}\n"), Kind::Template);
     assert_eq!(kind("# head\n  listen a\n"), Kind::Haproxy);
@@ -173,7 +181,7 @@ fn files_are_known_by_their_content() {
 }
 
 #[test]
-fn a_secret_is_not_shown() {
+fn secrets_are_redacted() {
     for line in [
         "  auth_pass canary",
         "stats auth admin:canary",
@@ -190,7 +198,7 @@ fn a_secret_is_not_shown() {
 proptest! {
     /// Any text can be checked, and every defect points at a line of it.
     #[test]
-    fn no_input_makes_the_lints_panic(
+    fn lints_never_panic(
         words in proptest::collection::vec(
             proptest::sample::select(vec![
                 "listen", "frontend", "backend", "defaults", "global", "a", "bind", ":5671", "server", "x:5672",
@@ -228,7 +236,7 @@ const CHECKED: &str = "vrrp_script up {\n  script \"/etc/haproxy_up\"\n  interva
 #[case::ends_keepalived("#!/bin/sh\npidof haproxy || /etc/init.d/keepalived stop\nfalse", &[2])]
 #[case::too_slow("#!/bin/sh\nsleep 5\npgrep -x haproxy", &[2])]
 #[case::does_not_start("pgrep -x haproxy", &[1])]
-fn a_check_script_is_judged_by_its_exit_status(#[case] text: &str, #[case] expected: &[usize]) {
+fn finds_defects_in_a_check_script(#[case] text: &str, #[case] expected: &[usize]) {
     let sources = [source("conf", CHECKED), source("/etc/haproxy_up", text)];
     let defects = all(&sources);
     let defects = defects.iter().filter(|defect| defect.file != "conf");
@@ -246,7 +254,7 @@ fn a_check_script_is_judged_by_its_exit_status(#[case] text: &str, #[case] expec
 const MEMBER: &str = "listeners.tcp.default = 5672\nheartbeat = 30\ncluster_partition_handling = pause_minority\n\
     vm_memory_high_watermark.relative = 0.6\ndisk_free_limit.absolute = 4GB\ndefault_user = admin\n";
 
-/// What RabbitMQ's production checklist and its example file advise, and what a node refused.
+/// Based on RabbitMQ's production checklist, its example file, and lines that a real node rejected.
 #[rstest]
 #[case::good("", "", &[])]
 #[case::the_default_of_tests("4GB", "50MB", &[(5, "L25")])]
@@ -261,14 +269,18 @@ const MEMBER: &str = "listeners.tcp.default = 5672\nheartbeat = 30\ncluster_part
 #[case::tls_from_outside("default = 5672", "local = 127.0.0.1:5672\nlisteners.ssl.default = 5671", &[])]
 #[case::guest("default_user = admin", "loopback_users = none", &[(6, "LN37")])]
 #[case::no_guest("heartbeat = 30", "loopback_users.guest = false", &[])]
-fn a_member_is_judged(#[case] old: &str, #[case] new: &str, #[case] expected: &[(usize, &str)]) {
+fn finds_defects_in_rabbitmq_conf(
+    #[case] old: &str,
+    #[case] new: &str,
+    #[case] expected: &[(usize, &str)],
+) {
     let defects = all(&[source("rabbitmq.conf", &MEMBER.replace(old, new))]);
     let found: Vec<(usize, &str)> = defects.iter().map(|it| (it.line, it.rule.id)).collect();
     assert_eq!(found, expected);
 }
 
 #[test]
-fn erlang_terms_replace_settings() {
+fn erlang_terms_override_rabbitmq_conf() {
     let member = source(
         "a/rabbitmq.conf",
         &MEMBER.replace("pause_minority", "ignore"),
@@ -282,13 +294,13 @@ fn erlang_terms_replace_settings() {
     assert_eq!(found(&others), [("a/rabbitmq.conf", 3, "L21")]);
 }
 
-/// A part in conf.d belongs to the same member, and counts more.
+/// A file in conf.d belongs to the same member, and takes precedence.
 #[rstest]
 #[case::alike("b/rabbitmq.conf", "heartbeat = 30", &[])]
 #[case::other("b/rabbitmq.conf", "heartbeat = 20", &[("b/rabbitmq.conf", 1, "LN42")])]
 #[case::the_default("b/rabbitmq.conf", "proxy_protocol = false", &[("a/rabbitmq.conf", 2, "LN42")])]
 #[case::a_part("a/conf.d/10.conf", "heartbeat = 20", &[])]
-fn members_are_compared(
+fn finds_settings_that_differ_between_members(
     #[case] name: &str,
     #[case] line: &str,
     #[case] expected: &[(&str, usize, &str)],
@@ -322,7 +334,10 @@ fn haproxy_and_brokers_must_agree_on_the_proxy_protocol(
 #[case::debian("127.0.1.1 b\n10.0.0.1 a", &[])]
 #[case::two_networks("10.0.0.3 b\n10.0.0.2 b", &[])]
 #[case::another_family("fd00::2 b\n10.0.0.1 a", &[])]
-fn hosts_agree_on_names(#[case] text: &str, #[case] expected: &[(&str, usize, &str)]) {
+fn finds_hosts_files_that_disagree_on_an_address(
+    #[case] text: &str,
+    #[case] expected: &[(&str, usize, &str)],
+) {
     let first = source("one", "127.0.0.1 localhost\n10.0.0.1 a\n10.0.0.2 b\n");
     let defects = all(&[first.clone(), source("two", text)]);
     assert_eq!(found(&defects), expected);

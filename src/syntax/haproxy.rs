@@ -26,7 +26,7 @@ pub struct Line {
     pub words: Vec<Word>,
     /// The position of its comment, including the `#`.
     pub comment: Option<Range<usize>>,
-    /// Whether a quote is not closed, in which case HAProxy refuses the file.
+    /// Whether a quote is left unclosed, in which case HAProxy rejects the file.
     pub is_open: bool,
 }
 
@@ -202,7 +202,7 @@ impl<'a> Lexer<'a> {
         }
     }
 
-    /// After a backslash: the character itself, or what the letter stands for.
+    /// The character after a backslash, or the control character that it stands for.
     fn escaped(&mut self) -> char {
         match self.rest.next() {
             Some((_, 'n')) => '\n',
@@ -302,10 +302,9 @@ mod tests {
     }
 
     proptest! {
-        /// Every word and comment is where it claims to be, in order, with only blanks between
-        /// them.
+        /// Word and comment spans are in order, with only whitespace between them.
         #[test]
-        fn places_cover_the_file(text in "([a-z\"'#\\\\ \t${}:.é]{0,20}\n){0,5}") {
+        fn spans_cover_the_whole_file(text in "([a-z\"'#\\\\ \t${}:.é]{0,20}\n){0,5}") {
             let mut covered = 0;
             for line in lex(&text) {
                 let words = line.words.iter().map(|word| word.at.clone());

@@ -39,7 +39,7 @@ pub struct Config {
     pub wanted: Vec<Include>,
 }
 
-/// One file by itself; what it includes is not known.
+/// Parses a single file without resolving its includes.
 pub fn read_alone(name: &str, text: &str) -> Config {
     read(&Files {
         main: name.to_owned(),
@@ -83,7 +83,7 @@ impl Statement {
 pub struct Place {
     /// Absolute path.
     pub file: String,
-    /// From 1.
+    /// The line number, from 1.
     pub line: usize,
 }
 

@@ -1,5 +1,5 @@
-//! Owns the language of rabbitmq.conf (the grammar of cuttlefish): one `key = value` on each line,
-//! and comments from `#` on.
+//! Owns the language of rabbitmq.conf (the cuttlefish grammar): one `key = value` per line, and
+//! comments that start with `#`.
 
 /// The placeholder for a value that was redacted on its host.
 pub const HIDDEN: &str = "…";
@@ -34,18 +34,18 @@ const HEADS: [&str; 23] = [
 /// A line `key = value`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Setting<'a> {
-    /// From 1.
+    /// The line number, from 1.
     pub line: usize,
     /// The key as written: `listeners.tcp.default`.
     pub key: &'a str,
-    /// Without the comment after it.
+    /// The value, without a trailing comment.
     pub value: &'a str,
 }
 
 /// The parsed contents of a file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Config<'a> {
-    /// Its settings; of several with the same key the last one counts.
+    /// Its settings; if a key is repeated, the last one wins.
     pub settings: Vec<Setting<'a>>,
     /// Lines that are neither a setting nor a comment: a node does not start with them.
     pub refused: Vec<usize>,
@@ -56,7 +56,7 @@ pub fn read(text: &str) -> Config<'_> {
     let mut config = Config::default();
     for (line, text) in (1..).zip(text.lines()) {
         let text = text.split('#').next().unwrap_or_default().trim();
-        // What a file includes is not read.
+        // Included files are not read.
         if text.is_empty() || text.split_whitespace().next() == Some("include") {
             continue;
         }
@@ -111,7 +111,7 @@ impl Setting<'_> {
 mod tests {
     use super::{is_one, read};
 
-    /// A node refused these lines, and took the last of several values.
+    /// A real node rejected these invalid lines, and used the last of several values.
     #[test]
     fn a_line_is_a_setting_a_comment_or_an_error() {
         let text = "# a = b\r\nheartbeat = 33\r\n\nheartbeat=44 # more\nheartbeat\nheartbeat =\nheart beat = 5\n";
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn sizes_have_units() {
+    fn parses_sizes_with_units() {
         let bytes = |value: &str| read(&format!("a = {value}")).settings[0].bytes();
         assert_eq!(bytes("50MB"), Some(50_000_000));
         assert_eq!(bytes("2GiB"), Some(2_147_483_648));

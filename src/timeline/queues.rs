@@ -1,5 +1,5 @@
-//! Owns the moves of queue leaders. There may be a hundred thousand queues, so only a hash of each
-//! and the place of its leader are kept, and they are compared only when there is a new list.
+//! Owns the moves of queue leaders. There may be a hundred thousand queues, so it keeps only each
+//! queue's hash and leader index, and compares them only when a new list arrives.
 
 use super::Change;
 use crate::model::Model;
@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 pub(super) struct Leaders {
     generation: u64,
     nodes: Vec<NodeName>,
-    /// Hash of a queue and the place of its leader in `nodes`, by hash.
+    /// Each queue's hash and the index of its leader in `nodes`, sorted by hash.
     queues: Vec<(u64, usize)>,
 }
 

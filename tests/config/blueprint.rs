@@ -1,4 +1,4 @@
-//! Checks what is set about the files that runbooks write.
+//! Checks the settings for the files that runbooks write.
 
 use super::{ARTICLE, parse, with};
 use rmqtop::config::Cluster;
@@ -25,7 +25,7 @@ fn page_of(haproxy: &str, blueprint: &str) -> Result<Option<String>, String> {
 }
 
 #[test]
-fn a_load_balancer_without_a_page_of_its_own_has_the_usual_one() {
+fn load_balancer_without_a_stats_url_gets_the_default() {
     let usual = page_of("", "stats_port = 8200").unwrap();
     assert_eq!(usual.as_deref(), Some("http://[fd00::9]:8200/stats"));
     let own = "http://lb:8100/own";
@@ -91,11 +91,11 @@ fn the_shared_statistics_login_applies_to_hosts_without_their_own() {
 
 /// keepalived would use the first eight characters, and nobody would notice.
 #[test]
-fn a_password_that_keepalived_would_cut_off_is_refused() {
+fn rejects_a_password_that_keepalived_would_truncate() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("vrrp");
     let key = format!("vrrp_password_file = \"{}\"", path.display());
-    // Whoever only watches does not need it.
+    // The file need not exist for monitoring only.
     assert!(read(&key).unwrap().inventory.blueprint.has_vrrp_password);
     for (word, why) in [
         ("canary-7f", "it has more than 8 characters"),
@@ -112,7 +112,7 @@ fn a_password_that_keepalived_would_cut_off_is_refused() {
 }
 
 #[test]
-fn clients_with_tls_have_their_usual_port() {
+fn amqp_port_defaults_to_5671_with_tls() {
     let text = ARTICLE.replace("amqp_port = 5671\n", "");
     let port = |keys: &str| {
         let text = format!("{text}\n[clusters.prod.blueprint]\n{keys}\n");
@@ -123,7 +123,7 @@ fn clients_with_tls_have_their_usual_port() {
 }
 
 #[test]
-fn messages_are_reached_as_the_cluster_says() {
+fn amqp_settings_are_parsed_and_validated() {
     let amqp = |keys: &str| {
         let text = format!("{ARTICLE}\n[clusters.prod.amqp]\n{keys}\n");
         parse(&text).map(|config| config.clusters["prod"].clone())

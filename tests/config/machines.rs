@@ -12,7 +12,7 @@ fn second_node(keys: &str) -> String {
 }
 
 #[test]
-fn two_nodes_of_one_machine_have_their_own_port_and_service() {
+fn two_nodes_on_one_machine_have_their_own_port_and_service() {
     let text = second_node("port = 15673\nservices = { broker = \"rabbitmq-server@2\" }");
     let config = parse(&text).unwrap();
     let inventory = &config.clusters["prod"].inventory;
@@ -36,13 +36,16 @@ fn two_nodes_of_one_machine_have_their_own_port_and_service() {
     "hosts `rabbit-node3` and `rabbit-node3b` are the same machine, and `rabbitmq-server` is the broker \
      service of both; name each with `services = { broker = … }`"
 )]
-fn two_nodes_of_one_machine_cannot_share(#[case] keys: &str, #[case] message: &str) {
+fn two_nodes_on_one_machine_cannot_share_a_port_or_service(
+    #[case] keys: &str,
+    #[case] message: &str,
+) {
     let error = parse(&second_node(keys)).unwrap_err();
     assert!(error.ends_with(message), "{error}");
 }
 
 #[test]
-fn one_machine_has_one_keepalived() {
+fn rejects_a_second_keepalived_on_one_machine() {
     let text = with(
         "node = \"rabbit@rabbit-node3\"",
         "node = \"rabbit@rabbit-node3\"\nkeepalived = true",
@@ -68,7 +71,7 @@ fn one_machine_has_one_keepalived() {
 )]
 #[case("services = { rabbitmq = \"a\" }", "unknown key `rabbitmq`")]
 #[case("port = 0", "port of host `rabbit-node3b` is 0; expected 1 to 65535")]
-fn an_impossible_name_or_port_is_refused(#[case] keys: &str, #[case] message: &str) {
+fn rejects_an_invalid_service_or_port(#[case] keys: &str, #[case] message: &str) {
     let error = parse(&second_node(keys)).unwrap_err();
     assert!(error.contains(message), "{error}");
     let line = second_node(keys).lines().count();
@@ -76,7 +79,7 @@ fn an_impossible_name_or_port_is_refused(#[case] keys: &str, #[case] message: &s
 }
 
 #[test]
-fn a_container_is_a_service_unless_a_unit_starts_it() {
+fn service_name_defaults_to_the_container_name() {
     let host = |keys: &str| {
         let config = parse(&second_node(&format!("port = 15673\n{keys}"))).unwrap();
         config.clusters["prod"].inventory.hosts[3].services.clone()
@@ -105,7 +108,7 @@ fn a_container_is_a_service_unless_a_unit_starts_it() {
     "container = { broker = \"a b\" }",
     "expected its name, as `docker ps`"
 )]
-fn an_impossible_container_is_refused(#[case] keys: &str, #[case] message: &str) {
+fn rejects_an_invalid_container(#[case] keys: &str, #[case] message: &str) {
     let text = second_node(&format!("port = 15673\n{keys}"));
     let error = parse(&text).unwrap_err();
     assert!(error.contains(message), "{error}");

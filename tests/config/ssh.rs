@@ -1,10 +1,10 @@
-//! Checks what is set for each host about its SSH connection.
+//! Checks the per-host SSH settings.
 
 use super::{ARTICLE, parse, with};
 use rmqtop::model::name::HostName;
 
 #[test]
-fn sudo_is_set_for_each_host() {
+fn sudo_is_set_per_host() {
     let config = parse(ARTICLE).unwrap();
     assert!(config.clusters["prod"].sudo.is_empty());
     let text = with(
@@ -21,7 +21,7 @@ fn sudo_is_set_for_each_host() {
 }
 
 #[test]
-fn ports_are_reached_through_ssh_only_where_there_is_ssh() {
+fn via_ssh_requires_a_remote_ssh_destination() {
     let ssh = "ssh = \"root@192.168.0.15\"";
     let read = |instead: &str| parse(&with(ssh, instead));
     let config = read(&format!("{ssh}\nvia_ssh = true")).unwrap();

@@ -1,5 +1,5 @@
-//! Every runbook in the menu of `a`: found by any of its names, with a form for its arguments, and
-//! planned from the answers.
+//! The action menu (`a`): every runbook can be found by any of its names, has a form for its
+//! arguments, and is planned from the values entered.
 
 use super::cluster::node;
 use super::plans::{asked, plan, refusal};
@@ -112,7 +112,7 @@ const LINES: &[&str] = &[
     "cookie-align rabbit-node3 rabbit-node2",
 ];
 
-/// The words of a command line, as a shell takes them.
+/// Splits a command line into words as a shell would.
 fn shell_words(line: &str) -> Vec<String> {
     let (mut words, mut is_quoted) = (vec![String::new()], false);
     for c in line.chars() {
@@ -127,7 +127,7 @@ fn shell_words(line: &str) -> Vec<String> {
 
 /// The command line shown below a form is parsed as the action that the form produces.
 #[test]
-fn a_command_line_is_read_back_as_the_same_action() {
+fn actions_round_trip_through_the_command_line() {
     let inventory = healthy().model.inventory;
     let read = |line: &str| {
         let words = ["rmqtop", "run"].map(str::to_owned).into_iter();
@@ -147,7 +147,7 @@ fn a_command_line_is_read_back_as_the_same_action() {
     assert!(runbooks.is_empty(), "without an example: {runbooks:?}");
 }
 
-/// What an operator types without rmqtop.
+/// The `rabbitmqctl` commands that an operator would otherwise type.
 const NAMES: [&str; 7] = [
     "stop_app",
     "start_app",
@@ -173,7 +173,7 @@ fn every_runbook_is_on_screen_after_two_keys() {
 }
 
 #[test]
-fn a_name_typed_whole_and_enter_opens_its_runbook() {
+fn typing_a_full_name_and_enter_opens_the_runbook() {
     let mut stage = third_is(|_| ());
     stage.types("astop_app");
     let action = surveyed(&stage.press("enter"));
@@ -222,7 +222,7 @@ fn the_join_form_asks_for_the_member_and_the_node_type() {
 }
 
 #[test]
-fn a_text_is_checked_as_it_is_typed_and_never_lost() {
+fn form_text_is_validated_while_typing_and_never_lost() {
     let mut stage = Stage::on(&healthy());
     stage.types("aset_cluster_name");
     stage.press("enter");
@@ -258,7 +258,7 @@ fn a_text_is_checked_as_it_is_typed_and_never_lost() {
 }
 
 #[test]
-fn an_empty_answer_is_reported_only_when_it_is_submitted() {
+fn empty_field_is_reported_only_on_submit() {
     let mut stage = Stage::on(&healthy());
     stage.types("arename");
     stage.press("enter ctrl-u");
@@ -270,7 +270,7 @@ fn an_empty_answer_is_reported_only_when_it_is_submitted() {
 }
 
 #[test]
-fn a_rolling_restart_of_all_members_names_none() {
+fn rolling_restart_lists_members_only_if_some_are_deselected() {
     let mut stage = Stage::on(&healthy());
     stage.types("arolling");
     stage.press("enter");
@@ -344,9 +344,9 @@ fn a_running_cluster_is_not_offered_runbooks_for_a_stopped_one() {
     }
 }
 
-/// On Khepri the members that are up wait for a majority that will not come back.
+/// On Khepri the surviving members wait for a majority that will never return.
 #[test]
-fn a_member_that_waits_for_lost_ones_can_continue_without_them() {
+fn recover_lost_node_is_offered_when_most_hosts_are_lost() {
     let mut scene = Scene::healthy("4.3.0");
     for lost in [1, 2] {
         scene.host_silent(lost);
@@ -357,7 +357,7 @@ fn a_member_that_waits_for_lost_ones_can_continue_without_them() {
 }
 
 #[test]
-fn a_started_run_closes_the_menu_and_the_form() {
+fn starting_a_run_closes_the_menu_and_the_form() {
     let mut stage = third_is(|_| ());
     stage.types("aforget_cluster");
     stage.press("enter");
@@ -374,7 +374,7 @@ fn a_started_run_closes_the_menu_and_the_form() {
 }
 
 #[test]
-fn the_filter_key_is_ignored_where_names_are_typed() {
+fn action_menu_ignores_the_filter_key() {
     let mut stage = third_is(|_| ());
     stage.types("a/stop_/app");
     let Some(Modal::Actions(menu)) = stage.app.modals.last() else {
@@ -386,7 +386,7 @@ fn the_filter_key_is_ignored_where_names_are_typed() {
 }
 
 #[test]
-fn a_menu_begins_at_the_usual_runbook_and_never_at_a_destructive_one() {
+fn menu_preselects_the_runbook_that_fixes_the_fault() {
     let begins = |stage: &mut Stage| {
         stage.press("a");
         let Some(Modal::Actions(menu)) = stage.app.modals.last() else {
@@ -410,12 +410,12 @@ fn a_menu_begins_at_the_usual_runbook_and_never_at_a_destructive_one() {
     );
 }
 
-/// The menu starts at the runbook for the selected thing, or for all marked ones.
+/// The menu preselects the runbook for the selected row, or for all marked rows.
 #[rstest]
 #[case("6", "lb-server")]
 #[case("3", "queue-look")]
 #[case("3 space down space", "queue-look")]
-fn the_menu_begins_at_the_matching_runbook(#[case] keys: &str, #[case] runbook: &str) {
+fn menu_preselects_the_runbook_for_the_selection(#[case] keys: &str, #[case] runbook: &str) {
     let mut stage = super::queues::pane();
     stage.press(keys);
     stage.types("a");

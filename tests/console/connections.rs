@@ -1,5 +1,5 @@
-//! The panes of connections and channels: the route of each connection, what is marked as a fault,
-//! and that they are only requested while somebody looks.
+//! The connection and channel panes: each connection's route, what is marked as a fault, and
+//! polling only while the pane is on screen.
 
 use super::cluster::{host, node};
 use super::marks::planned;
@@ -46,7 +46,7 @@ fn connection(user: &str, client: &str, broker: &str) -> ConnectionRow {
     }
 }
 
-/// Two through the load balancers, one of them on the host of the broker; two past them.
+/// Two connections through load balancers (one on the broker's own host), and two that bypass them.
 fn rows() -> Vec<ConnectionRow> {
     let mut blocked = connection("shop", "192.168.0.12:41000", "192.168.0.12:5672");
     blocked.state = Some(Shown::new("blocked"));
@@ -150,7 +150,7 @@ fn the_route_is_only_shown_if_it_is_known() {
     };
     let far = || connection("jobs", "192.168.0.77:52011", "192.168.0.15:5672");
     assert_eq!(came(far(), |_| ()), Some(Route::Direct));
-    // A load balancer whose address is unknown could have this one.
+    // The client address could belong to a load balancer whose address is unknown.
     let unplaced = |scene: &mut Scene| {
         scene.model.inventory.hosts[1].addresses.clear();
         scene.model.addresses.clear();
@@ -171,7 +171,7 @@ fn the_route_is_only_shown_if_it_is_known() {
 }
 
 #[test]
-fn the_start_of_a_block_is_shown_if_it_was_observed() {
+fn shows_how_long_a_connection_has_been_blocked_if_known() {
     let mut scene = scene();
     let since = |scene: &Scene| scene.model.connections.last().unwrap().rows[0].held_since;
     assert_eq!(since(&scene), None, "it was found so");
@@ -189,7 +189,7 @@ fn the_start_of_a_block_is_shown_if_it_was_observed() {
     stage.press("4");
     shows(&stage.text(120, 40), &[&["shop", "✖ blocked 12s"]]);
 
-    // Nobody looked, but alarms are always watched.
+    // Connections were not being polled, but alarms always are.
     let mut scene = Scene::healthy("4.0.5");
     scene.sees(0, Payload::Alarms(Vec::new()));
     scene.now = scene.now.later(Duration::from_secs(60));
@@ -205,7 +205,7 @@ fn the_start_of_a_block_is_shown_if_it_was_observed() {
 }
 
 #[test]
-fn faults_are_connections_that_are_blocked_or_bypass_the_load_balancers() {
+fn blocked_and_direct_connections_count_as_faults() {
     let mut stage = pane();
     stage.press("ctrl-z");
     assert_eq!(names(&stage).len(), 3);
@@ -217,7 +217,7 @@ fn faults_are_connections_that_are_blocked_or_bypass_the_load_balancers() {
 
 /// The columns that remain for very many connections, or if the broker keeps no statistics.
 #[test]
-fn a_list_without_states_says_why() {
+fn list_without_connection_states_explains_why() {
     let mut lean = connection("shop", "192.168.0.12:41000", "192.168.0.12:5672");
     (lean.state, lean.received, lean.library) = (None, None, None);
     let mut scene = Scene::healthy("4.0.5");
@@ -239,7 +239,7 @@ fn a_list_without_states_says_why() {
 
 /// Clients that reconnect for each message are a common fault.
 #[test]
-fn the_overview_says_how_often_clients_come_and_go() {
+fn overview_shows_churn_rates() {
     let of = |begun, ended| Turnover {
         begun: Some(begun),
         ended,
@@ -281,7 +281,7 @@ fn connections_are_polled_only_while_they_are_on_screen() {
     stage.press("p 4");
     let text = stage.text(80, 24);
     assert!(text.contains("not asked while the screen is paused"));
-    // An answer that is no longer requested is not shown as old.
+    // A source that is no longer polled is not shown as stale.
     let mut quiet = Scene::healthy("4.0.5");
     quiet.sees(0, Payload::Connections(Page::default()));
     let text = Stage::on(&quiet).text(80, 24);
@@ -289,7 +289,7 @@ fn connections_are_polled_only_while_they_are_on_screen() {
 }
 
 #[test]
-fn a_connection_leads_to_its_channels() {
+fn connection_details_open_its_channels() {
     let mut scene = scene();
     let name = "192.168.0.14:41002 -> 192.168.0.15:5672";
     let channels = vec![
@@ -328,7 +328,7 @@ fn a_connection_leads_to_its_channels() {
 
 /// Goes from the selected connection to all connections of its user.
 #[test]
-fn all_connections_of_a_user_are_closed_from_one_of_them() {
+fn connection_close_can_target_all_connections_of_the_user() {
     let mut stage = pane();
     stage.press("j a enter");
     let form = stage.text(120, 40);
@@ -343,8 +343,8 @@ fn all_connections_of_a_user_are_closed_from_one_of_them() {
     assert_eq!(action.to_string(), "connection-close --user=mail");
 }
 
-/// Two channels of one connection, and one that came past the load balancers. Connections are not
-/// listed meanwhile.
+/// Two channels of one connection, and one whose connection bypasses the load balancers. There is
+/// no connection list.
 fn channels() -> Stage {
     let mut direct = channel("c -> d (1)", 0);
     direct.ends = connection("shop", "192.168.0.77:52011", "192.168.0.12:5672").ends;
@@ -358,7 +358,7 @@ fn channels() -> Stage {
 }
 
 #[test]
-fn a_connection_is_closed_from_its_channels() {
+fn connection_can_be_closed_from_its_channels() {
     for keys in ["a enter enter", "space j space a enter enter"] {
         let action = planned(&mut channels(), keys);
         assert_eq!(action, "connection-close 'a -> b'", "{keys}");
@@ -366,14 +366,14 @@ fn a_connection_is_closed_from_its_channels() {
 }
 
 #[test]
-fn channels_are_found_by_their_route() {
+fn channels_can_be_filtered_by_route() {
     let mut stage = channels();
     stage.types("/direct");
     assert_eq!(names(&stage), ["c -> d (1)"]);
 }
 
 #[test]
-fn the_overview_names_a_load_balancer_with_more_than_its_share() {
+fn overview_names_a_load_balancer_with_an_uneven_share() {
     let mut scene = Scene::healthy("4.0.5");
     let mut idle = super::scene::balancer(&[]);
     for backend in &mut idle.backends {

@@ -1,5 +1,5 @@
-//! Rules for every screen at every size: cut text is marked as cut, and the cells of a column are
-//! aligned with its heading.
+//! Rules for every screen at every size: truncated text is marked, and cells are aligned with their
+//! column heading.
 
 use super::plans::{asked, plan, refusal, run_events};
 use super::scene::Scene;
@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 use std::iter;
 use std::time::Duration;
 
-/// Makes a cluster; all of them at once would be too much for the stack.
+/// Builds a cluster on demand; holding all of them at once would overflow the stack.
 type Made = fn() -> Scene;
 
 /// Every pane in every state.
@@ -111,7 +111,7 @@ fn modals() -> Vec<(String, Stage)> {
     views
 }
 
-/// The part of the screen on top: a dialog, or all of it.
+/// The topmost part of the screen: the dialog if one is open, otherwise the whole screen.
 fn top(text: &str) -> Vec<String> {
     let rows: Vec<Vec<char>> = text.lines().map(|row| row.chars().collect()).collect();
     let corner = |corner: char| {
@@ -143,10 +143,10 @@ fn words(text: &str) -> Vec<Vec<String>> {
     top(text).iter().map(|row| in_row(row)).collect()
 }
 
-/// The words of `rows` that are on none of the `others`, which have other sizes: they were cut at
-/// an edge. A word that is too long for a whole line continues on the next.
+/// The words in `rows` that appear at no other screen size (`others`), and so were truncated. A
+/// word that is too long for a whole line wraps onto the next.
 fn cut_words(rows: &[Vec<String>], others: &BTreeSet<&String>) -> Vec<String> {
-    // The count of the rest is only shown if something is left out.
+    // These words appear only when some rows do not fit.
     let counts = ["of", "more", "lines", "above", "below", "below,", "PgDn"];
     let mut cut = Vec::new();
     for (number, row) in rows.iter().enumerate() {
@@ -185,7 +185,7 @@ fn truncated_text_is_always_marked() {
     assert!(faults.is_empty(), "{}", faults.join("\n"));
 }
 
-/// The columns in a row of headings: from the first character to the one after the last.
+/// The columns in a heading row, as half-open character ranges.
 fn columns(headings: &[char]) -> Vec<(usize, usize)> {
     let mut columns: Vec<(usize, usize)> = Vec::new();
     for (at, c) in headings.iter().enumerate() {

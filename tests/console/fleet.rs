@@ -1,4 +1,4 @@
-//! The screen with all clusters of the configuration.
+//! The screen that lists all configured clusters.
 
 use crossterm::event::KeyCode;
 use ratatui::buffer::Buffer;
@@ -45,7 +45,7 @@ fn drawn(fleet: &Fleet, width: u16) -> Vec<String> {
 }
 
 #[test]
-fn a_cluster_in_trouble_is_named_on_every_width_and_one_that_was_not_asked_is_not_healthy() {
+fn shows_faults_at_every_width_and_unpolled_clusters_as_pending() {
     let mut fleet = fleet();
     let trouble = Some("the app on c2 is stopped");
     fleet.see(line("stage", Some(Severity::Critical), trouble));

@@ -21,7 +21,7 @@ fn healthy() -> Scene {
     Scene::healthy("3.10.8")
 }
 
-/// A console that shows the plan of restarting the third node, one second after it came up.
+/// A console that has shown the plan to restart the third node for one second.
 fn confirming() -> Stage {
     let mut stage = Stage::on(&healthy());
     let effects = stage.press("2 shift-g a enter");
@@ -89,7 +89,7 @@ fn an_action_is_surveyed_shown_confirmed_and_only_then_run() {
 }
 
 #[test]
-fn nothing_but_typing_the_name_confirms() {
+fn only_typing_the_name_confirms() {
     let mut stage = confirming();
     stage.update(Msg::Paste("rabbit@rabbit-node3".to_owned()));
     let text = stage.text(120, 40);
@@ -118,7 +118,7 @@ fn nothing_but_typing_the_name_confirms() {
 }
 
 #[test]
-fn a_late_plan_for_a_dismissed_question_is_dropped() {
+fn late_plan_for_a_cancelled_request_is_dropped() {
     let mut stage = Stage::on(&healthy());
     let ticket = asked(&stage.press("2 shift-g a enter")).ticket;
     stage.press("esc");
@@ -154,7 +154,7 @@ fn a_refusal_says_why_and_runs_nothing() {
 }
 
 #[test]
-fn in_monitor_mode_the_action_is_shown_with_the_reason_and_asks_for_nothing() {
+fn read_only_mode_shows_the_action_as_disabled_with_a_reason() {
     let mut stage = Stage::watching(&healthy());
     let effects = stage.press("2 shift-g a enter enter");
     assert!(effects.is_empty(), "{effects:?}");
@@ -165,7 +165,7 @@ fn in_monitor_mode_the_action_is_shown_with_the_reason_and_asks_for_nothing() {
 }
 
 #[test]
-fn the_first_interrupt_stops_after_the_step_and_the_second_leaves() {
+fn first_interrupt_stops_after_the_step_and_second_quits() {
     let mut stage = confirming();
     stage.types("rabbit@rabbit-node3");
     stage.press("enter");
@@ -188,7 +188,7 @@ fn the_first_interrupt_stops_after_the_step_and_the_second_leaves() {
 }
 
 #[test]
-fn a_run_can_be_left_and_opened_again_and_stays_after_its_end() {
+fn run_view_can_be_closed_and_reopened_after_the_run_ends() {
     let mut stage = confirming();
     stage.types("rabbit@rabbit-node3");
     stage.press("enter esc");
@@ -243,7 +243,7 @@ fn the_effects_of_a_run_are_expected_only_while_it_runs() {
 }
 
 #[test]
-fn a_selection_follows_the_thing_and_not_the_row() {
+fn selection_follows_the_item_not_the_row() {
     let mut stage = Stage::on(&healthy());
     stage.press("2 shift-g");
     assert_eq!(stage.app.selected(stage.now), Some(Subject::Node(node(2))));
@@ -258,7 +258,7 @@ fn a_selection_follows_the_thing_and_not_the_row() {
 }
 
 #[test]
-fn filters_and_faults_narrow_a_list_and_say_so() {
+fn filter_and_faults_only_narrow_the_list() {
     let mut cluster = healthy();
     cluster.app_stopped(2);
     let mut stage = Stage::on(&cluster);
@@ -286,7 +286,7 @@ fn filters_and_faults_narrow_a_list_and_say_so() {
 }
 
 #[test]
-fn a_fuzzy_filter_takes_letters_with_gaps() {
+fn fuzzy_filter_matches_non_adjacent_letters() {
     let mut stage = Stage::on(&healthy());
     stage.press("2");
     stage.types("/-f rbn3");
@@ -299,7 +299,7 @@ fn a_fuzzy_filter_takes_letters_with_gaps() {
 }
 
 #[test]
-fn the_name_of_the_selected_thing_is_copied() {
+fn copies_the_name_of_the_selected_item() {
     let mut stage = Stage::on(&healthy());
     let effects = stage.press("2 shift-g c");
     assert_eq!(effects, [Effect::Copy("rabbit@rabbit-node3".to_owned())]);
@@ -307,7 +307,7 @@ fn the_name_of_the_selected_thing_is_copied() {
 }
 
 #[test]
-fn a_finding_is_answered_from_the_list_of_findings() {
+fn runbook_can_be_started_from_the_findings_list() {
     let mut cluster = healthy();
     cluster.app_stopped(2);
     let mut stage = Stage::on(&cluster);
@@ -354,7 +354,7 @@ fn a_run_replaces_the_details_of_its_finding() {
 }
 
 #[test]
-fn views_are_remembered() {
+fn view_history_goes_back_and_forward() {
     let mut stage = Stage::on(&healthy());
     stage.press("2 7");
     stage.types("-");
@@ -377,7 +377,7 @@ fn views_are_remembered() {
 }
 
 #[test]
-fn a_pause_freezes_the_screen_and_its_time() {
+fn pause_freezes_the_screen_and_its_clock() {
     let mut stage = Stage::on(&healthy());
     assert_eq!(stage.press("p"), [Effect::PausePolling]);
     let before = stage.text(120, 40);
@@ -430,7 +430,7 @@ fn a_move_of_the_vip_is_reported() {
 }
 
 #[test]
-fn help_and_palette_list_every_command_and_say_why_one_cannot_be_used() {
+fn help_lists_every_command_and_explains_disabled_ones() {
     let mut stage = Stage::on(&healthy());
     stage.press("?");
     let mut help = String::new();

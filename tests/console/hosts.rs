@@ -1,4 +1,4 @@
-//! The pane of hosts: services, and what a host says about itself while somebody looks.
+//! The hosts pane: services, and the host data that is polled while the pane is on screen.
 
 use super::screens::healthy;
 use super::stage::{Stage, cell, shows};
@@ -11,7 +11,7 @@ use rmqtop::model::text::Shown;
 use rmqtop::view::theme::Role;
 use std::time::Duration;
 
-/// Two hosts: one well, one with a full disk, a wrong clock, and a service that is switched off.
+/// Two hosts: one healthy, and one with a nearly full disk, a wrong clock and a disabled service.
 fn pane() -> Stage {
     let mut scene = healthy();
     let clock = |late: i64| jiff::Timestamp::from_second(scene.now.wall.as_second() - late).ok();
@@ -50,7 +50,7 @@ fn pane() -> Stage {
 }
 
 #[test]
-fn hosts_are_listed_with_what_they_say_about_themselves() {
+fn hosts_are_listed_with_services_load_disk_and_clock() {
     let mut stage = pane();
     let rows: &[&[&str]] = &[
         &[
@@ -87,7 +87,7 @@ fn hosts_are_listed_with_what_they_say_about_themselves() {
         &["Services"],
     ];
     shows(&stage.text(120, 50), detail);
-    // The details use the words of the list.
+    // The details use the same wording as the list.
     stage.press("esc down enter");
     let services: &[&[&str]] = &[
         &["rabbitmq-server", "● active"],
@@ -97,9 +97,9 @@ fn hosts_are_listed_with_what_they_say_about_themselves() {
     shows(&stage.text(120, 50), services);
 }
 
-/// The first action answers what is selected: the address, not the broker that is on the same host.
+/// The first action applies to the selected VIP, not to the broker on the same host.
 #[test]
-fn the_actions_of_an_address_begin_with_its_move() {
+fn action_menu_of_a_vip_preselects_vip_move() {
     for keys in ["7 a", "1 down a"] {
         let mut stage = Stage::on(&healthy());
         stage.press(keys);
@@ -115,9 +115,9 @@ fn host_details_are_polled_only_while_they_are_on_screen() {
     assert_eq!(stage.press("1"), [Effect::LookAt(Vec::new())]);
 }
 
-/// Files are read only while somebody looks at the details of a host, a load balancer or a VIP.
+/// Files are read only while the details of a host, load balancer or VIP are open.
 #[test]
-fn the_details_show_what_lint_says() {
+fn host_details_show_lints() {
     let mut stage = pane();
     stage.press("down");
     let looks = vec![
@@ -134,9 +134,9 @@ fn the_details_show_what_lint_says() {
     assert_eq!(stage.press("esc"), [Effect::LookAt(looks)]);
 }
 
-/// In both directions, with everything that a cluster needs, beside names of 80 columns.
+/// Both directions and everything that a cluster needs fit beside the names in 80 columns.
 #[test]
-fn the_details_say_how_hosts_find_each_other() {
+fn host_details_show_name_resolution_and_port_checks() {
     let mut scene = healthy();
     let report = |name: &str, address: &str, met: Met| NameReport {
         found: vec![(Shown::new(name), address.parse().unwrap())],
@@ -168,7 +168,7 @@ fn the_details_say_how_hosts_find_each_other() {
 }
 
 #[test]
-fn the_details_say_whether_a_client_could_connect() {
+fn host_details_show_the_canary_results() {
     let mut scene = healthy();
     let report = CanaryReport {
         connect: Some(Duration::from_micros(400)),
@@ -191,7 +191,7 @@ fn the_details_say_whether_a_client_could_connect() {
 }
 
 #[test]
-fn the_figures_of_a_silent_host_are_not_shown_as_current() {
+fn stale_host_metrics_are_not_shown() {
     let mut stage = pane();
     assert!(
         !stage
@@ -202,7 +202,7 @@ fn the_figures_of_a_silent_host_are_not_shown_as_current() {
 }
 
 #[test]
-fn the_host_with_another_cookie_is_marked() {
+fn host_with_a_different_cookie_is_marked() {
     let mut scene = healthy();
     for (member, digit) in ["a", "b", "a"].into_iter().enumerate() {
         let digest = CookieDigest::parse(&digit.repeat(64));

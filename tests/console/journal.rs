@@ -53,7 +53,7 @@ fn look(stage: &mut Stage, runs: Vec<(Vec<RunEvent>, Writer)>) {
     stage.reads(kept);
 }
 
-/// The pane with a run of every kind.
+/// The pane with one run of each kind.
 pub(crate) fn runs() -> Stage {
     let mut stage = Stage::on(&healthy());
     let mut elsewhere = renamed("20261121-080000-0001", run_events(12));
@@ -78,12 +78,12 @@ pub(crate) fn runs() -> Stage {
 }
 
 #[test]
-fn the_runs_are_listed_with_what_the_selected_one_is_about() {
+fn runs_are_listed_with_a_summary_of_the_selected_one() {
     assert_snapshot!("runs", runs().body(80, 24));
 }
 
 #[test]
-fn active_runs_come_first_and_then_the_latest() {
+fn active_runs_come_first_then_the_most_recent() {
     let stage = runs();
     let ids: Vec<String> = stage.listed().iter().map(Subject::to_string).collect();
     assert_eq!(
@@ -99,7 +99,7 @@ fn active_runs_come_first_and_then_the_latest() {
 }
 
 #[test]
-fn an_empty_list_of_runs_says_how_to_begin() {
+fn empty_run_list_explains_why_it_is_empty() {
     let mut stage = Stage::on(&healthy());
     look(&mut stage, Vec::new());
     stage.press("9");
@@ -136,7 +136,7 @@ fn a_run_of_another_process_is_followed_live() {
 }
 
 #[test]
-fn the_effects_of_another_process_s_run_are_expected_and_no_run_is_started() {
+fn run_in_another_process_explains_findings_and_blocks_new_runs() {
     let mut stage = Stage::on(&healthy());
     look(&mut stage, vec![(run_events(6), Writer::Elsewhere)]);
     let mut cluster = healthy();
@@ -155,7 +155,7 @@ fn the_effects_of_another_process_s_run_are_expected_and_no_run_is_started() {
 }
 
 #[test]
-fn a_node_in_a_worse_state_than_its_run_explains_is_reported() {
+fn fault_worse_than_the_run_explains_is_reported() {
     let mut stage = Stage::on(&healthy());
     look(&mut stage, vec![(run_events(6), Writer::Elsewhere)]);
     let mut cluster = healthy();
@@ -207,7 +207,7 @@ fn an_interrupted_run_is_reviewed_confirmed_and_resumed() {
 }
 
 #[test]
-fn a_simple_yes_abandons_an_interrupted_run() {
+fn pressing_y_abandons_an_interrupted_run() {
     let mut stage = Stage::on(&healthy());
     look(
         &mut stage,

@@ -1,5 +1,4 @@
-//! The pane of logs: all hosts in one list, which follows new entries at its end and stays still
-//! elsewhere.
+//! The logs pane: all hosts in one list, which follows new entries only when scrolled to the end.
 
 use super::cluster::host;
 use super::scene::Scene;
@@ -11,7 +10,7 @@ use rmqtop::model::text::Shown;
 use rmqtop::view::theme::Role;
 use std::time::Duration;
 
-/// An entry at this second of the minute before the console was opened.
+/// An entry logged at this second of the minute before the console was opened.
 fn entry(second: i64, level: Level, text: &str) -> LogEntry {
     let minute: jiff::Timestamp = "2026-11-22T14:01:00Z".parse().unwrap();
     LogEntry {
@@ -30,7 +29,7 @@ fn page(entries: Vec<LogEntry>) -> Payload {
     })
 }
 
-/// Two hosts that logged in turn.
+/// Two hosts with interleaved log entries.
 fn scene() -> Scene {
     let mut scene = Scene::healthy("4.3.6");
     let mut crash = entry(4, Level::Error, "crasher:");
@@ -49,7 +48,7 @@ fn pane() -> Stage {
     stage
 }
 
-/// New entries in the log of the first host.
+/// Delivers new entries from the first host's log.
 fn comes(stage: &mut Stage, entries: Vec<LogEntry>) {
     let seen = Observation {
         source: SourceId::new(SourceKind::Logs, host(0)),
@@ -102,7 +101,7 @@ fn entries_of_all_hosts_are_sorted_by_time() {
 }
 
 #[test]
-fn a_long_message_gets_room_on_a_narrow_screen_and_drops_nothing_on_a_wide_one() {
+fn long_message_hides_other_columns_only_on_a_narrow_screen() {
     let mut stage = pane();
     comes(&mut stage, vec![entry(9, Level::Error, &"x".repeat(400))]);
     let cut = |length: usize| format!("✖ {}…", "x".repeat(length));
@@ -142,7 +141,7 @@ fn the_view_follows_new_entries_only_at_the_end() {
 }
 
 #[test]
-fn logs_that_cannot_be_read_are_named_once() {
+fn unreadable_logs_are_reported_once() {
     let mut scene = scene();
     scene.fails(2, SourceKind::Logs, FailureKind::NotConfigured);
     let closed = "/var/log/x.log can only be read by root and the group adm";
@@ -162,7 +161,7 @@ fn logs_that_cannot_be_read_are_named_once() {
 }
 
 #[test]
-fn a_host_leads_to_its_logs_which_are_read_only_meanwhile() {
+fn host_details_open_its_logs_which_are_polled_only_while_shown() {
     let mut stage = Stage::on(&scene());
     stage.press("8 j enter");
     shows(&stage.text(120, 40), &[&["enter shows its logs"]]);
@@ -175,9 +174,9 @@ fn a_host_leads_to_its_logs_which_are_read_only_meanwhile() {
     assert_eq!(stage.press("1"), [Effect::LookAt(Vec::new())]);
 }
 
-/// Sorted by time, a whole second comes before a part of it: their texts are compared.
+/// Timestamps are compared as text, so one without a fraction must sort before one with a fraction.
 #[test]
-fn a_whole_second_comes_before_a_part_of_it() {
+fn whole_second_sorts_before_its_fractions() {
     let mut part = entry(1, Level::Info, "second");
     part.at += jiff::SignedDuration::from_micros(36);
     let mut scene = Scene::healthy("4.3.6");

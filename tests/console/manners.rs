@@ -1,5 +1,5 @@
-//! Conveniences that operators know from other tools: filters for columns and patterns, going back
-//! in time, saving files, clicks, and choices that are remembered for the next session.
+//! Conveniences that operators know from other tools: column and pattern filters, going back in
+//! time, saving files, mouse clicks, and settings that persist across sessions.
 
 use super::plans::{asked, plan, run_events};
 use super::queues;
@@ -31,7 +31,7 @@ fn names(stage: &Stage) -> Vec<String> {
     stage.listed().iter().map(Subject::name).collect()
 }
 
-/// What remains of the queues mail (7 ready), paid (12,000), orders (0) and new (unknown).
+/// Filters the queues mail (7 ready), paid (12,000), orders (0) and new (unknown).
 #[rstest::rstest]
 #[case("queue:a", &["mail", "paid"])]
 #[case("READY: >5", &["mail", "paid"])]
@@ -50,14 +50,14 @@ fn names(stage: &Stage) -> Vec<String> {
 #[case("!ready:>5", &["orders", "new"])]
 #[case("!~", &["mail", "paid", "orders", "new"])]
 #[case("unknown:a", &[])]
-fn a_filter_looks_into_a_column_and_takes_patterns(#[case] typed: &str, #[case] left: &[&str]) {
+fn filter_supports_columns_comparisons_and_patterns(#[case] typed: &str, #[case] left: &[&str]) {
     let mut stage = queues::pane();
     stage.types(&format!("/{typed}"));
     assert_eq!(names(&stage), left);
 }
 
 #[test]
-fn a_filter_that_cannot_be_used_says_why_and_hides_nothing() {
+fn invalid_filter_shows_an_error_and_hides_nothing() {
     let mut stage = queues::pane();
     stage.types("/~(a");
     assert_eq!(names(&stage).len(), 4);
@@ -81,7 +81,7 @@ fn with_a_past() -> Stage {
 fn the_whole_console_goes_back_in_time_and_returns() {
     let mut stage = with_a_past();
     assert!(stage.text(120, 40).contains("nodes 2/3"));
-    // Not to the moment that was recorded just now.
+    // It skips the snapshot that was just recorded.
     assert_eq!(stage.press("{"), [Effect::PausePolling]);
     let text = stage.text(120, 40);
     shows(&text, &[&["nodes 3/3", "13s AGO"]]);
@@ -122,9 +122,9 @@ fn ctrl_s_offers_the_file_formats() {
     assert!(stage.text(120, 40).contains("saved /tmp/queues.csv"));
 }
 
-/// A file without rows would say that there are none.
+/// An empty file would wrongly suggest that there are no rows.
 #[test]
-fn a_list_without_an_answer_is_not_saved_as_empty() {
+fn list_that_has_not_loaded_is_not_saved_as_empty() {
     let mut stage = Stage::on(&Scene::healthy("4.3.6"));
     stage.press("3 ctrl-s");
     stage.types("json");
@@ -187,7 +187,7 @@ fn columns_and_sorting_persist_to_the_next_session() {
 }
 
 #[test]
-fn the_palette_finds_other_clusters_and_what_was_used_lately() {
+fn palette_finds_other_clusters_and_lists_recent_commands_first() {
     let mut stage = Stage::on(&Scene::healthy("4.3.6"));
     stage.app.setup.others = vec!["staging".to_owned()];
     stage.types(":stag");
@@ -206,7 +206,7 @@ fn the_palette_finds_other_clusters_and_what_was_used_lately() {
 }
 
 #[test]
-fn a_pause_is_not_a_change_of_the_cluster() {
+fn pausing_adds_nothing_to_the_timeline() {
     let mut stage = Stage::on(&healthy());
     stage.press("p");
     stage.passes(Duration::from_secs(60));
@@ -255,7 +255,7 @@ fn the_palette_shows_the_state_of_other_clusters() {
 }
 
 #[test]
-fn the_palette_takes_a_filter_and_remembers_it_also_above_details() {
+fn palette_accepts_and_remembers_a_filter_while_details_are_open() {
     let mut stage = queues::pane();
     for typed in [":que /paid", ":paid"] {
         stage.press("esc 2 enter");
@@ -297,7 +297,7 @@ fn a_hint_is_shown_at_the_start_after_a_click_and_after_details() {
 }
 
 #[test]
-fn a_key_that_sorts_cannot_be_given_to_a_command() {
+fn sort_key_cannot_be_rebound_to_a_command() {
     let panes = panes();
     let lists: Vec<_> = panes.lists().collect();
     let fault = |chord: &str| {
@@ -313,7 +313,7 @@ fn a_key_that_sorts_cannot_be_given_to_a_command() {
 }
 
 #[test]
-fn a_list_without_columns_points_to_the_one_that_can_be_sorted_and_saved() {
+fn list_without_columns_points_to_one_that_can_be_sorted_and_saved() {
     let words = "this list has no columns to sort or save; tab goes to one that has";
     let mut stage = Stage::on(&healthy());
     stage.press("6");
@@ -325,7 +325,7 @@ fn a_list_without_columns_points_to_the_one_that_can_be_sorted_and_saved() {
 }
 
 #[test]
-fn the_bell_rings_once_for_a_critical_finding_and_only_by_choice() {
+fn bell_rings_once_per_critical_finding_and_only_if_enabled() {
     for (cluster, bell, rings) in [
         (app_stopped(), true, 1),
         (app_stopped(), false, 0),
@@ -339,7 +339,7 @@ fn the_bell_rings_once_for_a_critical_finding_and_only_by_choice() {
 }
 
 #[test]
-fn a_plan_is_closed_reopened_and_undone() {
+fn plan_can_be_closed_reopened_and_undone() {
     let mut stage = Stage::on(&healthy());
     let back = Action::StartCluster;
     let plan = Plan {
@@ -368,7 +368,7 @@ fn a_plan_is_closed_reopened_and_undone() {
 }
 
 #[test]
-fn a_move_of_the_vip_gets_its_cause_when_that_is_seen() {
+fn vip_move_shows_its_cause_once_that_is_known() {
     let mut cluster = healthy();
     let mut stage = Stage::on(&cluster);
     stage.press("7");

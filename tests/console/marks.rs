@@ -1,5 +1,5 @@
-//! What is marked or selected is what a runbook acts on. Where it cannot, it says why, and never
-//! takes something else instead.
+//! A runbook acts on the marked or selected rows. If it cannot, it says why, and never picks
+//! another target.
 
 use super::plans::{asked, plan, run_events};
 use super::screens::healthy;
@@ -16,7 +16,7 @@ use rmqtop::runbook::plan::Plan;
 use rstest::rstest;
 use std::time::Duration;
 
-/// The first twelve messages of `queue`, each of which died this often.
+/// The first twelve messages of `queue`, each dead-lettered `deaths` times.
 fn messages(queue: &str, deaths: usize) -> Stage {
     let mut stage = queues::pane();
     let message = |number| Message {
@@ -34,7 +34,7 @@ fn messages(queue: &str, deaths: usize) -> Stage {
     stage
 }
 
-/// The action for which these keys ask a plan.
+/// The action for which these keys request a plan.
 pub(crate) fn planned(stage: &mut Stage, keys: &str) -> String {
     let effects = stage.press(keys);
     let [Effect::Plan { action, .. }] = effects.as_slice() else {
@@ -59,14 +59,14 @@ fn refusal(stage: &Stage, runbook: &str) -> Option<String> {
 #[case::the_marked_ones(10, "queue-replay paid --limit=10")]
 #[case::one(1, "queue-replay paid --limit=1")]
 #[case::those_looked_at(0, "queue-replay paid --limit=12")]
-fn only_dead_letters_that_were_seen_are_replayed(#[case] marked: usize, #[case] action: &str) {
+fn only_dead_letters_that_were_viewed_are_replayed(#[case] marked: usize, #[case] action: &str) {
     let mut stage = messages("paid", 1);
     stage.press(&"space j ".repeat(marked));
     assert_eq!(planned(&mut stage, "a enter enter"), action);
 }
 
 #[test]
-fn messages_that_never_died_are_moved() {
+fn messages_that_were_never_dead_lettered_are_moved() {
     let mut stage = messages("paid", 0);
     stage.press("space j space a enter tab");
     stage.types("mail");
@@ -89,10 +89,7 @@ fn messages_cannot_be_picked_from_the_middle_of_a_queue() {
 #[rstest]
 #[case::their_queue("paid", 0)]
 #[case::another_queue("mail", 12)]
-fn messages_are_forgotten_once_a_run_has_changed_their_queue(
-    #[case] queue: &str,
-    #[case] left: usize,
-) {
+fn messages_are_cleared_once_a_run_changes_their_queue(#[case] queue: &str, #[case] left: usize) {
     let mut stage = messages("paid", 1);
     let effects = stage.press("a enter enter");
     let action = Action::QueueReplay {
@@ -114,7 +111,7 @@ fn messages_are_forgotten_once_a_run_has_changed_their_queue(
 }
 
 #[test]
-fn no_other_queue_takes_the_place_of_one_that_is_gone() {
+fn replay_is_refused_if_the_queue_is_gone() {
     let why = refusal(&messages("gone", 1), "queue-replay");
     assert_eq!(why.as_deref(), Some("gone is no longer listed"));
 }
@@ -124,7 +121,7 @@ fn no_other_queue_takes_the_place_of_one_that_is_gone() {
 #[case("8", "service", "host")]
 #[case("5", "policy-clear", "policy")]
 #[case("5", "policy-set", "policy")]
-fn a_runbook_for_one_thing_refuses_several(
+fn single_target_runbook_refuses_several_marked_rows(
     #[case] pane: &str,
     #[case] runbook: &str,
     #[case] thing: &str,
@@ -138,7 +135,7 @@ fn a_runbook_for_one_thing_refuses_several(
 }
 
 #[test]
-fn a_server_that_is_marked_on_both_load_balancers_is_one_server() {
+fn server_marked_on_both_load_balancers_counts_once() {
     let mut stage = Stage::on(&healthy());
     stage.press("6 tab");
     stage.types("/mq-node2");

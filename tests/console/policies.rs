@@ -1,4 +1,4 @@
-//! The pane of policies, and the details of one, at every size.
+//! The policies pane and the details of a policy, at every size.
 
 use super::cluster::Cluster;
 use super::cluster::policies::rule;
@@ -13,7 +13,7 @@ use rmqtop::model::resource::{Cell, Resource, ResourcePage, ResourceRow};
 use rmqtop::model::subject::Subject;
 use rmqtop::model::text::Shown;
 
-/// The article's cluster with its policies, one of them made twice at the same priority.
+/// The article's cluster with its policies, two of which have the same pattern and priority.
 pub(crate) fn article(version: &str) -> Scene {
     let cluster = Cluster::healthy()
         .with_queue("ha-orders", QueueType::Classic, &[0, 1])
@@ -88,7 +88,7 @@ fn unknown_policies_are_not_shown_as_an_empty_list() {
 }
 
 #[test]
-fn faults_only_leaves_what_a_person_should_look_at() {
+fn faults_only_shows_policies_that_need_attention() {
     let mut stage = pane(&article("3.10.8"));
     stage.press("ctrl-z");
     let text = stage.text(80, 24);
@@ -123,7 +123,7 @@ fn the_action_menu_edits_and_clears_a_policy() {
         &["rmqtop run policy-set ha-two --pattern='^'"],
     ];
     shows(&stage.text(80, 24), form);
-    // To the priority, which is 0.
+    // Move to the priority field, which is 0.
     stage.press("down down down down");
     stage.press("backspace");
     stage.types("3");
@@ -145,7 +145,7 @@ fn the_action_menu_edits_and_clears_a_policy() {
     assert_eq!(name.raw(), "short");
 }
 
-/// A new policy starts with hints, and not with an empty form.
+/// The form for a new policy starts with hints instead of being empty.
 #[test]
 fn the_policy_form_shows_allowed_keys_and_matching_queues() {
     let mut stage = Stage::on(&article("4.0.5"));
@@ -185,7 +185,7 @@ fn an_invalid_pattern_is_reported_in_the_form() {
 }
 
 #[test]
-fn without_mirrors_their_runbooks_say_why() {
+fn mirror_runbooks_explain_that_4_0_has_no_mirroring() {
     let mut stage = pane(&article("4.0.5"));
     stage.press("a");
     stage.types("mirror");
@@ -196,7 +196,7 @@ fn without_mirrors_their_runbooks_say_why() {
 /// The form checks its fields against the cluster: names, keys, and which queues gain or lose which
 /// keys.
 #[test]
-fn the_form_says_what_a_policy_would_do_while_it_is_typed() {
+fn form_previews_the_effect_of_a_policy_while_typing() {
     let mut scene = article("3.10.8");
     let exchange = |name: &str| {
         let words = [name, "/"].map(|word| Cell::Word(Shown::new(word)));
@@ -238,7 +238,7 @@ fn the_form_says_what_a_policy_would_do_while_it_is_typed() {
     stage.types("mail");
     let both: &[&[&str]] = &[&["1 queue: mail"], &["1 exchange: mail-out"]];
     shows(&stage.text(120, 40), both);
-    // The same priority as another.
+    // The same priority as another policy.
     stage.press("ctrl-u");
     stage.types("^");
     stage.press("down down ctrl-u");
@@ -247,7 +247,7 @@ fn the_form_says_what_a_policy_would_do_while_it_is_typed() {
 }
 
 #[test]
-fn keys_of_a_definition_are_offered_and_checked() {
+fn definition_keys_are_completed_and_validated() {
     let mut stage = pane(&article("4.0.5"));
     stage.press("/");
     stage.types("later");
@@ -261,7 +261,7 @@ fn keys_of_a_definition_are_offered_and_checked() {
             &["tab max-length  max-length-bytes"],
         ],
     );
-    // The mark is where the text ends too early.
+    // The caret marks where the text ends prematurely.
     let typed = text
         .lines()
         .position(|row| row.contains(r#"{"max-l"#))
@@ -285,7 +285,7 @@ fn keys_of_a_definition_are_offered_and_checked() {
         &stage.text(120, 40),
         &[&["no max-lenght", "Is it max-length?"]],
     );
-    // There is nothing to complete, so the key moves on.
+    // There is nothing to complete, so tab moves to the next field.
     stage.press("tab");
     shows(&stage.text(120, 40), &[&["▌ policy"]]);
 }

@@ -1,4 +1,4 @@
-//! The pane of queues: what it shows of each, and how a long list is sorted and filtered.
+//! The queues pane: what it shows for each queue, and how a long list is sorted and filtered.
 
 use super::cluster::{Cluster, node};
 use super::scene::Scene;
@@ -14,7 +14,7 @@ use rmqtop::model::queue::report::{Binding, Consumer, QueueReport};
 use rmqtop::model::subject::Subject;
 use rmqtop::model::text::Shown;
 
-/// Four queues with their figures; a replica of `paid` is away, `new` was never counted.
+/// Four queues with their counts; a replica of `paid` is offline, and `new` has no counts.
 fn page() -> QueuePage {
     let cluster = Cluster::healthy()
         .with_queue("mail", QueueType::Classic, &[2])
@@ -52,12 +52,12 @@ fn names(stage: &Stage) -> Vec<String> {
 }
 
 #[test]
-fn queues_are_listed_with_their_replicas_in_words() {
+fn queues_are_listed_with_their_replica_status() {
     assert_snapshot!("queues", pane().body(120, 40));
 }
 
 #[test]
-fn a_letter_sorts_by_its_column_and_again_the_other_way_round() {
+fn sort_key_sorts_by_its_column_and_reverses_on_repeat() {
     let mut stage = pane();
     assert_eq!(names(&stage), ["mail", "paid", "orders", "new"]);
     stage.press("shift-y");
@@ -87,7 +87,7 @@ fn the_cursor_stays_on_its_queue_when_others_come_and_go() {
 }
 
 #[test]
-fn the_filter_searches_all_columns_and_ctrl_z_shows_queues_with_offline_replicas() {
+fn filter_searches_all_columns_and_ctrl_z_shows_degraded_queues() {
     let mut stage = pane();
     stage.types("/single copy");
     stage.press("enter");
@@ -107,7 +107,7 @@ fn queue(name: &str) -> Subject {
 }
 
 #[test]
-fn one_queue_is_only_asked_about_while_its_details_are_on_screen() {
+fn single_queue_is_polled_only_while_its_details_are_open() {
     let mut stage = pane();
     let looks = |name| vec![Effect::LookInto(Some(queue(name)))];
     assert_eq!(stage.press("enter"), looks("mail"));
@@ -117,7 +117,7 @@ fn one_queue_is_only_asked_about_while_its_details_are_on_screen() {
 }
 
 #[test]
-fn the_details_say_who_consumes_and_where_each_setting_comes_from() {
+fn details_show_consumers_and_the_source_of_each_setting() {
     let keys = |json: &str| serde_json::from_str(json).unwrap();
     let consumer = Consumer {
         tag: Shown::new("worker"),
@@ -216,7 +216,7 @@ fn hidden_queues_are_not_reported_as_no_queues() {
 }
 
 #[test]
-fn an_action_is_for_every_queue_that_is_marked() {
+fn action_applies_to_all_marked_queues() {
     let mut stage = pane();
     stage.press("space down space");
     assert!(stage.text(120, 40).contains("2 marked"));
@@ -239,12 +239,12 @@ fn an_action_is_for_every_queue_that_is_marked() {
         panic!("{effects:?}");
     };
     assert_eq!(action.to_string(), "queue-purge mail paid");
-    // The wait, the form, the typed name, the menu, and the marks.
+    // Dismisses the wait, the form, the typed name, the menu, and the marks.
     stage.press("esc esc esc esc esc");
     assert!(!stage.text(120, 40).contains("marked"));
 }
 
-/// Very many queues, listed without figures.
+/// A large number of queues, listed without counts.
 pub(crate) fn many(count: u64) -> Scene {
     let row = |at| QueueRow::new(QueueName::new(&format!("q{at:06}")), QueueFacts::default());
     let mut scene = Scene::healthy("4.0.5");
@@ -291,7 +291,7 @@ fn with_very_many_queues_only_those_on_screen_are_fetched() {
 }
 
 #[test]
-fn a_sweep_sorts_very_many_queues_and_newer_figures_do_not_move_them() {
+fn sweep_sorts_a_long_list_and_newer_counts_do_not_reorder_it() {
     let mut scene = many(3000);
     let mut stage = Stage::on(&scene);
     let asks = |kinds: &[SourceKind]| Effect::LookAt(kinds.to_vec());
@@ -329,7 +329,7 @@ fn a_sweep_sorts_very_many_queues_and_newer_figures_do_not_move_them() {
 }
 
 #[test]
-fn odd_names_leave_the_figures_in_line_and_a_widened_column_shows_them_whole() {
+fn odd_names_keep_columns_aligned_and_fit_a_widened_column() {
     let long = "x".repeat(255);
     let names = ["订单队列", "תור\u{202e}abc", "\u{1b}[2Jred", &long];
     let mut scene = Scene::healthy("4.0.5");
@@ -363,7 +363,7 @@ fn the_sorted_column_is_never_dropped() {
 }
 
 #[test]
-fn a_queue_is_not_called_running_after_its_leader_has_stopped() {
+fn queue_is_not_shown_as_running_after_its_leader_stops() {
     let mut scene = Scene::healthy("4.0.5");
     scene.sees(0, Payload::Queues(page())).app_stopped(2);
     let mut stage = Stage::on(&scene);
@@ -375,7 +375,7 @@ fn a_queue_is_not_called_running_after_its_leader_has_stopped() {
 }
 
 #[test]
-fn a_runbook_from_the_palette_above_details_is_for_that_queue_and_not_for_the_marked_ones() {
+fn palette_runbook_targets_the_open_queue_not_the_marked_ones() {
     let mut stage = pane();
     stage.press("space j space j enter");
     stage.types(":queue-purge");
@@ -384,7 +384,7 @@ fn a_runbook_from_the_palette_above_details_is_for_that_queue_and_not_for_the_ma
     assert!(asked.iter().any(is_it), "{asked:?}");
 }
 
-/// The pane after these changes to the list, one answer for each.
+/// The pane after these changes to the list, with one response per change.
 fn after(changes: &[fn(&mut Vec<QueueRow>)]) -> Stage {
     let mut scene = Scene::healthy("3.10.8");
     for change in changes {
@@ -398,7 +398,7 @@ fn after(changes: &[fn(&mut Vec<QueueRow>)]) -> Stage {
 }
 
 #[test]
-fn trouble_is_named_even_if_the_broker_says_running() {
+fn degraded_queue_is_flagged_even_if_the_broker_says_running() {
     let mut stage = after(&[|rows| rows[2].facts_mut().online.truncate(1)]);
     let rows: &[&[&str]] = &[&["orders", "no majority"], &["paid", "at risk"]];
     shows(&stage.text(80, 24), rows);
@@ -407,7 +407,7 @@ fn trouble_is_named_even_if_the_broker_says_running() {
 }
 
 #[test]
-fn a_queue_that_grows_since_its_consumers_left_is_a_fault() {
+fn queue_growing_after_its_consumers_left_is_a_fault() {
     fn mail(rows: &mut [QueueRow], consumers: u64, messages: u64) {
         rows[0].count(QueueFigures {
             consumers: Some(consumers),
@@ -435,14 +435,14 @@ fn a_queue_that_grows_since_its_consumers_left_is_a_fault() {
 }
 
 #[test]
-fn queues_are_found_by_their_policy() {
+fn queues_can_be_filtered_by_policy() {
     let mut stage = after(&[|rows| rows[3].facts_mut().policy = Some(Shown::new("short"))]);
     stage.types("/short");
     assert_eq!(names(&stage), ["new"]);
 }
 
 #[test]
-fn a_filter_may_begin_like_the_one_for_letters() {
+fn filter_that_only_resembles_the_fuzzy_prefix_is_literal() {
     let mut stage = after(&[|rows| rows[1].name = QueueName::new("paid-failed")]);
     stage.types("/-fai");
     assert_eq!(names(&stage), ["paid-failed"], "and not mail");

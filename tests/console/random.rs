@@ -177,7 +177,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(160))]
 
     #[test]
-    fn nothing_panics_whatever_is_pressed(happenings in prop::collection::vec(happening(), 1..90)) {
+    fn random_input_never_panics(happenings in prop::collection::vec(happening(), 1..90)) {
         let mut cluster = Scene::healthy("4.0.5");
         cluster.app_stopped(2);
         play(&mut Stage::on(&cluster), &happenings);
@@ -207,7 +207,7 @@ fn in_monitor_mode_no_runbook_leads_to_a_change() {
     }
 }
 
-/// Gives a command by its key, or by its name if it has none.
+/// Invokes a command by its key, or by its name if it has no key.
 fn given(stage: &mut Stage, spec: &CommandSpec) -> Vec<Effect> {
     if let Some(chord) = spec.chords.first() {
         return stage.press(chord);

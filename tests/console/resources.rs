@@ -1,5 +1,5 @@
-//! Resources that are only listed: each kind has its own pane, is only requested while it is on
-//! screen, and says why a broker cannot list it.
+//! List-only resources: each kind has its own pane, is requested only while on screen, and explains
+//! why a broker cannot list it.
 
 use super::cluster::Cluster;
 use super::scene::Scene;
@@ -37,7 +37,7 @@ fn every_resource_opens_by_name_and_is_polled_only_while_open() {
 }
 
 #[test]
-fn rows_are_sorted_filtered_and_opened_like_all_others() {
+fn rows_can_be_sorted_filtered_and_opened() {
     let mut scene = Scene::healthy("4.3.6");
     let page = ResourcePage {
         exist: Some(3),
@@ -73,7 +73,7 @@ fn rows_are_sorted_filtered_and_opened_like_all_others() {
     );
 }
 
-/// Some lists are only for administrators, which a console need not be.
+/// Some lists require an administrator, and the console's user may not be one.
 #[test]
 fn a_forbidden_list_is_not_a_cluster_fault() {
     let mut scene = Scene::healthy("4.3.6");
@@ -109,7 +109,7 @@ fn definitions_are_shown_as_counts() {
 }
 
 #[test]
-fn a_list_that_the_broker_does_not_support_is_named() {
+fn unsupported_list_names_the_required_version() {
     let mut scene = Scene::healthy("3.10.8");
     let words = "this broker cannot list them: that needs RabbitMQ 3.13 or later";
     let failure = SourceFailure::new(FailureKind::Absent, words);
@@ -121,7 +121,7 @@ fn a_list_that_the_broker_does_not_support_is_named() {
 }
 
 #[test]
-fn long_lists_are_not_kept_for_the_last_half_hour() {
+fn long_lists_are_not_kept_in_the_history() {
     let all = Subject::Resources(Resource::Exchanges);
     for (count, is_kept) in [(3, true), (5000, false)] {
         let page = ResourcePage {
@@ -131,7 +131,7 @@ fn long_lists_are_not_kept_for_the_last_half_hour() {
         let mut scene = Scene::healthy("4.3.6");
         scene.sees_of(&all, SourceKind::Resources, Ok(Payload::Resources(page)));
         let mut stage = Stage::on(&scene);
-        // The second moment takes its lists from the first.
+        // The second snapshot reuses the lists of the first.
         let pause = std::time::Duration::from_secs(10);
         stage.passes(pause).sees(Vec::new());
         stage.passes(pause);
@@ -185,7 +185,7 @@ fn pane(kind: Resource, cells: &str) -> (Scene, Stage) {
     "/||||||mq1 stopped, mq2 running"
 )]
 #[case(Resource::Streams, "s|/|mq1|3|3", "s|/|mq2|3|2")]
-fn a_resource_that_fails_is_a_fault_and_still_the_same_thing(
+fn failed_resource_is_a_fault_and_keeps_its_identity(
     #[case] kind: Resource,
     #[case] well: &str,
     #[case] failed: &str,
@@ -201,7 +201,7 @@ fn a_resource_that_fails_is_a_fault_and_still_the_same_thing(
 }
 
 #[test]
-fn scripts_get_counts_as_whole_numbers_and_times_as_times() {
+fn counts_are_exported_as_integers_and_times_as_timestamps() {
     let (_, stage) = pane(Resource::Streams, "s|/|mq1|3|3|||1795356151000");
     let rows = stage.app.list().open(&stage.app, stage.now);
     let cells = rows.cells(0);
@@ -210,7 +210,7 @@ fn scripts_get_counts_as_whole_numbers_and_times_as_times() {
 }
 
 #[test]
-fn a_limit_that_allows_any_number_is_not_shown_as_zero() {
+fn unlimited_is_not_shown_as_zero() {
     let (_, mut stage) = pane(Resource::Limits, "shop|-1|5");
     shows(&stage.text(80, 24), &[&["shop", "-1", "5"]]);
 }

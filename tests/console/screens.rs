@@ -57,9 +57,9 @@ pub(crate) fn nothing_known() -> Scene {
     cluster
 }
 
-/// The Overview has another layout at each size.
+/// The Overview has a different layout at each size.
 #[test]
-fn the_overview_at_every_size() {
+fn overview_renders_at_every_size() {
     for (width, height) in SIZES {
         let cluster = match width {
             120 => host_dead(),
@@ -70,9 +70,9 @@ fn the_overview_at_every_size() {
     }
 }
 
-/// What the Overview must show of each state, a row each, from left to right.
+/// The rows that the Overview must show in each state, with their cells from left to right.
 #[test]
-fn the_path_breaks_where_the_cluster_does() {
+fn overview_shows_where_the_client_path_is_broken() {
     let alive: &[&[&str]] = &[
         &["nodes 3/3", "LBs 2/2", "VIP ok"],
         &["37 client"],
@@ -136,7 +136,7 @@ fn the_path_breaks_where_the_cluster_does() {
 }
 
 #[test]
-fn the_other_panes() {
+fn nodes_haproxy_and_vip_panes_render() {
     for (key, name, width, height) in [
         ("2", "nodes", 80, 24),
         ("6", "haproxy", 120, 40),
@@ -154,13 +154,13 @@ fn the_other_panes() {
 
 /// From the menu to the end of the run, with what each modal must show.
 #[test]
-fn every_modal_on_the_way_to_a_run() {
+fn every_modal_renders_from_the_menu_to_the_end_of_a_run() {
     let mut stage = Stage::on(&app_stopped());
     stage.press("2 shift-g enter");
     assert_snapshot!("detail_node", stage.body(120, 40));
     stage.press("a");
     assert_snapshot!("actions", stage.body(80, 24));
-    // The answer to the finding is selected at first.
+    // The runbook that fixes the finding is preselected.
     stage.types("restart-app");
     let ticket = asked(&stage.press("enter")).ticket;
     let text = stage.text(80, 24);
@@ -209,7 +209,7 @@ fn every_modal_on_the_way_to_a_run() {
 }
 
 #[test]
-fn menus_and_forms_show_what_is_chosen_and_the_command_line_for_it() {
+fn menus_and_forms_show_the_selection_and_its_command_line() {
     let mut stage = Stage::on(&app_stopped());
     stage.press("a");
     let cluster: &[&[&str]] = &[
@@ -249,7 +249,7 @@ fn menus_and_forms_show_what_is_chosen_and_the_command_line_for_it() {
 }
 
 #[test]
-fn details_of_every_kind_of_thing() {
+fn details_render_for_every_kind_of_item() {
     let mut stage = Stage::on(&app_stopped());
     let mut seen = Vec::new();
     for _ in 0..12 {
@@ -361,7 +361,8 @@ fn an_incomplete_answer_does_not_look_healthy() {
     assert!(text.contains("not everything has answered"), "{text}");
 }
 
-/// A broker lists very many queues for seconds, while everything else has long answered.
+/// A broker takes seconds to list a large number of queues, long after the other sources have
+/// answered.
 #[test]
 fn nothing_looks_healthy_before_the_queues_are_listed() {
     let mut cluster = healthy();
@@ -382,7 +383,7 @@ fn nothing_looks_healthy_before_the_queues_are_listed() {
 }
 
 #[test]
-fn old_answers_are_not_shown_as_current() {
+fn stale_data_is_not_shown_as_current() {
     let mut stage = Stage::on(&healthy());
     stage.passes(Duration::from_secs(60));
     stage.update(Msg::Ticked);
@@ -395,7 +396,7 @@ fn old_answers_are_not_shown_as_current() {
 }
 
 #[test]
-fn a_page_that_asks_for_a_password_does_not_mean_a_broken_load_balancer() {
+fn unauthorized_stats_page_is_shown_as_unknown_not_broken() {
     let mut cluster = Scene::unseen();
     cluster.fails(1, SourceKind::Haproxy, FailureKind::Unauthorized);
     let mut stage = Stage::on(&cluster);
@@ -416,7 +417,7 @@ fn a_load_balancer_that_may_hold_another_vip_is_not_a_standby() {
 }
 
 #[test]
-fn a_standby_that_stopped_is_seen_on_the_vip_pane() {
+fn stopped_standby_is_shown_in_the_vip_pane() {
     let mut cluster = healthy();
     cluster.sees(1, Payload::Keepalived(keepalived(1, Daemon::Inactive)));
     let mut stage = Stage::on(&cluster);
@@ -430,7 +431,7 @@ fn a_standby_that_stopped_is_seen_on_the_vip_pane() {
 }
 
 #[test]
-fn ascii_means_seven_bits() {
+fn ascii_charset_draws_only_ascii() {
     let mut stage = Stage::on(&app_stopped());
     stage.theme = Theme::embedded("dark", Depth::None, Charset::Ascii).unwrap();
     for keys in [

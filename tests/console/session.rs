@@ -1,5 +1,5 @@
-//! The real event loop on a terminal in memory: keys arrive as terminal events, and everything else
-//! is scripted.
+//! The real event loop on an in-memory terminal: keys arrive as terminal events, and everything
+//! else is scripted.
 
 use super::cluster::host;
 use super::plans::{plan, run_events};
@@ -31,7 +31,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::sync::mpsc;
 
-/// What was asked of the world, in order.
+/// The calls made to the backend, in order.
 type Log = Arc<Mutex<Vec<String>>>;
 
 #[derive(Debug)]
@@ -39,7 +39,7 @@ struct Scripted {
     log: Log,
     /// Notified when a run has ended, so that a test need not guess when to continue.
     ran: mpsc::Sender<()>,
-    /// The channel to the follower of the runs.
+    /// The channel that carries run updates to the console.
     news: Option<mpsc::Sender<RunNews>>,
 }
 
@@ -183,7 +183,7 @@ async fn an_operator_restarts_a_node_and_leaves() {
             type_in.send(Ok(key(KeyCode::Char(c)))).await.unwrap();
         }
         type_in.send(Ok(key(KeyCode::Enter))).await.unwrap();
-        // The confirmation takes keys after half a second only; the name is typed until it does.
+        // The confirmation ignores keys for half a second, so keep retyping the name.
         let mut typing = tokio::time::interval(Duration::from_millis(100));
         loop {
             tokio::select! {
@@ -223,7 +223,7 @@ async fn an_operator_restarts_a_node_and_leaves() {
 }
 
 #[tokio::test]
-async fn what_sources_see_is_drawn_and_a_lost_terminal_ends_the_console() {
+async fn observations_are_drawn_and_a_lost_terminal_ends_the_console() {
     let mut bench = bench();
     let (see, observations) = mpsc::channel(8);
     let at = rmqtop::clock::now();
@@ -237,7 +237,7 @@ async fn what_sources_see_is_drawn_and_a_lost_terminal_ends_the_console() {
         .await
         .unwrap();
     }
-    // The terminal goes away as soon as the observations were taken.
+    // The terminal disappears as soon as the observations have been received.
     let input = Box::pin(stream::once(async move {
         see.reserve_many(see.max_capacity())
             .await
@@ -256,7 +256,7 @@ async fn what_sources_see_is_drawn_and_a_lost_terminal_ends_the_console() {
 }
 
 #[tokio::test]
-async fn a_panic_elsewhere_restores_the_terminal_and_ends_the_console_with_an_error() {
+async fn panic_elsewhere_restores_the_terminal_and_exits_with_an_error() {
     let mut bench = bench();
     let (_see, observations) = mpsc::channel::<Observation>(1);
     let input = stream::iter([Ok(key(KeyCode::Char('j')))]);

@@ -1,5 +1,5 @@
-//! Very many queues are listed rarely and counted only on purpose; the screen says how old that
-//! leaves them.
+//! With a large number of queues, the list is polled rarely and counted only on request; the screen
+//! shows the age of the data.
 
 use super::queues::many;
 use super::scene::Scene;
@@ -89,7 +89,7 @@ fn a_long_list_is_current_until_the_next_one_and_shows_its_age() {
 }
 
 #[test]
-fn the_overview_counts_on_demand_and_says_how_long_ago() {
+fn overview_counts_on_demand_and_shows_the_age_of_the_counts() {
     let mut scene = many(3000);
     let mut stage = Stage::on(&scene);
     shows(
@@ -141,7 +141,7 @@ fn saving_a_long_queue_list_needs_recent_message_counts() {
 }
 
 #[test]
-fn the_sorting_of_an_earlier_session_does_not_start_a_sweep() {
+fn restored_sort_order_does_not_start_a_sweep() {
     let scene = many(3000);
     let mut stage = Stage::on(&scene);
     let setup = Setup {

@@ -9,7 +9,7 @@ use rmqtop::model::observation::Payload;
 use rmqtop::model::subject::Subject;
 use std::time::Duration;
 
-/// What the timeline shows after these clusters, one after the other.
+/// The timeline after the cluster passes through these states.
 fn after(clusters: &[Scene]) -> Stage {
     let mut stage = Stage::on(&healthy());
     for cluster in clusters {
@@ -28,7 +28,7 @@ fn the_initial_state_is_not_a_change() {
     assert!(stage.text(80, 24).contains(words));
 }
 
-/// The first answers come one after the other.
+/// The sources do not all answer at once.
 #[test]
 fn the_first_answers_are_not_changes() {
     let mut stage = Stage::on(&Scene::unseen());
@@ -39,9 +39,9 @@ fn the_first_answers_are_not_changes() {
     assert!(!stage.listed().is_empty());
 }
 
-/// While a node starts, its peers notice one after the other.
+/// While a node starts, its peers notice at different times.
 #[test]
-fn a_state_that_ends_at_once_is_not_listed() {
+fn transient_state_is_not_listed() {
     let mut stage = Stage::on(&healthy());
     stage.passes(Duration::from_secs(5)).shows(&app_stopped());
     stage.passes(Duration::from_millis(300)).shows(&healthy());
@@ -73,8 +73,8 @@ fn a_state_is_listed_once_with_its_cause() {
     assert_eq!(text.matches(node).count(), 1, "{text}");
 }
 
-/// It was listed when it began, so its end is listed too, even if its node changes its state at the
-/// same moment.
+/// A finding that was listed when it opened is also listed when it clears, even if its node changes
+/// state at the same moment.
 #[test]
 fn a_listed_finding_is_also_listed_when_it_clears() {
     let mut alarm = healthy();
@@ -98,7 +98,7 @@ fn a_listed_finding_is_also_listed_when_it_clears() {
 }
 
 #[test]
-fn the_latest_change_comes_first_and_leads_to_its_subject() {
+fn latest_change_comes_first_and_opens_its_subject() {
     let mut stage = after(&[held_twice(), nobody_holds(), healthy()]);
     let moves = stage.listed();
     let is_vip = |it: &&Subject| it.name() == "192.168.0.200";
@@ -113,7 +113,7 @@ fn the_latest_change_comes_first_and_leads_to_its_subject() {
 }
 
 #[test]
-fn columns_are_hidden_moved_and_never_all_gone() {
+fn columns_can_be_hidden_and_moved_but_one_always_remains() {
     let mut stage = queues::pane();
     let headings = |stage: &mut Stage| {
         let text = stage.body(200, 50);

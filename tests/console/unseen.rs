@@ -1,4 +1,4 @@
-//! What a pane says before anybody answered: nothing is counted, and nothing is said to be missing.
+//! What a pane shows before any source has answered: no counts, and nothing reported as missing.
 
 use super::scene::Scene;
 use super::stage::{Stage, shows};
@@ -14,7 +14,7 @@ fn open(cluster: &Scene, name: &str) -> String {
     stage.body(120, 40)
 }
 
-/// The lists that a source answers, or a journal.
+/// The lists that are filled from a source or a journal.
 fn asked() -> impl Iterator<Item = &'static str> {
     let asked = [
         "queues",
@@ -30,7 +30,7 @@ fn asked() -> impl Iterator<Item = &'static str> {
 }
 
 #[test]
-fn a_list_is_not_counted_before_it_is_known() {
+fn list_shows_no_count_before_it_loads() {
     for name in asked() {
         let text = open(&Scene::unseen(), name);
         let mut panes = PANES.iter().map(|spec| &spec.pane);
@@ -39,7 +39,7 @@ fn a_list_is_not_counted_before_it_is_known() {
         assert!(title.contains(&format!("{} ─", pane.title)), "{text}");
         shows(&text, &[&["asking …"]]);
     }
-    // Each load balancer says for itself that it has not answered.
+    // Each load balancer is shown separately as not having answered.
     let text = open(&Scene::unseen(), "haproxy");
     shows(&text, &[&["HAProxy on 2 hosts"], &["not answered yet"]]);
 }

@@ -1,4 +1,4 @@
-//! A wall screen shows the panes in turn, and stays on a pane while somebody is using the keys.
+//! Wall mode rotates through the panes, and stays on one while somebody is pressing keys.
 
 use super::scene::Scene;
 use super::stage::Stage;
@@ -14,7 +14,7 @@ fn second(stage: &mut Stage) {
     stage.update(Msg::Ticked);
 }
 
-/// The panes shown during some turns.
+/// The panes shown during this many intervals.
 fn shown(stage: &mut Stage, turns: usize) -> Vec<&'static str> {
     let mut panes = vec![stage.app.pane().name()];
     for _ in 0..turns * 20 {
@@ -43,7 +43,7 @@ fn every_pane_is_shown_in_turn() {
 }
 
 #[test]
-fn a_key_press_keeps_the_pane() {
+fn key_press_delays_the_rotation() {
     let mut stage = wall();
     for _ in 0..19 {
         second(&mut stage);

@@ -1,4 +1,4 @@
-//! Statuses that HAProxy reports in clear text are understood, and unreadable ones decide nothing.
+//! HAProxy's reported statuses are interpreted, and unreadable ones lead to no conclusions.
 
 use super::cluster::{Cluster, Life, host};
 use super::scene::{Scene, Vip, addresses, balancer, services, view};
@@ -18,7 +18,7 @@ use rmqtop::model::text::Shown;
 use rstest::rstest;
 use std::time::Duration;
 
-/// The report of one load balancer, changed.
+/// A healthy load balancer report with `change` applied.
 pub(crate) fn with(change: impl FnOnce(&mut BalancerReport)) -> BalancerReport {
     let mut report = balancer(&[]);
     change(&mut report);
@@ -108,7 +108,8 @@ fn a_backend_without_servers_turns_clients_away_although_it_is_up() {
         ["`rabbitmq_cluster` in haproxy.cfg names no server"]
     );
     assert!(!has(&cluster, "S4"), "it is reported once");
-    // The same if the configuration names no backend, so that none is found by its servers.
+    // The same applies if the configuration names no backend, and none can be identified by its
+    // servers.
     let mut cluster = healthy();
     for host in &mut cluster.model.inventory.hosts {
         host.balancer
@@ -123,7 +124,7 @@ fn a_backend_without_servers_turns_clients_away_although_it_is_up() {
 }
 
 #[test]
-fn without_the_line_of_the_backend_its_servers_decide() {
+fn servers_decide_if_the_backend_line_is_unreadable() {
     let mut cluster = healthy();
     let report = with(|report| {
         backend(report).status = Shown::default();
@@ -146,7 +147,7 @@ fn without_the_line_of_the_backend_its_servers_decide() {
 #[case(all_are("DOWN (agent)"), &["every server's agent says that it is down", CUT_OFF])]
 #[case(all_are("DOWN"), &[CUT_OFF])]
 #[case(all_are("NOLB"), &[])]
-fn a_load_balancer_without_a_server_has_a_cause_only_where_its_condition_holds(
+fn empty_backend_gets_only_the_causes_that_apply(
     #[case] report: BalancerReport,
     #[case] causes: &[&str],
 ) {
@@ -171,7 +172,7 @@ const CUT_OFF: &str = "rabbit-node1 cannot reach running brokers that rabbit-nod
                        check its network, a firewall, and the addresses in its haproxy.cfg";
 
 #[test]
-fn the_cause_is_that_no_member_runs_only_if_none_does() {
+fn no_member_runs_is_the_cause_only_if_all_are_down() {
     let mut cluster = healthy();
     for stopped in 0..3 {
         let down = Cluster::healthy().with_life(stopped, Life::Down);
@@ -183,7 +184,7 @@ fn the_cause_is_that_no_member_runs_only_if_none_does() {
         finding(&cluster, "D4", "rabbit-node1").causes,
         ["no member runs"]
     );
-    // Two of three, and neither load balancer reaches the third.
+    // Two of three are down, and neither load balancer reaches the third.
     let mut cluster = healthy();
     for stopped in 0..2 {
         cluster.fails(stopped, SourceKind::Management, FailureKind::Refused);
@@ -235,7 +236,7 @@ fn a_frontend_that_accepts_no_clients_is_critical(
 }
 
 #[test]
-fn one_closed_frontend_is_a_warning_and_all_closed_mean_that_the_process_is_stopping() {
+fn one_closed_frontend_is_a_warning_and_all_closed_is_critical() {
     let frontend = |name: &str, status: &str| Frontend {
         name: Shown::new(name),
         mode: Some(Shown::new("tcp")),
@@ -303,7 +304,7 @@ fn page_fails(cluster: &mut Scene, number: usize, failure: SourceFailure) {
     });
 }
 
-/// `bind <VIP>:5671`: its own address refuses, the VIP accepts.
+/// With `bind <VIP>:5671`, the host's own address refuses connections but the VIP accepts them.
 #[test]
 fn a_haproxy_that_listens_only_on_the_vip_is_not_down() {
     for number in 0..2 {
@@ -335,7 +336,7 @@ fn a_haproxy_started_without_systemd_can_hold_the_vip() {
 }
 
 #[test]
-fn haproxy_down_is_as_bad_without_ssh_as_with_it() {
+fn haproxy_down_is_equally_severe_with_and_without_ssh() {
     let h1 = |cluster: &Scene, number: usize| {
         let found = finding(cluster, "H1", host(number).as_str());
         (found.severity, found.title)
@@ -362,7 +363,7 @@ fn haproxy_down_is_as_bad_without_ssh_as_with_it() {
     page_fails(&mut cluster, 0, past);
     let title = "nothing listens on the stats endpoint of HAProxy on rabbit-node1; it may be down";
     assert_eq!(h1(&cluster, 0), (Severity::Warning, title.to_owned()));
-    // No other one is left.
+    // No other load balancer is up.
     cluster.fails(0, SourceKind::Haproxy, FailureKind::Refused);
     cluster.fails(1, SourceKind::Haproxy, FailureKind::Refused);
     let title = "HAProxy is down on rabbit-node1, and no other load balancer is up".to_owned();
@@ -380,7 +381,7 @@ fn haproxy_down_is_as_bad_without_ssh_as_with_it() {
 #[case(UnitState::Inactive, "HAProxy is down on rabbit-node2", &["the service was stopped"], true)]
 #[case(UnitState::Failed, "HAProxy is down on rabbit-node2", &["the service failed", "next: `journalctl -u haproxy` on rabbit-node2 says why"], true)]
 #[case(UnitState::Activating, "HAProxy on rabbit-node2 is starting and accepts no clients yet", &[], false)]
-fn a_starting_service_is_not_called_stopped(
+fn starting_service_is_not_reported_as_stopped(
     #[case] unit: UnitState,
     #[case] title: &str,
     #[case] causes: &[&str],
@@ -405,7 +406,7 @@ fn a_starting_service_is_not_called_stopped(
 }
 
 #[test]
-fn a_page_that_asks_for_a_password_does_not_mean_that_haproxy_is_down() {
+fn unreadable_stats_page_does_not_mean_that_haproxy_is_down() {
     for kind in [
         FailureKind::Unauthorized,
         FailureKind::Tls,
@@ -437,7 +438,7 @@ fn the_last_servers_are_listed_below_their_empty_backend() {
             "{status}"
         );
     }
-    // The other load balancer still has some, so they are not a consequence of this fault.
+    // The other load balancer still has usable servers, so this fault does not explain them.
     let mut cluster = healthy();
     cluster.sees(0, Payload::Haproxy(all_are("DOWN")));
     assert!(roots(&cluster).contains(&pair("D2", "mq-node1")));
@@ -445,7 +446,7 @@ fn the_last_servers_are_listed_below_their_empty_backend() {
 
 /// If no member is left, that is the root cause.
 #[test]
-fn an_empty_backend_follows_from_members_that_do_not_run() {
+fn empty_backend_is_a_consequence_of_stopped_members() {
     let mut cluster = healthy();
     for number in 0..3 {
         cluster.service_stopped(number);
@@ -461,9 +462,10 @@ fn an_empty_backend_follows_from_members_that_do_not_run() {
     assert!(!ids.contains(&"D4".to_owned()) && !ids.contains(&"S2".to_owned()));
 }
 
-/// Its port accepts but never answers, and keepalived's `killall -0` still finds the process.
+/// Its port accepts connections but never answers, and keepalived's `killall -0` still finds the
+/// process.
 #[test]
-fn a_haproxy_that_does_not_answer_for_long_hangs() {
+fn haproxy_that_stays_unresponsive_is_reported_as_hung() {
     let mut cluster = healthy();
     cluster.fails(0, SourceKind::Haproxy, FailureKind::Mute);
     assert!(!has(&cluster, "H1"), "it may be slow");
@@ -492,7 +494,7 @@ fn a_haproxy_that_does_not_answer_for_long_hangs() {
         });
         assert!(!has(&serving, "H1"), "{target}");
     }
-    // A HAProxy that answers again does not hang, and one whose service is dead is down.
+    // An HAProxy that answers again is no longer reported as hung.
     cluster.sees(0, Payload::Haproxy(balancer(&[])));
     assert!(!has(&cluster, "H1"));
 }

@@ -1,4 +1,5 @@
-//! What follows from the canary's handshakes: which layer keeps clients out, and what proves nothing.
+//! Findings from the canary's handshakes: which layer blocks clients, and which results prove
+//! nothing.
 
 use super::*;
 use rmqtop::cli::report::Report;
@@ -9,7 +10,7 @@ use rstest::rstest;
 
 const HANDSHAKE: Duration = Duration::from_millis(12);
 
-/// The handshake with this target ended so.
+/// Records the result of a handshake with this target.
 fn tried(cluster: &mut Scene, kind: SourceKind, target: &str, met: Result<(), FailureKind>) {
     let report = CanaryReport {
         connect: Some(Duration::from_micros(400)),
@@ -32,7 +33,8 @@ fn tried(cluster: &mut Scene, kind: SourceKind, target: &str, met: Result<(), Fa
     });
 }
 
-/// How the handshakes ended: through the VIP, each load balancer, and with every broker.
+/// A cluster with these handshake results: through the VIP, through each load balancer, and with
+/// every broker.
 fn after(
     vip: Result<(), FailureKind>,
     balancers: [Result<(), FailureKind>; 2],
@@ -93,7 +95,7 @@ fn the_layer_that_fails_is_named(
     assert!((0..3).all(|number| state(&cluster, number) == NodeState::Running));
 }
 
-/// This machine may reach no AMQP port at all, so that no layer is to blame.
+/// This machine may be unable to reach any AMQP port, so no layer can be blamed.
 #[test]
 fn if_nothing_answers_no_layer_is_named() {
     let cluster = after(SILENT, [SILENT; 2], SILENT);
@@ -116,7 +118,7 @@ fn stale_or_untested_paths_prove_nothing() {
     assert!(!ids(&cluster).iter().any(of_canary));
 }
 
-/// It was made while no host, or the former one, had the address.
+/// The handshake was made while no host, or the previous holder, had the address.
 #[test]
 fn a_handshake_during_a_move_of_the_vip_does_not_count() {
     let mut cluster = after(Ok(()), [Ok(()); 2], Ok(()));
@@ -130,7 +132,7 @@ fn a_handshake_during_a_move_of_the_vip_does_not_count() {
     assert!(ids(&cluster).contains(&is("D19", Severity::Critical, VIP)));
 }
 
-/// It may have met a broker that was just stopped; clients succeed at their next attempt.
+/// It may have hit a broker that had just stopped; clients succeed on their next attempt.
 #[test]
 fn a_single_connection_that_was_cut_is_not_critical() {
     let mut cluster = after(Err(FailureKind::Lost), [Ok(()); 2], Ok(()));

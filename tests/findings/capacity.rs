@@ -1,4 +1,4 @@
-//! Members near a limit of their Erlang VMs, and members of different releases.
+//! Members near an Erlang VM limit, and members on different releases.
 
 use super::*;
 use rmqtop::model::broker::Version;
@@ -8,7 +8,7 @@ use rstest::rstest;
 #[case(14_999, None)]
 #[case(15_000, Some(Severity::Warning))]
 #[case(17_600, Some(Severity::Critical))]
-fn a_member_that_runs_out_of_file_descriptors(
+fn reports_a_member_that_is_running_out_of_file_descriptors(
     #[case] used: u64,
     #[case] severity: Option<Severity>,
 ) {
@@ -54,7 +54,7 @@ fn an_unfinished_upgrade_is_reported() {
 }
 
 #[test]
-fn a_limit_that_somebody_changed_explains_its_alarm() {
+fn changed_limit_is_reported_as_the_cause_of_its_alarm() {
     let mut cluster = healthy();
     for by in 0..3 {
         let mut report = view(by, VERSION, &[]);

@@ -1,4 +1,4 @@
-//! What clients feel: of a finding, without something, beyond a threshold, and what an operator accepts.
+//! The impact on clients, what-if forecasts, thresholds, and accepted findings.
 
 use super::*;
 use rmqtop::findings::what_if::{Effect, named, what_if};
@@ -40,7 +40,7 @@ fn a_finding_says_whether_clients_can_connect() {
 }
 
 #[test]
-fn the_cluster_without_its_vip_holder_is_served_by_the_other_host() {
+fn what_if_predicts_failover_when_the_vip_holder_is_lost() {
     let effects = without(&healthy(), "rabbit-node1");
     says(
         &effects,
@@ -65,7 +65,7 @@ fn the_cluster_without_its_vip_holder_is_served_by_the_other_host() {
 }
 
 #[test]
-fn a_second_member_takes_the_majority_with_it() {
+fn what_if_predicts_no_majority_when_a_second_member_is_lost() {
     let mut scene = healthy();
     scene.app_stopped(2);
     let effects = without(&scene, "rabbit@rabbit-node2");
@@ -83,9 +83,9 @@ fn a_second_member_takes_the_majority_with_it() {
     );
 }
 
-/// While the network is cut, a member on the other side helps nobody.
+/// During a partition, a member on the other side does not count towards the majority.
 #[test]
-fn members_that_do_not_see_each_other_make_no_majority() {
+fn partitioned_members_do_not_form_a_majority() {
     let mut scene = healthy();
     for (by, cut) in [(0, vec![2]), (1, vec![2]), (2, vec![0, 1])] {
         scene.sees(by, Payload::Management(view(by, VERSION, &cut)));
@@ -135,7 +135,7 @@ fn what_if_accepts_only_things_that_exist() {
     assert_eq!(named(&scene.model, "192.168.0.201"), None);
 }
 
-/// Clients are served, but nobody could take the VIP over.
+/// Clients are served, but no host could take over the VIP.
 fn without_standby(until: Option<&str>, subject: Option<&str>) -> Vec<Finding> {
     let mut scene = healthy();
     scene.sees(1, Payload::Keepalived(keepalived(1, Daemon::Inactive)));
@@ -191,7 +191,7 @@ fn a_critical_finding_is_never_accepted() {
 }
 
 #[test]
-fn figures_beyond_a_threshold_are_reported() {
+fn values_beyond_a_threshold_are_reported() {
     let mut scene = healthy();
     scene.model.inventory.thresholds.connections = Some(36);
     scene.model.inventory.thresholds.skew = Some(5);
@@ -222,7 +222,7 @@ fn from(client: &str, user: &str) -> ConnectionRow {
 #[rstest]
 #[case::past_them(&["192.168.0.77:40000", "192.168.0.78:40000"], 2)]
 #[case::through_one(&["192.168.0.14:40000"], 0)]
-fn clients_that_avoid_the_load_balancers_are_counted(
+fn clients_that_bypass_the_load_balancers_are_counted(
     #[case] clients: &[&str],
     #[case] direct: u64,
 ) {

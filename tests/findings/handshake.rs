@@ -12,7 +12,7 @@ use rmqtop::model::observation::{
 use rstest::rstest;
 use std::time::Duration;
 
-/// A handshake through the VIP ended so.
+/// Records the result of a handshake through the VIP.
 fn shaken(model: &mut Model, at: Moment, met: Result<(), FailureKind>) {
     let report = CanaryReport::default();
     model.apply(Observation {
@@ -43,7 +43,7 @@ fn a_vip_that_serves_clients_is_not_lost() {
     );
 }
 
-/// The handshake was made while it was still held.
+/// The handshake was made while the VIP was still held.
 #[test]
 fn a_handshake_from_before_the_vip_was_lost_does_not_count() {
     let (mut model, now) = Pair::well().model();

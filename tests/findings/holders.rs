@@ -1,9 +1,9 @@
-//! Who holds the VIP: nobody, two hosts, the wrong one, or a host that cannot be asked.
+//! Who holds the VIP: no host, two hosts, the wrong one, or a host that cannot be queried.
 
 use super::*;
 
 #[test]
-fn a_dead_holder_leaves_a_holder_without_standby_and_never_no_holder() {
+fn dead_holder_yields_no_standby_but_never_no_holder() {
     let mut cluster = healthy();
     cluster.passes(Duration::from_secs(1)).host_silent(0);
     assert_eq!(
@@ -38,7 +38,7 @@ fn a_stopped_keepalived_leaves_no_standby() {
 }
 
 #[test]
-fn two_holders_are_a_split_and_the_lesser_holder_is_wrong() {
+fn two_holders_are_a_split_and_a_lower_priority_holder_is_wrong() {
     let mut cluster = healthy();
     cluster.sees(1, Payload::Vip(addresses(1, Vip::Held)));
     assert_eq!(verdict(&cluster), VipVerdict::Split);
@@ -52,7 +52,7 @@ fn two_holders_are_a_split_and_the_lesser_holder_is_wrong() {
     );
 }
 
-/// As in `rmqtop check`, which asks every host once.
+/// As in `rmqtop check`, which polls every host once.
 #[test]
 fn a_split_seen_on_the_first_poll_is_reported_at_once() {
     let mut cluster = Scene::unseen();
@@ -81,7 +81,7 @@ fn a_handover_is_neither_a_split_nor_a_loss() {
 }
 
 #[test]
-fn another_address_that_comes_and_goes_does_not_hide_a_lost_vip() {
+fn unrelated_address_change_does_not_hide_a_lost_vip() {
     let mut cluster = healthy();
     cluster.sees(0, Payload::Vip(addresses(0, Vip::Absent)));
     cluster.passes(Duration::from_secs(1));
@@ -105,7 +105,7 @@ fn a_holder_without_haproxy_is_a_consequence_of_haproxy_being_down() {
 }
 
 #[test]
-fn after_a_move_no_holder_is_wrong_until_the_daemons_were_asked_again() {
+fn wrong_holder_is_not_reported_until_daemons_are_polled_again() {
     let mut cluster = healthy();
     cluster.passes(Duration::from_secs(3));
     cluster.sees(0, Payload::Vip(addresses(0, Vip::Absent)));
@@ -127,14 +127,14 @@ fn after_a_move_no_holder_is_wrong_until_the_daemons_were_asked_again() {
 }
 
 #[test]
-fn a_source_that_was_not_asked_yet_causes_no_finding() {
+fn source_that_was_not_polled_yet_causes_no_finding() {
     let cluster = Scene::unseen();
     assert_eq!(verdict(&cluster), VipVerdict::Unknown);
     assert_eq!(ids(&cluster), vec![]);
 }
 
 #[test]
-fn a_host_that_cannot_be_asked_may_hold_the_vip() {
+fn host_that_cannot_be_queried_may_hold_the_vip() {
     let mut cluster = healthy();
     cluster.fails(0, SourceKind::Vip, FailureKind::Login);
     assert_eq!(verdict(&cluster), VipVerdict::Unknown);

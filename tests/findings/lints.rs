@@ -1,4 +1,4 @@
-//! Lints of hosts and of a whole cluster: what is set so that clients will be lost later.
+//! Lints for hosts and whole clusters: settings that will lose clients later.
 
 use super::cluster::{VIP, host};
 use super::scene::Scene;
@@ -11,7 +11,7 @@ use rmqtop::model::source::settings::{CookieFile, Selinux, SettingsReport};
 use rmqtop::model::text::Shown;
 use rstest::rstest;
 
-/// A host as its packages leave it.
+/// A host with its packages' default settings.
 fn usual() -> SettingsReport {
     SettingsReport {
         files: vec![(
@@ -44,7 +44,7 @@ fn file(path: &str, lines: &[&str]) -> ConfigFile {
     }
 }
 
-/// The files of a host whose HAProxy listens here.
+/// The files of a host whose HAProxy binds to this address.
 fn files(bind: &str) -> ConfigFiles {
     let bind = format!("  bind {}", bind.replace("VIP", VIP));
     let proxy = ["listen mq", &bind, "  timeout client 3h"];
@@ -63,7 +63,7 @@ fn files(bind: &str) -> ConfigFiles {
     ])
 }
 
-/// The ids and places of the defects on the first host, or of the cluster.
+/// The rule ids and line numbers of the defects of this host or cluster.
 fn found(scene: &Scene, place: &str) -> Vec<(&'static str, usize)> {
     let linted = Linted::of(&scene.model, scene.now);
     let defects = linted.defects.iter().filter(|it| it.place() == place);
@@ -104,7 +104,7 @@ fn allowed() -> SettingsReport {
 #[case::its_own_address(usual(), "192.168.0.12:5670", &[])]
 #[case::permissive_until_the_next_start(selinux(false), ":5670", &[("LN34", 0)])]
 #[case::haproxy_is_allowed(selinux(true), ":5670", &[])]
-fn a_host_is_judged_by_its_settings(
+fn finds_defects_in_host_settings(
     #[case] settings: SettingsReport,
     #[case] bind: &str,
     #[case] expected: &[(&str, usize)],
@@ -117,7 +117,7 @@ fn a_host_is_judged_by_its_settings(
 
 /// The third host has neither HAProxy nor keepalived, whatever is installed there.
 #[test]
-fn only_services_that_belong_on_a_host_must_start_with_it() {
+fn only_services_that_a_host_needs_must_start_at_boot() {
     let mut scene = Scene::healthy("4.3.6");
     let starts = ["rabbitmq-server", "haproxy", "keepalived"];
     let starts = starts.map(|unit| (Shown::new(unit), Shown::new("disabled")));
@@ -137,7 +137,7 @@ fn only_services_that_belong_on_a_host_must_start_with_it() {
 #[case::mnesia("3.10.8", &[], true)]
 #[case::set("3.10.8", &["cluster_partition_handling = autoheal"], false)]
 #[case::khepri("4.3.6", &[], false)]
-fn members_need_a_rule_for_partitions_on_mnesia(
+fn mnesia_members_need_a_partition_handling_setting(
     #[case] version: &str,
     #[case] lines: &[&str],
     #[case] expected: bool,
@@ -157,9 +157,9 @@ fn members_need_a_rule_for_partitions_on_mnesia(
     assert_eq!(has_it, expected);
 }
 
-/// Without any answer nothing is claimed, and what is missing is named.
+/// Without any response no defects are reported, and the missing data is listed.
 #[test]
-fn nothing_is_claimed_of_hosts_that_do_not_answer() {
+fn hosts_that_do_not_answer_have_no_defects() {
     let scene = Scene::unseen();
     let linted = Linted::of(&scene.model, scene.now);
     assert_eq!(linted.defects, []);

@@ -1,4 +1,4 @@
-//! Two brokers on one machine, with one address: distinguished by their ports, and both hold the
+//! Two brokers that share a machine and an address: their ports distinguish them, and both hold the
 //! machine's VIP.
 
 use super::cluster::{VIP, host, node};
@@ -59,7 +59,7 @@ fn brokers_at_one_address_are_distinguished_by_port() {
     assert_eq!(behind(&cluster, "192.168.0.12:5673"), by_address(1));
 }
 
-/// As on the first poll: nobody lists the ports of a stopped member.
+/// As on the first poll: no member lists the ports of a stopped one.
 #[test]
 fn a_port_without_a_running_broker_belongs_to_the_stopped_one() {
     let mut cluster = shared();
@@ -70,9 +70,9 @@ fn a_port_without_a_running_broker_belongs_to_the_stopped_one() {
     assert_eq!(behind(&cluster, "192.168.0.12:5673"), by_address(second()));
 }
 
-/// The other broker's port is no sign of life.
+/// The other broker's open port does not show that this one is running.
 #[test]
-fn the_port_of_a_neighbour_does_not_make_a_stopped_broker_run() {
+fn port_of_another_broker_does_not_mark_a_stopped_one_as_running() {
     let mut cluster = shared();
     cluster.sees(0, listening(&[(0, 5672), (1, 5672), (2, 5672)]));
     let mut report = services(0);

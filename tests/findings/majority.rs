@@ -17,7 +17,7 @@ fn two_stopped() -> Scene {
 }
 
 #[test]
-fn less_knowledge_does_not_lower_the_severity() {
+fn lost_majority_is_critical_even_without_ssh() {
     let mut cluster = two_stopped();
     without_ssh(&mut cluster);
     let found = found(&cluster);
@@ -48,14 +48,14 @@ fn less_knowledge_does_not_lower_the_severity() {
     assert_eq!(findings::worst(&found), Some(Severity::Critical));
 }
 
-/// What brings a cluster back depends on why its members are not running.
+/// The way to recover a cluster depends on why its members are not running.
 #[test]
 fn a_lost_majority_names_a_runbook_only_if_one_can_run() {
     let all_down = |cluster: &mut Scene| {
         for number in 0..3 {
             cluster.service_stopped(number);
         }
-        // The last to stop was still seen, and saw the others.
+        // The last member to stop still has a current report about the others.
         for number in 0..3 {
             cluster.fails(number, SourceKind::Management, FailureKind::Refused);
         }
@@ -96,7 +96,7 @@ fn a_lost_majority_names_a_runbook_only_if_one_can_run() {
 }
 
 #[test]
-fn the_need_for_a_majority_depends_on_the_metadata_store() {
+fn lost_majority_on_mnesia_does_not_mention_khepri() {
     let mut cluster = Scene::healthy("3.10.8");
     cluster.app_stopped(1);
     cluster.app_stopped(2);

@@ -1,5 +1,5 @@
-//! Findings on members that are not running, or about which little is known: the same fault with much
-//! and with little knowledge, and causes above their consequences.
+//! Findings about members that are not running or whose state is unclear: the same fault with full
+//! and with limited data, and causes listed above their consequences.
 
 use super::cluster::{Cluster, Life};
 use super::*;
@@ -73,7 +73,7 @@ fn a_tls_failure_does_not_mean_that_the_host_is_dead() {
 }
 
 #[test]
-fn a_refused_page_of_haproxy_is_not_blamed_on_the_broker() {
+fn rejected_haproxy_login_is_not_blamed_on_the_broker() {
     let mut cluster = healthy();
     cluster.fails(0, SourceKind::Haproxy, FailureKind::Unauthorized);
     let found = found(&cluster);
@@ -84,7 +84,7 @@ fn a_refused_page_of_haproxy_is_not_blamed_on_the_broker() {
     );
 }
 
-/// Its service as systemd reports it.
+/// Records the third member's service as systemd reports it.
 fn life(cluster: &mut Scene, unit: UnitState, life: ServiceLife, log: &str) {
     let report = ServiceReport {
         rabbitmq: Some(unit),
@@ -131,7 +131,7 @@ fn a_restart_loop_is_reported_with_its_reason_and_its_runbook() {
 }
 
 #[test]
-fn restarts_counted_twice_are_a_loop_even_while_it_answers() {
+fn two_restarts_count_as_a_loop_even_if_the_node_answers() {
     let mut cluster = healthy();
     for restarts in [0, 1, 2] {
         let seen = ServiceLife {
@@ -174,9 +174,9 @@ fn a_starting_member_is_reported_with_what_it_waits_for() {
     assert_eq!(found(&cluster)[0].severity, Severity::Critical);
 }
 
-/// Each start logs that it waits for the others, also if all of them run.
+/// A node logs that it is waiting for the others on every start, even if they are all running.
 #[test]
-fn a_killed_member_that_starts_again_waits_for_nobody() {
+fn member_restarting_after_a_kill_is_not_reported_as_waiting() {
     let mut cluster = healthy();
     cluster.app_stopped(2);
     let again = ServiceLife {
@@ -191,7 +191,7 @@ fn a_killed_member_that_starts_again_waits_for_nobody() {
     assert_eq!((first.title.as_str(), &first.runbook), (title, &None));
 }
 
-/// One member was asked before it came back, another after.
+/// One peer was polled before the member came back, and another afterwards.
 #[test]
 fn a_member_that_comes_back_is_not_disputed() {
     let mut cluster = healthy();
@@ -205,7 +205,7 @@ fn a_member_that_comes_back_is_not_disputed() {
 }
 
 #[test]
-fn a_member_that_accepts_connections_but_does_not_answer_hangs() {
+fn member_that_accepts_connections_but_never_answers_is_hung() {
     let mut cluster = healthy();
     cluster.fails(2, SourceKind::Management, FailureKind::Mute);
     assert_eq!(state(&cluster, 2), NodeState::Running, "not for long yet");
@@ -219,10 +219,10 @@ fn a_member_that_accepts_connections_but_does_not_answer_hangs() {
     );
 }
 
-/// While members restart one after the other, their peers notice at different times. Each denial is
-/// news then, and no partition that lasts.
+/// During a rolling restart, peers notice each change at different times. Each disagreement is then
+/// new, not a lasting partition.
 #[test]
-fn denials_that_change_between_polls_are_not_a_lasting_partition() {
+fn changing_disagreements_are_not_a_lasting_partition() {
     let mut cluster = Scene::healthy("4.3.6");
     for denier in [0, 1, 0] {
         cluster.passes(Duration::from_secs(5));
@@ -288,10 +288,10 @@ fn a_former_member_that_still_gets_clients_is_critical() {
     assert_eq!((seen.state, seen.member), (NodeState::Running, Some(false)));
 }
 
-/// Up to 3.11.18 no API reports maintenance mode, so the host is asked, but only if it accepts
-/// nobody.
+/// Up to 3.11.18 the API does not report maintenance mode, so the host is queried, but only if the
+/// member accepts no clients.
 #[test]
-fn a_member_that_accepts_nobody_is_asked_whether_it_is_drained() {
+fn member_that_accepts_no_clients_is_checked_for_maintenance_mode() {
     let drained = |version: &str| Cluster {
         version: version.to_owned(),
         draining: vec![2],
@@ -333,14 +333,14 @@ fn a_member_that_accepts_nobody_is_asked_whether_it_is_drained() {
         ),
         ("N2", Severity::Warning, Some("revive"))
     );
-    // The peers of newer ones report it, and a stopped app is recognised as such.
+    // On newer releases the peers report it, and a stopped app is recognised as such.
     assert_eq!(look(&drained("4.3.6"), &kinds).model.suspects(now), []);
     let stopped = Cluster::healthy().with_life(2, Life::AppStopped);
     assert_eq!(look(&stopped, &kinds).model.suspects(now), []);
 }
 
-/// Packets to two hosts are dropped on the path from here, and there is no load balancer to ask.
-/// While a peer is really silent, no member can answer for the whole cluster.
+/// Packets from here to two hosts are dropped, and there is no load balancer to query. If a peer
+/// were really down, no member could answer for the whole cluster.
 #[test]
 fn hosts_that_are_unreachable_only_from_here_are_not_lost() {
     let mut cluster = healthy();
@@ -370,7 +370,8 @@ fn hosts_that_are_unreachable_only_from_here_are_not_lost() {
     assert!(found(&cluster).iter().all(|finding| finding.id != "N1"));
 }
 
-/// Two nodes are each alone: it is unknown which one left, so neither is reported as a non-member.
+/// Two nodes each list only themselves. It is unknown which one left, so neither is reported as a
+/// non-member.
 #[test]
 fn a_lone_node_does_not_make_another_a_non_member() {
     let alone = |cluster: &mut Scene, number: usize| {
@@ -392,9 +393,9 @@ fn a_lone_node_does_not_make_another_a_non_member() {
     assert_eq!(cluster.model.is_member(&node(2), cluster.now), Some(false));
 }
 
-/// It was forgotten while it was down: with the data on its disk the others would reject it.
+/// It was removed from the cluster while it was down, so the others would reject its old data.
 #[test]
-fn rejoin_answers_a_stopped_node_that_the_others_no_longer_list() {
+fn offers_rejoin_for_a_stopped_node_that_is_no_longer_a_member() {
     let mut cluster = healthy();
     cluster.service_stopped(2);
     for number in 0..2 {
@@ -434,9 +435,9 @@ fn an_old_partition_does_not_hide_a_stopped_member() {
     assert!(found.iter().any(|finding| finding.id == "N3"));
 }
 
-/// The side that accepts a connection logs that the cookies differ, whichever is wrong.
+/// The side that accepts a connection logs the cookie mismatch, whichever cookie is wrong.
 #[test]
-fn a_cookie_is_wrong_only_if_the_members_own_log_says_so() {
+fn cookie_is_blamed_only_if_a_running_peer_was_rejected() {
     let fault = |line: &str, unseen: bool| {
         let mut cluster = healthy();
         cluster.app_stopped(2);
@@ -469,8 +470,8 @@ fn a_cookie_is_wrong_only_if_the_members_own_log_says_so() {
     );
 }
 
-/// It was cut off and forgotten, and sees nobody: its view of the others is not a dispute (seen on
-/// 3.10.8).
+/// It was cut off, removed from the cluster, and sees no peers. Its view of the others does not
+/// count as a disagreement (seen on 3.10.8).
 #[test]
 fn a_node_forgotten_while_running_reports_only_on_itself() {
     let mut cluster = healthy();

@@ -35,7 +35,7 @@ fn database(report: &BalancerReport, names: [&str; 3]) -> Backend {
 }
 
 #[test]
-fn names_alone_never_make_two_backends_belong_to_the_brokers() {
+fn names_alone_never_match_two_backends_to_the_brokers() {
     let (mut cluster, mut report) = named_only();
     let databases = database(&report, ["db-node1", "db-node2", "db-node3"]);
     for place in [0, 1] {
@@ -44,7 +44,7 @@ fn names_alone_never_make_two_backends_belong_to_the_brokers() {
         both(&mut cluster, &both_there);
         assert_eq!(ids(&cluster), vec![], "{place}");
     }
-    // Servers named exactly like the nodes are theirs, whatever the proxy is called.
+    // Servers named exactly like the nodes are matched to them, whatever the proxy is called.
     let databases = database(&report, ["rabbit-node1", "rabbit-node2", "rabbit-node3"]);
     report.backends.insert(0, databases);
     both(&mut cluster, &report);
@@ -65,9 +65,9 @@ fn a_match_by_name_only_is_noted_on_its_findings() {
     assert!(down.evidence.contains(&line.to_owned()), "{down:#?}");
 }
 
-/// It runs as it was installed.
+/// HAProxy is running with its default configuration.
 #[test]
-fn a_load_balancer_without_a_proxy_gets_one() {
+fn offers_lb_deploy_for_a_load_balancer_without_a_proxy() {
     let mut cluster = healthy();
     cluster.sees(0, Payload::Haproxy(BalancerReport::default()));
     let none = finding(&cluster, "H2", "rabbit-node1");

@@ -41,11 +41,11 @@ fn each_answer_may_come_from_another_member() {
 }
 
 #[test]
-fn a_stopped_member_is_stopped_whoever_says_so() {
+fn stopped_member_is_reported_whichever_peer_answers() {
     for stopped in 0..3 {
         let mut cluster = managed();
         let others: Vec<usize> = (0..3).filter(|other| *other != stopped).collect();
-        // That the declared member was never heard itself makes no difference.
+        // It makes no difference that the declared member itself never answered.
         for by in [others[1], others[0], others[1]] {
             cluster.passes(Duration::from_secs(2));
             cluster.sees(0, Payload::Management(view(by, VERSION, &[stopped])));
@@ -58,7 +58,7 @@ fn a_stopped_member_is_stopped_whoever_says_so() {
 
 /// One member's own counts must not be attributed to the declared member.
 #[test]
-fn a_figure_of_one_member_is_not_given_to_another() {
+fn connection_count_is_not_attributed_to_the_wrong_member() {
     let mut cluster = managed();
     cluster.sees(0, Payload::Management(view(1, VERSION, &[])));
     cluster.sees(0, Payload::Management(view(0, VERSION, &[])));
@@ -67,7 +67,7 @@ fn a_figure_of_one_member_is_not_given_to_another() {
 }
 
 #[test]
-fn a_silent_address_says_nothing_about_a_single_member() {
+fn timeout_of_the_shared_address_leaves_every_member_unknown() {
     let mut cluster = managed();
     cluster.sees(0, Payload::Management(view(1, VERSION, &[])));
     cluster.passes(Duration::from_secs(60));

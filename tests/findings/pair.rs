@@ -1,4 +1,4 @@
-//! Owns a pair of load balancers, and what their hosts report; for the table "A VIP".
+//! Owns a pair of load balancers and their hosts' reports, for testing the table "A VIP".
 
 use rmqtop::findings::{self, Finding, Severity};
 use rmqtop::model::Model;
@@ -42,7 +42,7 @@ pub(crate) fn instance(host: usize) -> VrrpInstance {
 #[derive(Clone)]
 pub(crate) struct Pair {
     pub(crate) vips: Vec<IpAddr>,
-    /// The address, interface and flags listed on each, besides its own.
+    /// The addresses that each host lists besides its own, with their interfaces and flags.
     pub(crate) lists: [Vec<(&'static str, &'static str, Dad)>; 2],
     pub(crate) vrrp: [Option<VrrpReport>; 2],
     pub(crate) haproxy: [UnitState; 2],
@@ -90,7 +90,7 @@ impl Pair {
         self.report(host, |report| report.daemon = daemon)
     }
 
-    /// With keepalived installed and nothing else.
+    /// keepalived is installed but not configured.
     pub(crate) fn blank(self, host: usize) -> Self {
         let failure = SourceFailure::new(FailureKind::Absent, "keepalived.conf does not exist");
         self.report(host, |report| {
@@ -202,7 +202,7 @@ impl Pair {
         Some((finding.id, finding.severity, finding.causes))
     }
 
-    /// What answers it.
+    /// The command of the runbook that fixes it.
     pub(crate) fn answer(&self) -> Option<String> {
         self.found()?.command()
     }

@@ -1,5 +1,5 @@
-//! Findings on queues: those that no client can use, those that are hidden from the user, and a
-//! list from another node.
+//! Findings about queues: unusable queues, queues hidden from the user, and a list from another
+//! node.
 
 use crate::cluster::{Cluster, Life};
 use crate::scene::{Scene, view};
@@ -17,7 +17,7 @@ fn queues(cluster: &Cluster) -> Payload {
 }
 
 #[test]
-fn a_thousand_queues_with_the_same_trouble_are_one_finding() {
+fn a_thousand_queues_with_the_same_problem_are_one_finding() {
     let mut truth = Cluster::healthy();
     for at in 0..1000 {
         truth = truth.with_queue(&format!("orders.{at}"), QueueType::Quorum, &[0, 1, 2]);
@@ -76,7 +76,7 @@ fn hidden_queues_do_not_count_as_healthy() {
 
 /// Any node may answer for the cluster: another node's answer resolves the failure of the first.
 #[test]
-fn a_question_to_the_cluster_succeeds_if_any_node_answers() {
+fn cluster_wide_query_succeeds_if_any_node_answers() {
     let mut cluster = healthy();
     let truth = Cluster::healthy();
     cluster.fails(0, SourceKind::Queues, FailureKind::Timeout);
@@ -132,7 +132,7 @@ fn unavailable_queues_are_listed_below_their_members_finding() {
     );
     assert_eq!(findings[0].id, "N1");
 
-    // Two members of three: the lost majority is the cause.
+    // With two of three members down, the lost majority is the cause.
     truth.lives[1] = Life::Down;
     cluster.passes(Duration::from_secs(20));
     cluster.sees(0, Payload::Management(view(0, "4.3.6", &[1, 2])));
@@ -182,8 +182,8 @@ fn unavailable_queues_are_not_folded_into_a_less_severe_finding() {
     );
 }
 
-/// From the other side of a partition they are down too. On the first poll the partition itself is
-/// uncertain, and becomes as severe as its effect on clients.
+/// Queues across a partition also appear to be down. On the first poll the partition itself is
+/// uncertain, but it takes on the severity of its effect on clients.
 #[test]
 fn queues_on_the_other_side_of_a_partition_are_its_consequence() {
     let mut truth = Cluster::healthy().with_queue("orders", QueueType::Classic, &[2]);
@@ -204,9 +204,9 @@ fn queues_on_the_other_side_of_a_partition_are_its_consequence() {
     assert_eq!(queue.consequence_of.as_ref().unwrap().id, "D16");
 }
 
-/// A queue that never had a consumer may be meant to fill, and one that restarts comes back.
+/// A queue that never had a consumer may be meant to fill up, and a restarting consumer comes back.
 #[test]
-fn a_queue_that_grows_after_its_last_consumer_left_is_named() {
+fn queue_that_grows_after_its_last_consumer_left_is_reported() {
     let truth = Cluster::healthy().with_queue("orders", QueueType::Quorum, &[0, 1, 2]);
     let seen = |consumers, messages| {
         let mut page = truth.queue_page();

@@ -1,5 +1,5 @@
-//! Proves that what the sources report can be written down and played again: a recording feeds the
-//! model as they do.
+//! Checks that observations can be recorded and replayed: a recording feeds the model just as the
+//! live sources do.
 
 use crate::cluster::{Cluster, EVERYTHING, Life};
 use rmqtop::findings;

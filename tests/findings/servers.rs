@@ -86,7 +86,7 @@ fn a_backup_gets_no_clients_while_others_are_left() {
     cluster.app_stopped(2);
     both(&mut cluster, &with_backup());
     assert!(!found(&cluster).iter().any(|it| it.id == "D3"));
-    // DOWN, but not missed.
+    // The server is DOWN, but not needed.
     let mut cluster = healthy();
     let mut down = with_backup();
     row(&mut down, 2).status = ServerStatus::Down(None);
@@ -109,9 +109,9 @@ fn a_non_member_behind_a_backup_server_gets_no_clients() {
     assert_eq!(stranger(&cluster), Severity::Warning);
 }
 
-/// HAProxy needs some checks to notice that a node started.
+/// HAProxy needs several checks to notice that a node has started.
 #[test]
-fn a_server_is_not_missed_right_after_its_node_started() {
+fn down_server_is_only_info_right_after_its_node_starts() {
     let mut cluster = healthy();
     let down = with(|report| row(report, 2).status = ServerStatus::Down(None));
     for stopped in [vec![2], vec![]] {
@@ -176,7 +176,7 @@ fn two_of_three_servers_disabled_by_a_person_are_two_warnings() {
     assert_eq!(ids(&cluster), expected);
     let answer = found(&cluster)[0].command();
     assert_eq!(answer.as_deref(), Some("lb-server mq-node2 ready"));
-    // Without a socket everywhere a person does it.
+    // Unless every load balancer has a socket, the operator must do it manually.
     let host = &mut cluster.model.inventory.hosts[0];
     host.balancer.as_mut().unwrap().socket = None;
     let back = "to undo: `set server rabbitmq_cluster/mq-node2 state ready` on the runtime \
@@ -185,7 +185,7 @@ fn two_of_three_servers_disabled_by_a_person_are_two_warnings() {
 }
 
 #[test]
-fn a_running_member_in_no_backend_is_reported_unless_a_line_could_not_be_read() {
+fn member_without_a_server_is_reported_unless_a_line_is_unreadable() {
     let lacking = with(|report| {
         backend(report).servers.pop();
     });
@@ -221,7 +221,7 @@ fn a_running_member_in_no_backend_is_reported_unless_a_line_could_not_be_read() 
 }
 
 #[test]
-fn the_only_other_server_may_be_on_a_line_that_could_not_be_read() {
+fn last_server_is_unknown_if_a_line_is_unreadable() {
     let mut cluster = healthy();
     let report = with(|report| {
         backend(report).servers.truncate(1);
@@ -287,7 +287,7 @@ fn with_tls() -> BalancerReport {
 }
 
 #[test]
-fn two_servers_of_one_member_stay_two() {
+fn two_servers_of_one_member_are_reported_separately() {
     let mut cluster = healthy();
     for host in &mut cluster.model.inventory.hosts {
         host.balancer
@@ -430,7 +430,7 @@ fn a_member_without_a_server_is_reported_with_the_unmatched_servers() {
 }
 
 #[test]
-fn two_servers_belong_to_no_declared_host() {
+fn evidence_lists_all_servers_that_match_no_declared_host() {
     let mut cluster = healthy();
     let report = with(|report| {
         for (at, address) in [(1, "10.0.0.8:5672"), (2, "10.0.0.9:5672")] {
@@ -444,7 +444,7 @@ fn two_servers_belong_to_no_declared_host() {
     assert!(doubt.evidence.contains(&line.to_owned()), "{doubt:#?}");
 }
 
-/// It is UP, although its node is not running.
+/// The server is UP, although its node is not running.
 #[test]
 fn a_check_that_only_tests_the_port_is_named_as_the_cause() {
     let mut cluster = healthy();
@@ -464,7 +464,10 @@ fn a_check_that_only_tests_the_port_is_named_as_the_cause() {
 #[rstest]
 #[case::rises("DOWN 1/2", Severity::Info)]
 #[case::does_not("DOWN", Severity::Critical)]
-fn a_server_whose_checks_pass_again_comes_back(#[case] status: &str, #[case] severity: Severity) {
+fn server_whose_checks_pass_again_is_reported_as_recovering(
+    #[case] status: &str,
+    #[case] severity: Severity,
+) {
     let mut cluster = healthy();
     both(
         &mut cluster,

@@ -4,7 +4,7 @@ use super::members::without_ssh;
 use super::*;
 use rmqtop::model::broker::ViewScope;
 
-/// Until a silent peer is given up, members answer for themselves but not for the cluster.
+/// Until they give up on a silent peer, members answer for themselves but not for the cluster.
 #[test]
 fn members_that_wait_for_a_silent_one_are_not_reported_as_silent() {
     let mut cluster = healthy();
@@ -126,7 +126,7 @@ fn unreadable_sources_of_a_dead_load_balancer_are_its_consequences() {
     }
 }
 
-/// `rabbitmqctl cluster_status` fails while the app is stopped: that is no second fault.
+/// `rabbitmqctl cluster_status` fails while the app is stopped; that is not a second fault.
 #[test]
 fn a_node_that_cannot_answer_because_its_app_is_stopped_has_one_finding() {
     let mut cluster = healthy();

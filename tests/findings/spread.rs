@@ -1,4 +1,4 @@
-//! Clients that do not come back to a member that was away.
+//! Clients that do not return to a member after its outage.
 
 use super::*;
 use rstest::rstest;

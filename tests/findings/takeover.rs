@@ -25,7 +25,7 @@ fn pair(weight: Option<i32>) -> Pair {
     pair.log(1, &["VRRP_Script(chk) succeeded"])
 }
 
-/// They leave the VIP where it is (`nopreempt`).
+/// Neither host preempts (`nopreempt`).
 fn patient(weight: i32) -> Pair {
     let is_patient = |instance: &mut VrrpInstance| instance.nopreempt = true;
     pair(Some(weight))
@@ -39,7 +39,11 @@ fn patient(weight: i32) -> Pair {
 #[case::three_adverts_are_missed(Failing::Host, pair(None), 3.804)]
 #[case::a_fault_gives_it_up(Failing::Haproxy, patient(0), 4.804)]
 #[case::less_priority_is_outvoted(Failing::Haproxy, pair(Some(60)), 7.57)]
-fn another_host_takes_it(#[case] failing: Failing, #[case] pair: Pair, #[case] seconds: f64) {
+fn predicts_which_host_takes_over_and_how_soon(
+    #[case] failing: Failing,
+    #[case] pair: Pair,
+    #[case] seconds: f64,
+) {
     let (model, now) = pair.model();
     let Takeover::By(host, within) = model.takeover(&name(0), ip(VIP), failing, now) else {
         panic!("{:?}", model.takeover(&name(0), ip(VIP), failing, now));
@@ -58,7 +62,7 @@ fn another_host_takes_it(#[case] failing: Failing, #[case] pair: Pair, #[case] s
     patient(60),
     "lb2 does not take it from a host that lost priority (nopreempt)"
 )]
-fn it_stays_without_haproxy(#[case] pair: Pair, #[case] why: &str) {
+fn predicts_that_the_vip_stays_when_haproxy_fails(#[case] pair: Pair, #[case] why: &str) {
     let (model, now) = pair.model();
     let takeover = model.takeover(&name(0), ip(VIP), Failing::Haproxy, now);
     assert_eq!(takeover, Takeover::Never(why.to_owned()));

@@ -1,5 +1,5 @@
-//! A VIP whose holder nobody shows, because no SSH is configured: what is tried from here decides
-//! how bad it is.
+//! A VIP whose holder is unknown because no SSH is configured: probes from this machine decide the
+//! severity.
 
 use super::balancers::{finding, with};
 use super::cluster::VIP;
@@ -12,7 +12,7 @@ use rmqtop::model::observation::{
 };
 use std::time::Duration;
 
-/// Only the management API and HAProxy's pages can be asked.
+/// Only the management API and HAProxy's statistics pages can be queried.
 fn without_ssh(open: Option<bool>) -> Scene {
     let mut cluster = Scene::unseen();
     for host in &mut cluster.model.inventory.hosts {
@@ -49,14 +49,14 @@ fn a_vip_that_accepts_no_clients_is_critical() {
         *impact,
         ["clients cannot connect: 192.168.0.200 accepts no connections"]
     );
-    // One of them tried while it moved.
+    // The other load balancer was probed while the VIP was moving.
     let report = with(|report| report.vips_open = Some(true));
     cluster.sees(1, Payload::Haproxy(report));
     assert_eq!(ids(&cluster), vec![is("V3", Severity::Info, VIP)]);
 }
 
 #[test]
-fn a_load_balancer_that_is_down_explains_it() {
+fn down_load_balancer_explains_a_vip_that_accepts_no_clients() {
     let mut cluster = without_ssh(Some(false));
     cluster.passes(Duration::from_secs(30));
     for member in 0..3 {

@@ -54,13 +54,13 @@ fn a_keepalived_outside_its_service_counts_as_running() {
     pair.lists[1].push((VIP, "lo", Dad::Settled));
     pair
 })]
-fn all_is_well(#[case] pair: Pair) {
+fn healthy_pair_raises_no_finding(#[case] pair: Pair) {
     assert_eq!(pair.verdict(), VipVerdict::Ok);
     assert_eq!(pair.finding(), None);
 }
 
 #[test]
-fn two_instances_have_their_masters_on_two_hosts() {
+fn two_instances_can_have_their_masters_on_different_hosts() {
     let mut pair = Pair::well();
     pair.vips.push(ip(OTHER));
     for host in 0..2 {
@@ -115,7 +115,7 @@ fn two_instances_have_their_masters_on_two_hosts() {
     Pair::well().config(1, |i| i.checks = weighed(-10)).log(1, &["VRRP_Script(chk) failed (exited with status 1)", "(VI_1) Entering FAULT STATE"]),
     "VI_1 is in FAULT on lb2"
 )]
-fn nobody_could_take_over(#[case] pair: Pair, #[case] cause: &str) {
+fn reports_why_there_is_no_standby(#[case] pair: Pair, #[case] cause: &str) {
     assert_eq!(pair.verdict(), VipVerdict::NoStandby);
     let causes = vec![cause.to_owned()];
     assert_eq!(
@@ -151,7 +151,7 @@ fn nobody_could_take_over(#[case] pair: Pair, #[case] cause: &str) {
     Pair::well().log(0, &["(VI_1) Entering MASTER STATE"]).daemon(1, Daemon::Inactive),
     &["VI_1 is MASTER on lb1 without the address: someone removed it from eth0", "keepalived is stopped on lb2"]
 )]
-fn nobody_holds_it(#[case] pair: Pair, #[case] causes: &[&str]) {
+fn reports_why_no_host_holds_the_vip(#[case] pair: Pair, #[case] causes: &[&str]) {
     let pair = pair.held_by(&[]);
     assert_eq!(pair.verdict(), VipVerdict::None);
     let causes = causes.iter().map(|cause| (*cause).to_owned()).collect();
@@ -164,14 +164,17 @@ fn nobody_holds_it(#[case] pair: Pair, #[case] causes: &[&str]) {
 #[rstest]
 #[case::standby(Pair::well().daemon(1, Daemon::Inactive), Some("service lb2 keepalived start"))]
 #[case::all(Pair::well().held_by(&[]).daemon(0, Daemon::Inactive).daemon(1, Daemon::Failed), Some("service lb1 keepalived start"))]
-// It could not start.
+// keepalived could not start without a configuration.
 #[case::blank(Pair::well().held_by(&[]).blank(0).blank(1), Some("vip-deploy"))]
-// Its MASTER would not give way to a second one.
+// The current MASTER would not yield to a second keepalived.
 #[case::not_the_cause(
     Pair::well().held_by(&[]).log(0, &["(VI_1) Entering MASTER STATE"]).daemon(1, Daemon::Inactive),
     None
 )]
-fn a_stopped_keepalived_is_started_by_a_runbook(#[case] pair: Pair, #[case] answer: Option<&str>) {
+fn offers_a_runbook_to_start_a_stopped_keepalived(
+    #[case] pair: Pair,
+    #[case] answer: Option<&str>,
+) {
     assert_eq!(pair.answer().as_deref(), answer);
 }
 
@@ -222,7 +225,7 @@ fn a_listed_but_unusable_address_is_not_held(
     Pair::well(),
     &["cause not known; next: check whether VRRP arrives (`tcpdump -ni any ip proto 112` on lb1 and lb2): a firewall drops it, or keepalived hangs on one of them; and compare their authentication"]
 )]
-fn both_hold_it(#[case] pair: Pair, #[case] causes: &[&str]) {
+fn reports_why_both_hosts_hold_the_vip(#[case] pair: Pair, #[case] causes: &[&str]) {
     let pair = pair.held_by(&[0, 1]);
     assert_eq!(pair.verdict(), VipVerdict::Split);
     let causes = causes.iter().map(|cause| (*cause).to_owned()).collect();
@@ -247,7 +250,7 @@ fn both_hold_it(#[case] pair: Pair, #[case] causes: &[&str]) {
     Pair::well().config(0, |i| i.checks = weighed(-51)).config(1, |i| i.nopreempt = true),
     "nopreempt keeps lb2 from taking it back"
 )]
-fn it_stays_where_haproxy_is_down(#[case] mut pair: Pair, #[case] cause: &str) {
+fn reports_why_the_vip_stays_where_haproxy_is_down(#[case] mut pair: Pair, #[case] cause: &str) {
     pair.haproxy[0] = UnitState::Failed;
     assert_eq!(pair.verdict(), VipVerdict::WrongHolder);
     let causes = vec![cause.to_owned()];
@@ -258,7 +261,7 @@ fn it_stays_where_haproxy_is_down(#[case] mut pair: Pair, #[case] cause: &str) {
 }
 
 #[test]
-fn a_better_host_that_preempts_should_have_it() {
+fn vip_belongs_on_the_higher_priority_host_that_preempts() {
     let pair = Pair::well().held_by(&[1]);
     assert_eq!(pair.verdict(), VipVerdict::WrongHolder);
     let pair = pair.config(1, |i| i.checks = weighed(60));
@@ -305,7 +308,7 @@ fn less_if_failed() -> Pair {
     VipVerdict::Ok,
     Some("by priority it belongs on lb1, which does not take it back (nopreempt)")
 )]
-fn a_priority_counts_as_far_as_it_is_known(
+fn verdict_uses_what_is_known_about_the_priorities(
     #[case] pair: Pair,
     #[case] verdict: VipVerdict,
     #[case] why: Option<&str>,
@@ -390,9 +393,9 @@ fn silent() -> (Model, Moment) {
     (model, now)
 }
 
-/// The path from here to it may be cut, while the one between the two works.
+/// The path from here to the host may be cut while the two hosts can still reach each other.
 #[test]
-fn a_host_that_is_silent_from_here_only_may_take_over() {
+fn host_unreachable_only_from_here_may_still_take_over() {
     let (model, now) = silent();
     let vip = model.vip(ip(VIP), now);
     assert_eq!(vip.verdict, VipVerdict::Unknown);
@@ -405,7 +408,7 @@ fn a_host_that_is_silent_from_here_only_may_take_over() {
 }
 
 #[test]
-fn a_host_that_its_peers_miss_too_cannot_take_over() {
+fn host_that_its_peers_cannot_see_either_cannot_take_over() {
     let mut cluster = super::healthy();
     cluster.others_see_stopped(1).host_silent(1);
     let vip = cluster.model.vips(cluster.now).remove(0);
@@ -431,7 +434,7 @@ fn a_host_that_its_peers_miss_too_cannot_take_over() {
 }
 
 #[test]
-fn after_a_move_a_standby_may_still_be_starting() {
+fn no_standby_is_not_reported_right_after_a_move() {
     let mut cluster = super::healthy();
     cluster.sees(
         1,

@@ -40,7 +40,7 @@ fn a_finding_that_becomes_more_severe_does_not_end() {
 }
 
 #[test]
-fn omissions_in_the_configuration_are_not_changes() {
+fn unconfigured_sources_are_not_reported_as_changes() {
     let mut cluster = healthy();
     let mut news = |kind| {
         cluster.fails(2, SourceKind::Machine, kind);

@@ -1,5 +1,5 @@
-//! Owns why a load balancer turns clients away: conditions on its servers, the members behind them,
-//! and what the other load balancers see. If none applies, no cause is given here.
+//! Owns the reasons why a load balancer rejects clients, derived from its servers, the members
+//! behind them, and what the other load balancers see. If none applies, no cause is given here.
 
 use crate::model::Model;
 use crate::model::balancer::{
@@ -28,7 +28,7 @@ pub(super) fn of_closed(report: &BalancerReport, frontend: &Frontend) -> String 
     }
 }
 
-/// Why no server of a backend is left.
+/// Why a backend has no server left.
 pub(super) fn of_none_left(
     model: &Model,
     on: &HostEntry,
@@ -87,13 +87,14 @@ fn taken_out(servers: &[ServerRow]) -> String {
     }
 }
 
-/// Whether no member, declared or seen, is running, as far as is known.
+/// Whether every member, declared or discovered, is known not to be running.
 fn no_member_runs(model: &Model, now: Moment) -> bool {
     let nodes = model.nodes(now);
     !nodes.is_empty() && nodes.iter().all(|node| node.state.is_away())
 }
 
-/// Members behind its servers run, and another load balancer reaches them.
+/// The cause to report if the members behind its servers are running and another load balancer can
+/// reach them.
 fn cut_off(model: &Model, on: &HostEntry, backend: &Backend, now: Moment) -> Option<String> {
     let behind: BTreeSet<&NodeName> = backend
         .servers

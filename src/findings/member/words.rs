@@ -1,5 +1,5 @@
-//! Owns the text about a member that is not running, or may not: the sentence, its severity, the
-//! causes supported by evidence, the next check, and the runbook that can run.
+//! Owns the text about a member that is down or in an unknown state: the title, the severity, the
+//! causes supported by evidence, what to check next, and the applicable runbook.
 
 use super::super::{Finding, Root, Severity};
 use crate::action::Runbook;
@@ -31,7 +31,7 @@ pub(super) fn stopped(model: &Model, node: &NodeView<'_>, now: Moment) -> Findin
         .causes(causes(model, node, now));
     let kind = node.known.door_fault.as_ref().map(|failure| failure.kind);
     let is_login = kind.is_some_and(FailureKind::is_of_login);
-    // A wrong password affects every member: it is a single fault, and not one of theirs.
+    // A wrong password affects every member, so it is one fault, not a fault of each member.
     let finding = if is_login && matches!(node.rule, StateRule::Serves | StateRule::Undecided) {
         finding.follows(Root::new("S1", model.subject()))
     } else {
@@ -211,8 +211,8 @@ fn door(node: &NodeView<'_>, host: &str) -> String {
     }
 }
 
-/// Whether it waits for a cluster that no longer counts it as a member; on Khepri its log does not
-/// say so. A starting blank node is up sooner.
+/// Whether it is waiting for a cluster that no longer counts it as a member; on Khepri its log does
+/// not say so. A blank node would have finished starting by now.
 fn is_forgotten(node: &NodeView<'_>) -> bool {
     let since = node
         .known
@@ -226,8 +226,8 @@ fn is_forgotten(node: &NodeView<'_>) -> bool {
     is_starting && waits && long && node.member == Some(false)
 }
 
-/// The fault that its log reports about the latest start. Every start logs that it waits for the
-/// others, so that this is no fault while all of them run.
+/// The fault in the log of its latest start. A node logs that it is waiting for the others on every
+/// start, so that is not a fault if they are all running.
 fn fault<'n>(node: &'n NodeView<'_>) -> Option<(StartFault, &'n Shown)> {
     let read = StartFault::read(&node.known.service.as_ref()?.log);
     read.filter(|(fault, _)| !(fault.waits() && node.known.others_run))
@@ -239,8 +239,8 @@ fn is_first_restart(node: &NodeView<'_>) -> bool {
     service.is_some_and(|service| service.boots() && service.restarts <= 1)
 }
 
-/// The causes supported by evidence, the surest first; or else that none is known, and what to
-/// check next.
+/// The causes supported by evidence, most certain first. If there are none, says so and suggests
+/// what to check next.
 fn causes(model: &Model, node: &NodeView<'_>, now: Moment) -> Vec<String> {
     let host = node.host.map_or("its host", |host| host.name.as_str());
     match node.state {
@@ -292,7 +292,7 @@ fn causes(model: &Model, node: &NodeView<'_>, now: Moment) -> Vec<String> {
     }
 }
 
-/// The command that asks about the node's service.
+/// The command that queries the node's service.
 fn asks(node: &NodeView<'_>, command: fn(&ServiceNames, &ServiceName) -> String) -> String {
     let usual = ServiceNames::default();
     let services = node.host.map_or(&usual, |host| &host.services);
@@ -315,7 +315,7 @@ fn paused(model: &Model, now: Moment) -> Option<String> {
     })
 }
 
-/// What an operator calls what runs the node.
+/// The word for what runs the node: "service" or "container".
 fn noun(node: &NodeView<'_>) -> &'static str {
     let service = node.known.service.as_ref();
     service.map_or("service", Service::noun)
@@ -331,7 +331,7 @@ fn down(node: &NodeView<'_>, host: &str) -> String {
     let life = service.and_then(|service| service.life.as_ref());
     let result = life.map_or("", |life| life.result.raw());
     let exit = life.and_then(|life| life.exit.as_ref());
-    // The engines know no failed containers, only how they ended.
+    // Container engines have no failed state; they report only how a container exited.
     if let Some(exit) = exit.filter(|_| result != "success" && noun(node) == "container") {
         let log = asks(node, ServiceNames::log_of);
         return format!("its container {}; next: {log} on {host}", exit.words());
@@ -440,7 +440,7 @@ fn answer(node: &NodeView<'_>) -> Option<Remedy> {
                 Some(_) | None => None,
             }
         }
-        // With a wrong cookie it is stopped first, then given the cookie of the others.
+        // A node with the wrong cookie must be stopped before it gets the cluster's cookie.
         NodeState::Restarting | NodeState::Starting if fault == Some(StartFault::Cookie) => {
             Some(Runbook::StopNode)
         }

@@ -1,6 +1,6 @@
-//! Owns why a server is out of use, or still in use: conditions on the result of HAProxy's check
-//! and on the listeners that the brokers report. If none applies, nothing is guessed, and the next
-//! thing to check is given instead.
+//! Owns the reasons why a server is out of use, or still in use, derived from HAProxy's check
+//! result and the listeners that the brokers report. If none applies, it suggests what to check
+//! next instead of guessing.
 
 use super::{Finding, NodeView, Sight};
 use crate::model::Model;
@@ -148,7 +148,7 @@ fn of_one(
     }
 }
 
-/// A refused connection, compared with the listeners that the brokers report.
+/// Explains a refused connection by comparing it with the listeners that the brokers report.
 fn refused(
     model: &Model,
     node: Option<&NodeView<'_>>,
@@ -171,7 +171,7 @@ fn refused(
             node.name,
             and(ports)
         ),
-        // A drained node would refuse everybody.
+        // A drained node would refuse every load balancer.
         _ if !passed.is_empty() => format!(
             "{plain}, but not from {}: a firewall rejects them, or haproxy.cfg on {on} names \
              another host or port",

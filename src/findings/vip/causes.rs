@@ -1,5 +1,5 @@
-//! Owns why a VIP is where it is: conditions on what is known about each host's keepalived, its
-//! instance, its interface and its checks. If none applies, the next check is given instead.
+//! Owns the reasons for a VIP's location, derived from each host's keepalived, instance, interface
+//! and checks. If none applies, it suggests what to check next.
 
 use crate::model::Model;
 use crate::model::inventory::HostEntry;
@@ -32,7 +32,7 @@ fn log_of<'h>(hosts: impl IntoIterator<Item = &'h HostEntry>) -> String {
     ))
 }
 
-/// No host holds the address.
+/// Why no host holds the address.
 pub(super) fn of_none(model: &Model, address: IpAddr, now: Moment) -> Vec<String> {
     let hosts: Vec<&HostEntry> = model.inventory.vrrp_hosts().collect();
     let nowhere = |host: &&HostEntry| model.has_no_instance(&host.name, address, now);
@@ -84,7 +84,7 @@ pub(super) fn to_start<'m>(model: &'m Model, vip: &VipView, now: Moment) -> Opti
     stopped.into_iter().min_by_key(serves).filter(|_| is_answer)
 }
 
-/// No declared host holds it, but it serves clients.
+/// What to check if no declared host holds the address, yet it serves clients.
 pub(super) fn of_stranger(address: IpAddr) -> Vec<String> {
     vec![not_known(&format!(
         "which host answers for it (`ip neigh show {address}` on a host of its network)"
@@ -114,7 +114,7 @@ fn why_not(model: &Model, host: &HostEntry, address: IpAddr, now: Moment) -> Opt
     })
 }
 
-/// Several hosts hold it.
+/// Why several hosts hold the address.
 pub(super) fn of_split(model: &Model, vip: &VipView, now: Moment) -> Vec<String> {
     let address = vip.address;
     let mut causes = Vec::new();
@@ -179,7 +179,7 @@ fn missed_peer(model: &Model, vip: &VipView, host: &HostName, now: Moment) -> Op
     Some(format!("unicast_peer on {host} does not name {missed}"))
 }
 
-/// There is a holder, but no standby.
+/// Why the holder has no standby.
 pub(super) fn of_no_standby(model: &Model, vip: &VipView, now: Moment) -> Vec<String> {
     let others = model.inventory.vrrp_hosts();
     let mut causes = Vec::new();
@@ -194,7 +194,7 @@ pub(super) fn of_no_standby(model: &Model, vip: &VipView, now: Moment) -> Vec<St
     causes
 }
 
-/// A host holds it that should not. The reason for the verdict is in the evidence.
+/// Why the wrong host holds the address. The reason for the verdict itself is in the evidence.
 pub(super) fn of_wrong_holder(model: &Model, vip: &VipView, now: Moment) -> Vec<String> {
     let Some(holder) = vip.holders.first() else {
         return Vec::new();

@@ -131,7 +131,7 @@ mod tests {
     use super::{super::sections, Proxy};
 
     #[test]
-    fn detection_follows_the_nearest_setting() {
+    fn detection_time_uses_the_nearest_setting() {
         let all = sections(
             "defaults\n default-server fall 2\nlisten mq\n server usual a:1 check\n \
              default-server inter 5s\n server article b:1 check fall 3\n \

@@ -8,11 +8,11 @@ use super::{Config, Fault, Files, Place};
 use std::collections::BTreeMap;
 use tree::Tree;
 
-/// Nesting of files and of definitions: real ones need two or three levels.
+/// The maximum nesting of files and definitions; real configurations need two or three levels.
 const DEPTH: usize = 16;
-/// Lines after all expansion; keepalived itself has no limit.
+/// The maximum number of lines after expansion; keepalived itself has no limit.
 const LINES: usize = 20_000;
-/// Bytes of one line after expansion (`MAXBUF` of keepalived is less).
+/// The maximum length of an expanded line, in bytes (keepalived's `MAXBUF` is smaller).
 const LINE: usize = 16 << 10;
 
 /// An include whose files are not known yet.
@@ -354,7 +354,7 @@ fn parameter(tail: &str) -> Option<(&str, usize)> {
     (length > 0 && ends).then(|| tail.get(..length).map(|name| (name, length)))?
 }
 
-/// `a{b,c}` stands for `ab` and `ac` (`GLOB_BRACE`); only a handful of alternatives are followed.
+/// `a{b,c}` expands to `ab` and `ac` (`GLOB_BRACE`); the number of alternatives is limited.
 fn unbraced(pattern: &str) -> Vec<String> {
     const ALTERNATIVES: usize = 32;
     let mut done = Vec::new();

@@ -1,4 +1,4 @@
-//! Owns the tokens of one file. Joined, they are the file, byte for byte.
+//! Owns the tokens of one file. Concatenated, they reproduce the file byte for byte.
 
 /// A piece of a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,7 +25,8 @@ pub enum TokenKind {
     Space,
     /// A word without quotes.
     Word,
-    /// A word in double quotes, quotes included; the second is missing if the line ends first.
+    /// A double-quoted word, including its quotes; the closing one is missing if the line ends
+    /// first.
     Quoted,
     /// `{`.
     Open,
@@ -104,7 +105,7 @@ fn end_of_line(rest: &str) -> usize {
 }
 
 /// The length of a word: up to a blank, a quote, a comment, a brace that is not part of `${NAME}`,
-/// or the end of the line. A backslash includes the character after it.
+/// or the end of the line. A backslash escapes the next character.
 fn word(rest: &str) -> usize {
     let mut chars = rest.char_indices().peekable();
     while let Some((at, c)) = chars.next() {

@@ -149,7 +149,7 @@ fn includes_are_requested_and_then_read_in_place() {
 }
 
 #[test]
-fn a_file_that_includes_itself_ends() {
+fn recursive_include_terminates() {
     let mut known = files(&[(MAIN, "a\ninclude keepalived.conf\n")]);
     known.matches = [(MAIN.to_owned(), vec![MAIN.to_owned()])].into();
     let config = read(&known);
@@ -159,7 +159,7 @@ fn a_file_that_includes_itself_ends() {
 
 proptest! {
     #[test]
-    fn the_tokens_add_up_to_the_whole_file(text in "([ \\t\\r\\n{}\"!#\\\\$@~,()=é]|[a-zA-Z_0-9]{1,3}|include |~SEQ\\(|\\$\\{){0,120}") {
+    fn tokens_reproduce_the_whole_file(text in "([ \\t\\r\\n{}\"!#\\\\$@~,()=é]|[a-zA-Z_0-9]{1,3}|include |~SEQ\\(|\\$\\{){0,120}") {
         let tokens = lex(&text);
         let again: String = tokens.iter().map(|token| token.text(&text)).collect();
         prop_assert_eq!(&again, &text);

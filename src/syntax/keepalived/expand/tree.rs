@@ -1,9 +1,10 @@
-//! Owns the building of blocks: a brace belongs to the statement before it, wherever that is.
+//! Owns the block structure: an opening brace belongs to the preceding statement, even on an
+//! earlier line.
 
 use super::super::lexer::{TokenKind, lex};
 use super::super::{Fault, Place, Statement};
 
-/// Nesting of blocks; keepalived's own are four deep.
+/// The maximum nesting of blocks; keepalived's own go four deep.
 const NESTING: usize = 32;
 
 #[derive(Debug, Default)]
@@ -17,7 +18,7 @@ pub(super) struct Tree {
 
 impl Tree {
     pub(super) fn fault(&mut self, fault: Fault) {
-        // An endless one is reported once.
+        // A fault that keeps repeating is reported once.
         if self
             .faults
             .last()
@@ -34,7 +35,7 @@ impl Tree {
         }
     }
 
-    /// Takes a line after all expansion.
+    /// Adds a fully expanded line.
     pub(super) fn feed(&mut self, line: &str, at: &Place) {
         let mut words = Vec::new();
         for token in lex(line) {
