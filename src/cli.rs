@@ -1,5 +1,5 @@
-//! Owns the command line: its types (whose doc comments are the help text), the choice of a
-//! cluster, and one file per subcommand. The only room that prints.
+//! Owns the command line: its types (whose doc comments are the help text), cluster selection, and
+//! one file per subcommand. The only module that prints.
 
 mod alarm;
 pub mod check;
@@ -151,7 +151,7 @@ pub struct MonitorArgs {
     pub rotate: Option<Duration>,
 }
 
-/// How long a pane is shown, which must be long enough to read it.
+/// Parses how long each pane is shown; it must be long enough to read the pane.
 fn turn(text: &str) -> Result<Duration, String> {
     let turn = crate::model::moment::duration(text)?;
     if turn < Duration::from_secs(1) {
@@ -160,7 +160,7 @@ fn turn(text: &str) -> Result<Duration, String> {
     Ok(turn)
 }
 
-/// Runs the command to its end and returns the exit code.
+/// Runs the command and returns its exit code.
 pub fn run(cli: Cli) -> u8 {
     if let Err(error) = crate::system::forbid_core_dumps() {
         output::say(format_args!("rmqtop: failed to forbid core dumps: {error}"));
@@ -185,8 +185,8 @@ pub fn run(cli: Cli) -> u8 {
     }
 }
 
-/// Runs `command` on the threads that drive all other tasks. The thread that starts the async
-/// runtime drives nothing, because every answer and every timer would have to wake it.
+/// Runs `command` on the worker threads, like all other tasks. The thread that starts the async
+/// runtime stays idle; otherwise every response and timer would have to wake it.
 async fn beside_the_sources(
     command: impl Future<Output = anyhow::Result<u8>> + Send + 'static,
 ) -> anyhow::Result<u8> {

@@ -1,6 +1,6 @@
-//! Owns the discovery of a cluster from one of its hosts or management APIs: what each host runs,
-//! what belongs together, and the configuration entry for it. It only reads, because it only holds
-//! `Observe`. It reports what it could not find out, with the reason.
+//! Owns cluster discovery from one host or management API: what each host runs, which hosts belong
+//! together, and the resulting configuration entry. It is read-only, because it only holds
+//! `Observe`. It reports anything it could not determine, with the reason.
 
 mod api;
 pub mod balancer;

@@ -1,6 +1,7 @@
-//! Owns the embedded cluster of `rmqtop demo` and of fast tests: the article's cluster as a small
-//! state machine (`world`), which serves the management API and HAProxy's statistics on loopback
-//! and answers typed commands in process. The product cannot tell that it is simulated.
+//! Owns the embedded cluster used by `rmqtop demo` and by fast tests. It models the article's
+//! cluster as a small state machine (`world`), serves the management API and HAProxy's statistics
+//! on loopback, and answers typed commands in process. The rest of rmqtop cannot tell it from a
+//! real cluster.
 
 mod api;
 mod door;

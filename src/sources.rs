@@ -1,6 +1,6 @@
-//! Owns all queries to the cluster: one small source per kind of question, the actor that polls
-//! them, and the fleet of all sources of a cluster. Reads only: it holds `Observe` and an HTTP
-//! client that can only GET, and knows no action, permit or screen.
+//! Owns all queries to the cluster: one small source per kind of query, the actor that polls them,
+//! and the fleet of all sources of a cluster. Read-only: it holds `Observe` and an HTTP client that
+//! can only GET, and knows nothing of actions, permits or the UI.
 
 mod canary;
 mod client;
@@ -38,22 +38,22 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Something that can be asked.
+/// Something that can be polled.
 pub(crate) trait Source: Debug + Send + Sync {
-    /// The kind of question, and the host asked; if any node can answer, the one that is asked
+    /// The kind of query and the host queried; if any node can answer, the host that is tried
     /// first.
     fn id(&self) -> SourceId;
 
-    /// How often it is asked, and how long it may take, from its row in the table of sources.
+    /// Its poll interval and timeout, from its row in the table of sources.
     fn cadence(&self) -> Cadence {
         Cadence::of(self.id().kind)
     }
 
-    /// Asks once. Safe to give up at any time.
+    /// Polls once. Safe to cancel at any time.
     fn observe(&self) -> BoxFuture<'_, Observation>;
 
-    /// Whether the other side accepts connections at all, if that can be tested. This distinguishes
-    /// a late answer from a dead host.
+    /// Whether the peer accepts connections at all, if that can be tested. This distinguishes a
+    /// slow response from a dead host.
     fn accepts(&self) -> BoxFuture<'_, bool> {
         std::future::ready(false).boxed()
     }
@@ -63,7 +63,7 @@ pub(crate) trait Source: Debug + Send + Sync {
         self.id().to_string()
     }
 
-    /// Lets a refused password be tried again.
+    /// Allows a rejected password to be retried.
     fn forgive(&self) {}
 
     /// Keeps reporting until it is cancelled.
@@ -75,7 +75,7 @@ pub(crate) trait Source: Debug + Send + Sync {
     }
 }
 
-/// The observation from asking `source`, which started at `begun`.
+/// Builds the observation for a poll of `source` that started at `begun`.
 fn seen(source: SourceId, begun: Instant, outcome: Result<Payload, SourceFailure>) -> Observation {
     Observation {
         source,
@@ -85,25 +85,25 @@ fn seen(source: SourceId, begun: Instant, outcome: Result<Payload, SourceFailure
     }
 }
 
-/// A source that asks one host and reports for it, like most.
+/// The common kind of source, which queries one host and reports on that host.
 pub(crate) trait AskOne: Debug + Send + Sync {
-    /// The kind of question, and the host.
+    /// The kind of query, and the host.
     fn source(&self) -> SourceId;
 
-    /// Asks once. Safe to cancel at any time.
+    /// Polls once. Safe to cancel at any time.
     fn ask(&self) -> impl Future<Output = Result<Payload, SourceFailure>> + Send;
 
-    /// Whether the host accepts connections for this question, if that can be tried.
+    /// Whether the host accepts connections for this query, if that can be tested.
     fn is_open(&self) -> impl Future<Output = bool> + Send {
         std::future::ready(false)
     }
 
-    /// What is asked, as a failure names it.
+    /// The name of the source in a failure message.
     fn place(&self) -> String {
         self.source().to_string()
     }
 
-    /// Lets a refused password be tried again.
+    /// Allows a rejected password to be retried.
     fn forgive(&self) {}
 }
 
@@ -134,7 +134,7 @@ impl<S: AskOne> Source for S {
     }
 }
 
-/// The link to a host, or the reason why it is missing.
+/// A host and its link, if one is configured.
 #[derive(Debug, Clone)]
 pub(crate) struct HostAccess {
     pub(crate) host: HostName,

@@ -7,7 +7,7 @@ use std::process::Stdio;
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 
-/// Runs the command to its end, and reports if it fails.
+/// Runs the command to completion and reports a failure.
 pub(super) async fn call(alert: Alert, command: String, cluster: String) {
     if let Err(error) = run(&alert, &command, &cluster).await {
         say(format_args!(
@@ -28,7 +28,7 @@ async fn run(alert: &Alert, command: &str, cluster: &str) -> anyhow::Result<()> 
         .env("RMQTOP_TITLE", &finding.title)
         .stdin(Stdio::piped())
         .kill_on_drop(true)
-        // Standard output belongs to the stream of changes.
+        // Standard output is reserved for the stream of changes.
         .stdout(std::io::stderr())
         .spawn()?;
     if let Some(mut stdin) = child.stdin.take() {

@@ -59,7 +59,7 @@ struct Checked {
     lints: Option<Linted>,
 }
 
-/// Something that ended within the time that was asked for.
+/// An event that ended within the `--since` window.
 #[derive(Debug, Serialize)]
 struct Past {
     title: String,
@@ -81,7 +81,7 @@ struct CheckReport<'a> {
     lints: Option<Vec<Value>>,
 }
 
-/// Asks everything once and prints what is wrong.
+/// Polls every source once and prints what is wrong.
 pub async fn run(clusters: &[Cluster], args: &CheckArgs, out: &Out) -> anyhow::Result<u8> {
     let checked = join_all(clusters.iter().map(|cluster| check(cluster, args))).await;
     let worst = checked.iter().filter_map(Checked::worst).max();
@@ -99,7 +99,8 @@ pub async fn run(clusters: &[Cluster], args: &CheckArgs, out: &Out) -> anyhow::R
             out.line(&all.to_string())?;
         }
         (Format::Text, all) => {
-            // Monitoring systems take what follows the first bar for figures, so it must be the only one.
+            // Monitoring systems parse everything after the first `|` as performance data, so the
+            // output must contain only one.
             let figures: Vec<String> = all.iter().flat_map(|it| it.figures(args)).collect();
             let mut lines = all
                 .iter()
@@ -151,7 +152,7 @@ async fn check(cluster: &Cluster, args: &CheckArgs) -> Checked {
     }
 }
 
-/// Nodes that started within this time.
+/// Nodes that started within the last `span`.
 fn started(model: &Model, span: Duration, now: Moment) -> Vec<Past> {
     let running = model.nodes(now).into_iter();
     let running = running.filter(|node| node.state == NodeState::Running);
@@ -211,8 +212,8 @@ impl Checked {
         first.chain(found).chain(past).chain(lints).collect()
     }
 
-    /// One line for a monitoring system, with the worst of all: `CRITICAL lab: the app on x is stopped
-    /// (and 2 more)`.
+    /// One line for a monitoring system, naming the worst problem:
+    /// `CRITICAL lab: the app on x is stopped (and 2 more)`.
     fn headline(&self) -> String {
         let status = word(self.worst()).to_uppercase();
         let found = self.findings.iter().filter(|it| it.counts());
@@ -227,7 +228,7 @@ impl Checked {
             0 => String::new(),
             more => format!(" (and {more} more)"),
         };
-        // The first of the worst.
+        // The first problem with the highest severity.
         let first = all.into_iter().rev().max_by_key(|(severity, _)| *severity);
         let words = first.map_or_else(|| "nothing is wrong".to_owned(), |(_, words)| words);
         format!("{status} {}: {words}{more}", self.cluster)
@@ -281,8 +282,8 @@ pub(super) fn word(worst: Option<Severity>) -> &'static str {
     }
 }
 
-/// The figures that plugins of monitoring systems print: a label, and `value;warning;critical;least;most`.
-/// What is not known is left out.
+/// Performance data in the format of monitoring plugins: a label and
+/// `value;warning;critical;min;max`. Unknown values are omitted.
 fn figures(model: &Model, now: Moment) -> Vec<(String, String)> {
     let limits = &model.inventory.thresholds;
     let limit = |limit: Option<u64>| limit.map_or_else(String::new, |limit| limit.to_string());

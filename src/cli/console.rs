@@ -33,16 +33,16 @@ use std::path::Path;
 use std::time::Duration;
 use tokio::sync::mpsc;
 
-/// Observations that may wait for the screen.
+/// How many observations can be queued for the UI.
 const QUEUED: usize = 1024;
 
-/// Opens the console and closes it again.
+/// Runs the console until it is closed.
 pub async fn run(common: Common, rotate: Option<Duration>) -> anyhow::Result<u8> {
     let cluster = select::cluster_to_ask(&common)?;
     open(cluster, common, rotate).await.map(|_left| 0)
 }
 
-/// Opens the console on this cluster, or on another one chosen meanwhile; returns how it was left.
+/// Runs the console on this cluster, following switches to other clusters; returns how it exited.
 pub async fn open(
     mut cluster: Cluster,
     mut common: Common,
@@ -67,7 +67,7 @@ pub async fn open(
     }
 }
 
-/// Opens the console on `engine` and closes it again; `left` reports a run that had not ended.
+/// Runs the console on `engine` until it is closed; `left` reports each unfinished run.
 pub async fn show(
     engine: Engine,
     setup: Setup,
@@ -87,7 +87,7 @@ pub async fn show(
         watch: None,
         common: common.clone(),
     };
-    // The state of the screen is large.
+    // Boxed because the UI state is large.
     let ended = Box::pin(tui::run(tui::Session {
         setup: Setup {
             hints: views.is_ok(),
@@ -112,8 +112,9 @@ pub async fn show(
     Ok(ended)
 }
 
-/// The terminal is gone, or the console was told to end: a current run finishes its step, as after
-/// the first interrupt, and records its end; one that has sent nothing ends at once.
+/// Ends the runs after the terminal is lost or the console is terminated. An active run finishes
+/// its step, as on the first interrupt, and records its outcome; a run that has sent nothing ends
+/// at once.
 async fn end_runs(engine: &Engine, left: &(dyn Fn(&RunId) + Sync)) {
     let live = engine.runs.live();
     let mut heeding = Vec::new();
@@ -128,7 +129,7 @@ async fn end_runs(engine: &Engine, left: &(dyn Fn(&RunId) + Sync)) {
     }
 }
 
-/// Reports from the journal how far a run got before the console was left.
+/// Reports how far a run got before the console closed, according to the journal.
 fn say_what_is_left(id: &RunId, out: &Out) {
     let record = StateDir::of_user()
         .ok()
@@ -157,7 +158,7 @@ pub fn depth(common: &Common) -> Depth {
     }
 }
 
-/// The colours and signs that were chosen.
+/// The selected colours and character set.
 pub fn theme(common: &Common, depth: Depth) -> anyhow::Result<Theme> {
     let charset = if common.ascii {
         Charset::Ascii
@@ -175,18 +176,18 @@ pub fn theme(common: &Common, depth: Depth) -> anyhow::Result<Theme> {
     Theme::embedded(&common.theme, depth, charset).map_err(failed)
 }
 
-/// The engine, as the screen uses it.
+/// The UI's interface to the engine.
 struct Client {
     engine: Engine,
     mode: Mode,
-    /// The theme of pictures, which can show every colour.
+    /// The theme for saved screenshots, which always use true colour.
     paper: Theme,
     seen: mpsc::Sender<Observation>,
     watch: Option<Watch>,
     common: Common,
 }
 
-/// The run continues without its handle: the console follows it like all others.
+/// Drops the handle; the run continues and the console follows it like any other.
 fn begun(started: Result<RunHandle, Denied>) -> Begun {
     match started {
         Ok(handle) => Ok(Box::new(handle.record)),
@@ -276,7 +277,7 @@ impl Backend for Client {
 
     fn copy(&mut self, text: &str) {
         let copy = CopyToClipboard::to_clipboard_from(text);
-        // A terminal that cannot be written to ends the console anyway.
+        // A terminal write failure ends the console anyway.
         drop(crossterm::execute!(std::io::stdout(), copy));
     }
 

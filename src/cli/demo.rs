@@ -22,10 +22,10 @@ use std::str::FromStr;
 use strum::{IntoEnumIterator, VariantNames};
 use tempfile::TempDir;
 
-/// More queues than this would take minutes to make.
+/// Creating more queues than this would take minutes.
 const MOST_QUEUES: u64 = 1_000_000;
 
-/// More queues than these are declared while the console draws its first frame.
+/// Queues beyond this number are declared while the console draws its first frame.
 const AT_ONCE: usize = 1000;
 
 /// Options of `demo`.
@@ -90,13 +90,13 @@ fn row(scenario: Scenario, release: Release) -> String {
     )
 }
 
-/// An embedded cluster with a folder of its own, for the console and for tests.
+/// An embedded cluster with its own folder, for the console and for tests.
 #[derive(Debug)]
 pub struct Demo {
     /// The cluster.
     pub simulation: Simulation,
     state: StateDir,
-    /// Deleted with the demo, including its contents.
+    /// Deleted with its contents when the demo is dropped.
     _home: TempDir,
 }
 
@@ -165,7 +165,7 @@ impl Demo {
         }
     }
 
-    /// The settings of a console on it.
+    /// The console settings for this demo.
     pub fn setup(&self, common: &Common) -> Setup {
         let cluster = &self.simulation.cluster;
         Setup {

@@ -25,7 +25,7 @@ use tokio_util::sync::CancellationToken;
 
 /// The pause between two polls of a cluster.
 const PAUSE: Duration = Duration::from_secs(30);
-/// How many lines may queue for the screen; while a console is open, polling stops once the queue
+/// How many lines can be queued for the UI; while a console is open, polling stops once the queue
 /// is full.
 const QUEUED: usize = 1;
 
@@ -37,7 +37,7 @@ pub struct FleetArgs {
     pub format: Option<Format>,
 }
 
-/// A line for programs.
+/// One cluster in the JSON output.
 #[derive(Serialize)]
 struct Entry<'a> {
     #[serde(flatten)]
@@ -46,7 +46,7 @@ struct Entry<'a> {
     observed_at: String,
 }
 
-/// Asks every cluster at the same time and shows them.
+/// Polls all clusters concurrently and shows them.
 pub async fn run(
     clusters: Vec<Cluster>,
     args: &FleetArgs,
@@ -76,7 +76,7 @@ pub async fn run(
     Ok(0)
 }
 
-/// The live list, and the consoles that are opened from it.
+/// Runs the live list and any console opened from it.
 async fn show(clusters: Vec<Cluster>, common: &Common) -> anyhow::Result<u8> {
     let theme = console::theme(common, console::depth(common))?;
     let color = |cluster: &Cluster| (cluster.name.clone(), cluster.color.clone());
@@ -93,7 +93,7 @@ async fn show(clusters: Vec<Cluster>, common: &Common) -> anyhow::Result<u8> {
     let ended = loop {
         match tui::fleet::run(&mut fleet, &mut lines, &theme, again).await {
             Ok(Some(name)) => {
-                // Its passwords were typed at the beginning, if they had to be.
+                // Any password prompts for this cluster were answered at startup.
                 let Some(cluster) = clusters.iter().find(|it| it.name == name) else {
                     continue;
                 };

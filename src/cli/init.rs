@@ -1,5 +1,5 @@
-//! Owns `rmqtop init`: asks what the discovery left open, if somebody is there to answer, and
-//! writes the entry into the configuration completely or not at all. Changes nothing else.
+//! Owns `rmqtop init`: prompts for what discovery could not determine (if interactive) and writes
+//! the entry to the configuration atomically. Changes nothing else.
 
 mod place;
 
@@ -84,7 +84,7 @@ pub async fn run(args: &InitArgs, common: &Common) -> anyhow::Result<u8> {
     let (choices, is_new) = choose(&place, &before, &found, args, common, ssh_config)?;
     let (text, changes) = entry::into_text(&before, &found, &choices)
         .with_context(|| format!("cannot change {place}"))?;
-    // An entry that could not be read back is not written.
+    // Never write an entry that cannot be parsed back.
     let checked = file::parse(place.path(), &text);
     checked.context("the discovered entry is not a valid configuration; nothing was written")?;
     finish(&place, &before, &text, &changes, args)?;
@@ -134,7 +134,7 @@ fn choose(
     Ok((choices, is_new))
 }
 
-/// The password of the management API, for the discovery only; asked for if a URL has none.
+/// The management API password, used only for discovery; prompts if a URL has none.
 fn password(args: &InitArgs, targets: &[Target]) -> anyhow::Result<Option<SecretString>> {
     if let Ok(password) = std::env::var(PASSWORD_ENV) {
         return Ok(Some(SecretString::from(password)));
@@ -202,7 +202,7 @@ fn report(found: &Discovered) {
     }
 }
 
-/// The cluster's own name, changed so that a command needs no quotes for it.
+/// The cluster's own name, sanitised so that it needs no shell quoting.
 fn entry_name(found: &Discovered) -> String {
     let own = found.name.as_deref().unwrap_or_default();
     let own = own.split('@').next_back().unwrap_or_default();
@@ -259,7 +259,7 @@ fn is_attended() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal()
 }
 
-/// An empty answer means the default; the end of the input means no.
+/// Prompts the user. An empty answer selects the default; end of input is an error.
 fn ask(question: &str, default: &str) -> anyhow::Result<String> {
     write!(io::stderr().lock(), "{question}")?;
     let mut answer = String::new();
@@ -308,7 +308,7 @@ fn print_changes(changes: &[String]) {
     }
 }
 
-/// How to create the user, and how to supply its password.
+/// Explains how to create the user and supply its password.
 fn advise(found: &Discovered, choices: &Choices) {
     let user = quoted(&choices.username);
     let known = found
@@ -381,8 +381,8 @@ mod tests {
     use std::path::Path;
     use toml_edit::{DocumentMut, Item, Table, Value};
 
-    /// The keys that the strict parser accepts in a table of the example: it lists them when it
-    /// meets one that resembles none.
+    /// The keys that the strict parser accepts in a table of the example. The parser lists them
+    /// when it rejects a key that has no close match.
     fn known(document: &DocumentMut, path: &[&str]) -> Vec<String> {
         let mut document = document.clone();
         let mut table: &mut dyn toml_edit::TableLike = document.as_table_mut();
@@ -410,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn the_example_is_a_valid_configuration_with_every_key() {
+    fn example_is_valid_and_lists_every_key() {
         file::parse(Path::new("/etc/rmqtop.toml"), EXAMPLE).unwrap();
         let document: DocumentMut = EXAMPLE.parse().unwrap();
         let tables: [(&[&str], &str); 8] = [
@@ -450,7 +450,7 @@ mod tests {
     }
 
     #[test]
-    fn the_entry_has_the_name_of_the_cluster_without_special_characters() {
+    fn entry_name_is_the_sanitised_cluster_name() {
         let of = |name: &str| {
             entry_name(&Discovered {
                 name: Some(name.to_owned()),

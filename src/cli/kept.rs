@@ -1,5 +1,5 @@
-//! Owns what is kept beside the journal from one command to the next: the choices for the lists of the
-//! console, and since when findings are known. Each file is replaced as a whole.
+//! Owns the state stored next to the journal between commands: the console's list settings, and
+//! when each finding was first seen. Each file is replaced atomically.
 
 use crate::executor::state::StateDir;
 use crate::findings::Finding;
@@ -26,7 +26,7 @@ pub fn write(path: &Path, content: &impl Serialize) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Parses the file; the default if it does not exist.
+/// Parses the file, or returns the default if it does not exist.
 ///
 /// # Errors
 ///
@@ -41,8 +41,8 @@ pub fn read<T: DeserializeOwned + Default>(path: &Path) -> anyhow::Result<T> {
     }
 }
 
-/// Notes on the findings of `cluster` since when each is known to commands on this machine, and returns
-/// what is remembered. A user without a home has no memory: then everything is new.
+/// Marks each finding of `cluster` with when a command on this machine first saw it, and returns
+/// the stored history. Without a home directory there is no history, so every finding is new.
 pub fn recall(cluster: &str, findings: &mut [Finding], now: Timestamp) -> Seen {
     let path = StateDir::of_user().map(|state| state.findings(cluster));
     let mut seen: Seen = path.as_ref().map_or_else(

@@ -1,4 +1,4 @@
-//! Owns `rmqtop lint`: what is wrong in the named files, in the format of a compiler.
+//! Owns `rmqtop lint`: reports defects in the given files as compiler-style diagnostics.
 
 use super::outcome::check_code;
 use super::output::{Out, announce, say};
@@ -47,7 +47,7 @@ impl Linted {
         }
     }
 
-    /// The worst severity; a file that could not be judged counts as unknown.
+    /// The worst severity; a file that could not be checked counts as unknown.
     pub(super) fn worst(&self) -> Option<Severity> {
         let unknown = (!self.unread.is_empty()).then_some(Severity::Unknown);
         unknown.max(self.counting().map(|defect| defect.rule.severity).max())
@@ -59,7 +59,7 @@ impl Linted {
         all.filter(|defect| defect.accepted.is_none())
     }
 
-    /// The defects as data.
+    /// The defects as JSON.
     pub(super) fn json(&self) -> Vec<Value> {
         self.defects.iter().map(entry).collect()
     }
@@ -115,7 +115,7 @@ pub async fn run(args: &LintArgs, common: &Common, out: &Out) -> anyhow::Result<
     Ok(check_code(linted.worst()))
 }
 
-/// A cluster by its files, its hosts and its members.
+/// Lints a cluster's files, hosts and members.
 pub(super) async fn of_cluster(cluster: &Cluster) -> Linted {
     let engine = Engine::open(cluster);
     let mut model = engine.survey(asks).await;
@@ -133,7 +133,8 @@ pub(super) async fn of_cluster(cluster: &Cluster) -> Linted {
     linted
 }
 
-/// What is asked: a list of queues would take long, and only tell where policies really conflict.
+/// The sources to poll. Listing queues would be slow and would only show where policies actually
+/// conflict.
 fn asks(kind: SourceKind) -> bool {
     let others = [
         SourceKind::Management,
@@ -156,12 +157,12 @@ fn read(name: &str) -> anyhow::Result<Source> {
     }
     Ok(Source {
         name: name.to_owned(),
-        // Only comments are in other encodings, where a replaced character hides no mistake.
+        // Other encodings occur only in comments, where a replaced character cannot hide a defect.
         text: String::from_utf8_lossy(&bytes).into_owned(),
     })
 }
 
-/// `file:line:column: ID what is wrong`, as editors read it.
+/// `file:line:column: ID what is wrong`, the format that editors parse.
 fn headline(defect: &Defect, out: &Out) -> String {
     let column = defect.columns.start + 1;
     let place = match defect.line {

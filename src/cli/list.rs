@@ -1,5 +1,5 @@
-//! Owns `rmqtop queues`, `nodes`, `connections` and their like: the rows of a pane for scripts, with
-//! the same columns, filter and sorting. A hundred thousand rows are written one by one.
+//! Owns `rmqtop queues`, `nodes`, `connections` and similar commands: a pane's rows for scripts,
+//! with the same columns, filter and sorting. Rows are streamed, as there may be 100,000 of them.
 
 use super::output::{Out, say};
 use super::status::look;
@@ -113,13 +113,13 @@ impl ListCommand {
     }
 }
 
-/// The panes for `list`: those without a command of their own whose rows need no session.
+/// The panes that `list` accepts: those that have no dedicated command and need no session.
 fn printable() -> PossibleValuesParser {
     let resources = RESOURCES.iter().map(|spec| spec.name);
     ["haproxy", "vip"].into_iter().chain(resources).into()
 }
 
-/// Asks what the list in focus needs and was not asked yet.
+/// Polls the sources that the focused list needs and that have not been polled yet.
 async fn ask(engine: &Engine, app: &App, list: Printed<'_>) -> Vec<Observation> {
     let mut wanted = app.list().asks(app).to_vec();
     if list.from != Some(SourceKind::Queues) {
@@ -142,12 +142,12 @@ async fn ask(engine: &Engine, app: &App, list: Printed<'_>) -> Vec<Observation> 
     seen
 }
 
-/// Asks everything once and prints the rows.
+/// Polls the sources once and prints the rows.
 pub async fn run(cluster: &Cluster, list: &ListCommand, out: &Out) -> anyhow::Result<u8> {
     let (list, args) = list.parts();
     let engine = Engine::open(cluster);
     let model = if list.from == Some(SourceKind::Queues) {
-        // Nothing else is in their rows, and a dead host must not delay them.
+        // Queue rows need no other source, and a dead host must not delay them.
         engine.survey(|kind| kind == SourceKind::Queues).await
     } else {
         look(&engine).await
@@ -188,7 +188,7 @@ pub async fn run(cluster: &Cluster, list: &ListCommand, out: &Out) -> anyhow::Re
     Ok(0)
 }
 
-/// Fails if nobody answered, and reports what is missing from the list.
+/// Fails if no source answered, and reports what is missing from the list.
 fn heard(model: &Model, list: Printed<'_>) -> anyhow::Result<()> {
     let asked = model.sources.values();
     let asked: Vec<_> = asked
@@ -273,7 +273,7 @@ fn choose(app: &mut App, args: &ListArgs, now: Moment) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The rows of the list in focus, as they are filtered and sorted.
+/// The filtered and sorted rows of the focused list.
 pub(super) struct Table<'a> {
     rows: &'a dyn Rows,
     columns: &'a [&'static str],
@@ -281,7 +281,7 @@ pub(super) struct Table<'a> {
 }
 
 impl Table<'_> {
-    /// Lends the table of the list in focus to `write`.
+    /// Calls `write` with the table of the focused list.
     pub(super) fn with(
         app: &App,
         now: Moment,
@@ -296,7 +296,7 @@ impl Table<'_> {
         })
     }
 
-    /// Writes one array of objects, a row on each line.
+    /// Writes an array of objects, one row per line.
     pub(super) fn json(&self, to: &mut impl Write) -> anyhow::Result<()> {
         to.write_all(b"[")?;
         for (number, row) in self.index.iter().enumerate() {
@@ -317,7 +317,7 @@ impl Table<'_> {
         Ok(to.flush()?)
     }
 
-    /// Writes the rows below a line of headings.
+    /// Writes a header line and the rows.
     pub(super) fn csv(&self, to: &mut impl Write) -> anyhow::Result<()> {
         let mut to = csv::Writer::from_writer(to);
         let fault = |error: csv::Error| {

@@ -1,5 +1,5 @@
-//! Owns what is generated from the command line types: `rmqtop man`, the manual pages, and `rmqtop
-//! completions`.
+//! Owns the output generated from the command-line types: `rmqtop man` (the manual pages) and
+//! `rmqtop completions`.
 
 use super::Cli;
 use anyhow::Context;
@@ -37,7 +37,7 @@ pub fn run(args: &ManArgs) -> anyhow::Result<u8> {
 
 /// Prints the completion script for `shell`.
 pub fn completions(shell: Shell) -> anyhow::Result<u8> {
-    // Written as a whole: the generator panics if its reader has gone.
+    // Buffer the script first: the generator panics on a closed pipe.
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut Cli::command(), "rmqtop", &mut script);
     std::io::stdout().write_all(&script)?;
@@ -50,7 +50,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn every_command_has_a_page_that_names_its_options() {
+    fn every_command_has_a_man_page_listing_its_options() {
         let dir = tempfile::tempdir().unwrap();
         let output = Some(dir.path().to_owned());
         run(&ManArgs { output }).unwrap();
@@ -62,7 +62,7 @@ mod tests {
             let name = format!("rmqtop-{}.1", sub.get_name());
             let page = fs::read_to_string(dir.path().join(&name)).unwrap();
             for long in sub.get_arguments().filter_map(clap::Arg::get_long) {
-                // The hyphens of an option must not allow a line break.
+                // Hyphens in an option are escaped so that they cannot break the line.
                 let option = format!("\\-\\-{}", long.replace('-', "\\-"));
                 assert!(page.contains(&option), "{name} does not name --{long}");
             }

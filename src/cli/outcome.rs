@@ -1,9 +1,9 @@
-//! Owns the exit codes, as pure functions from results.
+//! Owns the exit codes, and the pure functions that map results to them.
 
 use crate::executor::event::RunOutcome;
 use crate::findings::Severity;
 
-/// A fault before or outside the work itself: configuration, terminal, output.
+/// An error outside the work itself: configuration, terminal or output.
 pub const TROUBLE: u8 = 1;
 
 /// Invalid command line (sysexits `EX_USAGE`).
@@ -12,10 +12,10 @@ pub const USAGE: u8 = 64;
 /// The operator stopped the run.
 pub const STOPPED: u8 = 1;
 
-/// A check before the first step refuses the run.
+/// A pre-flight check refused the run.
 pub const REFUSED: u8 = 2;
 
-/// The confirming name is missing or wrong.
+/// The confirmation name is missing or wrong.
 pub const NOT_CONFIRMED: u8 = 4;
 
 /// Another run has locked the cluster.
@@ -45,7 +45,7 @@ pub fn check_code(worst: Option<Severity>) -> u8 {
     }
 }
 
-/// `check` could not ask at all.
+/// `check` could not query the cluster at all.
 pub const CHECK_UNKNOWN: u8 = 3;
 
 #[cfg(test)]

@@ -1,5 +1,5 @@
-//! Owns writing to standard output and standard error: data to the first, messages to the second,
-//! colour only where wanted.
+//! Owns terminal output: data goes to standard output, messages to standard error, and colour is
+//! used only when enabled.
 
 use super::{ColorChoice, Common};
 use crate::config::Cluster;
@@ -9,11 +9,11 @@ use anstyle::{AnsiColor, Style};
 use std::fmt::Display;
 use std::io::{self, IsTerminal, Write};
 
-/// Standard output with a decision about colour.
+/// Standard output, with or without colour.
 #[derive(Debug)]
 pub struct Out {
     colored: bool,
-    /// The options that chose the configuration and the cluster, for commands to paste.
+    /// The `--config` and `--cluster` options in use, repeated in suggested commands.
     chosen: String,
 }
 
@@ -46,7 +46,7 @@ impl Out {
         format!("rmqtop{} {words}", self.chosen)
     }
 
-    /// Writes one line at once, so that a reader of a pipe sees it.
+    /// Writes and flushes one line, so that a pipe reader sees it immediately.
     pub fn line(&self, text: &str) -> io::Result<()> {
         let mut out = io::stdout().lock();
         out.write_all(text.as_bytes())?;
@@ -85,12 +85,12 @@ impl Out {
     }
 }
 
-/// Prints a message on standard error. A closed standard error is no reason to fail.
+/// Prints a message on standard error, ignoring write failures.
 pub fn say(text: impl Display) {
     drop(writeln!(io::stderr().lock(), "{text}"));
 }
 
-/// Prints that something takes time, if standard error is a terminal.
+/// Prints a progress message if standard error is a terminal.
 pub fn progress(text: impl Display) {
     if io::stderr().is_terminal() {
         say(text);
@@ -106,7 +106,7 @@ pub fn announce(cluster: &Cluster) {
     ));
 }
 
-/// For errors whose text completes `failed to …`.
+/// Prefixes an error with `failed to`; its text must complete that phrase.
 pub fn failed(error: impl std::error::Error) -> anyhow::Error {
     let error = anyhow::anyhow!("{error}");
     anyhow::anyhow!("failed to {}", chain(&error))
@@ -129,7 +129,7 @@ mod tests {
     use anyhow::Context;
 
     #[test]
-    fn a_cause_is_not_repeated() {
+    fn error_chain_does_not_repeat_a_cause() {
         let inner = Err::<(), _>(anyhow::anyhow!("disk full"));
         let error = inner
             .context("write x: disk full")

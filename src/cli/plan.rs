@@ -33,7 +33,7 @@ pub enum Format {
     Sh,
 }
 
-/// Checks the cluster, plans, prints. Exit 0, or 2 if the plan is refused.
+/// Checks the cluster and prints the plan. Exits with 0, or 2 if the plan is refused.
 pub async fn run(cluster: &Cluster, args: &PlanArgs, out: &Out) -> anyhow::Result<u8> {
     let action = args.runbook.action(&cluster.inventory)?;
     let engine = Engine::open(cluster);
@@ -43,7 +43,7 @@ pub async fn run(cluster: &Cluster, args: &PlanArgs, out: &Out) -> anyhow::Resul
     print(&planned, cluster, args.format, out)
 }
 
-/// How a person reaches the hosts of `cluster`.
+/// How an operator connects to the hosts of `cluster`.
 pub(super) fn ways(cluster: &Cluster) -> Ways<'_> {
     Ways {
         ssh: &cluster.ssh,

@@ -1,5 +1,5 @@
-//! Owns the JSON of `status`: its shape is a contract, and fields may only be added. An unknown
-//! figure is `null`, never zero.
+//! Owns the JSON output of `status`. Its shape is a contract: fields may only be added. An unknown
+//! value is `null`, never zero.
 
 mod canary;
 
@@ -52,7 +52,7 @@ pub struct BrokerPart {
     metadata_store: Option<MetadataStore>,
     /// Null if no member reports them.
     partitions: Option<Vec<PartitionPart>>,
-    /// Null unless an alarm is known, or a member reports that no alarm is in force.
+    /// Null unless an alarm is known or a member reports that there are no alarms.
     alarms: Option<Vec<AlarmPart>>,
     totals: TotalsPart,
 }
@@ -80,7 +80,7 @@ struct TotalsPart {
     messages_unacknowledged: Option<u64>,
 }
 
-/// One member. Bytes and milliseconds.
+/// One member. Sizes are in bytes, times in milliseconds.
 #[derive(Debug, Serialize)]
 pub struct NodePart {
     name: NodeName,
@@ -95,7 +95,7 @@ pub struct NodePart {
     disk_free: Option<u64>,
     uptime_ms: Option<u64>,
     version: Option<Version>,
-    /// The latest handshake with it, past the load balancers; null if none was tried.
+    /// The latest direct handshake, bypassing the load balancers; null if none was attempted.
     canary: Option<CanaryPart>,
     evidence: Vec<String>,
 }
@@ -135,7 +135,7 @@ pub struct VipPart {
     /// The latest handshake through it; null if none was tried.
     canary: Option<CanaryPart>,
     evidence: Vec<String>,
-    /// Hosts that list the address although clients do not reach it there.
+    /// Hosts that have the address configured but cannot serve clients on it.
     unusable: Vec<Unusable>,
 }
 
@@ -156,7 +156,7 @@ pub struct SourcePart {
 }
 
 impl Report {
-    /// Describes the model at this moment.
+    /// Builds the report from the model as of `now`.
     pub fn new(model: &Model, findings: Vec<Finding>, now: Moment) -> Self {
         let nodes = model.nodes(now);
         Self {

@@ -42,7 +42,7 @@ pub struct AbandonArgs {
 pub async fn resume(common: &Common, args: &ResumeArgs, out: &Out) -> anyhow::Result<u8> {
     let run = id_of(&args.id)?;
     let state = StateDir::of_user().map_err(failed)?;
-    // A run that this machine does not know is looked for on the hosts.
+    // If this machine has no record of the run, look for it on the hosts.
     let own = match resumable(&state, &run) {
         Err(NotResumable::Journal(JournalError::NoSuchRun { .. })) => None,
         own => match judged(own)? {
@@ -108,7 +108,7 @@ fn show(record: &RunRecord, left: &[String], out: &Out) -> std::io::Result<()> {
     out.line("")
 }
 
-/// Closes a run for good. Nothing is sent.
+/// Closes a run permanently. Nothing is sent.
 pub fn abandon(common: &Common, args: &AbandonArgs, out: &Out) -> anyhow::Result<u8> {
     if common.read_only {
         return Ok(refused(&ReadOnly::Session.to_string()));

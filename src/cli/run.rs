@@ -1,4 +1,4 @@
-//! Owns `rmqtop run`: the plan, the confirmation, and the run with its events as lines. Uses the
+//! Owns `rmqtop run`: plans, confirms and executes a run, printing its events as lines. Uses the
 //! same engine and guard as the console.
 
 use super::outcome;
@@ -70,7 +70,7 @@ impl OutputFormat {
         }
     }
 
-    /// The format of a run; `None` without one.
+    /// The format of a run; `None` if this format applies only to plans.
     fn of_run(self) -> Option<Format> {
         match self {
             Self::Text => Some(Format::Text),
@@ -132,7 +132,7 @@ pub async fn run(cluster: &Cluster, mode: &Mode, args: &RunArgs, out: &Out) -> a
     code
 }
 
-/// Says why a run was not begun, and gives the exit code.
+/// Reports why a run did not start, and returns the exit code.
 pub(super) fn not_begun(denied: &Denied, what: &str) -> u8 {
     if matches!(denied, Denied::NotExecuted) {
         say(format_args!("nothing was done: add --execute to {what}"));
@@ -142,7 +142,7 @@ pub(super) fn not_begun(denied: &Denied, what: &str) -> u8 {
     outcome::NOT_CONFIRMED
 }
 
-/// Shows the plan, unless the run's events are printed: the plan is their first.
+/// Shows the plan, unless the run's event stream will start with it.
 fn show(
     planned: &Result<Plan, Refusal>,
     cluster: &Cluster,
@@ -165,8 +165,8 @@ fn show(
     Ok(())
 }
 
-/// What the operator gives to confirm `plan`. If no name was given, it asks on a terminal: for the
-/// names, or for a yes if the plan needs none.
+/// Collects the operator's confirmation of `plan`. If no name was given, prompts on a terminal for
+/// the names, or for a yes if the plan needs no name.
 pub(super) fn confirmed(
     plan: &Plan,
     mode: &Mode,
@@ -196,7 +196,7 @@ pub(super) fn confirmed(
     Ok(Ok(Confirmation { execute, typed }))
 }
 
-/// The operator's answer to a question.
+/// Prompts the operator and returns the answer.
 fn answer_to(question: &str) -> anyhow::Result<String> {
     let mut err = std::io::stderr().lock();
     write!(err, "{question}")?;
@@ -251,7 +251,7 @@ pub(super) async fn followed(
     }
 }
 
-/// Prints the messages that a run has shown.
+/// Prints the messages that a run peeked at.
 fn show_messages(looked: &Looked, format: Format, out: &Out) -> anyhow::Result<()> {
     if format == Format::Jsonl {
         let line = serde_json::json!({ "event": "looked", "looked": looked });
@@ -276,7 +276,7 @@ fn show_messages(looked: &Looked, format: Format, out: &Out) -> anyhow::Result<(
     Ok(())
 }
 
-/// Reports that a run could not begin, or was stopped before it did; nothing was sent.
+/// Reports that a run failed to start or was stopped before starting; nothing was sent.
 pub(super) fn not_prepared(error: StartError) -> anyhow::Result<u8> {
     let is_held = matches!(
         error,
@@ -293,7 +293,7 @@ pub(super) fn not_prepared(error: StartError) -> anyhow::Result<u8> {
     Err(error).context("nothing was sent")
 }
 
-/// Reports what to do after a run that did not end well, and returns the exit code.
+/// Prints the next steps after an unsuccessful run, and returns the exit code.
 pub(super) fn end(record: &RunRecord, ended: &RunOutcome, out: &Out) -> u8 {
     let id = &record.run;
     match ended {
@@ -315,7 +315,7 @@ pub(super) fn say_how_to_resume(id: &RunId, out: &Out) {
     say(format_args!("to resume it: {resume}"));
 }
 
-/// Handles the operator's signals for as long as it lives.
+/// Handles the operator's signals until it is dropped.
 #[derive(Debug)]
 pub(super) struct Heeding(JoinHandle<()>);
 
@@ -325,8 +325,8 @@ impl Drop for Heeding {
     }
 }
 
-/// From now on the first interrupt stops the run after its step, the second one at once; a hang-up
-/// or a termination counts as the first.
+/// Installs signal handlers: the first interrupt stops the run after its current step, the second
+/// stops it immediately. SIGHUP and SIGTERM act like the first interrupt.
 ///
 /// # Errors
 ///
@@ -370,7 +370,7 @@ pub(super) fn print_event(
     Ok(())
 }
 
-/// An event as a line; `None` if the next event says more.
+/// Formats an event as a line; `None` if the event has nothing to show.
 fn narrate(what: &RunEventKind, plan: &Plan) -> Option<String> {
     let total = plan.steps.len();
     let title = |step: usize| plan.steps.get(step).map_or("", |step| step.title.as_str());

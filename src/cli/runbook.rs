@@ -1,5 +1,5 @@
-//! Owns the runbooks as subcommands of `plan` and `run`, made from their rows: arguments in, action
-//! out.
+//! Owns the runbook subcommands of `plan` and `run`: generates them from the runbook specs and
+//! turns their arguments into an action.
 
 use crate::action::{Action, Runbook};
 use crate::model::inventory::Inventory;
@@ -21,7 +21,7 @@ pub struct Given {
 }
 
 impl Given {
-    /// The action meant, with short names of nodes resolved.
+    /// The requested action, with short node names resolved.
     pub fn action(&self, inventory: &Inventory) -> anyhow::Result<Action> {
         let mut answers = Answers::default();
         for (arg, value) in &self.values {

@@ -88,7 +88,7 @@ pub async fn run(common: &Common, args: &RunsArgs, out: &Out) -> anyhow::Result<
     Ok(0)
 }
 
-/// The run that an operator names.
+/// Parses a run id given by the operator.
 pub(super) fn id_of(text: &str) -> anyhow::Result<RunId> {
     RunId::parse(text).with_context(|| {
         let text = text.escape_debug();
@@ -126,8 +126,8 @@ fn script(common: &Common, record: &RunRecord) -> anyhow::Result<String> {
     ))
 }
 
-/// Prints the events of a run so far and then as they happen, until its end; returns its exit code,
-/// like `run`.
+/// Prints a run's past events, then streams new ones until it ends; returns the same exit code as
+/// `run`.
 async fn follow(state: &StateDir, id: &RunId, format: Format, out: &Out) -> anyhow::Result<u8> {
     let format = match format {
         Format::Text => RunFormat::Text,

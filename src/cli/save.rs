@@ -1,5 +1,5 @@
-//! Owns the files that the console writes for its operator. What is on screen is saved as text or as a
-//! picture, and the rows of its list as JSON or CSV: in the current folder, and never over another
+//! Owns the files that the console exports. The screen is saved as text or as an image, and the
+//! rows of its list as JSON or CSV. Files go to the current folder and never overwrite another
 //! file.
 
 use super::list::Table;
@@ -19,7 +19,7 @@ use std::path::PathBuf;
 ///
 /// # Errors
 ///
-/// If the file cannot be made or written.
+/// If the file cannot be created or written.
 pub fn save(app: &App, theme: &Theme, form: SavedAs) -> anyhow::Result<PathBuf> {
     let now = clock::now();
     let shown_at = app.shown_at(now).wall.to_zoned(app.setup.zone.clone());
@@ -57,7 +57,7 @@ fn screen(app: &App, theme: &Theme) -> Buffer {
     buf
 }
 
-/// A name of the configuration as part of a file's name.
+/// Sanitises a configured name for use in a file name.
 fn plain(name: &str) -> String {
     let plain = |c: char| if c.is_alphanumeric() { c } else { '-' };
     name.chars().map(plain).collect()

@@ -25,8 +25,8 @@ use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use tokio::runtime::Handle;
 
-/// The cluster that the operator means: the one named, or the default, or, without any
-/// configuration, the broker on this host.
+/// The selected cluster: the named one, the default, or the local broker if there is no
+/// configuration.
 pub fn cluster(common: &Common) -> anyhow::Result<Cluster> {
     let path = path(common)?;
     let Some(config) = config(common)? else {
@@ -44,7 +44,7 @@ pub fn cluster(common: &Common) -> anyhow::Result<Cluster> {
     Ok(cluster.clone())
 }
 
-/// Every cluster of the configuration, with the passwords that must be typed.
+/// Every configured cluster, after prompting for any missing passwords.
 pub fn clusters_to_ask(common: &Common) -> anyhow::Result<Vec<Cluster>> {
     if common.cluster.is_some() {
         bail!("this command covers all clusters: leave out --cluster");
@@ -60,7 +60,7 @@ pub fn clusters_to_ask(common: &Common) -> anyhow::Result<Vec<Cluster>> {
     config.clusters.into_values().map(ask).collect()
 }
 
-/// Checks the words that only other parts of the program can judge.
+/// Validates the settings that the config parser cannot check: colours and accepted ids.
 fn understood(cluster: &Cluster) -> anyhow::Result<()> {
     let name = &cluster.name;
     if let Some(color) = &cluster.color
@@ -87,7 +87,7 @@ fn understood(cluster: &Cluster) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The configuration; `None` if none was named and the usual file does not exist.
+/// The configuration; `None` if none was given and the default file does not exist.
 fn config(common: &Common) -> anyhow::Result<Option<Config>> {
     let path = path(common)?;
     if common.config.is_none() && !path.exists() {
@@ -100,8 +100,8 @@ fn path(common: &Common) -> anyhow::Result<PathBuf> {
     common.config.clone().map_or_else(default_path, Ok)
 }
 
-/// What the configuration says about the console on `cluster`: the other clusters, and the
-/// operator's keys.
+/// The console settings for `cluster` from the configuration: the other clusters and the operator's
+/// key bindings.
 pub fn setup(common: &Common, cluster: &Cluster, mode: Mode) -> anyhow::Result<Setup> {
     let mut setup = Setup {
         color: cluster.color.clone(),
@@ -164,7 +164,7 @@ fn answering(password: &SecretSource) -> Option<NodeName> {
     tokio::task::block_in_place(|| runtime.block_on(node_at(&target, "guest", &password)))
 }
 
-/// The broker on this host with its default user, which it accepts only from here.
+/// The local broker with the default user, which may log in only from localhost.
 fn local_broker() -> anyhow::Result<Cluster> {
     let password = match std::env::var_os("RMQTOP_PASSWORD") {
         Some(_) => SecretSource::Env("RMQTOP_PASSWORD".to_owned()),

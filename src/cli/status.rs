@@ -20,7 +20,7 @@ use clap::{Args, ValueEnum};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// Delay before a second look at members about which the others disagree.
+/// Delay before polling again when members disagree about a node.
 const SECOND_LOOK: Duration = Duration::from_secs(2);
 
 /// Options of `status`.
@@ -97,8 +97,8 @@ pub async fn look(engine: &Engine) -> Model {
         model.apply(observation);
     }
     let members = model.members();
-    // Members that disagree may have been asked before and after a change. And a member whose host
-    // does not answer here may still run: peers that really see it will confirm that now.
+    // Members that disagree may have been polled before and after a change. A member whose host is
+    // unreachable from here may also still be running; a second poll lets its peers confirm that.
     let is_doubted = |node| {
         let view = model.node(node, now);
         let is_seen = view.state == NodeState::Unreachable && !view.known.up.is_empty();
@@ -106,8 +106,8 @@ pub async fn look(engine: &Engine) -> Model {
     };
     if members.iter().any(is_doubted) {
         tokio::time::sleep(SECOND_LOOK).await;
-        // Everything except the lists and the silent sources: the rest must be as recent as the
-        // answers about the doubtful member.
+        // Poll everything again except listings and unresponsive sources, so that all data is as
+        // fresh as the answers about the disputed member.
         let silent = silent(&model);
         let again = |source: &SourceId| {
             let is_silent = silent.contains(&source.key());
@@ -120,7 +120,7 @@ pub async fn look(engine: &Engine) -> Model {
     model
 }
 
-/// The sources that were asked and did not answer.
+/// The sources that were polled and did not respond.
 fn silent(model: &Model) -> BTreeSet<SourceKey> {
     let failed = model.sources.iter().filter(|(_, status)| {
         let failure = status.failure.as_ref();

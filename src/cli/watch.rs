@@ -16,10 +16,10 @@ use serde::Serialize;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinSet;
 
-/// Observations that may wait for the model.
+/// How many observations can be queued for the model.
 const QUEUED: usize = 256;
 
-/// How long commands may still take when the watch ends.
+/// How long to wait for running `--on-critical` commands on exit.
 const LAST_CALL: std::time::Duration = std::time::Duration::from_secs(5);
 
 /// Options of `watch`.
@@ -55,7 +55,7 @@ pub struct Line {
     pub what: Change,
 }
 
-/// Folds observations in and reports what each changed.
+/// Applies observations to the model and reports the resulting changes.
 #[derive(Debug, Default)]
 pub struct Watcher {
     model: Model,
@@ -72,13 +72,13 @@ impl Watcher {
         }
     }
 
-    /// Folds in one observation.
+    /// Applies one observation and returns the changes.
     pub fn fold(&mut self, observation: Observation, now: Moment) -> Vec<Line> {
         self.model.apply(observation);
         self.changes(now)
     }
 
-    /// The differences from the last time, including those caused by age alone.
+    /// The changes since the last call, including those caused only by data ageing.
     pub fn changes(&mut self, now: Moment) -> Vec<Line> {
         self.findings = findings::all(&self.model, now);
         let found = self.last.look(&self.model, &self.findings, now);
@@ -92,7 +92,7 @@ pub async fn run(cluster: &Cluster, args: &WatchArgs, out: &Out) -> anyhow::Resu
     let engine = Engine::open(cluster);
     let (seen, mut observations) = tokio::sync::mpsc::channel(QUEUED);
     let watch = engine.fleet.watch(&seen);
-    // Only the sources keep it open.
+    // Only the sources should keep the channel open.
     drop(seen);
     let mut watcher = Watcher::new(Model::new(cluster.inventory.clone()));
     let mut stop = [
@@ -102,7 +102,7 @@ pub async fn run(cluster: &Cluster, args: &WatchArgs, out: &Out) -> anyhow::Resu
     ];
     let [interrupt, terminate, hangup] = &mut stop;
     let (mut criticals, mut calls) = (Criticals::default(), JoinSet::new());
-    // Ages advance without observations: a silent source must not look fresh.
+    // Data also ages between observations: a silent source must not look fresh.
     let mut ageing = tokio::time::interval(std::time::Duration::from_secs(1));
     let outcome = loop {
         let changes = tokio::select! {
@@ -129,7 +129,7 @@ pub async fn run(cluster: &Cluster, args: &WatchArgs, out: &Out) -> anyhow::Resu
         }
         while calls.try_join_next().is_some() {}
     };
-    // The last call may still be running; if it hangs, it ends when we exit.
+    // The last command may still be running; if it hangs, it is killed on exit.
     let calls = async { while calls.join_next().await.is_some() {} };
     drop(tokio::time::timeout(LAST_CALL, calls).await);
     watch.close().await;

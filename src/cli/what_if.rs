@@ -21,7 +21,7 @@ pub struct WhatIfArgs {
     pub format: Format,
 }
 
-/// Asks everything once and prints what would be lost.
+/// Polls every source once and prints what would be lost.
 pub async fn run(cluster: &Cluster, args: &WhatIfArgs, out: &Out) -> anyhow::Result<u8> {
     announce(cluster);
     let model = survey(cluster).await;
@@ -55,7 +55,7 @@ pub async fn run(cluster: &Cluster, args: &WhatIfArgs, out: &Out) -> anyhow::Res
     Ok(0)
 }
 
-/// Everything that can be named.
+/// All valid argument values.
 fn things(model: &Model) -> Vec<String> {
     let inventory = &model.inventory;
     let vips = inventory.vips.iter().map(ToString::to_string);

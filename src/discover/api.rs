@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 const LIMIT: Duration = Duration::from_secs(10);
-/// How long a node on this host may take to say its name.
+/// How long to wait for a local node to report its name.
 const SOON: Duration = Duration::from_secs(1);
 
 /// What the API reports.
@@ -25,13 +25,13 @@ pub(super) struct ApiFacts {
     pub(super) is_https: bool,
     pub(super) prefix: String,
     pub(super) user: Option<String>,
-    /// The user who asked, with its tags, if the API reports them.
+    /// The logged-in user and its tags, if the API reports them.
     pub(super) users: Option<Vec<(String, Vec<String>)>>,
     pub(super) members: Vec<ApiMember>,
     pub(super) gaps: Vec<String>,
 }
 
-/// A member, and the address where its own API probably is.
+/// A member and the likely address of its own API.
 #[derive(Debug, Clone)]
 pub(super) struct ApiMember {
     pub(super) name: String,
@@ -105,11 +105,11 @@ pub async fn node_at(target: &ApiTarget, user: &str, password: &SecretString) ->
     NodeName::parse(&word(&answer, "node")?).ok()
 }
 
-/// Asks the API as `user`.
+/// Queries the API as `user`.
 ///
 /// # Errors
 ///
-/// Why there is no answer, as a message.
+/// A message that explains why the query failed.
 pub(super) async fn ask(
     target: &ApiTarget,
     user: &str,
@@ -237,7 +237,7 @@ fn ports(overview: &Value, scheme: Scheme) -> BTreeMap<NodeName, u16> {
         .collect()
 }
 
-/// The members, each with whether the name of its host can be resolved here.
+/// The members, each with whether its host name resolves on this machine.
 async fn members(nodes: &Value) -> BTreeMap<NodeName, bool> {
     let rows = nodes.as_array().into_iter().flatten();
     let names = rows.filter_map(|row| NodeName::parse(row.get("name")?.as_str()?).ok());
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn members_that_can_be_found_have_their_own_addresses() {
+    fn resolvable_members_get_their_own_addresses() {
         let facts = found([true, true]);
         let addresses: Vec<_> = facts.members.iter().map(|it| it.address.as_str()).collect();
         assert_eq!(addresses, ["ip-10-0-0-1.internal", "ip-10-0-0-2.internal"]);

@@ -1,10 +1,10 @@
-//! Owns what a haproxy.cfg says about a load balancer of brokers: its statistics page, its runtime
-//! socket, and the proxy whose servers are the members. Pure.
+//! Owns what haproxy.cfg says about a broker load balancer: its stats page, its runtime socket, and
+//! the proxy whose servers are the members. Pure.
 
 use crate::syntax::haproxy::{Line, Section, sections};
 use std::net::IpAddr;
 
-/// The facts in its configuration.
+/// What discovery learns from an HAProxy configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct BalancerFacts {
     /// The first statistics page that another host can reach.
@@ -26,7 +26,7 @@ pub struct Page {
     pub port: u16,
     /// Path.
     pub uri: String,
-    /// The user it asks for.
+    /// The user name that the page requires.
     pub user: Option<String>,
 }
 
@@ -63,7 +63,7 @@ struct Bind {
     is_tls: bool,
 }
 
-/// Reads the files, joined in the order in which HAProxy reads them.
+/// Parses the configuration files, concatenated in the order HAProxy loads them.
 pub fn read(text: &str) -> BalancerFacts {
     let all = sections(text);
     let mut facts = BalancerFacts::default();
@@ -152,8 +152,8 @@ fn backend(section: &Section, all: &[Section]) -> Option<Backend> {
     })
 }
 
-/// `host:port`, `[address]:port` or a host alone. Sockets and other kinds of addresses have no
-/// host.
+/// Parses `host:port`, `[address]:port` or a bare host. Returns `None` for sockets and other
+/// address types.
 fn server(word: &str) -> Option<(String, Option<u16>)> {
     let word = word
         .strip_prefix("ipv4@")
@@ -170,7 +170,7 @@ fn server(word: &str) -> Option<(String, Option<u16>)> {
     (!host.is_empty()).then(|| (host.to_owned(), port))
 }
 
-/// The first port of every range; a port from an environment variable is unknown.
+/// The binds of a section. Uses the first port of a range and skips environment variables.
 fn binds(section: &Section) -> Vec<Bind> {
     let mut binds = Vec::new();
     for line in section.all("bind") {
@@ -205,7 +205,7 @@ mod tests {
     use super::{Backend, Page, read};
 
     #[test]
-    fn the_file_of_the_article_is_read() {
+    fn parses_the_config_from_the_article() {
         let text = "global\n stats socket /run/haproxy/admin.sock mode 660 level admin\n\
                     defaults\n mode tcp\n\
                     listen rabbitmq_cluster\n bind :5671\n server mq-node1 rabbit-node1:5672 check\n\
@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn frontends_tls_users_and_other_addresses_are_understood() {
+    fn parses_frontends_tls_users_and_other_address_forms() {
         let text = "global\n stats socket ipv4@127.0.0.1:9999 level admin\n stats socket unix@/run/h.sock\n\
                     defaults\n mode http\n\
                     frontend near\n bind 127.0.0.1:1936\n stats enable\n\

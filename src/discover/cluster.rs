@@ -1,5 +1,5 @@
-//! Owns how hosts are combined into a cluster: the members listed by a broker, their hosts, the
-//! load balancers that have them as servers, and the keepalived peers of those.
+//! Owns how hosts are combined into a cluster: the members that a broker lists, their hosts, the
+//! load balancers in front of them, and those balancers' keepalived peers.
 
 #[cfg(test)]
 mod tests;
@@ -20,16 +20,16 @@ use std::path::PathBuf;
 /// Why nothing was found.
 #[derive(Debug, thiserror::Error)]
 pub enum FindError {
-    /// The first host could not be asked.
+    /// The first host could not be queried.
     #[error("{0}")]
     Host(#[from] RemoteError),
-    /// The management API could not be asked.
+    /// The management API could not be queried.
     #[error("{0}")]
     Api(String),
     /// None of the hosts has a broker that answers.
     #[error("no broker answers on {}; name a host whose broker runs{}", hosts.join(", "), reasons(gaps))]
     NoBroker {
-        /// The hosts asked.
+        /// The hosts that were queried.
         hosts: Vec<String>,
         /// Their answers.
         gaps: Vec<String>,
@@ -41,7 +41,7 @@ fn reasons(gaps: &[String]) -> String {
     lines.collect()
 }
 
-/// Where a discovery begins, and with which credentials.
+/// The starting points and credentials of a discovery.
 #[derive(Debug, Clone)]
 pub struct Start {
     /// The targets the operator named, in order.
@@ -58,7 +58,7 @@ pub struct Start {
 ///
 /// # Errors
 ///
-/// If no broker could be asked.
+/// If no broker could be queried.
 pub async fn find(start: &Start) -> Result<Discovered, FindError> {
     let (mut ssh, mut apis) = (Vec::new(), Vec::new());
     for target in &start.targets {
@@ -80,7 +80,7 @@ pub async fn find(start: &Start) -> Result<Discovered, FindError> {
     match api {
         Some(Ok(facts)) => {
             found.gaps.extend(facts.gaps);
-            // The scheme that was named is known to work.
+            // The scheme in the given URL is known to work.
             found.is_https = facts.is_https;
             found.port = most(facts.members.iter().filter_map(|it| it.port)).or(found.port);
             found.prefix = facts.prefix;
@@ -102,7 +102,7 @@ async fn ask_api(start: &Start, target: &ApiTarget) -> Result<ApiFacts, String> 
     .await
 }
 
-/// Members and their API, without their hosts.
+/// The members and their API endpoints, without host details.
 fn by_api_alone(facts: ApiFacts) -> Discovered {
     let mut gaps = facts.gaps;
     gaps.push(
@@ -198,7 +198,7 @@ fn push_new(hosts: &mut Vec<HostFacts>, facts: HostFacts) {
     }
 }
 
-/// Asks the hosts that keepalived names as peers and that were not asked yet.
+/// Queries the keepalived peers that have not been queried yet.
 async fn ask_peers(
     hosts: &[HostFacts],
     broker: &BrokerFacts,
@@ -240,7 +240,7 @@ fn is_on(node: &NodeName, host: &HostFacts) -> bool {
     short(name) == host.who.name || Some(name) == host.who.fqdn.as_deref()
 }
 
-/// The most frequent value; the smallest of equals.
+/// The most frequent value; the smallest wins a tie.
 fn most(values: impl Iterator<Item = u16>) -> Option<u16> {
     let mut counts: BTreeMap<u16, usize> = BTreeMap::new();
     for value in values {
@@ -337,7 +337,7 @@ fn stranger(facts: &HostFacts) -> String {
     }
 }
 
-/// Adds what is missing from the cluster as a whole.
+/// Adds the cluster-wide gaps.
 fn with_gaps(mut found: Discovered, hosts: &[HostFacts], broker: &BrokerFacts) -> Discovered {
     let gaps = &mut found.gaps;
     gaps.extend(hosts.iter().filter_map(|host| balancer_gap(host, broker)));
@@ -408,7 +408,7 @@ fn member(
     found
 }
 
-/// The address of a host for which none was given.
+/// The fallback address for a host that has no known address.
 fn own_address(facts: &HostFacts) -> String {
     if facts.destination.is_local() {
         "127.0.0.1".to_owned()
@@ -417,8 +417,7 @@ fn own_address(facts: &HostFacts) -> String {
     }
 }
 
-/// Whether the page listens only on a VIP, where the current holder answers, whichever host that
-/// is.
+/// Whether the page listens only on a VIP, so that it is served by whichever host holds the VIP.
 fn is_at_vip(page: &Page, facts: &HostFacts) -> bool {
     let address: Option<IpAddr> = page.host.as_ref().and_then(|host| host.parse().ok());
     let instances = facts.vrrp.iter().flat_map(|it| &it.instances);
@@ -459,7 +458,7 @@ fn with_programs(facts: &HostFacts, broker: &BrokerFacts, address: String) -> Fo
 /// The backend of a host's HAProxy that sends AMQP to the most members.
 fn in_front<'a>(facts: &'a HostFacts, broker: &BrokerFacts) -> Option<&'a Backend> {
     let fitting = fitting(facts, broker);
-    // The first of equals, because `max_by_key` returns the last.
+    // Reversed so that the first wins a tie: `max_by_key` returns the last.
     let best = fitting.into_iter().rev().max_by_key(|(count, _)| *count);
     best.map(|(_, backend)| backend)
 }

@@ -1,5 +1,5 @@
-//! Owns the configuration entry that a discovery produces: a new one as text, with unknown values
-//! as comments; changes to an existing one are made by `update`. Pure; it never contains a secret.
+//! Owns the configuration entry that discovery produces. Renders a new entry as text, with unknown
+//! values as comments; `update` edits an existing one. Pure; the entry never contains a secret.
 
 #[cfg(test)]
 mod tests;
@@ -40,11 +40,11 @@ pub enum EntryError {
     Form(String),
 }
 
-/// The existing entry that declares one of the nodes found, and its API user.
+/// The name and API user of the existing entry that declares one of the discovered nodes.
 ///
 /// # Errors
 ///
-/// If the file is not a valid configuration: then nothing is added to it.
+/// If the file is not a valid configuration; nothing may then be added to it.
 pub fn standing(
     path: &Path,
     text: &str,
@@ -216,7 +216,7 @@ fn host_lines(host: &FoundHost) -> Vec<String> {
     lines
 }
 
-/// A reason of several lines would end the comment.
+/// Joins the lines of a reason, because a line break would end the TOML comment.
 fn one_line(text: &str) -> String {
     text.split(|c: char| c.is_control())
         .collect::<Vec<_>>()

@@ -24,7 +24,7 @@ pub struct Discovered {
     pub vips: Vec<IpAddr>,
     /// Hosts, members first.
     pub hosts: Vec<FoundHost>,
-    /// The user that a URL named.
+    /// The user given in a URL.
     pub user: Option<String>,
     /// The broker's users with their tags, where they could be listed.
     pub users: Option<Vec<(String, Vec<String>)>>,
@@ -34,13 +34,13 @@ pub struct Discovered {
     pub gaps: Vec<String>,
 }
 
-/// What an address leads to.
+/// What an address points to.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum LeadsTo {
-    /// The host that it is the address of.
+    /// One specific host.
     #[default]
     Host,
-    /// Any member, such as through a load balancer.
+    /// Any member, for example through a load balancer.
     Cluster,
 }
 
@@ -53,11 +53,11 @@ pub struct FoundHost {
     pub ssh: Option<String>,
     /// The first SSH destination tried, and why it failed.
     pub unreached: Option<(String, String)>,
-    /// The address of its ports.
+    /// The address on which its services listen.
     pub address: String,
-    /// What its address leads to.
+    /// What its address points to.
     pub leads_to: LeadsTo,
-    /// The broker on it, or one of those behind its address.
+    /// The broker on this host, or one of the brokers behind its address.
     pub node: Option<NodeName>,
     /// The port of its management API, if it differs from that of most members.
     pub port: Option<u16>,
@@ -67,7 +67,7 @@ pub struct FoundHost {
     pub balancer: Option<FoundBalancer>,
     /// Whether keepalived is configured there.
     pub keepalived: bool,
-    /// Services with unusual names.
+    /// Services with non-default names.
     pub services: Vec<(&'static str, String)>,
     /// Programs that run in Docker or Podman containers.
     pub containers: Vec<(&'static str, String)>,

@@ -1,5 +1,5 @@
-//! Owns what one host is asked: the user we are on it, the programs it runs, the configuration of
-//! its HAProxy and keepalived, and, if a broker runs, what that knows about its cluster.
+//! Owns the probing of one host: our login user, the programs it runs, its HAProxy and keepalived
+//! configuration and, if a broker is running, that broker's view of the cluster.
 
 use super::balancer::{self, BalancerFacts};
 use super::surroundings::{BROKER, HAPROXY, KEEPALIVED, Surroundings};
@@ -24,10 +24,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A slow host answers within this time, or not at all.
+/// The timeout of each read, long enough for a slow host.
 const LIMIT: Duration = Duration::from_secs(15);
 
-/// The answers of one host.
+/// What was discovered about one host.
 #[derive(Debug, Clone)]
 pub(super) struct HostFacts {
     pub(super) destination: Destination,
@@ -35,7 +35,7 @@ pub(super) struct HostFacts {
     pub(super) balancer: Option<BalancerFacts>,
     pub(super) vrrp: Option<VrrpConfig>,
     pub(super) broker: Option<BrokerFacts>,
-    /// What it could not be asked, and why.
+    /// What could not be discovered, and why.
     pub(super) gaps: Vec<String>,
 }
 
@@ -59,7 +59,7 @@ pub(super) struct BrokerFacts {
     pub(super) addresses: BTreeMap<String, IpAddr>,
 }
 
-/// Asks the first of these destinations that accepts our login, or says why none did.
+/// Probes the first destination that accepts our login, or returns the first error.
 pub(super) async fn ask_any(
     destinations: Vec<Destination>,
     ssh_config: Option<&PathBuf>,
@@ -78,7 +78,7 @@ pub(super) async fn ask_any(
     }))
 }
 
-/// Asks one host everything.
+/// Runs all probes on one host.
 pub(super) async fn ask(
     destination: Destination,
     ssh_config: Option<&PathBuf>,
@@ -275,7 +275,7 @@ impl Said {
             .collect()
     }
 
-    /// The plain port if both are open: it needs no certificate authority.
+    /// Prefers the plain port if both are open, because it needs no CA certificate.
     fn api(&self) -> Option<(bool, u16)> {
         let port = |protocol: &str| {
             let mut all = self.listeners.iter();

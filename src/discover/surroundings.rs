@@ -10,7 +10,7 @@ pub(super) const BROKER: &str = "beam.smp";
 pub(super) const HAPROXY: &str = "haproxy";
 pub(super) const KEEPALIVED: &str = "keepalived";
 
-/// Each program's configuration key, name and usual unit.
+/// Each program's configuration key, process name and default unit.
 const PROGRAMS: [(&str, &str, &str); 3] = [
     ("broker", BROKER, "rabbitmq-server"),
     ("haproxy", HAPROXY, "haproxy"),
@@ -33,12 +33,12 @@ pub(super) struct Surroundings {
     pub(super) units: BTreeMap<String, (String, bool)>,
     /// The Docker or Podman container of each program that runs in one.
     pub(super) containers: BTreeMap<String, String>,
-    /// Programs that run in several units or containers, so that the right one is unknown.
+    /// Programs that run in several units or containers, so the right one is ambiguous.
     pub(super) several: BTreeSet<String>,
 }
 
 impl Surroundings {
-    /// Understands the output of `Read::Surroundings`.
+    /// Parses the output of `Read::Surroundings`.
     pub(super) fn read(text: &str) -> Self {
         let mut found = Self::default();
         for line in text.lines() {
@@ -81,8 +81,8 @@ impl Surroundings {
         self.units.contains_key(program) || self.containers.contains_key(program)
     }
 
-    /// Whether it runs. If it is only installed, it belongs to the cluster only if its configuration
-    /// says so.
+    /// Whether the program is running. One that is only installed belongs to the cluster only if
+    /// its configuration says so.
     pub(super) fn runs(&self, program: &str) -> bool {
         let in_unit = self.units.get(program).is_some_and(|(_, runs)| *runs);
         in_unit || self.containers.contains_key(program)
@@ -116,7 +116,7 @@ impl Surroundings {
         }
     }
 
-    /// The units with unusual names, by their keys in the configuration.
+    /// The units with non-default names, by configuration key.
     pub(super) fn odd_units(&self) -> Vec<(&'static str, String)> {
         let odd = PROGRAMS.into_iter().filter_map(|(key, program, usual)| {
             let unit = self.unit(program)?.to_string();
@@ -147,7 +147,7 @@ mod tests {
     use super::Surroundings;
 
     #[test]
-    fn the_answer_of_a_host_is_understood() {
+    fn parses_the_probe_output_of_a_host() {
         let found = Surroundings::read(
             "uid 1000\nsudo\nname mq1.example.org\nfqdn mq1.example.org\nruntime rabbit\n\
              unit beam.smp rabbitmq-server runs\nunit haproxy haproxy installed\nunit haproxy haproxy-mq runs\nend\n",
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_container_replaces_a_unit() {
+    fn container_takes_precedence_over_an_installed_unit() {
         let found = Surroundings::read(
             "uid 0\nname mq1\nunit beam.smp rabbitmq-server installed\ninside mq\nruntime rabbit\n\
              container beam.smp mq\ncontainer haproxy one\ncontainer haproxy two\nend\n",

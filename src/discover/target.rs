@@ -16,7 +16,7 @@ pub enum Target {
     Api(ApiTarget),
 }
 
-/// A management API, by its URL.
+/// A management API, parsed from its URL.
 #[derive(Debug, Clone)]
 pub struct ApiTarget {
     /// Whether it is reached with TLS.
@@ -25,9 +25,9 @@ pub struct ApiTarget {
     pub host: String,
     /// Port.
     pub port: u16,
-    /// Path below which `/api` is, without trailing slash.
+    /// The path before `/api`, without a trailing slash.
     pub prefix: String,
-    /// The user that the URL names.
+    /// The user in the URL.
     pub user: Option<String>,
     /// The password in the URL. It is used and never saved.
     pub password: Option<SecretString>,
@@ -56,7 +56,7 @@ pub struct TargetError {
 }
 
 impl ApiTarget {
-    /// How it is reached.
+    /// The URL scheme.
     pub fn scheme(&self) -> Scheme {
         if self.is_https {
             Scheme::Https
@@ -67,18 +67,18 @@ impl ApiTarget {
 }
 
 impl Target {
-    /// Parses a target of the command line.
+    /// Parses a command-line target.
     ///
     /// # Errors
     ///
-    /// If it is neither kind.
+    /// If it is neither an SSH destination nor a management URL.
     pub fn parse(text: &str) -> Result<Self, TargetError> {
         let fault = |text: &str, why: &str| TargetError {
             text: text.to_owned(),
             why: why.to_owned(),
         };
         if !text.starts_with("http://") && !text.starts_with("https://") {
-            // The error repeats neither: the text may hold a password.
+            // These errors do not echo the text, which may contain a password.
             if text.contains("://") && !text.starts_with("ssh://") {
                 return Err(fault("the URL", "only http, https and ssh are understood"));
             }
@@ -121,7 +121,7 @@ impl Target {
 impl Destination {
     /// # Errors
     ///
-    /// Why `ssh` would not accept it.
+    /// The reason why `ssh` would reject it.
     fn parse(text: &str) -> Result<Self, &'static str> {
         let is_word = |c: char| !c.is_whitespace() && !c.is_control();
         if text.is_empty() || text.starts_with('-') || !text.chars().all(is_word) {
@@ -154,7 +154,7 @@ impl Destination {
         })
     }
 
-    /// This machine.
+    /// Whether this is the local machine.
     pub fn is_local(&self) -> bool {
         self.text == "local"
     }
@@ -171,8 +171,8 @@ impl Destination {
         }
     }
 
-    /// How another host is probably reached: by its name if this one was named, or else by its
-    /// address; then the other of the two.
+    /// Likely destinations for another host, best first: by address if this destination uses an
+    /// address, otherwise by name; then the other form.
     pub fn siblings(&self, name: &str, address: Option<IpAddr>) -> Vec<Self> {
         let by_name = self.at(name);
         let by_address = address.map(|address| self.at(&address.to_string()));
@@ -195,7 +195,7 @@ impl fmt::Display for Destination {
     }
 }
 
-/// A host name without its domain; an address stays whole.
+/// A host name without its domain; an IP address is returned unchanged.
 pub(super) fn short(host: &str) -> &str {
     if host.parse::<IpAddr>().is_ok() {
         return host;

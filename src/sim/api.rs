@@ -1,7 +1,7 @@
-//! Owns the management API of the simulated brokers: the answer to each request, in the format of
-//! the recorded releases (`tests/fixtures`). Pure: a request and the cluster give a status and a
-//! body. `queues` makes the rows of queues, `clients` those of connections and
-//! channels, `json` the rest.
+//! Owns the management API of the simulated brokers: the response to each request, in the format of
+//! the recorded releases (`tests/fixtures`). Pure: maps a request and the cluster to a status and a
+//! body. `queues` builds the queue rows, `clients` the connection and channel rows, and `json` the
+//! rest.
 
 mod clients;
 mod json;
@@ -29,22 +29,22 @@ pub(super) struct Request<'r> {
     pub path: &'r str,
     /// The part after `?`.
     pub query: &'r str,
-    /// Whether user and password are right.
+    /// Whether the credentials are valid.
     pub login: Login,
     /// The body of the request.
     pub body: &'r str,
 }
 
-/// Whether user and password are those of the demo.
+/// Whether the credentials match the demo's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Login {
-    /// They are.
+    /// Valid credentials.
     Right,
-    /// They are not, or there are none.
+    /// Invalid or missing credentials.
     Wrong,
 }
 
-/// An answer.
+/// A response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Answer {
     /// HTTP status.
@@ -53,12 +53,12 @@ pub(super) struct Answer {
     pub body: Body,
 }
 
-/// The body of an answer.
+/// The body of a response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Body {
-    /// Complete.
+    /// The complete text.
     Whole(String),
-    /// A list of queues, generated piece by piece while it is sent.
+    /// A list of queues, generated in chunks while it is sent.
     Queues(Listing),
 }
 
@@ -92,12 +92,12 @@ impl Answer {
     }
 }
 
-/// Whether a node answers this without asking any other.
+/// Whether a node can answer this path without contacting its peers.
 pub(crate) fn is_own_word(path: &str) -> bool {
     matches!(path, "whoami" | "version" | "cluster-name")
 }
 
-/// The answer of this place's broker.
+/// The response of the broker on host `at`.
 pub(super) fn answer(world: &mut World, at: usize, request: Request<'_>) -> Answer {
     let knows_us = world.host(at).is_some_and(|host| host.broker.data.kin == 0);
     if request.login == Login::Wrong || !knows_us {
@@ -251,7 +251,7 @@ fn put_policy(world: &mut World, vhost: &str, name: &str, body: &str) -> Answer 
 /// Whether statistics are requested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Stats {
-    /// They are.
+    /// Statistics are included.
     On,
     /// `disable_stats=true`.
     Off,
@@ -276,7 +276,7 @@ impl Query {
         for (key, value) in text.split('&').filter_map(|part| part.split_once('=')) {
             match (key, value) {
                 ("columns", names) => {
-                    // The whole of an object, even if only a part of it is requested.
+                    // Return the whole object, even if only a nested field is requested.
                     let outer = |name: &str| decoded(name.split('.').next().unwrap_or(name));
                     query.columns = Some(names.split(',').map(outer).collect());
                 }
@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn a_policy_is_put_and_removed() {
+    fn policy_can_be_created_and_deleted() {
         let size = Size {
             queues: 8,
             clients: 2,

@@ -1,5 +1,5 @@
-//! Owns the sending of commands to a simulated host, in process, in place of SSH. It answers with
-//! `shell`, changes the `world`, and takes as long as a real host might.
+//! Owns the in-process replacement for SSH to a simulated host. It answers reads through `shell`,
+//! applies changes to the `world`, and takes about as long as a real host.
 
 use super::journals::Journals;
 use super::shell::{self, Said};
@@ -24,13 +24,13 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// Time from a question to its answer.
+/// Round-trip time of a request.
 const LATENCY: Duration = Duration::from_millis(8);
-/// Interval between two looks at a running command, and at the addresses.
+/// How often a running command and the addresses are polled.
 const LOOK: Duration = Duration::from_millis(50);
 /// Time until an attempt to reach a missing host fails.
 const NO_ROUTE: Duration = Duration::from_millis(600);
-/// How many lines may wait for their reader.
+/// How many lines can be queued for the reader.
 const QUEUED: usize = 16;
 
 /// The unit of a command, and its output once it has ended.
@@ -42,15 +42,15 @@ pub(super) struct HostLink {
     stage: Stage,
     at: usize,
     destination: Shown,
-    /// Commands whose end nobody awaited.
+    /// Commands whose result has not been collected yet.
     kept: Arc<Mutex<Vec<Kept>>>,
-    /// The text of the lock's holder.
+    /// The description of the lock's holder.
     holder: Arc<Mutex<Option<String>>>,
     journals: Mutex<Journals>,
 }
 
 impl HostLink {
-    /// The connection to the host of this place.
+    /// The connection to host `at`.
     pub(super) fn new(stage: Stage, at: usize, name: &HostName) -> Self {
         Self {
             stage,
@@ -70,7 +70,7 @@ impl HostLink {
         }
     }
 
-    /// Fails if the host is gone, after the time it takes to notice that.
+    /// Fails if the host is down, after a realistic delay.
     async fn reach(&self, limit: Duration) -> Result<(), RemoteError> {
         if self.stage.with(|world| world.is_on(self.at)) {
             sleep(LATENCY.min(limit)).await;
@@ -89,7 +89,7 @@ fn output(reply: Reply) -> Output {
     }
 }
 
-/// Runs a command to its end, even if nobody waits for it any more.
+/// Runs a command to completion, even if the caller stops waiting.
 async fn carry_out(stage: &Stage, at: usize, change: &Change) -> Output {
     let mut progress = stage.with(|world| world.begin(at, change));
     loop {
@@ -144,7 +144,8 @@ impl Observe for HostLink {
     }
 }
 
-/// Reports the VIP as it comes and goes, until the host is gone or nobody listens.
+/// Reports each time the VIP is added or removed, until the host goes down or the receiver is
+/// dropped.
 async fn follow_addresses(
     stage: Stage,
     at: usize,
@@ -317,8 +318,8 @@ impl Operate for HostLink {
     }
 }
 
-/// The lock of a host while a connection holds it. It is released however that ends, even with its
-/// process.
+/// A host lock held by a connection. It is released however the connection ends, even if its
+/// process dies.
 struct Held(Arc<Mutex<Option<String>>>);
 
 impl Drop for Held {
@@ -328,7 +329,7 @@ impl Drop for Held {
 }
 
 impl HostLink {
-    /// The output of what runs in `unit`, if it ends within `limit`.
+    /// The output of the command in `unit`, if it ends within `limit`.
     async fn await_unit(&self, unit: &UnitName, limit: Duration) -> Option<Output> {
         let deadline = Instant::now() + limit;
         loop {

@@ -1,6 +1,6 @@
 //! Owns the ports of the simulated cluster: management APIs and statistics pages on loopback. Each
-//! port accepts, refuses, hangs or is silent, depending on the cluster. Knows only HTTP; `api` and
-//! `stats` make the answers.
+//! port accepts, refuses, hangs or is silent, depending on the cluster's state. Handles only HTTP;
+//! `api` and `stats` build the responses.
 
 use super::api::queues::Listing;
 use super::api::{self, Answer, Body, Login, Request};
@@ -26,12 +26,12 @@ use tokio::time::{sleep, timeout};
 
 /// Interval between two updates of the ports.
 const LOOK: Duration = Duration::from_millis(50);
-/// Connections that a port accepts before it stops accepting.
+/// The maximum number of connections opened to fill a port's accept queue.
 const CLOG: usize = 4;
-/// More of a request than the product ever sends.
+/// The request body limit, larger than anything rmqtop sends.
 const BODY_LIMIT: usize = 1 << 20;
 
-/// The service behind a port, with the place of its host.
+/// The service behind a port, with the index of its host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Site {
     /// The management API of its broker.
@@ -79,7 +79,7 @@ impl Site {
     }
 }
 
-/// A port. It stays bound while it is shut, so that no other program can take it.
+/// A port. It stays bound while closed, so that no other program can take it.
 #[derive(Debug)]
 pub(super) struct Gate {
     site: Site,
@@ -92,7 +92,7 @@ pub(super) struct Gate {
 enum State {
     Shut,
     Listening(JoinHandle<()>),
-    /// Its queue is full, so that no further connection succeeds.
+    /// Its accept queue is full, so no further connection succeeds.
     Clogged {
         _listener: TcpListener,
         _waiting: Vec<TcpStream>,
@@ -100,7 +100,7 @@ enum State {
 }
 
 impl Gate {
-    /// Takes a free port of the loopback address; it starts shut.
+    /// Binds a free loopback port, initially closed.
     ///
     /// # Errors
     ///
@@ -115,7 +115,7 @@ impl Gate {
         })
     }
 
-    /// Its number.
+    /// The port number.
     pub(super) fn port(&self) -> u16 {
         self.at.port()
     }
@@ -186,7 +186,7 @@ async fn clog(at: SocketAddr) -> Vec<TcpStream> {
     waiting
 }
 
-/// Keeps all ports in step with the cluster for as long as it runs, and counts the rounds.
+/// Keeps all ports in sync with the cluster until aborted, and counts the update rounds.
 pub(super) async fn keep(mut gates: Vec<Gate>, stage: Stage, rounds: watch::Sender<u64>) {
     loop {
         for gate in &mut gates {
@@ -197,7 +197,7 @@ pub(super) async fn keep(mut gates: Vec<Gate>, stage: Stage, rounds: watch::Send
     }
 }
 
-/// Accepts connections; they end with the port.
+/// Accepts connections; they are dropped when the port closes.
 async fn accept(listener: TcpListener, site: Site, stage: Stage) {
     let mut open = JoinSet::new();
     loop {
@@ -210,7 +210,7 @@ async fn accept(listener: TcpListener, site: Site, stage: Stage) {
         open.spawn(async move {
             let service = service_fn(|request| serve(request, site, stage.clone()));
             let served = http1::Builder::new().serve_connection(TokioIo::new(stream), service);
-            // A client that hangs up early does not matter.
+            // Ignore clients that disconnect early.
             drop(served.await);
         });
     }
@@ -266,7 +266,7 @@ async fn serve(request: hyper::Request<Incoming>, site: Site, stage: Stage) -> i
     })
 }
 
-/// The demo's user, `demo`, with the password `guest`, in Base64 (RFC 7617).
+/// Checks for the demo's credentials, `demo` with password `guest`, in Base64 (RFC 7617).
 fn check(header: &str) -> Login {
     const EXPECTED: &str = "Basic ZGVtbzpndWVzdA==";
     if header == EXPECTED {
@@ -282,7 +282,7 @@ fn whole(status: u16, text: String) -> Sent {
     sent
 }
 
-/// Sends a list while it is generated.
+/// Streams a listing as it is generated.
 fn listed(listing: Listing, stage: Stage) -> Sent {
     let pieces = stream::unfold(Some(0), move |next| {
         let piece = next.map(|from| stage.with(|world| listing.piece(world, from)));

@@ -1,17 +1,16 @@
-//! Owns the copies of journals on a simulated host, which answers like the scripts of
-//! `invocation::journals`.
+//! Owns the journal copies on a simulated host, and mimics the scripts of `invocation::journals`.
 
 use crate::invocation::journals::{GOES_ON_OTHERWISE, JournalPart, TOO_SHORT};
 use crate::model::name::RunId;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-/// The copies of one host.
+/// The journal copies on one host.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Journals(BTreeMap<RunId, String>);
 
 impl Journals {
-    /// Adds a part to its copy, and gives the exit code.
+    /// Appends a part to its run's copy and returns the exit code.
     pub fn add(&mut self, part: &JournalPart) -> i32 {
         let copy = self.0.entry(part.run.clone()).or_default();
         let from = usize::try_from(part.from).unwrap_or(usize::MAX);

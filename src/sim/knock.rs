@@ -1,4 +1,4 @@
-//! Owns the simulated cluster as a client meets it: at the VIP, through HAProxy.
+//! Owns the client's view of the simulated cluster: connecting to the VIP, through HAProxy.
 
 use super::stage::Stage;
 use crate::remote::knock::{Answered, Knock};
@@ -8,10 +8,10 @@ use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// Time from a question to its answer.
+/// Round-trip time of a connection attempt.
 const LATENCY: Duration = Duration::from_millis(1);
 
-/// Connects to the VIP, whatever address is given: there is no other.
+/// Always connects to the VIP, the only client address, whatever address is given.
 #[derive(Debug)]
 pub(super) struct AtVip(pub(super) Stage);
 

@@ -67,7 +67,8 @@ impl Scenario {
         }
     }
 
-    /// Other findings that are not consequences of that one: each member that is not running.
+    /// Further findings that are not consequences of `mark`, such as one for each member that is
+    /// not running.
     pub fn beside(self, release: Release) -> &'static [&'static str] {
         match self {
             Self::LostLastNode if release.is_khepri() => &["N1", "N1", "N1", "V3"],
@@ -112,8 +113,8 @@ impl Scenario {
         }
     }
 
-    /// The cluster and its scheduled events, a few seconds after the first ones, so that these have
-    /// had their consequences.
+    /// Builds the cluster, applies the initial events, lets a few seconds pass for them to take
+    /// effect, and schedules the later events.
     pub fn world(self, release: Release, size: Size, seed: u64) -> World {
         let mut world = World::new(release, size, seed);
         for (at, event) in self.beginning(release) {
@@ -159,7 +160,7 @@ impl Scenario {
         }
     }
 
-    /// The events while the console is open, by the cluster's clock.
+    /// The events while the console is open, in simulated time.
     fn story(self) -> Vec<(Duration, Event)> {
         if self != Self::Incident {
             return Vec::new();
@@ -173,7 +174,8 @@ impl Scenario {
             // The kernel kills the biggest process; its clients move to the others.
             (at(160), Event::BrokerDies(1)),
             (at(160), Event::Memory(1, 141_000_000)),
-            // One of them cannot cope. Unless the first is back by now, the majority is lost.
+            // One of the others is overloaded. Unless the first is back by now, the majority is
+            // lost.
             (at(290), Event::BrokerHangs(2)),
             // All clients reconnect at once, which is too much for HAProxy, and the VIP moves.
             (at(420), Event::Haproxy(0, Unit::Failed)),

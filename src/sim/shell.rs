@@ -19,16 +19,16 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 pub(super) enum Said {
     /// This output.
     Reply(Reply),
-    /// No answer, however long one waits.
+    /// The read hangs forever.
     Nothing,
 }
 
-/// The answer of this place's host.
+/// The result of running `read` on host `at`.
 pub(super) fn answer(world: &World, at: usize, read: &Read) -> Said {
     let hangs = world.host(at).is_some_and(|host| host.broker.hangs);
     Said::Reply(match read {
         Read::Addresses => Reply::says(addresses(world, at)),
-        // A stream has no single answer; `door` reports the changes, and has the journals.
+        // `door` handles these: it streams the address changes and stores the journals.
         Read::WatchAddresses | Read::Journals { .. } => return Said::Nothing,
         Read::UnitStates { .. } => Reply::says(broker::units(world, at)),
         Read::Runtimes => Reply::says(broker::runtimes(world, at)),
@@ -66,7 +66,7 @@ pub(super) fn answer(world: &World, at: usize, read: &Read) -> Said {
 
 type Script = fn(&World, usize, &ScriptCall) -> String;
 
-/// The sources over SSH that the demo knows.
+/// The SSH script sources that the demo supports.
 const SCRIPTS: [(SourceKind, Script); 7] = [
     (SourceKind::NodeFiles, |world, at, _| disc::files(world, at)),
     (SourceKind::Cookie, |world, at, call| {
@@ -79,7 +79,7 @@ const SCRIPTS: [(SourceKind, Script); 7] = [
     (SourceKind::ConfigFiles, |world, at, _| {
         front::config_files(world, at)
     }),
-    // Its brokers and kernels have their defaults.
+    // Simulated brokers and kernels use their default settings.
     (SourceKind::Settings, |_, _, _| "end\n".to_owned()),
     (SourceKind::Logs, |world, at, call| {
         logs::since(world, at, &call.place)
@@ -113,7 +113,7 @@ pub(super) fn vip_line() -> String {
     )
 }
 
-/// Equal for equal cookies with the same salt.
+/// A cookie digest: the same cookie and salt give the same result.
 fn digest(world: &World, at: usize, salt: &Salt) -> String {
     let cookie = world.host(at).map_or(0, |host| host.cookie);
     let words = (0..4_u8).map(|part| {

@@ -1,6 +1,5 @@
-//! Owns the simulated cluster while it runs: its clock, and access to it for the product, as a
-//! configuration and as links. Binds only to loopback, and everything ends when the value is
-//! dropped.
+//! Owns the running simulation: its clock, and the configuration and links through which rmqtop
+//! accesses it. Binds only to loopback, and shuts everything down when dropped.
 
 use super::api::USER;
 use super::door::HostLink;
@@ -27,7 +26,7 @@ use tokio::time::Instant;
 pub const NAME: &str = "DEMO";
 /// The colour of its frame.
 const COLOR: &str = "magenta";
-/// The address of everything that is bound.
+/// The address that all ports bind to.
 const LOOPBACK: &str = "127.0.0.1";
 /// HAProxy's runtime socket on the simulated hosts; the file does not exist.
 const SOCKET: &str = "/run/haproxy/admin.sock";
@@ -63,14 +62,14 @@ impl Stage {
         then(&mut world)
     }
 
-    /// Declares queues until there are this many; returns once it has begun. Anyone who uses the
-    /// cluster meanwhile waits until it is done.
+    /// Declares queues until there are this many; returns as soon as the work has started. Other
+    /// users of the cluster block until it is done.
     pub async fn declare(&self, queues: usize) {
         let stage = self.clone();
         let (begun, has_begun) = oneshot::channel();
         tokio::task::spawn_blocking(move || {
             stage.with(|world| {
-                // If the simulation has ended, nobody waits for this.
+                // The receiver is gone if the simulation has ended.
                 let _gone = begun.send(());
                 world.declare(queues);
             });
@@ -78,7 +77,7 @@ impl Stage {
         let _over = has_begun.await;
     }
 
-    /// Skips time: what would happen in it happens at once.
+    /// Fast-forwards the clock; events due in that time happen immediately.
     pub fn skip(&self, time: Duration) {
         let mut head = self.0.head.lock().unwrap_or_else(PoisonError::into_inner);
         *head += time;
@@ -90,12 +89,12 @@ impl Stage {
 pub struct Simulation {
     /// The cluster and its clock.
     pub stage: Stage,
-    /// Its configuration, for the product.
+    /// The configuration that rmqtop uses for it.
     pub cluster: Cluster,
-    /// The links that take commands.
+    /// The command links to its hosts.
     pub links: BTreeMap<HostName, Arc<dyn Operate>>,
     keeper: JoinHandle<()>,
-    /// How often all ports were updated.
+    /// The number of completed port update rounds.
     rounds: watch::Receiver<u64>,
 }
 
@@ -144,7 +143,7 @@ impl Simulation {
 }
 
 impl Simulation {
-    /// Connects as its clients do.
+    /// A probe that connects the way the simulated clients do.
     pub fn knock(&self) -> Arc<dyn Knock> {
         Arc::new(AtVip(self.stage.clone()))
     }
@@ -154,7 +153,7 @@ impl Simulation {
         let mut rounds = self.rounds.clone();
         // The current round may have passed a port already.
         let wanted = *rounds.borrow() + 2;
-        // It closes only when the simulation ends.
+        // The channel closes only when the simulation ends.
         let _over = rounds.wait_for(|count| *count >= wanted).await;
     }
 }
@@ -211,7 +210,7 @@ fn cluster(
         inventory: Inventory {
             cluster: NAME.to_owned(),
             vips: VIP.parse().into_iter().collect(),
-            // Nobody could connect there: this machine does not have the VIP.
+            // No client port: this machine does not have the VIP, so connecting would fail.
             amqp_port: None,
             hosts,
             api: management.entry(),

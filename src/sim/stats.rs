@@ -7,10 +7,10 @@ use crate::invocation::haproxy::ServerState;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// HAProxy 2.6, as beside RabbitMQ 3.10, up to the column `-`.
+/// The columns of HAProxy 2.6 (paired with RabbitMQ 3.10), up to the column `-`.
 const COLUMNS: &str = "pxname,svname,qcur,qmax,scur,smax,slim,stot,bin,bout,dreq,dresp,ereq,econ,eresp,wretr,wredis,status,weight,act,bck,chkfail,chkdown,lastchg,downtime,qlimit,pid,iid,sid,throttle,lbtot,tracked,type,rate,rate_lim,rate_max,check_status,check_code,check_duration,hrsp_1xx,hrsp_2xx,hrsp_3xx,hrsp_4xx,hrsp_5xx,hrsp_other,hanafail,req_rate,req_rate_max,req_tot,cli_abrt,srv_abrt,comp_in,comp_out,comp_byp,comp_rsp,lastsess,last_chk,last_agt,qtime,ctime,rtime,ttime,agent_status,agent_code,agent_duration,check_desc,agent_desc,check_rise,check_fall,check_health,agent_rise,agent_fall,agent_health,addr,cookie,mode,algo,conn_rate,conn_rate_max,conn_tot,intercepted,dcon,dses,wrew,connect,reuse,cache_lookups,cache_hits,srv_icur,src_ilim,qtime_max,ctime_max,rtime_max,ttime_max,eint,idle_conn_cur,safe_conn_cur,used_conn_cur,need_conn_est,uweight,agg_server_status,agg_server_check_status,agg_check_status";
 
-/// Additional columns of 3.0 and 3.2, as beside RabbitMQ 4.0 and 4.3.
+/// The additional columns of HAProxy 3.0 and 3.2 (paired with RabbitMQ 4.0 and 4.3).
 const LATER: &str = "srid,sess_other,h1sess,h2sess,h3sess,req_other,h1req,h2req,h3req,proto";
 
 fn columns(release: Release) -> impl Iterator<Item = &'static str> {
@@ -28,7 +28,7 @@ pub(super) enum Asked {
     Socket,
 }
 
-/// The statistics of this place's HAProxy; `None` if it is not running.
+/// The statistics of the HAProxy on host `at`; `None` if it is not running.
 pub(super) fn page(world: &World, at: usize, asked: Asked) -> Option<String> {
     let balancer = world.host(at)?.front()?;
     let sessions: Vec<usize> = (0..balancer.servers.len())
@@ -69,7 +69,7 @@ fn line(release: Release, cells: Cells) -> String {
     let row: Vec<&str> = columns(release)
         .map(|column| match column {
             "-" => "-",
-            // Nobody waits here, and no connection fails.
+            // No connection is ever queued or fails here.
             "qcur" | "econ" | "eresp" | "wretr"
                 if cells.get("type").is_some_and(|it| it != "0") =>
             {
@@ -181,7 +181,7 @@ fn server_cells(
     cells
 }
 
-/// HAProxy's status, with the progress of the checks if they contradict it.
+/// HAProxy's status text, including the check count during a transition.
 fn status(server: &Server) -> String {
     match (server.admin, server.up, server.against) {
         (ServerState::Maint, ..) => "MAINT".to_owned(),

@@ -52,25 +52,25 @@ const TICK: Duration = Duration::from_millis(100);
 const TICKTIME: Duration = Duration::from_secs(5);
 /// Uptime of the hosts when the simulation begins.
 pub const AGE: Duration = Duration::from_secs(3 * 86_400);
-/// The clock of the hosts when the simulation begins, unless it is set.
+/// The hosts' wall-clock time at the start of the simulation, unless overridden.
 const CLOCK: Timestamp = Timestamp::constant(1_795_356_000, 0);
 /// The backend of the brokers.
 pub const BACKEND: &str = "rabbitmq_cluster";
-/// The addresses of the article.
+/// The host addresses used in the article.
 const ADDRESSES: [&str; 3] = ["192.168.0.12", "192.168.0.14", "192.168.0.15"];
 /// The virtual address.
 pub const VIP: &str = "192.168.0.200";
-/// What the names of queues for dead letters have in them.
+/// The substring that marks the name of a dead-letter queue.
 const DEAD: &str = ".dead";
 /// The article's `maxconn`.
 const MAXCONN: usize = 2000;
-/// Hosts with HAProxy and keepalived.
+/// The number of hosts that run HAProxy and keepalived.
 const FRONTS: usize = 2;
 
 /// Whether a host is running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Power {
-    /// It is.
+    /// It is running.
     On,
     /// It does not respond.
     Gone,
@@ -87,7 +87,7 @@ pub struct Host {
     pub address: IpAddr,
     /// Whether it is running.
     pub power: Power,
-    /// When it booted last, if that was since the simulation began.
+    /// When it last booted, if that was after the simulation began.
     pub booted: Option<Duration>,
     /// The names of its services.
     pub services: ServiceNames,
@@ -95,11 +95,11 @@ pub struct Host {
     pub broker: Broker,
     /// Its HAProxy.
     pub balancer: Option<Balancer>,
-    /// The configuration of that.
+    /// Its HAProxy configuration.
     pub haproxy_cfg: ConfigFile,
-    /// Our rules of rsyslog.
+    /// rmqtop's rsyslog rules.
     pub rsyslog: ConfigFile,
-    /// Our rule of logrotate.
+    /// rmqtop's logrotate rule.
     pub logrotate: ConfigFile,
     /// Its keepalived.
     pub keepalived: Option<Keepalived>,
@@ -131,14 +131,14 @@ pub struct World {
     /// The number of deleted queues: their names are not reused.
     gone: usize,
     clients: Vec<Client>,
-    /// How often an operator closed the connection of a client.
+    /// How many times an operator closed each client's connection.
     hung_up: BTreeMap<usize, usize>,
-    /// Pairs of brokers that do not reach each other.
+    /// Pairs of brokers that cannot reach each other.
     cuts: BTreeSet<(usize, usize)>,
     air: Air,
     /// Scheduled events, the next one last.
     story: Vec<(Duration, Event)>,
-    /// The members that worked at the last tick, and whether queues must be updated.
+    /// The members that were working at the last tick, and whether queues need updating.
     worked: Seats,
     restless: bool,
     kins: u32,
@@ -146,7 +146,7 @@ pub struct World {
     /// The total time that clients were without service.
     unserved: Duration,
     book: LogBook,
-    /// The clock of the hosts when the simulation began.
+    /// The hosts' wall-clock time at the start of the simulation.
     clock: Timestamp,
 }
 
@@ -187,7 +187,7 @@ impl World {
         };
         world.policies = look::first_policies(release);
         world.declare(size.queues);
-        // The start-up is over: clients are connected, and nobody waits.
+        // Start in a steady state: all clients are connected and no downtime has accrued.
         world.move_clients();
         world.move_traffic();
         world.unserved = Duration::ZERO;
@@ -200,7 +200,7 @@ impl World {
         self.clock = now.checked_sub(self.now).unwrap_or(now);
     }
 
-    /// The clock of the hosts at a time since their boot.
+    /// Converts a time since boot to the hosts' wall-clock time.
     pub fn clock_at(&self, since_boot: Duration) -> Timestamp {
         let begun = self.clock.checked_sub(AGE);
         begun
@@ -259,7 +259,7 @@ impl World {
         }
         queue.unacknowledged = queue.messages.min(self.chance.below(20));
         if name.contains(DEAD) {
-            // Nobody consumes dead letters.
+            // Dead-letter queues have no consumers.
             (queue.messages, queue.unacknowledged, queue.consumers) = (12, 0, 0);
         }
         queue
@@ -373,7 +373,7 @@ impl World {
         vrrp::elect(&mut all, self.air, self.now);
     }
 
-    /// Closes the connection of a client, which connects again.
+    /// Closes a client's connection; the client then reconnects.
     pub fn hang_up(&mut self, number: usize) {
         *self.hung_up.entry(number).or_default() += 1;
         if let Some(client @ Client::Landed { .. }) = self.clients.get_mut(number) {
@@ -381,7 +381,7 @@ impl World {
         }
     }
 
-    /// Closes this many connections of a broker, whose clients connect again.
+    /// Closes this many of a broker's connections; the clients then reconnect.
     fn close_some(&mut self, broker: usize, count: u64) {
         let later = Client::Seeking(self.now + TICK);
         let own = self.clients.iter_mut();
@@ -390,12 +390,12 @@ impl World {
         own.take(count).for_each(|client| *client = later);
     }
 
-    /// How often an operator closed the connection of a client.
+    /// How many times an operator closed this client's connection.
     pub fn hung_up(&self, number: usize) -> usize {
         self.hung_up.get(&number).copied().unwrap_or_default()
     }
 
-    /// Breaks connections whose path is gone, and lets clients without one try again.
+    /// Drops connections whose path is broken, and lets disconnected clients retry.
     fn move_clients(&mut self) {
         let holders: Seats = self.holders().collect();
         let open: Seats = self.places().filter(|at| self.takes_clients(*at)).collect();
@@ -435,7 +435,7 @@ impl World {
         self.clients = clients;
     }
 
-    /// The load balancer to which the VIP leads a client: if two hold it, either of them.
+    /// The load balancer that a client reaches at the VIP; a random one if two hold it.
     fn way(&mut self, holders: Seats) -> Option<usize> {
         let count = holders.len();
         let nth = match count {
@@ -445,7 +445,7 @@ impl World {
         holders.iter().nth(nth)
     }
 
-    /// Connects a client through this HAProxy, unless it is full or its server is gone already.
+    /// Connects a client through this HAProxy, unless it is full or the chosen broker is down.
     fn land(&mut self, through: usize, open: Seats, taken: usize) -> Option<Client> {
         let balancer = self.hosts.get_mut(through)?.balancer.as_mut()?;
         if taken >= balancer.limit {
@@ -458,7 +458,7 @@ impl World {
 }
 
 impl Host {
-    /// Whether the host is running, and its HAProxy too.
+    /// Whether both the host and its HAProxy are running.
     fn balances(&self) -> bool {
         self.power == Power::On && self.balancer.as_ref().is_some_and(Balancer::runs)
     }

@@ -1,6 +1,6 @@
-//! Owns the AMQP handshake that proves that clients can connect: connect, log in, open a channel,
-//! close. Declares nothing and publishes nothing. There is at most one connection to each target, and
-//! it ends with the question.
+//! Owns the AMQP handshake that proves clients can connect: connect, log in, open a channel, close.
+//! Declares and publishes nothing. There is at most one connection per target, and it closes when
+//! the poll ends.
 
 mod greet;
 
@@ -36,7 +36,7 @@ pub(crate) struct Handshake {
     target: HostName,
     at: Endpoint,
     way: Way,
-    /// Whether it is an address that another host may have.
+    /// Whether the address is a VIP, which another host may hold.
     is_vip: bool,
     /// Whether the target speaks TLS.
     is_encrypted: bool,
@@ -145,14 +145,14 @@ impl AskOne for Handshake {
     }
 
     async fn is_open(&self) -> bool {
-        // Through SSH nobody can tell whether an address of another host accepts connections.
+        // Through SSH we cannot tell whether another host's address accepts connections.
         let can_tell = self.way.is_direct() || !self.is_vip;
         can_tell && self.way.knock(&self.at).await.is_ok()
     }
 }
 
 impl Handshake {
-    /// Also says how long the connection took.
+    /// Does the handshake over TCP, and also returns the connect time.
     async fn greet_directly(
         &self,
         login: &Login<'_>,
@@ -160,7 +160,7 @@ impl Handshake {
         let begun = Instant::now();
         let stream = TcpStream::connect((self.at.host.as_str(), self.at.port)).await;
         let stream = stream.map_err(|error| {
-            // Otherwise the name does not resolve.
+            // Any other error means that the name does not resolve.
             let other = || (FailureKind::Unreachable, error.to_string());
             self.fault(classify_io(&error).unwrap_or_else(other))
         })?;
@@ -170,7 +170,7 @@ impl Handshake {
         Ok((Some(connect), host))
     }
 
-    /// Through the SSH connection that this socket belongs to.
+    /// Does the handshake through the SSH connection behind `socket`.
     async fn greet_through(&self, socket: &Path, login: &Login<'_>) -> Result<Host, SourceFailure> {
         let greeted = match UnixStream::connect(socket).await {
             Ok(stream) => self.greet_over(stream, login).await,
@@ -306,7 +306,7 @@ mod tests {
         "AMQP 127.0.0.1:5672: the connection was accepted, and closed before a broker answered"
     )]
     #[tokio::test]
-    async fn through_ssh_the_host_says_what_cut_the_connection(
+    async fn cut_ssh_tunnel_is_diagnosed_by_probing_from_the_host(
         #[case] found: Found,
         #[case] kind: FailureKind,
         #[case] words: &str,

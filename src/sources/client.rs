@@ -1,6 +1,5 @@
-//! Owns the HTTP client of the sources. It can only GET; it follows no redirect and uses no proxy,
-//! so that the password only goes to the configured address; it never holds more of an answer than
-//! a limit.
+//! Owns the HTTP client of the sources. It can only GET. It follows no redirects and uses no proxy,
+//! so the password goes only to the configured address, and it caps the size of a response.
 
 mod arriving;
 mod fault;
@@ -27,13 +26,13 @@ use std::time::Duration;
 use tokio::sync::mpsc::Sender;
 use tokio::time::Instant;
 
-/// How long a node gets no requests after its 401: more attempts could lock the account.
+/// How long to stop sending requests to a node after a 401: more attempts could lock the account.
 const REJECTED_PAUSE: Duration = Duration::from_secs(60);
-/// How long a token is used. Most live for five minutes or more; one that ends earlier is replaced
-/// when it is refused.
+/// How long a token is used. Most are valid for five minutes or more; one that expires earlier is
+/// replaced when it is rejected.
 const TOKEN_AGE: Duration = Duration::from_secs(4 * 60);
-/// How old a refused token must be for another one to be fetched at once: a new one that is refused
-/// too means that the next would be no better.
+/// The minimum age of a rejected token for an immediate refresh: if a fresh token is rejected, the
+/// next one would be too.
 const TOKEN_IN_USE: Duration = Duration::from_secs(10);
 
 /// Limits of one request.
@@ -45,12 +44,12 @@ pub(crate) struct Limits {
     pub(crate) bytes: usize,
 }
 
-/// A complete answer.
+/// A complete response.
 #[derive(Debug)]
 pub(crate) struct Answer {
     pub(crate) status: StatusCode,
     pub(crate) body: String,
-    /// `GET url`, the start of error messages.
+    /// `GET url`, the prefix of error messages.
     pub(crate) subject: String,
 }
 
@@ -62,13 +61,14 @@ pub(crate) struct Client {
     /// The path used to test the password, if there is a cheap one.
     whoami: Option<String>,
     limits: Limits,
-    /// How each server is reached, by scheme, host and port; directly if it is missing.
+    /// The route to each server, keyed by scheme, host and port; unlisted servers are reached
+    /// directly.
     ways: BTreeMap<String, Way>,
     state: Mutex<State>,
     /// The servers that have accepted the password.
     proofs: Proofs,
-    /// Held while `ready` is being made, with the last failure and its time, which counts for
-    /// everyone who waited.
+    /// Held while `ready` is being built. Stores the last failure and its time, which all waiting
+    /// callers share.
     making: tokio::sync::Mutex<Option<(SourceFailure, Instant)>>,
 }
 
@@ -83,13 +83,13 @@ struct State {
 struct Ready {
     http: reqwest::Client,
     forwarded: Forwarded,
-    /// Or the token.
+    /// The password or token.
     password: Option<SecretString>,
     since: Instant,
 }
 
 impl Ready {
-    /// The same, as if it were new.
+    /// A copy with its age reset.
     fn again(&self) -> Self {
         Self {
             http: self.http.clone(),
@@ -150,28 +150,28 @@ impl Client {
         }
     }
 
-    /// Reaches the server of each URL this way.
+    /// Sets the route to the server of each URL.
     pub(crate) fn by(mut self, ways: impl IntoIterator<Item = (String, Way)>) -> Self {
         let by_origin = |(url, way): (String, Way)| (origin(&url).to_owned(), way);
         self.ways = ways.into_iter().map(by_origin).collect();
         self
     }
 
-    /// Forgets that the password was refused: it is read again and tried again.
+    /// Forgets that the password was rejected, so that it is read and tried again.
     pub(crate) fn forgive(&self) {
         *self.state() = State::default();
         self.proofs.doubt();
     }
 
-    /// Sends a request; any status except 401 is an answer. A server that has not accepted the
-    /// password yet first gets `whoami`, which any node answers by itself, even while a peer is
-    /// silent.
+    /// Sends a request; any status except 401 counts as a response. A server that has not accepted
+    /// the password yet first gets `whoami`, which every node answers locally, even while a peer is
+    /// unresponsive.
     pub(crate) async fn get(&self, url: &str) -> Result<Answer, SourceFailure> {
         self.get_within(url, self.limits.time, None).await
     }
 
-    /// Like `get`, with another time limit. If `into` is set, the body of a good answer goes there
-    /// piece by piece instead of into the answer.
+    /// Like `get`, with a different time limit. If `into` is set, the body of a successful response
+    /// is streamed there instead of being returned.
     pub(crate) async fn get_within(
         &self,
         url: &str,
@@ -179,7 +179,7 @@ impl Client {
         into: Option<Sender<Bytes>>,
     ) -> Result<Answer, SourceFailure> {
         if let Err(failure) = self.check_rejected(url) {
-            // Nothing is sent, but a closed port is not a refused login.
+            // Nothing is sent, but a closed port must not be reported as a rejected login.
             return Err(self.why_closed(url).await.unwrap_or(failure));
         }
         let ready = self.ready().await?;
@@ -196,7 +196,7 @@ impl Client {
         self.fetch(&ready, url, limit, into).await
     }
 
-    /// Sends the password, whether it is known to be right or not.
+    /// Sends the request with the password, whether or not it has been verified.
     async fn fetch(
         &self,
         ready: &Ready,
@@ -229,7 +229,7 @@ impl Client {
                 None => body.extend_from_slice(&chunk),
                 Some(into) => {
                     if into.send(chunk).await.is_err() {
-                        // The reader has seen enough to know that the answer is not usable.
+                        // The reader has stopped because the response is unusable.
                         break;
                     }
                 }
@@ -245,7 +245,7 @@ impl Client {
         if status != StatusCode::UNAUTHORIZED {
             return Ok(answer);
         }
-        // Only the management API gives a reason; if a tag is missing, the password is right.
+        // Only the management API gives a reason; a missing tag means that the password is right.
         match reason(&answer.body).filter(|_| self.whoami.is_some()) {
             Some(reason) if is_missing_tag(&reason) => {
                 let login = self.login.as_ref();
@@ -262,7 +262,7 @@ impl Client {
         }
     }
 
-    /// Sends the request and awaits the beginning of its answer.
+    /// Sends the request and waits for the response headers.
     async fn begin(
         &self,
         ready: &Ready,
@@ -284,7 +284,7 @@ impl Client {
         login.is_some_and(|login| login.password.is_token())
     }
 
-    /// Another token, if the refused one had been in use, so that it may have ended.
+    /// Gets a new token if the rejected one is old enough to have expired.
     async fn replaced(&self, refused: &Ready) -> Result<Option<Arc<Ready>>, SourceFailure> {
         if !self.has_token() {
             return Ok(None);
@@ -306,7 +306,7 @@ impl Client {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Fails while the password counts as refused by the node of `url`.
+    /// Fails during the pause after the node of `url` rejected the password.
     fn check_rejected(&self, url: &str) -> Result<(), SourceFailure> {
         match self.state().rejected.get(origin(url)) {
             Some((failure, until)) if Instant::now() < *until => Err(failure.clone()),
@@ -387,8 +387,8 @@ impl Client {
     }
 }
 
-/// Sends the request, and once more if the other side had closed a kept connection in the meantime,
-/// which proves nothing.
+/// Sends the request, retrying once if the server had closed an idle keep-alive connection, which
+/// does not indicate a fault.
 async fn send(request: reqwest::RequestBuilder) -> Result<reqwest::Response, reqwest::Error> {
     let again = request.try_clone();
     match (request.send().await, again) {
@@ -421,7 +421,7 @@ async fn http_client(
     trust: Trust,
     socket: Option<PathBuf>,
 ) -> Result<reqwest::Client, SourceFailure> {
-    // Slow files must not delay the other sources.
+    // Slow file reads must not delay the other sources.
     let made = tokio::task::spawn_blocking(move || http::client(&trust, socket.as_deref()));
     match made.await {
         Ok(made) => Ok(made?),
@@ -449,7 +449,7 @@ fn is_missing_tag(reason: &Shown) -> bool {
     words.starts_with("Not ") && words.ends_with(" user")
 }
 
-/// The start of error messages.
+/// The prefix of error messages.
 fn subject(url: &str) -> String {
     format!("GET {}", presentable(url))
 }

@@ -46,10 +46,10 @@ impl DataOnHost {
     }
 }
 
-/// Where the data is, by the settings that `DataSettings` printed, or why that is not known.
+/// The data directory according to the output of `DataSettings`, or why it cannot be determined.
 ///
-/// Only the base directory is supported, which contains both the data and the feature flags; a
-/// setting for the node directory alone leaves the other parts elsewhere.
+/// Only the base directory setting is supported, as that directory holds both the data and the
+/// feature flags; a setting for the node directory alone leaves the other parts elsewhere.
 fn place(text: &str) -> Result<(DataPath, Shown), String> {
     let mut found: Option<(DataPath, Shown)> = None;
     let environment = text
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn the_contents_are_read_completely_or_not_at_all() {
+    fn incomplete_directory_listing_is_rejected() {
         let report =
             seen("directory\nholds rabbit@a\nholds rabbit@a.pid\naside /x.bak-1\nruntimes 1\n");
         let report = report.unwrap();

@@ -57,7 +57,7 @@ fn whole(text: &str) -> Option<&str> {
 mod tests {
     use super::whole;
 
-    /// As `rabbitmqctl` 3.10.8 prints them, shortened.
+    /// Shortened output of `rabbitmqctl` 3.10.8.
     const TEXT: &str = "Exporting definitions in JSON to a file at \"-\" ...\n\
         {\"rabbit_version\":\"3.10.8\",\"users\":[],\"vhosts\":[{\"name\":\"/\"}],\
         \"policies\":[],\"queues\":[]}\n";

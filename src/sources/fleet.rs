@@ -1,5 +1,5 @@
-//! Owns all sources of a cluster: made from the configuration without any I/O, asked once on
-//! demand, or polled and streamed until stopped.
+//! Owns all sources of a cluster. They are built from the configuration without any I/O, then
+//! either queried once on demand or polled and streamed until stopped.
 
 mod reasons;
 mod secrets;
@@ -42,12 +42,12 @@ use std::time::Duration;
 use strum::IntoEnumIterator;
 use tokio::time::Instant;
 
-/// The longest wait of a survey: an attempt to connect takes up to three seconds.
+/// The usual time limit of a survey; a connection attempt takes up to three seconds.
 const SURVEY_LIMIT: Duration = Duration::from_secs(4);
-/// How long a survey waits for a host that accepted the question but does not answer: long enough
-/// to know that it hangs (`HUNG`).
+/// How long a survey waits for a host that accepted the request but does not respond: long enough
+/// to conclude that it hangs (`HUNG`).
 const SURE: Duration = Duration::from_millis(10_500);
-/// The shortest time limit of a question.
+/// The minimum time limit of a query.
 const SHORTEST: Duration = Duration::from_millis(500);
 /// Answers older than this at the end of a survey are requested again.
 const STILL_NEW: Duration = SURVEY_LIMIT;
@@ -56,7 +56,7 @@ const STILL_NEW: Duration = SURVEY_LIMIT;
 #[derive(Debug)]
 pub struct Fleet {
     inventory: Inventory,
-    /// The sources of each host are next to each other.
+    /// Grouped by host.
     sources: Vec<Arc<dyn Source>>,
     api: Arc<Api>,
     links: Vec<Arc<dyn Observe>>,
@@ -82,7 +82,7 @@ struct Site<'a> {
     reason = "what a script answers needs no arm, and a test asks for every kind"
 )]
 impl Site<'_> {
-    /// The source for this question to the host; `None` if the question does not apply to it.
+    /// The source of this kind for the host; `None` if the kind does not apply to it.
     fn source(&self, kind: SourceKind) -> Option<Arc<dyn Source>> {
         let (host, reach) = (self.host, self.reach.clone());
         let is_asked = kind.spec().scope.covers(&self.cluster.inventory, host);
@@ -113,7 +113,7 @@ impl Site<'_> {
         })
     }
 
-    /// Like `source`, for a question about the host's node.
+    /// Like `source`, for queries about the host's node.
     fn source_of_node(&self, kind: SourceKind, node: NodeName) -> Option<Arc<dyn Source>> {
         let reach = self.reach.clone();
         let service = self.host.services.broker.clone();
@@ -145,7 +145,7 @@ impl Site<'_> {
         })
     }
 
-    /// The other nodes, with the ports that their members need of them.
+    /// The other nodes, with the ports that their peers must be able to reach.
     fn peers(&self, node: &NodeName) -> Vec<Peer> {
         let inventory = &self.cluster.inventory;
         let amqp = &inventory.amqp;
@@ -183,14 +183,14 @@ impl Site<'_> {
 }
 
 impl Fleet {
-    /// Lets all APIs and pages that refused the login be asked again.
+    /// Allows retrying all APIs and pages that rejected the login.
     pub fn forgive(&self) {
         self.api.forgive();
         self.sources.iter().for_each(|source| source.forgive());
     }
 
-    /// Makes the sources of `cluster`. Hosts without an entry in `links` cannot be asked over SSH,
-    /// and their sources report that.
+    /// Builds the sources of `cluster`. Hosts without an entry in `links` cannot be queried over
+    /// SSH, and their sources report that.
     pub fn new(cluster: &Cluster, links: &BTreeMap<HostName, Arc<dyn Observe>>) -> Self {
         let inventory = &cluster.inventory;
         let (api, salt) = (Arc::new(Api::new(cluster, links)), Salt::new());
@@ -238,18 +238,18 @@ impl Fleet {
         self.sources.iter().map(|source| source.id()).collect()
     }
 
-    /// Asks every source of these kinds, all at the same time; and once more those whose answers
-    /// waited for a long list of queues or a hanging node, so that no answer is old when the last
-    /// one arrives. A question about the cluster that was too late while the broker made such a list
-    /// is also put once more: the list was ours. However many hosts are dead or delayed, it ends within four seconds, with these
-    /// exceptions: there are many queues to list; the nodes themselves are asked, which starts an
-    /// Erlang VM on their hosts; or a node or HAProxy accepts the question but does not answer,
-    /// which is certain after ten seconds.
+    /// Polls all sources of these kinds concurrently. Answers that aged while waiting for a long
+    /// queue listing or a hung node are then fetched again, so that none is stale when the last one
+    /// arrives. A cluster-wide query that timed out while the broker built such a listing is also
+    /// retried, because our own request caused the delay. However many hosts are dead or slow, the
+    /// survey ends within four seconds, unless: there are many queues to list; the nodes are
+    /// queried directly, which starts an Erlang VM on their hosts; or a node or HAProxy accepts the
+    /// request but does not respond, which takes ten seconds to confirm.
     pub async fn survey(&self, kinds: &[SourceKind]) -> Vec<Observation> {
         self.survey_of(|source| kinds.contains(&source.kind)).await
     }
 
-    /// Like `survey`, for single sources.
+    /// Like `survey`, but selects individual sources.
     pub async fn survey_of(&self, wanted: impl Fn(&SourceId) -> bool) -> Vec<Observation> {
         let all = self.sources.iter();
         let sources: Vec<_> = all.filter(|source| wanted(&source.id())).collect();
@@ -276,7 +276,7 @@ impl Fleet {
         all
     }
 
-    /// Whether this source asks this host, or the host of this node.
+    /// Whether this source queries the given host, or the host of the given node.
     pub fn is_of(&self, source: &SourceId, one: &Subject) -> bool {
         if let Subject::Node(node) = one {
             let host = self.inventory.host_of(node);
@@ -291,7 +291,7 @@ impl Fleet {
         join_all(sources.iter().map(|source| ask(source, usual(source)))).await
     }
 
-    /// The sources that ask about this thing alone.
+    /// The sources specific to `thing`.
     pub(super) fn about(&self, thing: &Subject) -> Vec<Arc<dyn Source>> {
         let api = Arc::clone(&self.api);
         if let Subject::Queue { vhost, name } = thing {
@@ -312,7 +312,7 @@ impl Fleet {
     ///
     /// # Errors
     ///
-    /// If it cannot be asked, or its answer is incomplete.
+    /// If the node cannot be queried, or its answer is incomplete.
     pub async fn definitions(&self, node: &NodeName) -> Result<SecretString, SourceFailure> {
         let found = self.definitions.iter().find(|each| each.node == *node);
         let found = found.ok_or_else(|| {
@@ -323,7 +323,7 @@ impl Fleet {
     }
 }
 
-/// The time limit of a source in a survey: there may be many queues to list.
+/// The time limit of a source in a survey; listings and costly queries get their full limit.
 fn usual(source: &Arc<dyn Source>) -> Duration {
     let kind = source.id().kind;
     if kind.is_costly() || kind.is_listing() {
@@ -337,7 +337,7 @@ async fn ask(source: &Arc<dyn Source>, limit: Duration) -> Observation {
     poller::ask(&**source, limit).await
 }
 
-/// The answer of one source of a survey, and its time.
+/// The results of one source in a survey, and when it finished.
 struct Surveyed {
     seen: Vec<Observation>,
     at: Instant,
@@ -355,12 +355,13 @@ impl Surveyed {
     }
 }
 
-/// Asks one source; if it accepts the question but does not answer, it waits until that is certain.
+/// Polls one source; if it accepts the request but does not respond, retries until the hang is
+/// confirmed.
 async fn ask_until_sure(source: &Arc<dyn Source>) -> Surveyed {
     let begun = Instant::now();
     let mut seen = vec![ask(source, usual(source)).await];
-    // These answers come from the process itself; an answer for the cluster may have to wait for
-    // others.
+    // These answers come from the process itself, whereas a cluster-wide answer may be waiting for
+    // other nodes.
     let speaks = matches!(
         source.id().kind,
         SourceKind::Management | SourceKind::Haproxy

@@ -1,7 +1,7 @@
-//! Owns the questions to HAProxy: statistics over HTTP first, or over its runtime socket if that
-//! fails, and the servers' addresses, which HTTP often leaves out, from the socket. If the page
-//! refuses connections, the port for clients is tried: a disabled page does not mean that HAProxy
-//! is down. The VIPs are tried where no SSH shows who holds them.
+//! Owns the queries to HAProxy. Statistics come over HTTP, with the runtime socket as a fallback;
+//! server addresses, which HTTP often omits, come from the socket. If the page refuses connections,
+//! the client port is probed, because a disabled page does not mean that HAProxy is down. The VIPs
+//! are probed when there is no SSH to show which host holds them.
 
 mod csv;
 #[cfg(test)]
@@ -24,7 +24,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
 
-/// A page of 2,735 lines is 332 kB; no real one comes near this.
+/// A page of 2,735 lines is 332 kB; no real page comes near this limit.
 const LIMITS: Limits = Limits {
     time: Duration::from_secs(5),
     bytes: 8 << 20,
@@ -33,12 +33,12 @@ const LIMITS: Limits = Limits {
 const STAGGER: Duration = Duration::from_secs(1);
 /// The time limit from connecting to the last line over the socket.
 const SOCKET_LIMIT: Duration = Duration::from_secs(3);
-/// How long addresses learnt from the socket stay valid while the servers are the same.
+/// How long addresses from the socket are cached while the servers stay the same.
 const ADDRESS_AGE: Duration = Duration::from_secs(60);
-/// Interval of requests for addresses after a failure.
+/// How long to wait before requesting the addresses again after a failure.
 const ADDRESS_RETRY: Duration = Duration::from_secs(10);
 
-/// The time limit from connecting to the client port to its answer.
+/// The time limit for probing the client port.
 const KNOCK_LIMIT: Duration = Duration::from_secs(1);
 
 /// One HAProxy.
@@ -51,7 +51,7 @@ pub(crate) struct Haproxy {
     /// The address for clients, if declared.
     clients: Option<Clients>,
     learnt: Mutex<Learnt>,
-    /// If the page has not answered after this, the socket is asked as well.
+    /// If the page has not responded within this time, the socket is queried too.
     patience: Duration,
 }
 
@@ -83,7 +83,7 @@ async fn knock(way: &Way, host: String, port: u16) -> Knock {
 /// Backend and server.
 type ServerId = (Shown, Shown);
 
-/// Addresses that the socket gave, for exactly these servers.
+/// The addresses that the socket reported for exactly these servers.
 #[derive(Debug, Default)]
 struct Learnt {
     addresses: BTreeMap<ServerId, Option<Shown>>,
@@ -150,7 +150,7 @@ impl Haproxy {
         let failure = match timeout(self.patience, &mut page).await {
             Ok(Ok(report)) => return Ok(self.with_addresses(report, socket).await),
             Ok(Err(failure)) => failure,
-            // It is slow, so whichever answers first is used.
+            // The page is slow, so use whichever source responds first.
             Err(_elapsed) if has_socket => {
                 return tokio::select! {
                     page = &mut page => match page {
@@ -177,8 +177,8 @@ impl Haproxy {
         socket.await.map_err(|other| both(&failure, &other))
     }
 
-    /// The meaning of a refused page: nothing listens only if the client port refuses as well; and
-    /// whether the VIP accepts clients at that time.
+    /// Interprets a refused connection to the page: HAProxy is down only if the client port refuses
+    /// too. In that case, also records whether the VIP accepts clients.
     async fn weighed(&self, failure: SourceFailure) -> SourceFailure {
         let (Some(clients), Some(_)) = (&self.clients, &self.entry.stats_url) else {
             return failure;
@@ -206,8 +206,8 @@ impl Haproxy {
         }
     }
 
-    /// Whether the VIPs accept connections, if no SSH shows who holds them. Elsewhere it is not
-    /// tried: each attempt is a session in HAProxy's log.
+    /// Whether the VIPs accept connections. Probed only when there is no SSH to show which host
+    /// holds them, because each attempt adds a session to HAProxy's log.
     async fn vips_open(&self) -> Option<bool> {
         match &self.clients {
             Some(clients) if self.reach.link.is_none() => self.knock_at_vips(clients).await,
@@ -216,7 +216,7 @@ impl Haproxy {
     }
 
     async fn knock_at_vips(&self, clients: &Clients) -> Option<bool> {
-        // Through SSH nobody can tell whether an address of another host accepts connections.
+        // Through SSH we cannot tell whether another host's address accepts connections.
         if !self.way.is_direct() || clients.vips.is_empty() {
             return None;
         }
@@ -258,7 +258,7 @@ impl Haproxy {
         csv::parse(&output.stdout, StatsVia::Socket, &subject)
     }
 
-    /// Fills in the addresses the page left out, from `socket` where that is needed.
+    /// Fills in the addresses that the page omitted, querying `socket` if necessary.
     async fn with_addresses(
         &self,
         mut report: BalancerReport,
@@ -302,7 +302,7 @@ impl Haproxy {
                 .map(|(id, server)| (id, server.address.clone()))
                 .collect();
         }
-        // Servers without an address on the socket are stored as such.
+        // Also cache the servers for which the socket gave no address.
         for (id, _) in servers(report) {
             learnt.addresses.entry(id).or_default();
         }

@@ -1,4 +1,4 @@
-//! Owns the questions to a host over its connection: which services run, and which Erlang VMs are
+//! Owns the queries to a host over its link: which services are running, and which Erlang VMs are
 //! registered.
 
 mod units;
@@ -46,7 +46,8 @@ impl Services {
         self.reach.read(SourceKind::Services, read).await
     }
 
-    /// What the broker's log says about its latest start, if that is still running or failed.
+    /// The broker's log lines from its latest start, if that start is still in progress or has
+    /// failed.
     async fn start_log(&self, report: &ServiceReport) -> Vec<Shown> {
         let is_odd = matches!(
             report.rabbitmq,

@@ -1,5 +1,5 @@
-//! Owns the questions about keepalived on one host: whether it runs, which links are up, what it
-//! logged, and its configuration including all included files.
+//! Owns the queries about keepalived on one host: whether it is running, which links are up, what
+//! it logged, and its configuration with all included files.
 
 mod instances;
 #[cfg(test)]
@@ -19,11 +19,11 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long the configuration stays valid.
+/// How long the configuration is cached.
 const CONFIG_AGE: Duration = Duration::from_secs(60);
-/// Nesting of includes, which are fetched level by level.
+/// The maximum depth of includes, which are fetched level by level.
 const LEVELS: usize = 8;
-/// The most files in one configuration.
+/// The maximum number of files in one configuration.
 const FILES: usize = 128;
 
 /// keepalived on one host.
@@ -47,7 +47,7 @@ impl AskOne for Keepalived {
         Ok(Payload::Keepalived(report))
     }
 
-    /// After a change its files are read again.
+    /// Drops the cached configuration, so that the files are read again after a change.
     fn forgive(&self) {
         *self.known.lock().unwrap_or_else(PoisonError::into_inner) = None;
     }
@@ -131,7 +131,7 @@ impl Keepalived {
         Ok(config)
     }
 
-    /// Requests files, and stores the answer.
+    /// Fetches files and stores them.
     async fn fetch(
         &self,
         of: Vec<FilePattern>,
@@ -169,7 +169,7 @@ fn take(output: &Output, files: &mut Files, gaps: &mut Vec<String>) -> Result<()
                 files.texts.insert(path.to_owned(), String::new());
                 file = Some(path.to_owned());
             }
-            // keepalived does not read anything but plain files either.
+            // keepalived also skips anything that is not a regular file.
             ("skipped", _) => {}
             ("cut", path) => gaps.push(format!("{path} is too long to be read")),
             ("end", _) => is_whole = true,
@@ -183,7 +183,7 @@ fn take(output: &Output, files: &mut Files, gaps: &mut Vec<String>) -> Result<()
     Err(words.unwrap_or("its files arrived incomplete").to_owned())
 }
 
-/// `None` if it is incomplete.
+/// Parses keepalived's state; `None` if the output is incomplete.
 fn parse_state(text: &str) -> Option<VrrpReport> {
     let mut report = VrrpReport {
         daemon: Daemon::NotFound,

@@ -1,5 +1,5 @@
-//! Owns the questions to the management API: each node's own view, and questions that any node can
-//! answer for the cluster. `wire` and `rows` parse the answers; nothing here judges them.
+//! Owns the queries to the management API: each node's own view, and cluster-wide queries that any
+//! node can answer. `wire` and `rows` parse the responses; nothing here evaluates them.
 
 mod api;
 mod checks;
@@ -34,8 +34,8 @@ use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceId, S
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A node that has not answered after this time gets a smaller question; after as much time again
-/// its full answer is no longer awaited.
+/// A node that has not responded within this time gets a cheaper query; after the same time again,
+/// we stop waiting for the full response.
 const PATIENCE: Duration = Duration::from_millis(1500);
 /// Only the columns that are used: the complete row of a node is ten times as long.
 const NODES: &str = "nodes?columns=name,type,running,being_drained,partitions,mem_used,mem_limit,\
@@ -46,7 +46,7 @@ const CLUSTER_NAME: &str = "cluster-name";
 const VERSION: &str = "version";
 const POLICIES: &str = "policies";
 
-/// One node, asked over its own API.
+/// One node, queried through its own API.
 #[derive(Debug, Clone)]
 pub(crate) struct OneNode {
     pub(crate) api: Arc<Api>,
@@ -63,7 +63,7 @@ impl OneNode {
         self.api.get(&self.host, path).await
     }
 
-    /// Fails if the last answer with a node name was from another node.
+    /// Fails if the last response that named a node came from a different one.
     fn check(&self) -> Result<(), SourceFailure> {
         self.api.check(&self.host, &self.node)
     }
@@ -88,8 +88,9 @@ impl AskOne for NodeView {
 }
 
 impl NodeView {
-    /// The whole view, or as much as the node can say while a peer is silent: until the Erlang VM
-    /// gives up on that peer (`net_ticktime`, a minute), whatever asks the whole cluster hangs.
+    /// The full view, or as much as the node can report while a peer is unresponsive: every
+    /// cluster-wide query hangs until the Erlang VM gives up on that peer (`net_ticktime`, a
+    /// minute).
     async fn ask_patiently(&self) -> Result<BrokerReport, SourceFailure> {
         let (whole, own) = (Box::pin(self.ask_whole()), Box::pin(self.ask_own()));
         self.0.api.patiently(whole, own).await
@@ -106,13 +107,13 @@ impl NodeView {
         Ok(report)
     }
 
-    /// What a node answers without asking any other. The answer proves that its app runs, because
-    /// the listener belongs to the app.
+    /// What a node can report without contacting its peers. A response proves that its app is
+    /// running, because the listener belongs to the app.
     async fn ask_own(&self) -> Result<BrokerReport, SourceFailure> {
         // The answer does not name the node.
         self.0.check()?;
         let (name, version) = tokio::join!(self.0.get(CLUSTER_NAME), self.0.get(VERSION));
-        // Releases before 4.0.5 have no endpoint for the version alone.
+        // Releases before 4.0.5 have no dedicated version endpoint.
         let version = version.and_then(expect_ok).ok();
         rows::own_view(&self.0.node, &expect_ok(name?)?, version.as_ref())
     }
@@ -126,7 +127,7 @@ fn expect_ok(answer: Answer) -> Result<Answer, SourceFailure> {
     }
 }
 
-/// The meaning of an error status, with the broker's own reason if it gives one.
+/// Converts an error status to a failure, with the broker's own reason if it gives one.
 fn failure_of(answer: &Answer) -> SourceFailure {
     let code = answer.status.as_u16();
     let (kind, words) = match code {
@@ -134,7 +135,7 @@ fn failure_of(answer: &Answer) -> SourceFailure {
             FailureKind::Malformed,
             "redirected; redirects are not followed",
         ),
-        // The broker explains it in JSON; an HTML page comes from something in front of it.
+        // The broker explains a 403 in JSON; an HTML page comes from a proxy in front of it.
         403 if wire::reason(answer).is_none() => (
             FailureKind::Server,
             "refused by something in front of RabbitMQ",

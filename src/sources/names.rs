@@ -1,5 +1,6 @@
-//! Asks a host how it finds the hosts of the other nodes: at which addresses, and whether it reaches
-//! the ports that members need of each other. A node can only join another if both find each other.
+//! Asks a host how it sees the other nodes' hosts: which addresses their names resolve to, and
+//! whether it can reach the ports that members need. A node can join another only if each can reach
+//! the other.
 
 use super::{AskOne, HostAccess};
 use crate::invocation::Read;
@@ -9,7 +10,7 @@ use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceId, S
 use crate::model::text::Shown;
 use crate::remote::outcome::Output;
 
-/// How one host finds the others.
+/// How one host resolves and reaches the others.
 #[derive(Debug)]
 pub(crate) struct NamesOnHost {
     pub(crate) reach: HostAccess,
@@ -40,7 +41,7 @@ fn parse(output: &Output) -> Result<NameReport, SourceFailure> {
     Ok(report(&output.stdout))
 }
 
-/// Parses the lines of `getent hosts`, and those of the ports. A name that cannot be resolved has no
+/// Parses the `getent hosts` lines and the port probe lines. A name that does not resolve has no
 /// line.
 pub(crate) fn report(text: &str) -> NameReport {
     let mut report = NameReport::default();
@@ -55,7 +56,7 @@ pub(crate) fn report(text: &str) -> NameReport {
             report.found.extend(names);
         }
     }
-    // They come in the order in which they were answered.
+    // The lines arrive in the order in which the probes finished.
     report
         .ports
         .sort_by(|a, b| (a.of.raw(), a.door).cmp(&(b.of.raw(), b.door)));
@@ -87,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn each_name_has_its_address_and_each_port_its_answer() {
+    fn parses_resolved_names_and_port_probes() {
         let text = "port rabbit-node1 erlang 25672 silent\n\
                     ::1             rabbit-node2 localhost\n\
                     192.168.0.12    rabbit-node1\n\

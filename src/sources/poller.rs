@@ -1,5 +1,5 @@
-//! Owns the one polling actor that all sources share: interval, limit, back-off, "now", pause, end.
-//! An actor never ends because of a failure; a failure is an observation like any other.
+//! Owns the polling actor that all sources share: interval, timeout, back-off, "poll now", pause
+//! and shutdown. A failure never ends an actor; it is an observation like any other.
 
 use super::{Source, seen};
 use crate::model::freshness_limit;
@@ -18,27 +18,27 @@ use tokio_util::sync::CancellationToken;
 /// Interval after a failure that only a person can fix (a wrong password must not be tried often,
 /// because that could lock the account).
 const SETTLED_INTERVAL: Duration = Duration::from_secs(60);
-/// Longest wait after failures. Shorter than the time for which a failure counts as current, so
-/// that a silent host remains known as silent.
+/// The maximum back-off. It is shorter than the time for which a failure stays current, so that an
+/// unresponsive host keeps being shown as such.
 const BACKOFF_CAP: Duration = Duration::from_secs(8);
 /// Time limit for a connection attempt, after an answer did not arrive in time.
 const KNOCK_LIMIT: Duration = Duration::from_secs(1);
-/// A source may use at most this fraction (one part in so many) of the other side's time.
+/// A source may use at most 1/`IDLE_SHARE` of the server's time.
 const IDLE_SHARE: u32 = 20;
 
-/// How often a source is asked, and how long it may take.
+/// How often a source is polled, and how long a poll may take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Cadence {
-    /// Interval between questions.
+    /// The interval between polls.
     pub(crate) interval: Duration,
-    /// From the question to the complete answer.
+    /// The time limit from the request to the complete response.
     pub(crate) limit: Duration,
-    /// The load that the last question caused.
+    /// The load that the last poll caused.
     pub(crate) cost: Cost,
 }
 
 impl Cadence {
-    /// That of a kind of question, by the table of sources.
+    /// The cadence of this kind of source, from the table of sources.
     pub(super) fn of(kind: SourceKind) -> Self {
         let row = kind.spec();
         Self {
@@ -59,9 +59,9 @@ pub(crate) enum Pace {
 /// The control signals of a running actor.
 #[derive(Debug, Clone)]
 pub(crate) struct PollControl {
-    /// Has it ask at once. Any number of calls before the next poll are one.
+    /// Triggers a poll immediately. Multiple signals before the next poll are coalesced.
     pub(super) now: Arc<Notify>,
-    /// Has it ask as soon as the other side has rested, because the answer has probably changed.
+    /// Triggers a poll after the minimum pause, because the data has probably changed.
     pub(super) reason: Arc<Notify>,
     pub(super) pace: watch::Receiver<Pace>,
     pub(super) end: CancellationToken,
@@ -70,19 +70,20 @@ pub(crate) struct PollControl {
     pub(super) neighbours: Neighbours,
 }
 
-/// The wake-up signals of all sources that ask the same host.
+/// The wake-up signals of all sources for the same host.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Neighbours(pub(super) Vec<Arc<Notify>>);
 
 impl Neighbours {
-    /// Makes them ask now: a change on a host that one source noticed will affect the others too.
+    /// Triggers their polls now: a change that one source noticed on a host will affect the others
+    /// too.
     pub(super) fn wake(&self) {
         self.0.iter().for_each(|now| now.notify_one());
     }
 }
 
 impl PollControl {
-    /// Reports an observation; `false` if nobody listens any more.
+    /// Reports an observation; `false` if the receiver is gone or the actor is cancelled.
     pub(super) async fn report(&self, observation: Observation) -> bool {
         tokio::select! {
             () = self.end.cancelled() => false,
@@ -90,7 +91,8 @@ impl PollControl {
         }
     }
 
-    /// Waits for `until` or a call; `false` if it is over. While paused only a call counts.
+    /// Waits until `until` or a `now` signal; `false` if the actor must stop. While paused, only
+    /// the signal ends the wait.
     pub(super) async fn wait(&mut self, until: Instant) -> bool {
         loop {
             let pace = *self.pace.borrow_and_update();
@@ -113,7 +115,8 @@ impl PollControl {
         }
     }
 
-    /// Like `wait`, for the pause after a question that started at `begun`; a reason shortens it.
+    /// Like `wait`, for the pause after a poll that started at `begun`; a `reason` signal shortens
+    /// it.
     async fn rest(&mut self, begun: Instant, pause: Pause) -> bool {
         let reason = Arc::clone(&self.reason);
         tokio::select! {
@@ -124,7 +127,7 @@ impl PollControl {
     }
 }
 
-/// Asks once, within the source's own limit and this one.
+/// Polls once, within both the source's own time limit and `longest`.
 pub(super) async fn ask<S: Source + ?Sized>(source: &S, longest: Duration) -> Observation {
     let limit = source.cadence().limit.min(longest);
     let begun = Instant::now();
@@ -148,18 +151,18 @@ async fn late<S: Source + ?Sized>(source: &S, limit: Duration) -> SourceFailure 
     } else {
         (FailureKind::Timeout, "no answer within")
     };
-    // Rounded to tenths, because the rest of a longer limit is an odd number.
+    // Rounded to tenths, because the remainder of a longer limit is not a round number.
     let tenths = (limit.as_secs_f32() * 10.0).round() / 10.0;
     let text = format!("{}: {words} {tenths} s", source.place());
     SourceFailure::new(kind, text)
 }
 
-/// When to ask next, counted from the start of the last question.
+/// When to poll next, measured from the start of the last poll.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Pause {
-    /// If there is a reason to ask.
+    /// The pause after a `reason` signal.
     least: Duration,
-    /// Without such a reason.
+    /// The pause otherwise.
     usual: Duration,
 }
 
@@ -185,8 +188,8 @@ fn pause_after(cadence: Cadence, observation: &Observation, failures: u32, roll:
             usual: wait,
         };
     }
-    // A list that failed has cost as much as any other. A change in the cluster may have removed
-    // the cause, but that hope fades with every failure.
+    // A failed listing costs the broker as much as a successful one. A change in the cluster may
+    // have removed the cause, but that gets less likely with every failure.
     let times = |factor: u32| took.saturating_mul(factor).max(*took + wait);
     Pause {
         least: times(2_u32.saturating_pow(failures).min(IDLE_SHARE)),
@@ -197,14 +200,14 @@ fn pause_after(cadence: Cadence, observation: &Observation, failures: u32, roll:
 fn pause_after_answer(cadence: Cadence, answer: &Payload, took: Duration) -> Pause {
     let kind = SourceKind::from(answer);
     let share = took.saturating_mul(IDLE_SHARE);
-    // However slow the other side is, an answer must not become stale before the next one.
+    // However slow the server is, an answer must not go stale before the next one.
     let longest = freshness_limit(kind).mul_f64(0.8);
     let polite = share.saturating_mul(sharers(answer)).min(longest);
     let usual = polite.max(cadence.interval);
-    // Very many queues are the exception: the broker's share comes first.
+    // Very long queue lists are the exception: limiting the broker's load comes first.
     if let Some(page) = answer.try_as_queues_ref().filter(|page| page.is_long()) {
         let least = usual.max(share);
-        // Nothing announces that a queue has recovered.
+        // No signal tells us when a queue recovers.
         let is_well = page.rows.iter().all(|row| trouble(row).is_none());
         let usual = if is_well { least.max(RARELY) } else { least };
         Pause { least, usual }
@@ -220,8 +223,8 @@ fn pause_after_answer(cadence: Cadence, answer: &Payload, took: Duration) -> Pau
     }
 }
 
-/// How many sources divide one `IDLE_SHARE` among them. With very many queues three are expensive at
-/// the same time: their list, their totals, and the rows on screen.
+/// How many sources share one `IDLE_SHARE` budget. With very many queues, three are expensive at
+/// the same time: the list, the totals and the rows on screen.
 fn sharers(answer: &Payload) -> u32 {
     let listed = answer.try_as_queues_ref().and_then(|page| page.total);
     let counted = answer
@@ -231,16 +234,16 @@ fn sharers(answer: &Payload) -> u32 {
     if has_many { 3 } else { 1 }
 }
 
-/// Asks `source` until it is told to end.
+/// Polls `source` until it is cancelled.
 pub(super) async fn poll<S: Source + ?Sized>(source: Arc<S>, mut control: PollControl) {
-    // Some sources only begin when somebody looks.
+    // Some sources start paused, until their data is on screen.
     if *control.pace.borrow() == Pace::Paused && !control.wait(Instant::now()).await {
         return;
     }
     let mut failures = 0_u32;
     let mut was_good = None;
     loop {
-        // Calls until here are one, and this poll answers it.
+        // This poll satisfies all pending signals.
         let _granted = control.now.notified().now_or_never();
         let _granted = control.reason.notified().now_or_never();
         let begun = Instant::now();

@@ -1,5 +1,5 @@
-//! Owns the questions that a script on a host answers: the table of sources says which
-//! script, and how its lines are read.
+//! Owns the queries that are answered by a script on a host. The table of sources names the script
+//! and the parser for its output.
 
 use super::{AskOne, HostAccess};
 use crate::invocation::Read;
@@ -12,7 +12,7 @@ use crate::model::source::Script;
 use crate::remote::outcome::Output;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// The script has no permission (sysexits.h, `EX_NOPERM`).
+/// The exit code for "permission denied" (sysexits.h, `EX_NOPERM`).
 const MAY_NOT: i32 = 77;
 
 /// A script on a host.
@@ -21,12 +21,12 @@ pub(crate) struct Scripted {
     pub(crate) reach: HostAccess,
     pub(crate) kind: SourceKind,
     pub(crate) script: Script,
-    /// The host's, if it has one.
+    /// The host's node, if it has one.
     pub(crate) node: Option<NodeName>,
     pub(crate) services: ServiceNames,
     /// One salt for all hosts, so that their digests can be compared.
     pub(crate) salt: Salt,
-    /// Where its last answer ended.
+    /// The cursor at which its last output ended.
     pub(crate) place: Mutex<Place>,
 }
 
@@ -55,7 +55,7 @@ impl Scripted {
         self.place.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// What it printed is not quoted: part of it may be made from a secret.
+    /// Parses the output. Errors never quote standard output, which may be derived from a secret.
     fn judge(&self, output: &Output) -> Result<Payload, SourceFailure> {
         let complaint = output.stderr.lines().next();
         let (kind, words) = match output.code {

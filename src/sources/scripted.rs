@@ -15,8 +15,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::sync::mpsc;
 
-/// The answer of a cluster of this release in this situation; `None` if there was none. Recorded by
-/// `tests/lab/record`.
+/// The response recorded by `tests/lab/record` from this release in this situation; `None` if there
+/// was none.
 pub(crate) fn fixture(release: &str, situation: &str, file: &str) -> Option<String> {
     let root = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures");
     let dir = std::path::Path::new(root).join(release).join(situation);
@@ -73,7 +73,7 @@ impl Script {
         self.streams.lock().unwrap().push_back(refusal);
     }
 
-    /// How often `read` was asked for.
+    /// How many times `read` was run.
     pub(crate) fn count(&self, read: &Read) -> usize {
         let asked = self.asked.lock().unwrap();
         asked.iter().filter(|asked| *asked == read).count()

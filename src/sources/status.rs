@@ -1,5 +1,5 @@
-//! Owns the question to a node itself through `rabbitmqctl` on its host: its report about its
-//! cluster. It starts an Erlang VM there, so it is only asked on demand and never polled.
+//! Owns the direct query to a node through `rabbitmqctl` on its host, for its view of the cluster.
+//! This starts an Erlang VM there, so it runs only on demand and is never polled.
 
 use super::{AskOne, HostAccess};
 use crate::invocation::Read;
@@ -48,8 +48,8 @@ impl AskOne for StatusOfNode {
         })?;
         let is_alone = status.members().count() == 1;
         let sees_nobody = status.running.iter().all(|node| *node == self.node);
-        // Only a node that is alone, or was forgotten by members that it no longer sees, can join:
-        // then its contents matter, and which nodes it reaches.
+        // A node can join only if it is standalone, or was forgotten by members it no longer sees;
+        // only then do its contents and the nodes it can reach matter.
         if sees_nobody && !self.others.is_empty() {
             let tries = self
                 .others
@@ -93,7 +93,8 @@ impl StatusOfNode {
     }
 }
 
-/// The members that a node knows, and what it holds: one question, where `StatusOfNode` asks several.
+/// The members that a node knows, and what it holds. One query, whereas `StatusOfNode` runs
+/// several.
 #[derive(Debug)]
 pub(crate) struct ContentsOfNode {
     pub(crate) reach: HostAccess,
@@ -200,7 +201,7 @@ fn under_maintenance(words: &str) -> Option<bool> {
     }
 }
 
-/// A list, or, in some 4.1 releases, one text with all names joined together
+/// Parses a list of names. Some 4.1 releases send one string with all names joined together
 /// (rabbitmq-server#14398), which is not a valid name and is ignored.
 fn names(value: Option<&Value>) -> Vec<NodeName> {
     let list = value.and_then(Value::as_array);
@@ -240,7 +241,7 @@ mod tests {
 
     /// The answer of a new 4.3.6 node.
     #[test]
-    fn a_node_says_what_it_holds() {
+    fn parses_the_contents_of_a_node() {
         let text = "{\"running\":[\"rabbit@a\"],\"version\":\"4.3.6\",\"cluster_name\":\"rabbit@a\",\
             \"members\":[\"rabbit@a\"],\"vhosts\":1,\"queues\":0,\"users\":1,\"others\":0}\nok\n";
         let read = contents(text).unwrap();

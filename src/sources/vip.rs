@@ -1,6 +1,6 @@
-//! Owns the watch on a host's addresses: a stream of changes that starts before the listing, so
-//! that no change is missed; or a listing every second if the stream is refused. A lost stream is
-//! reported at once: unknown never means "holds nothing".
+//! Owns the watch on a host's addresses: a stream of changes, opened before the listing so that
+//! none is missed, or a listing every second if the stream is refused. A lost stream is reported at
+//! once: unknown never means "holds nothing".
 
 mod addresses;
 #[cfg(test)]
@@ -27,13 +27,13 @@ use tokio::time::{Instant, interval, timeout};
 const LIMIT: Duration = Duration::from_secs(4);
 /// A working stream confirms its state this often, so that the age of the reading is correct.
 const CONFIRM: Duration = Duration::from_secs(2);
-/// An additional listing this often corrects anything that the stream could have missed.
+/// The interval of the extra listings that correct anything the stream may have missed.
 const AUDIT: Duration = Duration::from_secs(30);
 /// Interval of listings if the stream is refused.
 const POLL: Duration = Duration::from_secs(1);
 /// How long listings continue before the stream is tried again.
 const REFUSED_FOR: Duration = Duration::from_secs(60);
-/// Waits between attempts to watch.
+/// The back-off between attempts to watch.
 const RETRY: Backoff = Backoff {
     base: Duration::from_millis(500),
     cap: Duration::from_secs(4),
@@ -49,7 +49,7 @@ pub(crate) struct Addresses {
 
 /// Why a watch ended.
 enum End {
-    /// Nobody listens any more.
+    /// The watch was cancelled, or the receiver is gone.
     Over,
     /// The pollers were paused.
     Paused,
@@ -68,7 +68,7 @@ impl Addresses {
         let output = self.reach.link()?.read(&Read::Addresses, LIMIT).await?;
         let table = Table::parse(&output.stdout);
         if table.0.is_empty() {
-            // Every host has a loopback address, so an empty list is not an answer.
+            // Every host has a loopback address, so an empty list is a failure.
             let words = output.stderr.lines().next().unwrap_or("no reason given");
             let text = format!("ip addr show on {}: {words}", self.reach.host);
             return Err(SourceFailure::new(FailureKind::Server, text));
@@ -219,7 +219,7 @@ impl Addresses {
         self.list().await
     }
 
-    /// Lists every second for a while.
+    /// Lists the addresses every second until it is time to retry the stream.
     async fn poll(&self, control: &mut PollControl) -> End {
         let until = Instant::now() + REFUSED_FOR;
         while Instant::now() < until {
@@ -250,7 +250,8 @@ fn refusal(failure: SourceFailure) -> End {
     }
 }
 
-/// Stores a listing, with the events since it was started. Returns whether anything changed.
+/// Stores a listing and replays the events that arrived since it started. Returns whether anything
+/// changed.
 fn replace(table: &mut Table, mut listed: Table, since: &mut Vec<Event>) -> bool {
     for event in since.drain(..) {
         listed.apply(&event);

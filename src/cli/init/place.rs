@@ -1,4 +1,4 @@
-//! Owns the place where `rmqtop init` writes: a file, completely or not at all, or standard output.
+//! Owns the destination of `rmqtop init`: a file, written atomically, or standard output.
 
 use crate::cli::{Common, select};
 use anyhow::Context;
@@ -7,7 +7,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-/// Where the entry goes.
+/// Where the entry is written.
 pub(super) enum Place {
     Stdout(PathBuf),
     File(PathBuf),
@@ -54,7 +54,7 @@ impl Place {
     }
 }
 
-/// Writes everything or nothing; an existing file keeps its mode, and a link stays a link.
+/// Writes atomically; an existing file keeps its mode, and symlinks are preserved.
 pub(super) fn write_whole(path: &Path, text: &str) -> io::Result<()> {
     let real = fs::canonicalize(path).unwrap_or_else(|_error| path.to_owned());
     let folder = real.parent().unwrap_or(Path::new("/"));

@@ -1,4 +1,4 @@
-//! Owns the canary's part of the JSON: the latest AMQP handshake on one way that clients can take.
+//! Owns the canary's part of the JSON: the latest AMQP handshake on one client path.
 
 use super::millis;
 use crate::model::Model;
@@ -8,13 +8,13 @@ use crate::model::text::Shown;
 use serde::Serialize;
 use std::time::Duration;
 
-/// One handshake. Milliseconds; times with a fraction, because a local network takes less than one.
+/// One handshake. Times are in fractional milliseconds, because a LAN takes less than one.
 #[derive(Debug, Serialize)]
 pub(super) struct CanaryPart {
     result: Ended,
     age_ms: u64,
     connect_ms: Option<f64>,
-    /// Until a channel was open, connecting included.
+    /// Time until a channel was open, including the connect.
     open_ms: Option<f64>,
     /// The cluster and release that the broker announced.
     cluster_name: Option<Shown>,
@@ -25,11 +25,11 @@ pub(super) struct CanaryPart {
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
 enum Ended {
-    /// A client could work.
+    /// The handshake succeeded.
     Served,
-    /// The canary's own settings are wrong.
+    /// The canary itself is misconfigured.
     Unfit,
-    /// No broker served it.
+    /// No broker completed the handshake.
     Failed,
 }
 

@@ -15,7 +15,7 @@ use anyhow::bail;
 use serde::Serialize;
 use std::collections::BTreeSet;
 
-/// A run, and where its journal is.
+/// A run and the hosts that store its journal.
 #[derive(Serialize)]
 struct KeptRow<'a> {
     #[serde(flatten)]
@@ -24,7 +24,7 @@ struct KeptRow<'a> {
     known_here: bool,
 }
 
-/// Prints what the hosts keep: all runs, or one.
+/// Prints the runs stored on the hosts: all of them, or one.
 pub(super) async fn run(
     common: &Common,
     args: &RunsArgs,

@@ -22,7 +22,7 @@ fn destination(text: &str) -> Destination {
     }
 }
 
-/// A host with this last octet, without any program.
+/// An empty host whose address ends in `number`.
 fn host(number: u8) -> HostFacts {
     HostFacts {
         destination: destination(&format!("root@10.0.0.{number}")),
@@ -62,7 +62,7 @@ fn member(number: u8) -> HostFacts {
     }
 }
 
-/// A host with an HAProxy of this configuration.
+/// A host that runs HAProxy with this configuration.
 fn in_front(number: u8, text: &str) -> HostFacts {
     let mut front = host(number);
     let unit = ("haproxy".to_owned(), true);
@@ -81,7 +81,7 @@ fn joined(hosts: &[HostFacts], away: &Away) -> Discovered {
 }
 
 #[test]
-fn a_load_balancer_on_its_own_host_belongs_to_the_cluster() {
+fn dedicated_load_balancer_host_joins_the_cluster() {
     let instance = VrrpInstance {
         addresses: vec!["10.0.0.200".parse().unwrap()],
         ..VrrpInstance::default()
@@ -110,7 +110,7 @@ fn a_load_balancer_on_its_own_host_belongs_to_the_cluster() {
 }
 
 #[test]
-fn with_several_proxies_for_amqp_no_backend_is_named() {
+fn backend_is_unset_when_several_proxies_carry_amqp() {
     let text = format!("{PROXY}listen tls\n bind :5670 ssl\n server a 10.0.0.1:5672\n");
     let found = joined(
         &[member(1), member(2), member(3), in_front(8, &text)],
@@ -120,7 +120,7 @@ fn with_several_proxies_for_amqp_no_backend_is_named() {
 }
 
 #[test]
-fn a_page_on_the_vip_belongs_to_no_host() {
+fn ignores_a_stats_page_bound_to_the_vip() {
     let text = format!("{PROXY}listen stats\n bind 10.0.0.200:8100\n mode http\n stats uri /s\n");
     let page = |vip: &str| {
         let instance = VrrpInstance {
@@ -163,7 +163,7 @@ fn an_unreachable_member_is_still_in_the_entry() {
 }
 
 #[test]
-fn ports_that_differ_and_logins_that_need_sudo_are_noted() {
+fn records_differing_ports_and_logins_that_need_sudo() {
     let mut odd = member(2);
     odd.broker.as_mut().unwrap().api = Some((false, 15673));
     (odd.who.is_root, odd.who.may_sudo) = (false, true);
@@ -201,7 +201,7 @@ fn hosts_of_other_clusters_are_left_out_with_a_reason() {
 }
 
 #[test]
-fn a_second_broker_on_a_machine_is_left_to_the_operator() {
+fn second_broker_on_a_machine_is_reported_as_a_gap() {
     let mut two = broker("rabbit@mq1");
     two.members.push(node("second@mq1"));
     let hosts = [member(1), member(2), member(3)];

@@ -46,7 +46,7 @@ fn found() -> Discovered {
 }
 
 #[test]
-fn a_new_entry_is_a_configuration() {
+fn new_entry_is_a_valid_configuration() {
     let (text, _) = into_text("", &found(), &choices("prod")).unwrap();
     let config = file::parse(Path::new("/etc/x.toml"), &text).unwrap();
     let cluster = config.choose(None).unwrap();
@@ -147,7 +147,7 @@ fn only_values_that_differ_are_edited() {
 }
 
 #[test]
-fn another_cluster_is_added_below() {
+fn another_cluster_is_appended() {
     let (text, _) = into_text("", &found(), &choices("prod")).unwrap();
     let (both, _) = into_text(&text, &found(), &choices("test")).unwrap();
     assert!(both.starts_with(&text));
@@ -157,7 +157,7 @@ fn another_cluster_is_added_below() {
 }
 
 #[test]
-fn an_entry_is_recognised_by_its_nodes_and_not_by_its_name() {
+fn entry_is_matched_by_its_nodes_not_its_name() {
     let path = Path::new("/etc/x.toml");
     let known = |text: &str| standing(path, text, &found()).unwrap();
     assert_eq!(known("# nothing yet\n"), None);
@@ -174,7 +174,7 @@ fn an_entry_is_recognised_by_its_nodes_and_not_by_its_name() {
 
 /// Both listeners may be open; that is no reason to send the password unencrypted.
 #[test]
-fn an_entry_with_tls_keeps_it() {
+fn tls_entry_is_not_downgraded_to_http() {
     let secure = Discovered {
         is_https: true,
         port: Some(15671),

@@ -1,5 +1,6 @@
-//! Owns the changes to an existing entry: only values that differ. Whatever was not found stays as
-//! it is, and so do the operator's own choices: how hosts are reached, and which user logs in.
+//! Owns updates to an existing entry: only values that differ are changed. Anything that was not
+//! discovered is kept, as are the operator's own choices: how to reach hosts and which user logs
+//! in.
 
 use super::{Choices, EntryError, haproxy, host_lines, names_of};
 use crate::discover::found::{Discovered, FoundHost};
@@ -29,7 +30,7 @@ pub(super) fn cluster(
     Ok(changes)
 }
 
-/// The addresses and port for clients.
+/// Updates the VIPs and the client port.
 fn front(cluster: &mut Table, found: &Discovered, changes: &mut Vec<String>) {
     if !found.vips.is_empty() && !holds_all(cluster.get("vip"), found) {
         let vips: Vec<String> = found.vips.iter().map(ToString::to_string).collect();
@@ -50,7 +51,7 @@ fn front(cluster: &mut Table, found: &Discovered, changes: &mut Vec<String>) {
     }
 }
 
-/// How the management API is reached. Defaults need no key.
+/// Updates the management API settings; adds no key for a default value.
 fn management(table: &mut Table, found: &Discovered, changes: &mut Vec<String>) {
     let Some(port) = found.port else { return };
     // An encrypted connection is never changed to a plain one.
@@ -170,7 +171,7 @@ fn update_host(table: &mut Table, host: &FoundHost, changes: &mut Vec<String>) {
     }
 }
 
-/// Sets the keys of an inline table; existing ones that were not found stay.
+/// Sets the keys of an inline table, keeping existing keys that were not discovered.
 fn update_inline(
     table: &mut Table,
     key: &str,

@@ -16,7 +16,7 @@ const APPS: [[&str; 4]; 6] = [
 /// Bytes of a message on the wire.
 const SIZE: f64 = 820.0;
 
-/// A simulated client's task.
+/// What a simulated client does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Task {
     Publishes,
@@ -31,7 +31,7 @@ struct Row<'w> {
     through: Option<usize>,
     on: usize,
     task: Task,
-    /// Its place among those with the same task, and how many these are.
+    /// Its index among the clients with the same task, and the number of such clients.
     place: u64,
     of: u64,
 }
@@ -103,7 +103,7 @@ impl Row<'_> {
         host.map_or_else(String::new, |host| host.address.to_string())
     }
 
-    /// The address that its broker sees.
+    /// The client address as its broker sees it.
     fn client_address(&self) -> String {
         let front = self.through.and_then(|at| self.world.host(at));
         let own = || format!("192.168.0.{}", 50 + self.number % 4);
@@ -132,7 +132,7 @@ impl Row<'_> {
         app.copied().unwrap_or_default()
     }
 
-    /// Its part of a rate. Some have three times as much to do as others.
+    /// Its share of a rate. Some clients carry three times the load of others.
     fn share(&self, task: Task, whole: f64) -> f64 {
         if self.task != task {
             return 0.0;
@@ -142,7 +142,7 @@ impl Row<'_> {
         whole * weight(self.place) / all
     }
 
-    /// Its part of a count.
+    /// Its share of a count.
     fn part(&self, whole: u64) -> u64 {
         match self.task {
             Task::Publishes => 0,
@@ -165,7 +165,7 @@ pub(super) fn users() -> impl Iterator<Item = &'static str> {
     APPS.iter().map(|[user, ..]| *user)
 }
 
-/// What the broker knows without statistics.
+/// The connection rows that the broker returns with statistics disabled.
 pub(super) fn tracked(world: &World) -> Vec<Value> {
     let row = |row: Row<'_>| json!({ "name": row.name(), "vhost": "/", "user": row.app()[0], "node": row.node() });
     rows(world).map(row).collect()
@@ -227,8 +227,7 @@ pub(super) fn channels(world: &World) -> Vec<Value> {
     rows(world).map(row).collect()
 }
 
-/// The consumers of the queue in this place of the list. They are spread over the clients that
-/// consume.
+/// The consumers of the queue at index `place`, spread over the consuming clients.
 pub(super) fn consumers(world: &World, place: usize, queue: &Queue) -> Vec<Value> {
     let rows: Vec<Row<'_>> = rows(world)
         .filter(|row| row.task == Task::Consumes)

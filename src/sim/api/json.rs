@@ -1,5 +1,5 @@
-//! Owns the JSON of the management API, except for the rows of queues: the keys are those of the
-//! recorded releases, the figures come from the simulated cluster.
+//! Owns the JSON of the management API, except for the queue rows. The keys match the recorded
+//! releases; the values come from the simulated cluster.
 
 use super::{Stats, USER};
 use crate::sim::world::{AGE, Broker, Release, Row, World};
@@ -10,7 +10,7 @@ pub(super) fn whoami() -> Value {
     json!({ "name": USER, "tags": ["administrator"], "is_internal_user": true, "login_session_timeout": 480 })
 }
 
-/// One node with the parts of its memory, in the proportions of a broker of 4.3 with few queues.
+/// One node with its memory breakdown, in the proportions of a 4.3 broker with few queues.
 pub(super) fn inside(world: &World, at: usize, name: &str) -> Option<Value> {
     let mut nodes = nodes(world, at).into_iter();
     let mut node = nodes.find(|node| node.get("name").and_then(Value::as_str) == Some(name))?;
@@ -38,7 +38,7 @@ pub(super) fn inside(world: &World, at: usize, name: &str) -> Option<Value> {
     Some(node)
 }
 
-/// What this place's broker reports about itself and its cluster.
+/// What the broker on host `at` reports about itself and its cluster.
 pub(super) fn overview(world: &World, at: usize, stats: Stats) -> Value {
     let release = world.release();
     let version = release.version();
@@ -157,7 +157,7 @@ fn rates(world: &World) -> Value {
     Value::Object(stats)
 }
 
-/// Its clients keep their connections, and its queues stay.
+/// Churn rates, all zero: clients keep their connections and queues persist.
 fn churn() -> Value {
     let names = [
         "connection_created",
@@ -184,7 +184,7 @@ fn listeners(world: &World, at: usize) -> Value {
     rows.collect()
 }
 
-/// The members that this place's broker knows, each as it sees it.
+/// The cluster members as the broker on host `at` sees them.
 pub(super) fn nodes(world: &World, at: usize) -> Vec<Value> {
     let all = world.hosts().iter().enumerate();
     all.filter_map(|(place, host)| {
@@ -217,7 +217,7 @@ fn figures(world: &World, at: usize, broker: &Broker) -> Value {
     } else {
         up
     };
-    // A little noise, the same for the same moment.
+    // A little noise, deterministic for a given time.
     let unrest = (world.now().as_secs() * 7919 + at as u64 * 104_729) % 97;
     let clients = world.connections(at) as u64;
     let partitions: Vec<String> = broker
@@ -290,7 +290,7 @@ pub(super) fn flags(release: Release) -> Value {
     Value::Array(all)
 }
 
-/// The alarms of all members that this place's broker sees; `None` if there are none.
+/// The alarms on all members that the broker on host `at` sees; `None` if there are none.
 pub(super) fn alarms(world: &World, at: usize) -> Option<Value> {
     let seen = world.seen_by(at);
     let hosts = seen.iter().filter_map(|member| world.host(member));
@@ -316,7 +316,7 @@ pub(super) fn alarms(world: &World, at: usize) -> Option<Value> {
     })
 }
 
-/// What would lose its quorum without this place's broker; `None` if nothing would.
+/// What would lose quorum without the broker on host `at`; `None` if nothing would.
 pub(super) fn critical(world: &World, at: usize) -> Option<Value> {
     let up = world.current_for(at).without(world.drained());
     let quorum = world.queues().iter().filter(|queue| {

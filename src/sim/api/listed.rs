@@ -5,7 +5,7 @@ use super::clients;
 use crate::sim::world::{Queue, World};
 use serde_json::{Value, json};
 
-/// The exchanges of every virtual host, and one of the applications.
+/// The built-in exchanges of a virtual host, plus one for the applications.
 const EXCHANGES: [(&str, &str); 8] = [
     ("", "direct"),
     ("amq.direct", "direct"),
@@ -34,7 +34,7 @@ pub(super) fn exchanges(world: &World) -> Vec<Value> {
     EXCHANGES.into_iter().map(row).collect()
 }
 
-/// Each queue is bound to the default exchange, and to that of the applications.
+/// Each queue is bound to the default exchange and to the applications' exchange.
 pub(super) fn bindings(world: &World) -> Vec<Value> {
     let names = world.queues().iter().map(|queue| queue.name.0.raw());
     let of = |name: &str| {
@@ -113,7 +113,7 @@ pub(super) fn definitions(world: &World) -> Value {
     })
 }
 
-/// Every consumer: those of the queues, on the channels that have them.
+/// Every consumer, pairing the queues' consumers with the consuming channels.
 pub(super) fn consumers(world: &World) -> Vec<Value> {
     let channels = clients::channels(world);
     let channels = channels.iter().flat_map(|channel| {

@@ -1,5 +1,5 @@
-//! Owns the rows of queues. They are generated piece by piece, because there may be a hundred
-//! thousand of them and nobody needs them all in memory at once.
+//! Owns the queue rows. They are generated in chunks, because there may be 100,000 of them and they
+//! need not all be in memory at once.
 
 use super::clients;
 use crate::sim::world::{Kind, Queue, Seats, World};
@@ -7,15 +7,15 @@ use serde_json::{Map, Value, json};
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
-/// Rows in a piece.
+/// Rows per chunk.
 const PIECE: usize = 256;
 
-/// Figures in the history of a queue.
+/// Samples in a queue's history.
 const SAMPLES: u64 = 20;
 /// The size of a message.
 const BYTES: u64 = 640;
 
-/// The figures in a row.
+/// Which statistics a row includes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Figures {
     /// All.
@@ -33,13 +33,13 @@ pub(crate) struct Listing {
     pub viewer: usize,
     /// The columns requested; `None` for all.
     pub columns: Option<BTreeSet<String>>,
-    /// The figures requested.
+    /// The statistics requested.
     pub figures: Figures,
 }
 
 impl Listing {
-    /// The piece that starts at queue `from`, and the start of the next one; `None` if it was the
-    /// last.
+    /// The chunk that starts at queue `from`, and the start of the next chunk (`None` after the
+    /// last one).
     pub(crate) fn piece(&self, world: &World, from: usize) -> (String, Option<usize>) {
         let ready = Ready::new(world, self.viewer);
         let rows = world.queues().iter().skip(from).take(PIECE);
@@ -97,7 +97,7 @@ impl Listing {
     }
 }
 
-/// A single queue, with what lists leave out.
+/// A single queue, including the details that listings omit.
 pub(super) fn one(world: &World, viewer: usize, name: &str) -> Option<Value> {
     let mut queues = world.queues().iter().enumerate();
     let (place, queue) = queues.find(|(_, queue)| queue.name.0.raw() == name)?;
@@ -124,7 +124,7 @@ pub(super) fn one(world: &World, viewer: usize, name: &str) -> Option<Value> {
     Some(Value::Object(row))
 }
 
-/// The default exchange knows every queue by its name; the topic exchange knows these too.
+/// Every queue is bound by name to the default exchange and to the topic exchange.
 pub(super) fn bindings(name: &str) -> Value {
     let binding = |source: &str| {
         json!({
@@ -135,14 +135,14 @@ pub(super) fn bindings(name: &str) -> Value {
     json!([binding(""), binding("amq.topic")])
 }
 
-/// Values shared by all rows of a piece.
+/// Values shared by all rows of a chunk.
 struct Ready {
     names: Vec<String>,
     seen: Seats,
     current: Seats,
     drained: Seats,
     reports_minority: bool,
-    /// The consumers of all queues, once somebody needs them.
+    /// The total number of consumers, computed on first use.
     consumers: OnceCell<f64>,
 }
 
@@ -163,7 +163,7 @@ impl Ready {
         }
     }
 
-    /// A queue has as much of the traffic as it has of the consumers.
+    /// A queue's share of the traffic equals its share of the consumers.
     fn rates(&self, world: &World, queue: &Queue) -> Value {
         let all = || {
             world
@@ -247,7 +247,7 @@ mod tests {
     use serde_json::Value;
 
     #[test]
-    fn the_pieces_of_a_list_are_one_list() {
+    fn chunks_concatenate_to_one_json_array() {
         for queues in [0, 1, 256, 600] {
             let world = World::new(Release::R310, Size { queues, clients: 3 }, 7);
             let listing = Listing {

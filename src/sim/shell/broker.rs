@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 use std::fmt::Display;
 use std::time::Duration;
 
-/// Microseconds from the boot of the hosts to a moment in simulated time.
+/// Converts simulated time to microseconds since the hosts booted.
 pub(super) fn monotonic(at: Duration) -> u128 {
     (AGE + at).as_micros()
 }
@@ -33,7 +33,7 @@ pub(super) fn unit(broker: &Broker) -> (&'static str, &'static str, &'static str
     }
 }
 
-/// `systemctl show` of the broker's and of HAProxy's service, and what listens.
+/// `systemctl show` for the broker and HAProxy services, and the listening sockets.
 pub(super) fn units(world: &World, at: usize) -> String {
     let Some(host) = world.host(at) else {
         return String::new();
@@ -145,7 +145,7 @@ pub(super) fn status(world: &World, node: &NodeName) -> Reply {
             );
         }
     }
-    // A node on its own uses its own name as the cluster's.
+    // A standalone node uses its own name as the cluster name.
     let name = if host.broker.data.kin == 0 {
         world.name()
     } else {
@@ -159,7 +159,7 @@ pub(super) fn status(world: &World, node: &NodeName) -> Reply {
     Reply::says(format!("{status}\n"))
 }
 
-/// The members that a node knows, and how much it holds.
+/// The members that a node knows, and how many objects it holds.
 pub(super) fn contents(world: &World, node: &NodeName) -> Reply {
     let found = world
         .place_of(node)
@@ -228,7 +228,7 @@ pub(super) fn definitions(world: &World, node: &NodeName) -> Reply {
     Reply::says(format!("{all}\n"))
 }
 
-/// `rabbitmq-diagnostics ping` from the host of this place.
+/// `rabbitmq-diagnostics ping`, run on host `from`.
 pub(super) fn ping(world: &World, from: usize, node: &NodeName) -> Reply {
     let found = world.place_of(node).filter(|at| {
         let own = world.host(from).map(|host| host.cookie);
@@ -257,7 +257,7 @@ pub(super) fn names(world: &World, of: &[NodeName]) -> Reply {
     }
 }
 
-/// How a host finds these nodes.
+/// Name resolution and port reachability of these nodes, as seen from a host.
 pub(super) fn peers(world: &World, of: &[Peer]) -> String {
     let mut text = String::new();
     for peer in of {

@@ -6,7 +6,7 @@ use crate::sim::world::{Host, Seats, World};
 /// Where the packages put the data.
 const BASE: &str = "/var/lib/rabbitmq/mnesia";
 
-/// What the broker left on its disk, as lines `key=value`.
+/// The broker's on-disk state, as `key=value` lines.
 pub(super) fn files(world: &World, at: usize) -> String {
     let Some(host) = world.host(at) else {
         return String::new();
@@ -38,7 +38,7 @@ pub(super) fn files(world: &World, at: usize) -> String {
     all.concat()
 }
 
-/// What its log says about its latest start.
+/// The log lines from the broker's latest start.
 pub(super) fn log(world: &World, at: usize) -> String {
     world.host(at).map_or_else(String::new, said)
 }
@@ -56,7 +56,7 @@ fn atoms(world: &World, seats: Seats) -> String {
     format!("[{}]", names.join(","))
 }
 
-/// What is in the place of the data directory.
+/// The contents of the data directory.
 pub(super) fn directory(world: &World, at: usize) -> String {
     let Some(host) = world.host(at) else {
         return String::new();
@@ -75,7 +75,7 @@ pub(super) fn directory(world: &World, at: usize) -> String {
     lines.join("\n")
 }
 
-/// What a host says about itself. Its clock is that of this machine, so it is not mentioned.
+/// A host's system information. The clock is omitted because it equals this machine's.
 pub(super) fn machine(world: &World, at: usize) -> String {
     let Some(host) = world.host(at) else {
         return String::new();

@@ -40,7 +40,7 @@ pub(super) fn config_files(world: &World, at: usize) -> String {
     files.concat() + "end\n"
 }
 
-/// keepalived's service, processes, links, and what it logged.
+/// keepalived's service state, processes, links and log.
 pub(super) fn state(world: &World, at: usize) -> String {
     let keepalived = world.host(at).and_then(|host| host.keepalived.as_ref());
     let Some(keepalived) = keepalived else {
@@ -59,14 +59,14 @@ pub(super) fn state(world: &World, at: usize) -> String {
     )
 }
 
-/// keepalived's configuration: one file, without includes, its password removed.
+/// keepalived's configuration: a single file with no includes and the password removed.
 pub(super) fn files(world: &World, at: usize, of: &[FilePattern]) -> String {
     let Some(host) = world.host(at) else {
         return String::new();
     };
     let mut lines = vec![format!("id {}", host.name)];
     match (&host.keepalived, of) {
-        // Nothing is included.
+        // The file has no includes.
         (_, [_, ..]) => lines.extend(of.iter().map(|of| format!("pattern {}", of.as_str()))),
         (None, []) => lines.push(format!("main {KEEPALIVED}")),
         (Some(keepalived), []) => {

@@ -1,11 +1,11 @@
-//! Owns what a host prints of its logs: the broker's file, and the journal.
+//! Owns a host's log output: the broker's log file and the journal.
 
 use crate::invocation::call::Place;
 use crate::model::log::{Level, Program};
 use crate::sim::world::{AGE, Logged, World};
 use serde_json::json;
 
-/// The lines since this place.
+/// The log lines after the cursor `place`.
 pub(super) fn since(world: &World, at: usize, place: &Place) -> String {
     let from = place.as_str().split(',').next().unwrap_or_default();
     let (lines, next) = world.logged(at, from.parse().unwrap_or(0));
@@ -23,7 +23,7 @@ pub(super) fn since(world: &World, at: usize, place: &Place) -> String {
     text + &format!("next {next},,\n")
 }
 
-/// Every line of an entry has the same beginning.
+/// Formats a log file entry; each of its lines has the same prefix.
 fn in_file(world: &World, line: &Logged) -> String {
     let at = world.clock_at(line.at).strftime("%F %T%.6f+00:00");
     let begins = format!(

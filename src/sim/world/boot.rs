@@ -1,23 +1,23 @@
-//! Owns how hosts and their brokers start and stop: which members a start waits for, why it fails, and what a
-//! broker remembers about the others when it stops. On Mnesia a member waits for those that stopped
-//! after it, on Khepri for a majority.
+//! Owns how hosts and their brokers start and stop: which members a starting node waits for, why a
+//! start fails, and what a broker remembers about its peers when it stops. On Mnesia a member waits
+//! for those that stopped after it; on Khepri it waits for a majority.
 
 use super::broker::{By, Life};
 use super::front::Unit;
 use super::{Event, Power, Progress, Reply, Row, Seats, World};
 use std::time::Duration;
 
-/// Duration of a boot that waits for nobody.
+/// Duration of a boot that need not wait for peers.
 const BOOT: Duration = Duration::from_millis(2500);
 /// Duration of a stop.
 const STOP: Duration = Duration::from_millis(800);
-/// Until a host that reboots has stopped its services.
+/// How long a rebooting host takes to stop its services.
 const SHUTDOWN: Duration = Duration::from_secs(1);
-/// How long it is silent then; shortened.
+/// How long a rebooting host is unreachable; shortened.
 const DARK: Duration = Duration::from_secs(4);
 /// How long a start waits for other members: ten times thirty seconds.
 const PATIENCE: Duration = Duration::from_secs(300);
-/// A shorter wait is not logged.
+/// Waits shorter than this are not logged.
 const FIRST_WAIT: Duration = Duration::from_secs(3);
 /// Time until systemd restarts a service (`RestartSec`), shortened.
 const RESTART: Duration = Duration::from_secs(4);
@@ -32,7 +32,7 @@ enum Verdict {
 }
 
 impl World {
-    /// A host stops its services in order, is silent for a while, and boots again.
+    /// Reboots a host: it stops its services in order, is unreachable for a while, then boots.
     pub(super) fn reboot(&mut self, at: usize) -> Progress {
         for event in [
             Event::Keepalived(at, Unit::Inactive),
@@ -111,7 +111,7 @@ impl World {
         self.stir();
     }
 
-    /// Its processes are killed, or crash.
+    /// Kills the broker's processes, as in a crash.
     pub(super) fn kill(&mut self, at: usize, then: Life) {
         let now = self.now;
         if let Some(host) = self.hosts.get_mut(at) {
@@ -192,7 +192,7 @@ impl World {
         self.turn(at, next);
     }
 
-    /// The app runs: it learns its cluster's members again, and its replicas catch up.
+    /// Completes a boot: the node refreshes its member list and its replicas start to catch up.
     fn booted(&mut self, at: usize) {
         let (now, caught_up) = (self.now, self.now + CATCH_UP);
         let elders = self
@@ -226,8 +226,8 @@ impl World {
         self.stir();
     }
 
-    /// Whether two would form a cluster if both ran: they reach each other and count each other as
-    /// members.
+    /// Whether two nodes would form a cluster if both were running: they can reach each other and
+    /// list each other as members.
     fn would_meet(&self, a: usize, b: usize) -> bool {
         self.are_mates(a, b) && self.reach(a, b)
     }
@@ -284,7 +284,7 @@ impl World {
         }
     }
 
-    /// What its log says if a peer runs with a different cookie.
+    /// The line that a node logs if a peer runs with a different cookie.
     fn turned_away(&self, at: usize, others: Seats) -> Option<String> {
         let own = self.host(at)?.cookie;
         let odd = |other: &usize| {
@@ -307,7 +307,7 @@ impl World {
         format!("Error while waiting for Mnesia tables: {{timeout_waiting_for_tables,[{names}]}}")
     }
 
-    /// Running members record which others run: the last record stays on the disk of one that
+    /// Each running member records which others are running; the last record stays on disk when it
     /// stops.
     fn note_who_runs(&mut self) {
         for at in self.works().iter() {
@@ -318,7 +318,7 @@ impl World {
         }
     }
 
-    /// A member forgets a partition as soon as nobody it was cut off from runs.
+    /// A member forgets a partition once none of the nodes it was cut off from is running.
     fn forget_partitions(&mut self) {
         let works = self.works();
         for host in &mut self.hosts {

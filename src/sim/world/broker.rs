@@ -9,7 +9,7 @@ use std::time::Duration;
 pub const MEMORY_LIMIT: u64 = 10_110_600_806;
 /// The disk alarm is raised below this many free bytes, RabbitMQ's default.
 pub const DISK_LIMIT: u64 = 50_000_000;
-/// Lines of the log that are kept.
+/// How many log lines are kept.
 const LOGGED: usize = 4;
 
 /// How an app is started or stopped.
@@ -50,7 +50,7 @@ pub enum StartTrouble {
 }
 
 impl StartTrouble {
-    /// The line in the log.
+    /// The log line for this fault.
     pub(super) fn line(self) -> &'static str {
         match self {
             Self::DiskFull => "{error,{file_error,\"LATEST.LOG\",enospc}}: no space left on device",
@@ -59,16 +59,16 @@ impl StartTrouble {
     }
 }
 
-/// What a broker left on its disk.
+/// A broker's on-disk state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Data {
-    /// The cluster it belongs to: 0 is the demo's; every blank node has one of its own.
+    /// The cluster it belongs to: 0 is the demo's; each blank node gets a new id.
     pub kin: u32,
     /// The members it knows, including itself.
     pub mates: Seats,
     /// Which of them are RAM members.
     pub ram: Seats,
-    /// The members that ran when it last knew (`nodes_running_at_shutdown`).
+    /// The members it last saw running (`nodes_running_at_shutdown`).
     pub ran: Seats,
     /// It will not wait for peers at its next start.
     pub forced: bool,
@@ -95,19 +95,19 @@ impl Data {
 pub struct Broker {
     /// Its state.
     pub life: Life,
-    /// When it began, in simulated time.
+    /// When it entered that state, in simulated time.
     pub since: Duration,
     /// When its service last went down.
     pub ended: Option<Duration>,
     /// Whether it keeps its ports open but answers nothing.
     pub hangs: bool,
-    /// When it fell silent without a shutdown: it hangs, or its host is gone.
+    /// When it stopped responding without a shutdown, because it hangs or its host is down.
     pub silent: Option<Duration>,
     /// Maintenance mode.
     pub drained: bool,
     /// Its data on disk.
     pub data: Data,
-    /// The fault that every start meets.
+    /// The fault that makes every start fail, if any.
     pub trouble: Option<StartTrouble>,
     /// How often systemd restarted it.
     pub restarts: u32,
@@ -119,16 +119,16 @@ pub struct Broker {
     pub disk_free: u64,
     /// The limit below which it raises an alarm.
     pub disk_limit: u64,
-    /// When its replicas have caught up.
+    /// The time at which its replicas are caught up.
     pub caught_up: Duration,
-    /// Members from which it reports to have been partitioned (Mnesia).
+    /// The members it reports being partitioned from (Mnesia).
     pub partitions: Seats,
-    /// What its log says about its latest start.
+    /// The log lines from its latest start.
     pub log: Vec<String>,
 }
 
 impl Broker {
-    /// The member at this place of a cluster of `of` members, running.
+    /// A running member at index `at` in a cluster of `of` members.
     pub fn member(at: usize, of: usize) -> Self {
         Self {
             life: Life::Running,
@@ -188,7 +188,7 @@ impl Broker {
         self.life == Life::Running && !self.hangs
     }
 
-    /// Whether its client ports accept connections; for a hanging broker the kernel does that.
+    /// Whether its client ports accept connections; the kernel still does so for a hung broker.
     pub fn listens(&self) -> bool {
         self.life == Life::Running && !self.drained
     }
@@ -203,7 +203,7 @@ impl Broker {
         self.disk_free < self.disk_limit
     }
 
-    /// Disc or RAM, as the broker itself reports it.
+    /// Its node type, disc or RAM, as the broker itself reports it.
     pub fn kind(&self, at: usize) -> NodeType {
         if self.data.ram.has(at) {
             NodeType::Ram

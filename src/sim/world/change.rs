@@ -12,7 +12,7 @@ use crate::model::name::{DataPath, NodeName, ServiceName, Stamp};
 use crate::model::policy::PolicyRule;
 use std::time::Duration;
 
-/// The least time a RabbitMQ tool takes: it starts an Erlang VM of its own.
+/// The minimum run time of a RabbitMQ CLI tool, which starts its own Erlang VM.
 pub(super) const TOOL: Duration = Duration::from_millis(300);
 /// Time until the processes of a hanging service are killed; shortened.
 const KILLED_AFTER: Duration = Duration::from_secs(2);
@@ -57,7 +57,7 @@ impl Reply {
 pub enum Awaited {
     /// Waits for this time, then ends with this reply.
     Time(Duration, Reply),
-    /// Waits for a broker to run, or its start to fail.
+    /// Waits until a broker is running or its start has failed.
     Start(usize, By),
     /// Waits for a broker to stop.
     Stop(usize, By),
@@ -77,7 +77,7 @@ pub enum Progress {
 }
 
 impl World {
-    /// Runs `change` on the host of this place.
+    /// Starts `change` on host `on`.
     pub fn begin(&mut self, on: usize, change: &Change) -> Progress {
         match change {
             Change::Ctl { node, verb, .. } => self.at_node(node, |world, at| world.ctl(at, verb)),
@@ -109,7 +109,7 @@ impl World {
         }
     }
 
-    /// The reply to a command that waited, once it has ended.
+    /// The reply of a waiting command; `None` until it has ended.
     pub fn ended(&mut self, awaited: &Awaited) -> Option<Reply> {
         match awaited {
             Awaited::Time(at, reply) => (*at <= self.now).then(|| reply.clone()),
@@ -148,12 +148,12 @@ impl World {
         }
     }
 
-    /// Ends with this reply once a tool has had the time to run.
+    /// Ends with this reply after the usual run time of a CLI tool.
     pub(super) fn takes(&self, reply: Reply) -> Progress {
         Progress::Waits(Awaited::Time(self.now + TOOL, reply))
     }
 
-    /// The error of a tool that does not reach an Erlang VM.
+    /// The error of a CLI tool that cannot reach the node.
     pub(super) fn no_node(&self, at: usize) -> Reply {
         let node = self
             .host(at)
@@ -279,7 +279,8 @@ impl World {
         self.broker_service(on, verb)
     }
 
-    /// Schedules the end of each fault too, as the unit on a real host does.
+    /// Starts or ends a drill. Starting also schedules the end of the fault, as the unit on a real
+    /// host does.
     fn drill(&mut self, on: usize, verb: &DrillVerb) -> Progress {
         let now = self.now;
         let DrillVerb::Begin { fault, lasts, .. } = verb else {
@@ -301,7 +302,7 @@ impl World {
         self.takes(Reply::done())
     }
 
-    /// Everything in front of the brokers runs on this host.
+    /// Ends a drill: restores HAProxy and keepalived on this host.
     pub(super) fn end_drill(&mut self, on: usize) {
         for event in [
             Event::HaproxyGoesOn(on),
@@ -335,7 +336,7 @@ impl World {
                 self.start_service(on);
                 Progress::Ended(Reply::done())
             }
-            // These are for the services in front of the brokers.
+            // These verbs apply only to HAProxy and keepalived.
             ServiceVerb::Restart | ServiceVerb::Reload | ServiceVerb::Enable => {
                 Progress::Ended(Reply::done())
             }

@@ -13,7 +13,7 @@ pub enum Client {
         /// The broker.
         on: usize,
     },
-    /// Connected to its broker directly, past the load balancers.
+    /// Connected directly to its broker, bypassing the load balancers.
     Direct {
         /// The broker.
         on: usize,

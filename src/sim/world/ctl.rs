@@ -1,5 +1,5 @@
-//! Owns what `rabbitmqctl` does to the simulated cluster: the app, membership, names. It refuses
-//! what the broker would refuse, and a wrong order does the same damage as in reality.
+//! Owns the effect of `rabbitmqctl` on the simulated cluster: the app, membership and names. It
+//! refuses what a real broker would refuse, and commands in the wrong order do the same damage.
 
 use super::broker::{By, Life};
 use super::change::{Awaited, Progress, Reply};
@@ -12,7 +12,7 @@ use crate::model::name::NodeName;
 const REFUSED: i32 = 70;
 
 impl World {
-    /// Runs `rabbitmqctl` on the node of this place.
+    /// Runs `rabbitmqctl` against the node on host `at`.
     pub(super) fn ctl(&mut self, at: usize, verb: &CtlVerb) -> Progress {
         let life = self.host(at).map_or(Life::Off, |host| host.broker.life);
         let has_runtime = self.host(at).is_some_and(|host| host.broker.has_runtime());
@@ -69,7 +69,7 @@ impl World {
         }
     }
 
-    /// Gives a broker another limit for its alarms. The usual watermark is 60 percent of the memory.
+    /// Changes a broker's alarm limit. The default watermark is 60 percent of memory.
     fn limit(&mut self, at: usize, verb: &CtlVerb) -> Progress {
         if let Some(host) = self.hosts.get_mut(at) {
             if let CtlVerb::SetMemoryWatermark { percent } = verb {
@@ -232,7 +232,7 @@ impl World {
         self.takes(Reply::done())
     }
 
-    /// Edits the survivor's data while its Erlang VM is down; Khepri does not have this command.
+    /// Edits the survivor's data while its Erlang VM is down; not supported on Khepri.
     fn forget_offline(&mut self, at: usize, gone: &NodeName) -> Progress {
         if self.release.is_khepri() {
             return self.takes(Reply::fails(69, "Error:\n:not_supported\n"));
@@ -252,7 +252,7 @@ impl World {
         self.takes(Reply::done())
     }
 
-    /// All others cease to be members, and it continues alone.
+    /// Removes all other members, so that the node continues alone.
     pub(super) fn stand_alone(&mut self, at: usize) -> Progress {
         let has_runtime = self.host(at).is_some_and(|host| host.broker.has_runtime());
         if !has_runtime {

@@ -9,9 +9,9 @@ use std::time::Duration;
 /// An event. Members and hosts are counted from 0.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Event {
-    /// Somebody stops the app of a broker.
+    /// The app of a broker is stopped.
     AppStops(usize),
-    /// Somebody stops the service of a broker.
+    /// The service of a broker is stopped.
     ServiceStops(usize),
     /// The service of a broker is started.
     ServiceStarts(usize),
@@ -19,43 +19,43 @@ pub enum Event {
     BrokerDies(usize),
     /// A broker hangs: it keeps its ports open but does not answer.
     BrokerHangs(usize),
-    /// A host is gone, with everything on it.
+    /// A host goes down, with everything on it.
     HostGone(usize),
-    /// A host that was gone boots, and its services start.
+    /// A host that was down boots, and its services start.
     HostBoots(usize),
     /// A host is cut off from the network; everything on it keeps running.
     HostAway(usize),
-    /// It can be reached again.
+    /// A host that was cut off is reachable again.
     HostBack(usize),
-    /// The disk of a broker's host is lost with all its data, and the host is down.
+    /// A host goes down and loses its disk with all broker data.
     HostLost(usize),
     /// A broker uses this many bytes of memory.
     Memory(usize, u64),
     /// A broker has this many bytes of free disk space.
     DiskFree(usize, u64),
-    /// Whether the starts of a broker fail, and why.
+    /// Sets or clears the fault that makes a broker fail to start.
     Trouble(usize, Option<StartTrouble>),
     /// The Erlang cookie of a host changes.
     Cookie(usize, u8),
     /// This many clients are connected to a broker directly.
     Bypass(usize, usize),
-    /// Two brokers no longer reach each other.
+    /// Two brokers can no longer reach each other.
     Cut(usize, usize),
-    /// All reach each other again.
+    /// All brokers can reach each other again.
     Healed,
-    /// HAProxy of a host changes to this state.
+    /// A host's HAProxy changes to this state.
     Haproxy(usize, Unit),
     /// A drill on a host ends.
     DrillEnds(usize),
-    /// HAProxy of a host is frozen.
+    /// A host's HAProxy freezes.
     HaproxyHangs(usize),
-    /// It runs again.
+    /// A frozen HAProxy resumes.
     HaproxyGoesOn(usize),
-    /// keepalived of a host changes to this state.
+    /// A host's keepalived changes to this state.
     Keepalived(usize, Unit),
-    /// The check script of every keepalived changes to this, with this weight.
+    /// Sets the state and weight of the check script on every keepalived.
     Scripts(Script, i32),
-    /// Whether keepalived instances hear each other.
+    /// Sets whether keepalived instances receive each other's advertisements.
     Air(Air),
 }
 

@@ -1,4 +1,4 @@
-//! Owns the configuration files of a simulated host: those of the article, until a run edits them.
+//! Owns the configuration files of a simulated host. They match the article until a run edits them.
 
 use super::{ADDRESSES, BACKEND, FRONTS, Host, VIP};
 use crate::invocation::files::FileVerb;
@@ -10,12 +10,12 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 pub const HAPROXY: &str = "/etc/haproxy/haproxy.cfg";
 /// The path of keepalived.conf.
 pub const KEEPALIVED: &str = "/etc/keepalived/keepalived.conf";
-/// Where our rules of rsyslog are.
+/// The path of rmqtop's rsyslog rules.
 pub const RSYSLOG: &str = "/etc/rsyslog.d/20-rmqtop.conf";
-/// Where our rule of logrotate is.
+/// The path of rmqtop's logrotate rule.
 pub const LOGROTATE: &str = "/etc/logrotate.d/rmqtop";
 
-/// The file, with the old ones that are kept beside it.
+/// A file and its backups.
 #[derive(Debug, Clone, Default)]
 pub struct ConfigFile {
     /// Its lines.
@@ -36,7 +36,7 @@ impl Host {
 }
 
 impl ConfigFile {
-    /// That of HAProxy.
+    /// The initial haproxy.cfg.
     pub(super) fn of_haproxy() -> Self {
         let servers = (1..=ADDRESSES.len()).map(|at| {
             format!("    server mq-node{at} rabbit-node{at}:5672 check inter 700 rise 2 fall 3")
@@ -74,7 +74,7 @@ impl ConfigFile {
         }
     }
 
-    /// Stands for the digest of the file.
+    /// A stand-in for the file's digest.
     pub fn digest(&self) -> String {
         let words = (0..4_u8).map(|part| {
             let mut hasher = DefaultHasher::new();
@@ -84,11 +84,11 @@ impl ConfigFile {
         words.collect()
     }
 
-    /// Does what the script does on a host.
+    /// Applies the change as the script on a real host would.
     ///
     /// # Errors
     ///
-    /// What the script says where it refuses.
+    /// The script's error message if it refuses.
     pub(super) fn change(&mut self, stamp: &Stamp, verb: &FileVerb) -> Result<(), String> {
         let changed = || "the file was changed meanwhile\n".to_owned();
         match verb {

@@ -14,7 +14,7 @@ pub const RISE: u64 = 2;
 /// Failed checks until a server is no longer used.
 pub const FALL: u64 = 3;
 
-/// The state of a host's service, other than the broker's.
+/// The state of a service other than the broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Unit {
     /// It runs.
@@ -30,9 +30,9 @@ pub enum Unit {
 pub enum Met {
     /// The port accepts connections.
     Open,
-    /// Nothing listens.
+    /// The connection is refused.
     Refused,
-    /// Nothing answers.
+    /// The host is unreachable.
     NoRoute,
 }
 
@@ -45,13 +45,13 @@ pub struct Server {
     pub weight: u16,
     /// Whether it is up according to its checks.
     pub up: bool,
-    /// Checks in a row that contradict that.
+    /// Consecutive check results that contradict `up`.
     pub against: u64,
     /// The result of the last check.
     pub met: Met,
     /// When it last came up or went down.
     pub changed: Duration,
-    /// Clients it was given so far.
+    /// The total number of clients sent to it.
     pub total: u64,
     /// Failed checks so far.
     pub failed: u64,
@@ -100,7 +100,7 @@ impl Server {
         }
     }
 
-    /// Counts it as down until enough checks have succeeded.
+    /// Marks it down until enough checks have passed.
     pub(super) fn set_down(&mut self, now: Duration) {
         if self.up {
             (self.up, self.against, self.changed) = (false, 0, now);
@@ -108,8 +108,8 @@ impl Server {
         }
     }
 
-    /// Sets the administrator's state. After MAINT it is used at once, until enough checks have
-    /// failed.
+    /// Sets the administrative state. A server that leaves MAINT counts as up until enough checks
+    /// fail.
     pub(super) fn set_state(&mut self, state: ServerState, now: Duration) {
         if let ServerState::Weight(weight) = state {
             self.weight = weight;
@@ -122,25 +122,25 @@ impl Server {
     }
 }
 
-/// A HAProxy.
+/// An HAProxy instance.
 #[derive(Debug, Clone)]
 pub struct Balancer {
     /// Its service.
     pub unit: Unit,
     /// Whether its processes are frozen.
     pub hangs: bool,
-    /// One server for each broker, in their order.
+    /// One server per broker, in host order.
     pub servers: Vec<Server>,
     /// Clients it accepted so far.
     pub total: u64,
-    /// The most clients at a time (`maxconn`).
+    /// The maximum number of concurrent clients (`maxconn`).
     pub limit: usize,
     next: usize,
     checked: Duration,
 }
 
 impl Balancer {
-    /// A running one, with this many servers and this client limit.
+    /// A running instance with this many servers and this client limit.
     pub fn new(servers: usize, limit: usize) -> Self {
         Self {
             unit: Unit::Active,
@@ -180,7 +180,8 @@ impl Balancer {
         }
     }
 
-    /// The next usable server, round-robin. One with a small part of another's weight gets none.
+    /// The next usable server, round-robin. Skips servers whose weight is tiny compared to the
+    /// highest.
     pub(super) fn pick(&mut self) -> Option<usize> {
         let count = self.servers.len();
         let used = self.servers.iter().filter(|server| server.is_used());
@@ -195,7 +196,7 @@ impl Balancer {
         Some(found)
     }
 
-    /// Counts a client that landed.
+    /// Counts a newly connected client.
     pub(super) fn landed(&mut self, at: usize) {
         self.total += 1;
         if let Some(server) = self.servers.get_mut(at) {
@@ -206,7 +207,7 @@ impl Balancer {
 
 /// The commands of HAProxy's runtime socket.
 impl World {
-    /// The number of a server, if this HAProxy runs and has it.
+    /// The index of a server, if this HAProxy is running and has it.
     fn server_place(
         &self,
         on: usize,
@@ -246,7 +247,7 @@ impl World {
         Progress::Ended(Reply::done())
     }
 
-    /// Their clients connect again.
+    /// Closes a server's sessions; the clients then reconnect.
     pub(super) fn shut_sessions(&mut self, through: usize, shut: &ShutSessions) -> Progress {
         let on = match self.server_place(through, &shut.backend, &shut.server) {
             Ok(place) => place,

@@ -1,5 +1,5 @@
-//! Owns the contents of messages that somebody looks at: the simulated queues only count their
-//! messages. The same message of a queue always has the same contents.
+//! Owns the contents of peeked messages, since the simulated queues only count theirs. A given
+//! message in a queue always has the same contents.
 
 use super::{DEAD, Kind, Progress, Queue, Reply, World};
 use crate::invocation::messages::{Destination, MessageCall, MessageLook, MessageMove};
@@ -9,7 +9,7 @@ use crate::model::text::Shown;
 use serde_json::json;
 
 impl World {
-    /// Moves or shows messages.
+    /// Moves or peeks at messages.
     pub(super) fn handle(&mut self, call: &MessageCall) -> Progress {
         match call {
             MessageCall::Move(call) => self.move_messages(call),
@@ -17,7 +17,7 @@ impl World {
         }
     }
 
-    /// Moves messages that no consumer holds to another queue.
+    /// Moves ready messages to another queue.
     fn move_messages(&mut self, call: &MessageMove) -> Progress {
         let own;
         let to = match &call.to {
@@ -59,7 +59,7 @@ impl World {
     }
 }
 
-/// The queue whose dead letters are in the queue with this name.
+/// The source queue of the dead-letter queue `name`.
 fn died_in(name: &str) -> Option<String> {
     name.contains(DEAD).then(|| name.replacen(DEAD, "", 1))
 }

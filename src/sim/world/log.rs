@@ -1,5 +1,5 @@
-//! Owns the logs of the simulated programs: a line for each change since the last tick, worded like
-//! the real ones.
+//! Owns the logs of the simulated programs: one line for each change since the last tick, worded as
+//! in the real logs.
 
 use super::broker::Life;
 use super::front::{Met, Unit};
@@ -7,36 +7,36 @@ use super::{AGE, BACKEND, Host, Power, Seats, World};
 use crate::model::log::{Level, Program};
 use std::time::Duration;
 
-/// Lines that are kept.
+/// How many lines are kept.
 const KEPT: usize = 5000;
-/// When the programs of the hosts had started, after the boot.
+/// How long after boot the programs on the hosts started.
 const STARTED: Duration = Duration::from_secs(14);
 
 /// A line of a log.
 #[derive(Debug, Clone)]
 pub struct Logged {
-    /// When, since the boot of the hosts.
+    /// The time since the hosts booted.
     pub at: Duration,
-    /// The place of its host.
+    /// The index of its host.
     pub host: usize,
-    /// Who.
+    /// The program that logged it.
     pub program: Program,
-    /// How serious it is.
+    /// Its severity.
     pub level: Level,
-    /// The line; systemd's own begin with the name of its service.
+    /// The text; lines from systemd contain the name of the service.
     pub text: String,
 }
 
-/// All logs, and the states that the last lines were about.
+/// All logs, and the host states as last logged.
 #[derive(Debug, Clone, Default)]
 pub(super) struct LogBook {
     lines: Vec<Logged>,
-    /// Lines that are no longer kept.
+    /// How many lines have been discarded.
     gone: usize,
     seen: Vec<Seen>,
 }
 
-/// The states of a host whose changes are logged.
+/// The parts of a host's state whose changes are logged.
 #[derive(Debug, Clone, Default, PartialEq)]
 struct Seen {
     life: Option<Life>,
@@ -74,7 +74,7 @@ impl Logged {
 }
 
 impl World {
-    /// The lines of a host from the one with this number on, and the number of the next.
+    /// A host's lines starting at number `from`, and the number of the next line.
     pub fn logged(&self, host: usize, from: usize) -> (impl Iterator<Item = &Logged>, usize) {
         let book = &self.book;
         let lines = book.lines.iter().skip(from.saturating_sub(book.gone));

@@ -1,5 +1,5 @@
-//! Owns the queries on the simulated cluster: which members work, which see each other, the effect
-//! of a policy on a queue, the traffic. Changes only its own traffic figures.
+//! Owns the queries on the simulated cluster: which members are working, which see each other, how
+//! a policy affects a queue, and the traffic. Changes nothing but the traffic statistics.
 
 use super::queue::Eager;
 use super::{Balancer, Host, Kind, Power, Queue, Release, Seats, State, Unit, World};
@@ -31,7 +31,7 @@ pub enum Row {
     Away,
 }
 
-/// Queues whose depth changes every second; the others keep theirs.
+/// How many queues change depth every second; the others stay constant.
 const LIVELY: usize = 64;
 /// Messages that a client publishes per second.
 const RATE: f64 = 4.2;
@@ -82,7 +82,7 @@ impl World {
         &self.hosts
     }
 
-    /// The host of this place.
+    /// The host at index `at`.
     pub fn host(&self, at: usize) -> Option<&Host> {
         self.hosts.get(at)
     }
@@ -91,12 +91,12 @@ impl World {
         0..self.hosts.len()
     }
 
-    /// The place of this node's host.
+    /// The index of this node's host.
     pub fn place_of(&self, node: &NodeName) -> Option<usize> {
         self.hosts.iter().position(|host| host.node == *node)
     }
 
-    /// Whether the host of this place is running.
+    /// Whether host `at` is running.
     pub fn is_on(&self, at: usize) -> bool {
         self.host(at).is_some_and(|host| host.power == Power::On)
     }
@@ -108,13 +108,13 @@ impl World {
         self.places().filter(works).collect()
     }
 
-    /// Whether the broker accepts clients: it listens and works.
+    /// Whether the broker accepts clients: it is listening and responsive.
     pub(super) fn takes_clients(&self, at: usize) -> bool {
         let takes = |host: &Host| host.broker.listens() && host.broker.works();
         self.is_on(at) && self.host(at).is_some_and(takes)
     }
 
-    /// Whether a client that connects at the VIP gets a broker.
+    /// Whether a client that connects to the VIP reaches a broker.
     pub fn serves_clients(&self) -> bool {
         self.holders().any(|holder| {
             let front = self.host(holder).and_then(Host::front);
@@ -124,7 +124,8 @@ impl World {
         })
     }
 
-    /// Whether two Erlang VMs reach each other: both hosts run, no link is cut, the cookies match.
+    /// Whether two Erlang VMs can reach each other: both hosts are up, the link is not cut, and the
+    /// cookies match.
     pub fn reach(&self, a: usize, b: usize) -> bool {
         let (Some(one), Some(other)) = (self.host(a), self.host(b)) else {
             return false;
@@ -150,20 +151,20 @@ impl World {
         let listed = self.host(viewer)?.broker.data.mates.has(other);
         let works = self.works();
         let runs = works.has(other) && self.reach(viewer, other) || self.is_awaited(other);
-        // Mnesia keeps the sides of a partition apart although they reach each other again.
+        // Mnesia keeps the sides of a partition apart even after the network heals.
         let is_split = self.host(viewer)?.broker.partitions.has(other);
         let runs = runs && !is_split && self.are_mates(viewer, other);
         listed.then_some(if runs { Row::Running } else { Row::Away })
     }
 
-    /// Whether it fell silent so recently that its peers still expect an answer.
+    /// Whether the node stopped responding so recently that its peers still wait for it.
     fn is_awaited(&self, at: usize) -> bool {
         let silent = self.host(at).and_then(|host| host.broker.silent);
         silent.is_some_and(|since| self.now < since + super::TICKTIME)
     }
 
-    /// Whether this place's broker answers late when it must ask all members, because it waits for
-    /// a silent one.
+    /// Whether the broker on host `at` stalls on cluster-wide requests because it is waiting for an
+    /// unresponsive member.
     pub fn is_held_up(&self, at: usize) -> bool {
         let mut others = self.places().filter(|other| *other != at);
         others.any(|other| self.is_awaited(other) && self.are_mates(at, other))
@@ -175,7 +176,7 @@ impl World {
         self.places().filter(runs).collect()
     }
 
-    /// Members of the demo's cluster that can lead: the largest part that can see itself, without
+    /// The members of the demo's cluster that can lead queues: the largest connected group, minus
     /// drained members.
     pub(super) fn leading(&self) -> Seats {
         let is_kin = |at: &usize| self.host(*at).is_some_and(|h| h.broker.data.kin == 0);
@@ -206,7 +207,7 @@ impl World {
         seen.without(behind)
     }
 
-    /// The places of the hosts that hold the VIP.
+    /// The indexes of the hosts that hold the VIP.
     pub fn holders(&self) -> impl Iterator<Item = usize> {
         let holds = |host: &Host| {
             let master = host.keepalived.as_ref().is_some_and(|keepalived| {
@@ -221,7 +222,7 @@ impl World {
             .map(|(at, _)| at)
     }
 
-    /// Clients that came through this HAProxy to this broker.
+    /// The number of clients connected to this broker through this HAProxy.
     pub fn sessions(&self, front: usize, broker: usize) -> usize {
         let wanted = super::Client::Landed {
             through: front,
@@ -233,7 +234,7 @@ impl World {
             .count()
     }
 
-    /// Clients of a broker.
+    /// The number of clients connected to a broker.
     pub fn connections(&self, broker: usize) -> usize {
         self.clients
             .iter()
@@ -251,12 +252,12 @@ impl World {
         works.iter().any(alarmed)
     }
 
-    /// The policy in force on a queue.
+    /// The policy that applies to a queue.
     pub fn policy_of(&self, queue: &Queue) -> Option<&PolicyRule> {
         self.policies.get(usize::from(queue.rule?))
     }
 
-    /// Simulates a second of traffic: the rates, and the messages that remain.
+    /// Simulates one second of traffic: updates the rates and queue depths.
     pub(super) fn move_traffic(&mut self) {
         let served = self
             .clients
@@ -334,7 +335,7 @@ pub(super) fn first_policies(release: Release) -> Vec<PolicyRule> {
     limits.into_iter().chain(mirrors).collect()
 }
 
-/// Sets the policy in force on each queue: the matching one with the highest priority.
+/// Assigns each queue its effective policy: the matching one with the highest priority.
 pub(super) fn judge<'q>(queues: impl Iterator<Item = &'q mut Queue>, policies: &[PolicyRule]) {
     let rules: Vec<Ready> = policies.iter().cloned().map(Ready::new).collect();
     let mut rows = [Kind::Classic, Kind::Quorum].map(bare_row);
@@ -354,7 +355,7 @@ pub(super) fn judge<'q>(queues: impl Iterator<Item = &'q mut Queue>, policies: &
     }
 }
 
-/// The properties of a queue that a policy matches.
+/// A row with only the queue properties that policies match on.
 fn bare_row(kind: Kind) -> QueueRow {
     let facts = QueueFacts {
         vhost: VhostName::new("/"),
@@ -369,7 +370,7 @@ fn bare_row(kind: Kind) -> QueueRow {
 /// How a policy mirrors queues.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Mirroring {
-    /// On this many members; `None` for all.
+    /// The number of copies; `None` for all members.
     count: Option<usize>,
     /// Whether new mirrors are synchronised automatically.
     pub(super) eager: Eager,
@@ -393,7 +394,7 @@ impl Mirroring {
         })
     }
 
-    /// The members that have a copy of a queue, given those that work.
+    /// The members that should hold a copy of a queue, given the working members.
     pub(super) fn places(self, queue: &Queue, works: Seats) -> Seats {
         let Some(count) = self.count else {
             return works;

@@ -10,7 +10,7 @@ use crate::model::name::QueueName;
 pub enum Kind {
     /// One copy; on 3.10 it may have mirrors.
     Classic,
-    /// Replicas that agree by majority.
+    /// Replicated by majority consensus.
     Quorum,
 }
 
@@ -27,9 +27,9 @@ impl Kind {
 /// Whether new mirrors are synchronised automatically.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Eager {
-    /// They are.
+    /// Synchronised automatically.
     Yes,
-    /// Only on request.
+    /// Synchronised only on request.
     No,
 }
 
@@ -40,7 +40,7 @@ pub struct Queue {
     pub name: QueueName,
     /// Its kind.
     pub kind: Kind,
-    /// The leader; for a classic queue, the member that has it.
+    /// The leader; for a classic queue, its home node.
     pub leader: usize,
     /// The members with a copy: the leader and its replicas or mirrors.
     pub replicas: Seats,
@@ -52,7 +52,7 @@ pub struct Queue {
     pub unacknowledged: u64,
     /// Consumers.
     pub consumers: u32,
-    /// The policy in force, by its position in the list.
+    /// The index of its effective policy.
     pub(super) rule: Option<u16>,
 }
 
@@ -72,7 +72,7 @@ impl Queue {
         }
     }
 
-    /// Replicas that could serve it, if the members in `up` work.
+    /// The replicas that can serve it when the members in `up` are working.
     pub fn online(&self, up: Seats) -> Seats {
         match self.kind {
             Kind::Quorum => self.replicas.and(up),
@@ -80,7 +80,7 @@ impl Queue {
         }
     }
 
-    /// Whether clients can use it, if the members in `up` work.
+    /// Whether clients can use it when the members in `up` are working.
     pub fn is_served(&self, up: Seats) -> bool {
         match self.kind {
             Kind::Quorum => self.replicas.is_majority(up),
@@ -88,7 +88,7 @@ impl Queue {
         }
     }
 
-    /// Moves the leader away from a member that does not work, if another can take over.
+    /// Moves leadership off a failed member, if another replica can take over.
     pub(super) fn lead(&mut self, up: Seats) {
         if up.has(self.leader) {
             return;
@@ -103,7 +103,7 @@ impl Queue {
         }
     }
 
-    /// Gives it the mirrors in `wanted`; a new one is empty until it is synchronised.
+    /// Sets its mirrors to `wanted`; a new mirror is empty until it is synchronised.
     pub(super) fn mirror(&mut self, wanted: Seats, is_eager: Eager) {
         self.replicas = wanted;
         self.replicas.add(self.leader);

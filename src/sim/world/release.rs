@@ -1,6 +1,6 @@
 //! Owns the differences between the releases that can be simulated.
 
-/// A release whose answers were recorded (`tests/fixtures`).
+/// A release whose responses were recorded (`tests/fixtures`).
 #[derive(
     Debug,
     Clone,
@@ -16,7 +16,7 @@ pub enum Release {
     /// 3.10.8 on Mnesia, with mirrored queues.
     #[strum(serialize = "3.10")]
     R310,
-    /// 4.0.5 on Mnesia, the default of the package.
+    /// 4.0.5 on Mnesia, the package's default.
     #[strum(serialize = "4.0")]
     R40,
     /// 4.3.6 on Khepri.
@@ -43,7 +43,7 @@ impl Release {
         }
     }
 
-    /// How that Erlang version describes itself.
+    /// The full version string of that Erlang release.
     pub fn erlang_words(self) -> &'static str {
         match self {
             Self::R310 => {
@@ -73,7 +73,7 @@ impl Release {
         self != Self::R310
     }
 
-    /// Whether the management API has an endpoint for the version alone.
+    /// Whether the management API has a dedicated version endpoint.
     pub fn has_version_alone(self) -> bool {
         self != Self::R310
     }

@@ -1,4 +1,4 @@
-//! Owns the purging and deletion of queues, with the answers of real brokers.
+//! Owns purging and deleting queues, with the same responses as real brokers.
 
 use super::{Kind, Queue, World};
 use crate::model::queue::Condition;
@@ -7,7 +7,7 @@ use crate::model::queue::Condition;
 pub type Refused = (u16, String);
 
 impl World {
-    /// Removes the messages of a queue that no consumer holds.
+    /// Removes the ready messages of a queue.
     ///
     /// # Errors
     ///
@@ -20,11 +20,11 @@ impl World {
         Ok(())
     }
 
-    /// Deletes a queue, if all of `only` holds.
+    /// Deletes a queue if every condition in `only` holds.
     ///
     /// # Errors
     ///
-    /// If there is no such queue, or a condition does not hold; quorum queues take none.
+    /// If there is no such queue or a condition fails; quorum queues reject all conditions.
     pub fn delete_queue(&mut self, name: &str, only: &[Condition]) -> Result<(), Refused> {
         let mut queues = self.queues.iter();
         let at = queues.position(|queue| queue.name.0.raw() == name);

@@ -1,16 +1,16 @@
-//! Owns a small set of members, each given by its place in the list of hosts.
+//! Owns a small set of members, each identified by its index in the list of hosts.
 
-/// A set of members. Sixteen at most, so that a hundred thousand queues stay small.
+/// A set of at most 16 members, kept compact because there may be 100,000 queues.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Seats(u16);
 
 impl Seats {
-    /// The first `count` places.
+    /// The first `count` members.
     pub fn first(count: usize) -> Self {
         (0..count).collect()
     }
 
-    /// Only this place.
+    /// Only the member `at`.
     pub fn only(at: usize) -> Self {
         [at].into_iter().collect()
     }
@@ -30,19 +30,19 @@ impl Seats {
         self.0 &= !bit(at);
     }
 
-    /// The places in both sets.
+    /// The members in both sets.
     #[must_use]
     pub fn and(self, other: Self) -> Self {
         Self(self.0 & other.0)
     }
 
-    /// The places in this set but not in the other.
+    /// The members in this set but not in the other.
     #[must_use]
     pub fn without(self, other: Self) -> Self {
         Self(self.0 & !other.0)
     }
 
-    /// The number of places.
+    /// The number of members.
     pub fn len(self) -> usize {
         self.0.count_ones() as usize
     }
@@ -52,12 +52,12 @@ impl Seats {
         self.0 == 0
     }
 
-    /// The places, in order.
+    /// The member indexes, in order.
     pub fn iter(self) -> impl Iterator<Item = usize> {
         (0..16).filter(move |at| self.has(*at))
     }
 
-    /// Whether `some` are more than half of these.
+    /// Whether `some` contains more than half of this set.
     pub fn is_majority(self, some: Self) -> bool {
         self.and(some).len() * 2 > self.len()
     }

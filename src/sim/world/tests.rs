@@ -1,4 +1,4 @@
-//! Checks what the simulated cluster does by itself, given only the time.
+//! Checks how the simulated cluster evolves as time passes.
 
 use super::{Event, Life, Release, Row, Size, World};
 use rstest::rstest;
@@ -24,7 +24,7 @@ fn scheduled(release: Release) -> World {
 #[case(Release::R310)]
 #[case(Release::R40)]
 #[case(Release::R43)]
-fn the_result_does_not_depend_on_how_often_time_is_advanced(#[case] release: Release) {
+fn result_is_independent_of_the_step_size(#[case] release: Release) {
     let (mut once, mut often) = (scheduled(release), scheduled(release));
     once.step(Duration::from_secs(20));
     for ms in (0..=20_000).step_by(37) {
@@ -35,7 +35,7 @@ fn the_result_does_not_depend_on_how_often_time_is_advanced(#[case] release: Rel
 }
 
 #[test]
-fn another_seed_gives_another_run() {
+fn different_seeds_give_different_runs() {
     let mut worlds = [1, 2].map(|seed| World::new(Release::R43, SMALL, seed));
     for world in &mut worlds {
         world.step(Duration::from_secs(5));
@@ -49,7 +49,7 @@ fn another_seed_gives_another_run() {
 
 /// Clients of a crashed broker reconnect, and stay where they are when it is back.
 #[test]
-fn clients_reconnect_and_stay() {
+fn clients_reconnect_and_do_not_fail_back() {
     let mut world = World::new(Release::R43, SMALL, 1);
     assert_eq!(
         (0..3).map(|at| world.connections(at)).collect::<Vec<_>>(),
@@ -66,7 +66,7 @@ fn clients_reconnect_and_stay() {
     assert_eq!(world.sees(0, 2), Some(Row::Running));
 }
 
-/// An alarm on one member blocks every publisher, and the queues run empty.
+/// An alarm on one member blocks every publisher, and the queues drain.
 #[test]
 fn an_alarm_blocks_publishers_everywhere() {
     let mut world = World::new(Release::R43, SMALL, 1);
@@ -82,7 +82,7 @@ fn an_alarm_blocks_publishers_everywhere() {
     assert!(world.traffic().published > 0.0);
 }
 
-/// The VIP and its clients move with HAProxy, and come back with it.
+/// The VIP and its clients fail over when HAProxy fails, and fail back when it recovers.
 #[test]
 fn the_vip_follows_haproxy() {
     let mut world = World::new(Release::R40, SMALL, 1);
@@ -109,7 +109,7 @@ fn a_member_that_starts_alone_waits(#[case] release: Release, #[case] runs: [boo
         world.happen(&Event::ServiceStops(at));
         world.pass(Duration::from_secs(3));
     }
-    // In the order in which they stopped.
+    // Start them in the order in which they stopped.
     for (at, runs) in runs.into_iter().enumerate() {
         world.happen(&Event::ServiceStarts(at));
         world.pass(Duration::from_secs(5));

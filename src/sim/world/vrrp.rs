@@ -8,7 +8,7 @@ use std::time::Duration;
 
 /// How long a change of state takes: three missed advertisements, or one with priority 0.
 const HANDOVER: Duration = Duration::from_millis(600);
-/// Lines of its log that are kept, as many as a read asks for.
+/// How many log lines are kept; as many as a read requests.
 const LOGGED: usize = 12;
 
 /// The state of the VRRP instance.
@@ -19,7 +19,7 @@ pub enum State {
     Master,
     /// It is on standby.
     Backup,
-    /// It does not take part.
+    /// It does not take part in the election.
     Fault,
 }
 
@@ -32,7 +32,7 @@ pub enum Script {
     Broken,
 }
 
-/// A keepalived.
+/// A keepalived instance.
 #[derive(Debug, Clone)]
 pub struct Keepalived {
     /// Its service.
@@ -41,7 +41,7 @@ pub struct Keepalived {
     pub state: State,
     /// Base priority.
     pub base: u8,
-    /// Weight of the check; 0 makes its failure a fault.
+    /// The weight of the check; with 0, a failed check puts the instance in FAULT.
     weight: i32,
     /// The name of the check.
     check: String,
@@ -53,14 +53,14 @@ pub struct Keepalived {
     pub script: Script,
     /// Its log lines.
     pub log: Vec<String>,
-    /// How many lines it ever logged.
+    /// The total number of lines it has logged.
     pub logged: usize,
     passed: Option<bool>,
     wanted: Option<(State, Duration)>,
 }
 
 impl Keepalived {
-    /// A running one, in this state.
+    /// A running instance in this state.
     pub fn new(state: State, config: ConfigFile) -> Self {
         let mut new = Self {
             unit: Unit::Active,
@@ -82,7 +82,7 @@ impl Keepalived {
         new
     }
 
-    /// Takes the settings that matter here from its file. The check that is tracked last counts.
+    /// Reads the relevant settings from its file. Only the first tracked script counts.
     pub(super) fn read_config(&mut self) {
         let lines = self.config.lines.iter().map(|line| line.trim());
         let value = |line: &str, key: &str| line.strip_prefix(key)?.trim().parse::<i32>().ok();
@@ -102,7 +102,7 @@ impl Keepalived {
         self.weight = weight.unwrap_or(0);
     }
 
-    /// Gives its check another weight, in its file too.
+    /// Changes the weight of its check, in its file too.
     pub(super) fn weigh(&mut self, weight: i32) {
         let mut lines = self.config.lines.iter_mut();
         if let Some(line) = lines.find(|line| line.trim().starts_with("weight ")) {
@@ -118,7 +118,7 @@ impl Keepalived {
         self.log.drain(..more);
     }
 
-    /// Starts or stops it; one that stops gives up the VIP.
+    /// Starts or stops it; stopping releases the VIP.
     pub(super) fn turn(&mut self, unit: Unit) {
         if self.unit == unit {
             return;
@@ -159,7 +159,7 @@ impl Keepalived {
         (i32::from(self.base) + more).clamp(1, 254)
     }
 
-    /// Changes to `state` once that has been due for long enough.
+    /// Moves towards `state`; becoming MASTER is delayed by `HANDOVER`.
     fn heads_for(&mut self, state: State, now: Duration) {
         if state == self.state {
             self.wanted = None;
@@ -170,7 +170,7 @@ impl Keepalived {
             _ => now,
         };
         self.wanted = Some((state, since));
-        // A host gives up the VIP at once, but takes it only after a silence.
+        // A host releases the VIP at once, but takes it only after advertisements have stopped.
         if state != State::Master || now >= since + HANDOVER {
             self.state = state;
             self.wanted = None;
@@ -179,16 +179,16 @@ impl Keepalived {
     }
 }
 
-/// Whether keepalived instances hear each other.
+/// Whether keepalived instances receive each other's advertisements.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Air {
-    /// They do.
+    /// Advertisements arrive.
     Clear,
     /// Advertisements are lost.
     Deaf,
 }
 
-/// One step of the election among the running ones; each with the state of its host's HAProxy.
+/// One election step among the running instances, each paired with the state of its host's HAProxy.
 pub(super) fn elect(all: &mut [(&mut Keepalived, Unit)], air: Air, now: Duration) {
     for (each, haproxy) in all.iter_mut() {
         each.check(*haproxy);

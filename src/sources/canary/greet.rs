@@ -1,5 +1,5 @@
-//! Owns what a client says until it could work, and nothing more: it logs in, opens the virtual host
-//! and a channel, and closes the connection. There are no words here that declare or publish.
+//! Owns the minimal client handshake: log in, open the virtual host and a channel, and close the
+//! connection. Nothing here can declare or publish.
 
 use lapin::protocol::{AMQPClass, channel, connection, gen_class, parse_class};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
@@ -8,17 +8,17 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 /// The header of AMQP 0-9-1 (specification, 4.2.2).
 const HEADER: &[u8] = b"AMQP\x00\x00\x09\x01";
-/// Types of frames (specification, 4.2.3).
+/// Frame types (specification, 4.2.3).
 const METHOD: u8 = 1;
 const HEARTBEAT: u8 = 8;
 /// The last byte of every frame.
 const END: u8 = 0xCE;
 /// Far longer than any frame of a handshake.
 const LONGEST: u32 = 128 << 10;
-/// Seconds after which the broker forgets a client that has vanished, or sooner.
+/// The heartbeat timeout in seconds, so that the broker soon drops a client that has vanished.
 const HEARTBEAT_S: u16 = 10;
 
-/// Who logs in, and where.
+/// The credentials and the virtual host.
 pub(super) struct Login<'a> {
     pub(super) user: &'a str,
     pub(super) password: &'a str,
@@ -34,16 +34,16 @@ pub(super) struct Host {
     pub(super) version: Option<String>,
 }
 
-/// Why there was no channel.
+/// Why no channel could be opened.
 #[derive(Debug)]
 pub(super) enum Ended {
     /// The connection broke.
     Broken(io::Error),
-    /// It was accepted, and closed before a broker said anything.
+    /// The connection was accepted, then closed before a broker responded.
     Unheard,
     /// The broker closed it, with its reason.
     Closed(u16, String),
-    /// The answer does not come from a broker.
+    /// The response is not from a broker.
     Strange,
 }
 
@@ -100,7 +100,8 @@ pub(super) async fn greet<S: AsyncRead + AsyncWrite + Unpin>(
 }
 
 fn start_ok(login: &Login<'_>) -> Result<connection::StartOk, Ended> {
-    // Without it the broker closes the connection after a wrong password, and does not say why.
+    // Without this capability the broker closes the connection on a wrong password without giving a
+    // reason.
     let mut can = FieldTable::default();
     can.insert(
         short("authentication_failure_close")?,
@@ -121,7 +122,7 @@ fn start_ok(login: &Login<'_>) -> Result<connection::StartOk, Ended> {
     })
 }
 
-/// A name in a frame has at most 255 bytes.
+/// An AMQP short string, which holds at most 255 bytes.
 fn short(text: &str) -> Result<ShortString, Ended> {
     ShortString::try_new(text).map_err(|error| Ended::Broken(io::Error::other(error)))
 }
@@ -180,7 +181,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Talk<S> {
         };
         if let AMQPClass::Connection(connection::AMQPMethod::Close(close)) = &method {
             let done = connection::AMQPMethod::CloseOk(connection::CloseOk {});
-            // It closes the connection in any case.
+            // The broker closes the connection whether or not this is sent.
             let _said = self.say(0, done).await;
             return Err(Ended::Closed(
                 close.reply_code,
@@ -243,7 +244,7 @@ mod tests {
         })
     }
 
-    /// The broker's side, until it has heard the login.
+    /// Plays the broker's side until it has received the login.
     async fn listens(stream: DuplexStream) -> (Talk<DuplexStream>, connection::StartOk) {
         let mut talk = Talk { stream };
         let mut header = [0; 8];
@@ -258,7 +259,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn it_opens_a_channel_and_closes_the_connection() {
+    async fn opens_a_channel_and_closes_the_connection() {
         use connection::AMQPMethod as Method;
         let (client, broker) = duplex(4096);
         let serve = async {
@@ -303,7 +304,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_refused_login_has_the_broker_s_reason() {
+    async fn refused_login_reports_the_reason_from_the_broker() {
         let (client, broker) = duplex(4096);
         let serve = async {
             let (mut talk, _) = listens(broker).await;

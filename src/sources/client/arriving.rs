@@ -1,11 +1,11 @@
-//! Owns an answer that is read while it arrives, so that only a few pieces of a list with a hundred
-//! thousand rows are in memory at any time.
+//! Owns streamed response bodies, so that only a few chunks of a 100,000-row list are in memory at
+//! a time.
 
 use hyper::body::Bytes;
 use std::io::{self, Read};
 use tokio::sync::mpsc::{self, Receiver, Sender};
 
-/// Pieces that may wait to be read; a piece is what a connection delivers at once, some 100 kB.
+/// How many chunks can be queued; a chunk is one read from the connection, about 100 kB.
 const WAITING: usize = 4;
 
 /// The reading end; it blocks its thread until there is data.
@@ -16,8 +16,8 @@ pub(crate) struct Arriving {
     first: Option<Bytes>,
 }
 
-/// The two ends of an answer: the client writes the pieces to one, and they are read from the
-/// other.
+/// Creates both ends of a streamed body: the client sends chunks to one, and the reader reads them
+/// from the other.
 pub(crate) fn arriving() -> (Sender<Bytes>, Arriving) {
     let (sender, pieces) = mpsc::channel(WAITING);
     let reader = Arriving {
@@ -29,7 +29,7 @@ pub(crate) fn arriving() -> (Sender<Bytes>, Arriving) {
 }
 
 impl Arriving {
-    /// The beginning of the answer; empty before the first piece has arrived.
+    /// The start of the response; empty until the first chunk has arrived.
     pub(crate) fn beginning(&self) -> String {
         String::from_utf8_lossy(self.first.as_deref().unwrap_or_default()).into_owned()
     }

@@ -1,5 +1,5 @@
-//! Owns why a request failed: the port is tried again, because a closed one, a silent host and a server
-//! that hangs are different faults.
+//! Owns the diagnosis of a failed request. It probes the port again, because a closed port, an
+//! unreachable host and a hung server are different faults.
 
 use super::{Client, subject};
 use crate::model::observation::{FailureKind, SourceFailure};
@@ -39,7 +39,7 @@ impl Client {
         matches!(self.knock(url).await, Some(Ok(())))
     }
 
-    /// Why nothing listens there; `None` if something does, or that is not known.
+    /// Why the port is closed; `None` if it is open or its state is unknown.
     pub(super) async fn why_closed(&self, url: &str) -> Option<SourceFailure> {
         let fault = self.knock(url).await?.err()?;
         let text = format!("{}: {}", subject(url), fault.words);

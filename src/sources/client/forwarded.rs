@@ -1,5 +1,5 @@
-//! Owns the requests that go through the SSH connection of a host. Only the connection differs: the
-//! URL, the names in certificates and the messages are those of the real address.
+//! Owns requests that are tunnelled through a host's SSH connection. Only the transport differs:
+//! the URL, certificate names and error messages all use the real address.
 
 use super::{Client, Ready, http_client, origin, subject};
 use crate::model::observation::{FailureKind, SourceFailure};
@@ -9,7 +9,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use tokio::sync::Mutex;
 
-/// The client for each server, with the socket that leads there. A new SSH connection has new ones.
+/// The client for each server, with the socket that forwards to it. The sockets change when SSH
+/// reconnects.
 pub(super) type Forwarded = Arc<Mutex<BTreeMap<String, (PathBuf, reqwest::Client)>>>;
 
 impl Client {
@@ -19,7 +20,7 @@ impl Client {
         way.filter(|way| !way.is_direct())
     }
 
-    /// The client whose connections arrive at the server of `url`.
+    /// The HTTP client that connects to the server of `url`.
     pub(super) async fn http(
         &self,
         ready: &Ready,

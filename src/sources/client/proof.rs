@@ -1,13 +1,13 @@
-//! Owns which servers have accepted a password. Until one has, a single request tests it there and
-//! all others wait for the result, however long that takes: every further attempt with a wrong
-//! password could lock the account.
+//! Owns the record of which servers have accepted a password. Until a server has, a single request
+//! tests the password there and all others wait for the result, however long that takes: every
+//! further attempt with a wrong password could lock the account.
 
 use crate::model::observation::SourceFailure;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::time::Instant;
 
-/// Held during a test, with the last failure and its time, which counts for everyone who waited.
+/// Held during a test. Stores the last failure and its time, which all waiting callers share.
 type Trial = tokio::sync::Mutex<Option<(SourceFailure, Instant)>>;
 
 /// What is known about the password, by scheme, host and port.
@@ -23,9 +23,8 @@ struct State {
 }
 
 impl Proofs {
-    /// Returns once `origin` has accepted the password. `attempt` tests it; any answer but an error
-    /// means that it was accepted. Runs at most once at a time for an origin, and never again after
-    /// a success.
+    /// Returns once `origin` has accepted the password. `attempt` tests it, and `Ok` means that it
+    /// was accepted. Only one attempt runs at a time per origin, and none after a success.
     pub(super) async fn wait<F>(
         &self,
         origin: &str,

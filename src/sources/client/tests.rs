@@ -9,7 +9,7 @@ use tempfile::NamedTempFile;
 use wiremock::matchers::{any, header};
 use wiremock::{Mock, MockServer, ResponseTemplate};
 
-/// A client whose command prints the token that is in `file`, and fails if that is empty.
+/// A client whose token command prints the contents of `file`, and fails if it is empty.
 fn client(file: &NamedTempFile) -> Client {
     let script = "read -r token < \"$0\" && echo \"$token\"";
     let path = file.path().to_str().unwrap();
@@ -78,7 +78,7 @@ async fn an_expired_token_is_replaced_at_once() {
 }
 
 #[tokio::test]
-async fn a_new_token_that_is_refused_is_not_tried_again_before_a_pause() {
+async fn rejected_fresh_token_is_retried_only_after_a_pause() {
     let (server, file) = (MockServer::start().await, NamedTempFile::new().unwrap());
     let (client, url) = (client(&file), format!("{}/api/nodes", server.uri()));
     set(&server, "one", &file, "wrong\n").await;
@@ -99,7 +99,7 @@ async fn a_new_token_that_is_refused_is_not_tried_again_before_a_pause() {
 }
 
 #[tokio::test]
-async fn an_old_token_is_replaced_unless_there_is_no_other() {
+async fn old_token_is_renewed_but_kept_if_renewal_fails() {
     let (server, file) = (MockServer::start().await, NamedTempFile::new().unwrap());
     let (client, url) = (client(&file), format!("{}/api/nodes", server.uri()));
     set(&server, "one", &file, "one\n").await;

@@ -1,5 +1,6 @@
-//! Owns the reasons to list very many queues again: their number, the state of a member or the
-//! policies have changed. It reads them from answers that arrive anyway, and asks nothing itself.
+//! Owns the triggers for refreshing a very long queue list: a change in the number of queues, a
+//! member's state or the policies. It detects them in other sources' observations and sends no
+//! queries itself.
 
 use crate::model::broker::{NodeRow, Policy};
 use crate::model::observation::{Observation, Payload, SourceKey, SourceKind};
@@ -9,11 +10,11 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
-/// The queues follow a change within this time: leaders are elected, and policies applied. The list
-/// made right after the change may show none of that.
+/// Queues settle within this time after a change, as leaders are elected and policies applied. A
+/// listing made right after the change may not show that yet.
 const SETTLES: Duration = Duration::from_secs(60);
 
-/// The kinds of observations that can give a reason.
+/// The kinds of observations that can trigger a refresh.
 pub(super) fn feeds(kind: SourceKind) -> bool {
     matches!(
         kind,
@@ -24,7 +25,7 @@ pub(super) fn feeds(kind: SourceKind) -> bool {
 /// The part of an answer on which the list of queues depends.
 #[derive(Debug, PartialEq)]
 enum Basis {
-    /// The number of queues, and the members without their figures.
+    /// The number of queues, and the members without their statistics.
     View(Option<u64>, Vec<NodeRow>),
     Policies(Vec<Policy>),
 }
@@ -43,7 +44,7 @@ impl Basis {
     }
 }
 
-/// Passes observations on, and wakes `lists` after a change, and once more when it has settled.
+/// Forwards observations, and wakes `lists` after a change and again once it has settled.
 pub(super) async fn follow(
     mut seen: mpsc::Receiver<Observation>,
     out: mpsc::Sender<Observation>,
@@ -108,7 +109,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_change_wakes_the_list_at_once_and_again_when_it_has_settled() {
+    async fn change_triggers_a_refresh_now_and_again_after_settling() {
         let ((tell, told), (out, mut passed)) = (mpsc::channel(1), mpsc::channel(1));
         let list = Arc::new(Notify::new());
         tokio::spawn(follow(told, out, Neighbours(vec![Arc::clone(&list)])));

@@ -1,6 +1,6 @@
-//! Decides whether the passwords in the files that runbooks have written are those of the configuration.
-//! A host only gives digests with the salt of this process, and they end here: a plan, a journal or
-//! a recording only says that a password is another one.
+//! Decides whether the passwords in files written by runbooks match the configuration. Hosts return
+//! only digests, salted per process, and those never leave this module: a plan, journal or
+//! recording says only that a password differs.
 
 use crate::config::Cluster;
 use crate::invocation::cookie::Salt;
@@ -16,13 +16,13 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-/// How long a password is not read again: its command may have to ask a person.
+/// How long a password's digest is cached, because its command may prompt the user.
 const KNOWN_FOR: Duration = Duration::from_secs(60);
 
-/// When a password was read, and its salted digest; `None` if it could not be had.
+/// When a password was read, and its salted digest; `None` if it was unavailable.
 type Known = (Instant, Option<Digest>);
 
-/// The passwords of the configuration for the files of each host.
+/// The configured passwords for each host's files.
 #[derive(Debug)]
 pub(super) struct Secrets {
     salt: Salt,
@@ -42,9 +42,9 @@ impl Secrets {
         }
     }
 
-    /// Marks each password in these files that is not the one of the configuration. Only asks for a
-    /// password if there is one to compare, because a command may have to ask a person for it; if
-    /// it cannot be had, the run that needs it says why.
+    /// Marks each password in these files that differs from the configured one. Reads a password
+    /// only if there is one to compare, because its command may prompt the user; if it is
+    /// unavailable, the run that needs it reports why.
     pub(super) async fn compare(&self, seen: &mut Observation) {
         let Some(passwords) = self.of.get(&seen.source.host) else {
             return;
@@ -67,7 +67,7 @@ impl Secrets {
             content.secrets.clear();
         }
     }
-    /// The salted digest of a password of the configuration.
+    /// The salted digest of a configured password.
     async fn own(
         &self,
         whose: Option<HostName>,

@@ -1,5 +1,5 @@
-//! Asks a node about maintenance mode only on suspicion: one that accepts no clients may be
-//! drained. If no API reports that, `rabbitmqctl` on its host is asked, once in a while.
+//! Asks a node about maintenance mode only when there is reason to: a node that accepts no clients
+//! may be drained. If no API reports that, `rabbitmqctl` is run on its host at long intervals.
 
 use super::{Fleet, ask};
 use crate::clock;
@@ -15,16 +15,17 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-/// The interval of questions to the same node, because each starts an Erlang VM on the host.
+/// The minimum interval between queries to the same node, because each starts an Erlang VM on the
+/// host.
 const PAUSE: Duration = Duration::from_secs(30);
 
-/// The kinds of observations that can raise the suspicion.
+/// The kinds of observations that can suggest a drained node.
 pub(super) fn feeds(kind: SourceKind) -> bool {
     matches!(kind, SourceKind::Management | SourceKind::Services)
 }
 
 impl Fleet {
-    /// Asks the nodes of these hosts about themselves.
+    /// Queries the status of the nodes on these hosts.
     pub async fn ask_nodes(&self, hosts: &[HostName]) -> Vec<Observation> {
         join_all(hosts.iter().filter_map(|host| self.ask_node(host))).await
     }
@@ -39,7 +40,7 @@ impl Fleet {
     }
 }
 
-/// Passes observations on, and asks the nodes that become suspect.
+/// Forwards observations, and queries nodes that appear to be drained.
 pub(super) async fn follow(
     fleet: Arc<Fleet>,
     mut seen: mpsc::Receiver<Observation>,

@@ -1,4 +1,4 @@
-//! Checks that no answer of a survey is old when the last one arrives.
+//! Checks that no answer in a survey is stale when the last one arrives.
 
 use super::Fleet;
 use crate::config::file;
@@ -22,7 +22,7 @@ fn json(body: &str) -> ResponseTemplate {
 /// A slow list must not leave other answers stale or missing: all other sources are polled again
 /// afterwards, including those that timed out while it was being read.
 #[tokio::test]
-async fn sources_that_waited_for_a_long_list_are_asked_again() {
+async fn sources_are_polled_again_after_a_slow_listing() {
     let server = MockServer::start().await;
     let takes = super::STILL_NEW + Duration::from_millis(300);
     let overview =
@@ -85,7 +85,7 @@ node = "rabbit@mq1"
 
 /// Every row in the table of sources has a source.
 #[test]
-fn every_kind_of_question_is_asked() {
+fn every_source_kind_has_a_source() {
     let text = include_str!("../../../tests/config/valid/article.toml");
     let config = file::parse(Path::new("/etc/rmqtop/config.toml"), text).unwrap();
     let fleet = Fleet::new(config.choose(None).unwrap(), &BTreeMap::new());

@@ -1,4 +1,4 @@
-//! Owns the running pollers of a fleet: which of them are asked now, and those about the one thing
+//! Owns the running pollers of a fleet: which of them are active, and the extra ones for the item
 //! whose details are on screen.
 
 use super::{Fleet, reasons, suspicion};
@@ -26,7 +26,7 @@ pub struct Watch {
     pace: Pace,
     /// The on-demand sources that are on screen now.
     shown: Vec<SourceKind>,
-    /// When somebody last turned to another thing.
+    /// When the selected item last changed.
     turned_at: Option<Instant>,
     end: CancellationToken,
     tasks: TaskTracker,
@@ -55,7 +55,8 @@ impl Call {
         }
     }
 
-    /// How other sources wake it. However often their state changes, a list keeps its pauses.
+    /// The signal with which other sources wake it. A listing keeps its pauses, however often their
+    /// state changes.
     fn bell(&self) -> Arc<Notify> {
         let is_listing = self.id.kind.is_listing();
         Arc::clone(if is_listing { &self.reason } else { &self.now })
@@ -79,8 +80,8 @@ impl Call {
 
 impl Fleet {
     /// Polls and streams every source into `out` until the `Watch` is closed or dropped, or the
-    /// receiver is gone. What is only shown on one pane waits for `Watch::look_at`, what is only
-    /// shown of one thing for `Watch::look_into`.
+    /// receiver is dropped. Sources for a single pane wait for `Watch::look_at`, and those for a
+    /// single item for `Watch::look_into`.
     pub fn watch(self: &Arc<Self>, out: &mpsc::Sender<Observation>) -> Watch {
         let is_polled = |source: &&Arc<dyn Source>| {
             let demand = source.id().kind.spec().demand;
@@ -133,7 +134,7 @@ impl Fleet {
 }
 
 impl Watch {
-    /// Asks every source now, including those that wait for a person, who may have corrected a
+    /// Polls every source now, including those that wait for the operator, who may have corrected a
     /// password or a host key.
     pub fn poll_now(&self) {
         self.fleet.forgive();
@@ -142,13 +143,13 @@ impl Watch {
         calls.for_each(|call| call.now.notify_one());
     }
 
-    /// Stops asking until `resume`; queries under way are still reported.
+    /// Stops polling until `resume`; queries in flight are still reported.
     pub fn pause(&mut self) {
         self.pace = Pace::Paused;
         self.steer();
     }
 
-    /// Goes on asking.
+    /// Resumes polling.
     pub fn resume(&mut self) {
         self.pace = Pace::Running;
         self.steer();
@@ -160,7 +161,7 @@ impl Watch {
         self.steer();
     }
 
-    /// Switches the on-demand polling of details to this thing.
+    /// Switches the on-demand polling of details to `thing`.
     pub fn look_into(&mut self, thing: Option<&Subject>) {
         for call in self.calls.extract_if(.., |call| call.id.about.is_some()) {
             call.end.cancel();
@@ -199,8 +200,8 @@ impl Watch {
         }
     }
 
-    /// The other sources that ask the same host; for a node also the list of queues, which may otherwise
-    /// be minutes behind.
+    /// The other sources for the same host; for a node also the queue list, which could otherwise
+    /// be minutes out of date.
     fn neighbours(&self, own: &SourceId) -> Neighbours {
         let is_one = |call: &&Call| {
             let follows = (own.kind, call.id.kind) == (SourceKind::Management, SourceKind::Queues);
@@ -210,7 +211,7 @@ impl Watch {
         Neighbours(calls.map(Call::bell).collect())
     }
 
-    /// Ends all pollers and waits until they have ended.
+    /// Stops all pollers and waits for them to finish.
     pub async fn close(self) {
         self.end.cancel();
         self.tasks.wait().await;

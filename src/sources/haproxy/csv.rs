@@ -1,5 +1,5 @@
-//! Owns the parsing of HAProxy's statistics: columns are found by name, because every release has
-//! different ones; a truncated, shifted or broken line is kept as unread and does not affect the
+//! Owns the parsing of HAProxy's statistics. Columns are found by name, because they differ between
+//! releases. A truncated, shifted or broken line is recorded as unread and does not affect the
 //! others.
 
 use crate::model::balancer::{
@@ -45,8 +45,8 @@ impl Header {
             })
     }
 
-    /// Whether all cells of a line are where the header says. An extra or missing comma would shift
-    /// every figure after it; only the one at the end of the line does not matter.
+    /// Whether a line's cells line up with the header. An extra or missing comma would shift every
+    /// value after it; only the trailing comma is optional.
     fn fits(&self, record: &StringRecord) -> bool {
         if let Some(dash) = self.dash {
             return record.get(dash) == Some("-");
@@ -105,7 +105,7 @@ fn subject(line: &Line<'_>) -> Option<Subject> {
     }
 }
 
-/// Parses a whole page. `whose` starts the error message.
+/// Parses a whole page. `whose` is the prefix of the error message.
 pub(super) fn parse(
     text: &str,
     via: StatsVia,
@@ -148,7 +148,8 @@ pub(super) fn parse(
                 .push(line.as_ref().map(unread).unwrap_or_default());
         }
     }
-    // Without any proxy the socket answers with the header alone; a page has at least its own.
+    // With no proxies the socket returns only the header; a page always lists at least its own
+    // proxy.
     let has_none = via == StatsVia::Socket && report.unread.is_empty();
     if understood == 0 && !has_none {
         return Err(fault("no readable line"));
@@ -156,8 +157,7 @@ pub(super) fn parse(
     Ok(report)
 }
 
-/// The owner of a line that could not be parsed; the last cell of a truncated line may be truncated
-/// itself.
+/// The proxy and server of an unparsable line. The last cell is ignored, as it may be truncated.
 fn unread(line: &Line<'_>) -> UnreadLine {
     let whole = |name: &str| {
         let place = *line.header.columns.get(name)?;
@@ -205,7 +205,7 @@ fn add(report: &mut BalancerReport, line: &Line<'_>) -> Option<()> {
         Subject::Server => {
             let server = server(name, line)?;
             let backend = backend(report, proxy)?;
-            // Its own row comes last, and may be unreadable.
+            // The backend's own row comes last, and may be unreadable.
             if backend.mode.is_none() {
                 backend.mode = line.text("mode");
             }
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn quoted_newlines_and_crlf_belong_to_the_cell() {
+    fn quoted_cells_may_contain_newlines_and_lines_may_end_in_crlf() {
         let report =
             page("# pxname,svname,status,last_chk,\r\npx,a,DOWN 1/2,\"bad \"\"x\"\"\nreply\",\r\n");
         let server = &report.backend("px").unwrap().servers[0];
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_truncated_line_is_kept_as_unread_and_the_rest_is_used() {
+    fn truncated_line_is_marked_unread_and_the_rest_is_used() {
         let report = page("# pxname,svname,status,weight,\npx,a,UP,1,\npx,b,U");
         let unread = [UnreadLine {
             proxy: Some(Shown::new("px")),
@@ -306,18 +306,18 @@ mod tests {
         }];
         assert_eq!(report.unread, unread);
         assert_eq!(report.backend("px").unwrap().servers.len(), 1);
-        // A line that is truncated within the name has no owner.
+        // A line truncated within the name cannot be attributed to a proxy.
         let report = page("# pxname,svname,status,weight,\npx,a,UP,1,\np");
         assert_eq!(report.unread, [UnreadLine::default()]);
     }
 
     #[test]
-    fn a_line_whose_cells_are_shifted_or_contradict_each_other_is_not_read() {
+    fn shifted_or_inconsistent_line_is_marked_unread() {
         let lines = [
             // One comma is missing; one comma too many.
             "px,b,UP 1,1,0,2,-,",
             "px,b,UP,,1,1,0,2,-,",
-            // The name and the type contradict each other; an invalid figure; no status.
+            // Name and type contradict each other; an invalid number; no status.
             "px,b,UP,1,1,0,1,-,",
             "px,BACKEND,UP,1,1,0,2,-,",
             "px,b,UP,many,1,0,2,-,",
@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn the_comma_at_the_end_of_a_line_may_be_missing_on_either_side() {
+    fn trailing_comma_is_optional_in_header_and_rows() {
         let pages = [
             "# pxname,svname,status,weight,\npx,a,UP,1\n",
             "# pxname,svname,status,weight\npx,a,UP,1,\n",
@@ -347,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn other_text_is_a_failure_and_not_an_empty_load_balancer() {
+    fn text_without_statistics_is_an_error_not_an_empty_report() {
         for text in ["", "<html>", "a,b,c\n1,2,3\n", "# pxname,svname,status,\n"] {
             let failure = parse(text, StatsVia::Http, "page").unwrap_err();
             assert_eq!(failure.kind, FailureKind::Malformed, "{text}");
@@ -356,7 +356,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_text_makes_the_parser_panic(text in "(# pxname,svname,status,type\n)?[a-z0-9,\"\n#\r-]{0,200}") {
+        fn parser_never_panics(text in "(# pxname,svname,status,type\n)?[a-z0-9,\"\n#\r-]{0,200}") {
             let _any = parse(&text, StatsVia::Socket, "page");
         }
     }

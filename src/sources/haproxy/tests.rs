@@ -65,7 +65,7 @@ fn addresses(report: &BalancerReport) -> Vec<Option<&str>> {
 }
 
 #[tokio::test]
-async fn the_page_is_asked_first_and_the_socket_gives_the_addresses_once() {
+async fn stats_come_from_the_page_and_addresses_once_from_the_socket() {
     let server = page(200, PAGE).await;
     let script = Arc::new(Script::new().answer(read(), 0, SOCKET, ""));
     let source = haproxy(&script, Some(format!("{}/stats", server.uri())));
@@ -87,7 +87,7 @@ async fn a_slow_page_still_gets_its_addresses() {
     let script = Arc::new(script);
     let mut source = haproxy(&script, Some(format!("{}/stats", server.uri())));
     source.patience = Duration::ZERO;
-    // Learnt while the page was fast; the socket no longer answers.
+    // Cached while the page was fast; the socket no longer responds.
     let mut stats = csv::parse(SOCKET, StatsVia::Socket, "socket").unwrap();
     let mut known = csv::parse(PAGE, StatsVia::Http, "page").unwrap();
     source.learn(&mut known, Some(&mut stats));
@@ -100,7 +100,7 @@ async fn a_slow_page_still_gets_its_addresses() {
 }
 
 #[tokio::test]
-async fn a_page_gets_the_login_it_asks_for_and_its_refusal_affects_no_other() {
+async fn page_login_is_sent_and_a_rejection_hides_the_password() {
     let server = MockServer::start().await;
     Mock::given(method("GET"))
         .and(basic_auth("lbmon", "never-to-be-seen"))
@@ -222,7 +222,7 @@ async fn haproxy_is_down_only_if_both_stats_and_client_ports_refuse() {
 }
 
 #[tokio::test]
-async fn without_addresses_from_the_socket_the_page_still_counts() {
+async fn page_is_used_even_if_the_socket_gives_no_addresses() {
     let server = page(200, PAGE).await;
     let script = Script::new().fail(read(), FailureKind::Absent, "socat: command not found");
     let script = Arc::new(script);
@@ -231,12 +231,12 @@ async fn without_addresses_from_the_socket_the_page_still_counts() {
         let report = ask(&source).await.unwrap();
         assert_eq!(addresses(&report), [None, None]);
     }
-    // Nor is it asked on every poll.
+    // The failing socket is not retried on every poll.
     assert_eq!(script.count(&read()), 1);
 }
 
 #[tokio::test]
-async fn the_socket_answers_if_the_page_fails_or_is_not_configured() {
+async fn falls_back_to_the_socket_if_the_page_fails_or_is_unset() {
     let server = page(503, "").await;
     let script = Arc::new(Script::new().answer(read(), 0, SOCKET, ""));
     for url in [None, Some(format!("{}/stats", server.uri()))] {
@@ -247,7 +247,7 @@ async fn the_socket_answers_if_the_page_fails_or_is_not_configured() {
 }
 
 #[tokio::test]
-async fn if_both_fail_both_are_reported() {
+async fn reports_both_errors_if_page_and_socket_fail() {
     let server = page(404, "").await;
     let words = "2026/11/22 socat[1] E connect: No such file or directory\n";
     let script = Arc::new(Script::new().answer(read(), 1, "", words));
@@ -310,7 +310,7 @@ fn recorded_statistics_show_which_servers_get_clients(
 
 /// The answer is from HAProxy 3.2 with Debian's default configuration.
 #[test]
-fn without_any_proxy_the_socket_gives_the_header_alone() {
+fn header_only_output_is_valid_from_the_socket_only() {
     let header = SOCKET.lines().next().unwrap();
     let report = csv::parse(header, StatsVia::Socket, "socket").unwrap();
     assert_eq!((report.backends.len(), report.unread.len()), (0, 0));

@@ -25,7 +25,7 @@ fn blocks(states: [&str; 2]) -> String {
 
 /// While the service is starting, its log shows what it waits for.
 #[tokio::test]
-async fn the_log_is_read_only_during_a_start() {
+async fn start_log_is_fetched_only_while_the_service_starts() {
     let read = Read::StartLog {
         node: NodeName::parse("rabbit@h").unwrap(),
         service: ServiceNames::default().broker,
@@ -38,7 +38,7 @@ async fn the_log_is_read_only_during_a_start() {
         panic!("no report");
     };
     assert_eq!(report.start_log.len(), 1);
-    // A command that was not prepared would fail the test.
+    // Any command without a scripted answer would fail the test.
     let script = Script::new()
         .answer(units(), 0, &blocks(["inactive", "active"]), "")
         .answer(Read::Runtimes, 0, "", "");
@@ -58,7 +58,7 @@ async fn services(script: Script) -> Result<Payload, FailureKind> {
 }
 
 #[tokio::test]
-async fn an_inactive_unit_is_no_error_and_without_epmd_no_erlang_vm_runs() {
+async fn inactive_units_and_a_stopped_epmd_are_not_errors() {
     let script = Script::new()
         .answer(units(), 0, &blocks(["inactive", "failed"]), "")
         .answer(
@@ -104,7 +104,7 @@ async fn no_answer_from_systemd_is_a_failure() {
 }
 
 #[tokio::test]
-async fn the_configured_units_are_asked_about() {
+async fn queries_the_configured_units() {
     let names = ServiceNames {
         broker: "rabbitmq-server@2".parse().unwrap(),
         haproxy: "lb.service".parse().unwrap(),
@@ -131,7 +131,7 @@ async fn the_configured_units_are_asked_about() {
 }
 
 #[test]
-fn the_registered_names_are_read() {
+fn parses_the_names_registered_in_epmd() {
     let text = "epmd: up and running on port 4369 with data:\nname rabbit at port 25672\n\
                 name hop at port at port 1\n";
     let names: Vec<String> = parse_runtimes(text)
@@ -142,7 +142,7 @@ fn the_registered_names_are_read() {
 }
 
 #[tokio::test]
-async fn a_host_without_ssh_says_so() {
+async fn host_without_ssh_is_reported_as_not_configured() {
     let mut reach = Script::new().reach();
     reach.link = None;
     let failure = Services {
@@ -159,7 +159,7 @@ async fn a_host_without_ssh_says_so() {
 
 #[rstest::rstest]
 #[tokio::test]
-async fn recorded_hosts_show_what_runs(#[values("3.10", "4.0", "4.3")] release: &str) {
+async fn parses_service_states_of_recorded_hosts(#[values("3.10", "4.0", "4.3")] release: &str) {
     let of = |situation: &str, file: &str| fixture(release, situation, file).unwrap();
     for (situation, node) in [
         ("healthy", "node1"),

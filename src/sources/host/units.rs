@@ -78,7 +78,7 @@ fn state(unit: &Unit<'_>) -> Option<UnitState> {
 fn life(unit: &Unit<'_>, uptime: Option<f64>) -> ServiceLife {
     let word = |key: &str| Shown::new(unit.get(key).copied().unwrap_or_default());
     let number = |key: &str| unit.get(key)?.parse::<i64>().ok();
-    // A start in several steps began when the unit was last down.
+    // A start has several steps; time it from when the unit left the inactive state.
     let began = if unit.get("ActiveState") == Some(&"activating") {
         "InactiveExitTimestampMonotonic"
     } else {
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn a_service_between_crash_and_restart_is_read() {
+    fn parses_a_service_between_crash_and_restart() {
         let report = parse(&output(&LOOP.replace("65.5 ", "65.5"))).unwrap();
         assert_eq!(report.rabbitmq, Some(UnitState::Activating));
         assert_eq!(report.haproxy.unwrap().word(), "not found");
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn spans_are_read_as_systemd_writes_them() {
+    fn parses_systemd_time_spans() {
         assert_eq!(span("1min 30s"), Some(Duration::from_secs(90)));
         assert_eq!(span("1h"), Some(Duration::from_secs(3600)));
         assert_eq!(span("infinity"), None);

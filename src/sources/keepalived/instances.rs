@@ -1,5 +1,5 @@
-//! Owns the meaning of keepalived's statements: VRRP instances, their addresses and what they
-//! track.
+//! Owns the interpretation of keepalived's statements: VRRP instances, their addresses and what
+//! they track.
 
 use crate::model::text::Shown;
 use crate::model::vrrp::{Check, VrrpConfig, VrrpInstance};
@@ -10,14 +10,15 @@ use std::time::Duration;
 
 /// keepalived's own default (`VRRP_PRIO_DFL`).
 const PRIORITY: u8 = 100;
-/// Its default for the time between two adverts, and between two runs of a script.
+/// keepalived's default interval for both adverts and scripts.
 const SECOND: Duration = Duration::from_secs(1);
 
 /// The instances of a configuration, and the parts that could not be parsed.
 pub(super) fn of(config: &Config) -> VrrpConfig {
     let (mut known, mut groups) = (BTreeMap::new(), BTreeMap::new());
     let mut instances: Vec<VrrpInstance> = Vec::new();
-    // In order, because whatever an instance tracks must be defined before it (`vrrp_track.c`).
+    // Process in order: anything that an instance tracks must be defined before it
+    // (`vrrp_track.c`).
     for statement in &config.body {
         let name = statement.value().unwrap_or_default();
         match statement.keyword() {
@@ -54,8 +55,8 @@ pub(super) fn of(config: &Config) -> VrrpConfig {
     }
 }
 
-/// A script runs each second, and its first failure counts, unless it says otherwise
-/// (keepalived.conf(5)). Processes and files are watched all the time.
+/// Parses a check definition. By default a script runs every second and fails on its first error
+/// (keepalived.conf(5)). Processes and files are watched continuously.
 fn defined(name: &str, block: &Statement) -> Check {
     let last = |key: &str| {
         let found = block.inner().iter().rfind(|s| s.keyword() == key);
@@ -131,7 +132,7 @@ fn seconds(word: &str) -> Option<Duration> {
     is_taken.then(|| Duration::from_secs_f64(seconds))
 }
 
-/// The addresses of a block: the first word of each line, or all words if the line only consists of
+/// The addresses in a block: the first word of each line, or all words if the line contains only
 /// addresses.
 fn addresses(block: &Statement) -> impl Iterator<Item = IpAddr> {
     block.inner().iter().flat_map(|line| {

@@ -32,7 +32,7 @@ fn files(of: &[&str]) -> Read {
     }
 }
 
-/// The host's answer with its main file.
+/// The host's output for a main file with this text.
 fn main_file(text: &str) -> String {
     format!("id rabbit-node1\nmain {MAIN}\n{}end\n", file(MAIN, text))
 }
@@ -60,7 +60,7 @@ async fn config(text: &str) -> VrrpConfig {
 }
 
 #[tokio::test]
-async fn every_instance_is_read_with_its_addresses_and_checks() {
+async fn parses_every_instance_with_its_addresses_and_checks() {
     let config = config(
         "vrrp_script chk { script \"/bin/true\" \n weight 10 }\nvrrp_script hard { script x \n }\n\
          vrrp_instance VI_1 {\n state MASTER\n interface eth0\n virtual_router_id 51\n priority 110\n\
@@ -151,7 +151,7 @@ async fn an_unreadable_file_is_reported_as_a_gap() {
     FailureKind::Server
 )]
 #[tokio::test]
-async fn without_its_files_the_state_is_still_reported(
+async fn state_is_reported_even_if_the_files_are_unreadable(
     #[case] code: i32,
     #[case] stdout: &str,
     #[case] stderr: &str,
@@ -177,7 +177,7 @@ async fn without_its_files_the_state_is_still_reported(
 #[case("not-found", "inactive", 2, Daemon::ByHand)]
 #[case("loaded", "inactive", 1, Daemon::ByHand)]
 #[case("loaded", "maintenance", 1, Daemon::Other(Shown::new("maintenance")))]
-fn a_daemon_is_judged_by_service_and_processes(
+fn daemon_state_combines_unit_state_and_process_count(
     #[case] load: &str,
     #[case] active: &str,
     #[case] processes: usize,

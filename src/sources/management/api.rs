@@ -18,7 +18,7 @@ use tokio::time::timeout;
 
 /// A path that a node answers without asking its peers.
 const OWN_WORD: &str = "whoami";
-/// 100,000 queues with statistics are about 60 MB; anything above this is not an answer to our question.
+/// 100,000 queues with statistics are about 60 MB; a response above this limit cannot be genuine.
 const BODY_LIMIT: usize = 128 << 20;
 
 /// The management API of all nodes of a cluster.
@@ -35,20 +35,20 @@ pub(crate) struct Api {
     homes: BTreeMap<NodeName, String>,
     /// The node that last answered at each host's address, if it gave its name.
     learnt: Mutex<BTreeMap<HostName, NodeName>>,
-    /// Whether the only declared address leads to several members.
+    /// Whether the only declared address is shared by several members.
     is_shared: AtomicBool,
-    /// How many declared nodes each one lists as members of its cluster, by its host.
+    /// By host: how many declared nodes its node lists as cluster members.
     company: Mutex<BTreeMap<HostName, usize>>,
     /// The contents of the last list of queues.
     queues: Mutex<KnownQueues>,
     /// Whether the last long list had mirrored queues.
     pub(super) has_mirrors: AtomicBool,
-    /// How long a node may take before it gets a smaller question.
+    /// How long a node may take before it gets a cheaper query.
     pub(super) patience: Duration,
 }
 
 impl Api {
-    /// Names the nodes; sends nothing.
+    /// Builds the API for the declared nodes; sends nothing.
     pub(crate) fn new(cluster: &Cluster, links: &BTreeMap<HostName, Arc<dyn Observe>>) -> Self {
         let inventory = &cluster.inventory;
         let bases = inventory
@@ -107,7 +107,7 @@ impl Api {
         }
     }
 
-    /// Lets a refused password be tried again.
+    /// Allows a rejected password to be retried.
     pub(crate) fn forgive(&self) {
         self.client.forgive();
     }
@@ -117,7 +117,7 @@ impl Api {
         self.bases.iter().map(|(host, _)| host)
     }
 
-    /// The host whose node is asked first about the cluster.
+    /// The host that is tried first for cluster-wide queries.
     pub(crate) fn preferred(&self) -> HostName {
         self.in_order_of_preference()
             .into_iter()
@@ -158,9 +158,8 @@ impl Api {
         company.insert(host.clone(), known);
     }
 
-    /// Whether the node of `host` lists no other declared node; `None` if it has not answered. What
-    /// such a node reports about its cluster does not apply to this one: it left, or was never a
-    /// member.
+    /// Whether the node of `host` lists no other declared node; `None` if it has not answered. Such
+    /// a node has left or never joined, so its reports do not describe this cluster.
     pub(super) fn is_alone(&self, host: &HostName) -> Option<bool> {
         if self.nodes.len() < 2 {
             return Some(false);
@@ -169,7 +168,7 @@ impl Api {
         company.get(host).map(|known| *known <= 1)
     }
 
-    /// Like `is_alone`, for a node that has not answered yet.
+    /// Like `is_alone`, but first queries the node for its members.
     pub(super) async fn ask_for_members(&self, host: &HostName) -> Option<bool> {
         let answer = self.get(host, "nodes?columns=name").await;
         let members = super::rows::members(&super::expect_ok(answer.ok()?).ok()?).ok()?;
@@ -192,7 +191,7 @@ impl Api {
         learnt.get(host).cloned()
     }
 
-    /// Whether the only declared address leads to other members too, as an answer has proved.
+    /// Whether a response has shown that the only declared address also reaches other members.
     pub(super) fn is_shared(&self) -> bool {
         self.is_shared.load(Ordering::Relaxed)
     }
@@ -212,8 +211,8 @@ impl Api {
         self.identify(host, declared)
     }
 
-    /// Fails unless it is certain that `declared` answers at the address of `host`: what another
-    /// node says about itself would be attributed to the wrong one.
+    /// Fails unless `declared` is certain to be the node at the address of `host`; otherwise
+    /// another node's report about itself would be attributed to it.
     pub(super) fn check(&self, host: &HostName, declared: &NodeName) -> Result<(), SourceFailure> {
         if self.is_shared() {
             let text = format!(
@@ -225,7 +224,7 @@ impl Api {
         self.identify(host, declared)
     }
 
-    /// Fails if another node than `declared` last answered at the address of `host`.
+    /// Fails if a node other than `declared` last answered at the address of `host`.
     fn identify(&self, host: &HostName, declared: &NodeName) -> Result<(), SourceFailure> {
         match self.learnt(host) {
             Some(node) if node != *declared => {
@@ -263,7 +262,7 @@ impl Api {
         self.client.get(&self.url(host, path)?).await
     }
 
-    /// Like `get`, for slow questions; a good answer goes `into` piece by piece.
+    /// Like `get`, for slow queries; the body of a successful response is streamed to `into`.
     pub(super) async fn get_within(
         &self,
         host: &HostName,
@@ -275,8 +274,8 @@ impl Api {
         self.client.get_within(&url, limit, into).await
     }
 
-    /// The answer to `whole`. If that is late, the answer to `less`, which a node can give without
-    /// its peers, if it is ready.
+    /// The result of `whole`. If that is slow, falls back to `less`, which a node can answer
+    /// without its peers, provided that it succeeds.
     pub(super) async fn patiently<T>(
         &self,
         whole: impl Future<Output = Result<T, SourceFailure>>,
@@ -295,9 +294,9 @@ impl Api {
         }
     }
 
-    /// The answer to `question`, unless it is late because the node waits for a silent member:
-    /// until `net_ticktime` is over for that one (a minute by default), the node answers at once
-    /// about itself, but not when it must ask all members (seen on 4.3.6: 10 to 25 s).
+    /// The result of `question`, unless the node is stalled by an unresponsive member. Until that
+    /// member's `net_ticktime` expires (a minute by default), the node answers at once about itself
+    /// but stalls on cluster-wide queries (seen on 4.3.6: 10 to 25 s).
     pub(super) async fn unless_held_up<T>(
         &self,
         host: &HostName,
@@ -312,7 +311,7 @@ impl Api {
         }
     }
 
-    /// Ends once it is known that the node is being delayed.
+    /// Completes once the node is known to be stalled.
     async fn held_up(&self, host: &HostName) {
         tokio::time::sleep(self.patience).await;
         // A busy broker may be slow.
@@ -333,7 +332,7 @@ impl Api {
     }
 }
 
-/// The host name under which a cluster without nodes reports that.
+/// The placeholder host name for a cluster that has no nodes.
 fn nowhere() -> HostName {
     HostName::parse("cluster").expect("a constant valid name")
 }

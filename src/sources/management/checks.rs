@@ -1,6 +1,6 @@
-//! Owns the questions that a node answers only about itself: whether a quorum depends on it, and
-//! whether its virtual hosts run. The endpoints judge whichever node answers, so that node must be
-//! known.
+//! Owns the health checks that a node answers only for itself: whether a quorum depends on it, and
+//! whether its virtual hosts are running. The endpoints check whichever node responds, so that node
+//! must be identified.
 
 use super::{OneNode, expect_ok, failure_of, rows};
 use crate::model::impact::QuorumVerdict;
@@ -13,7 +13,7 @@ const IDENTITY: &str = "overview?disable_stats=true&columns=node";
 const QUORUM: &str = "health/checks/node-is-quorum-critical";
 const VIRTUAL_HOSTS: &str = "health/checks/virtual-hosts";
 
-/// What a node reports about its own shutdown. Only asked on demand, never polled.
+/// Whether a node can shut down without breaking a quorum. Queried only on demand, never polled.
 #[derive(Debug)]
 pub(crate) struct QuorumCheck(pub(crate) OneNode);
 
@@ -31,7 +31,7 @@ impl AskOne for QuorumCheck {
     }
 }
 
-/// Virtual hosts that are not running on a running node. Only asked on demand, never polled.
+/// Virtual hosts that are down on a running node. Queried only on demand, never polled.
 #[derive(Debug)]
 pub(crate) struct VirtualHostCheck(pub(crate) OneNode);
 
@@ -47,9 +47,9 @@ impl AskOne for VirtualHostCheck {
     }
 }
 
-/// The answer of the check, if it is from the declared node: another one's answer could allow this
-/// one to be stopped. `None` means success; otherwise `read` parses the failure, which is a 503
-/// with a list.
+/// The result of a check, accepted only from the declared node: another node's result could wrongly
+/// allow this one to be stopped. `None` means success; otherwise `read` parses the failure, which
+/// is a 503 with a list.
 async fn verdict<T>(
     of: &OneNode,
     path: &str,
@@ -59,7 +59,7 @@ async fn verdict<T>(
     of.check()?;
     let answer = answer?;
     let verdict = if answer.status == reqwest::StatusCode::SERVICE_UNAVAILABLE {
-        // Without its list it is an ordinary failure.
+        // A 503 without the list is an ordinary failure.
         match read(&answer) {
             Some(what) => Some(what),
             None => return Err(failure_of(&answer)),
@@ -72,7 +72,7 @@ async fn verdict<T>(
     Ok(verdict)
 }
 
-/// Finds out which node answers. If it cannot give its name now, the last known name counts.
+/// Finds out which node responds. Falls back to the last known name if the query fails.
 async fn identify(of: &OneNode) -> Result<(), SourceFailure> {
     let answer = of.get(IDENTITY).await;
     match answer

@@ -1,14 +1,14 @@
-//! Owns the listing of connections and channels. The broker keeps their statistics for five times as
-//! long as it took to collect them, if no range is asked for. For very many connections it is only
-//! asked what it knows without statistics.
+//! Owns the listing of connections and channels. If no range is requested, the broker caches their
+//! statistics for five times as long as it took to collect them. Very many connections are
+//! requested without statistics.
 
 use super::{Api, expect_ok, rows, wire};
 use crate::model::name::HostName;
 use crate::model::observation::{Payload, SourceFailure, SourceKind};
 use crate::sources::client::Answer;
 
-/// Up to this many are listed with their statistics. Those of a queue cost the broker 0.05 to 0.35 ms
-/// (measured at 10,000), and a connection has fewer.
+/// Up to this many connections are listed with statistics. A queue's statistics cost the broker
+/// 0.05 to 0.35 ms (measured at 10,000), and a connection has fewer.
 const FEW: u64 = 5000;
 
 const COUNT: &str = "connections?disable_stats=true&columns=name&page=1&page_size=1";
@@ -28,7 +28,8 @@ pub(super) async fn count(api: &Api, host: &HostName) -> Result<Option<u64>, Sou
     Ok(wire::rows(&answer, |_row| Some(()))?.total)
 }
 
-/// All connections that the node of `host` shows this user, of which there are `count`.
+/// All connections that the node of `host` shows this user; `count` decides whether to request
+/// statistics.
 pub(super) async fn connections(
     api: &Api,
     host: &HostName,

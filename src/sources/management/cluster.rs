@@ -1,6 +1,6 @@
-//! Owns the questions that any node can answer for the whole cluster, and the choice of the node: a
-//! member that is not alone, starting with the last one that answered. A node that left its cluster
-//! only answers for itself.
+//! Owns the queries that any node can answer for the whole cluster, and the choice of node: a
+//! member that is not standalone, starting with the last one that answered. A node that has left
+//! its cluster answers only for itself.
 
 use super::{Api, POLICIES, clients, expect_ok, lists, rows};
 use crate::model::name::HostName;
@@ -20,20 +20,20 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
 
-/// If a node has not answered after this, another one is asked as well.
+/// If a node has not responded within this time, another one is queried too.
 const STAGGER: Duration = Duration::from_secs(2);
 
-/// With statistics, which are the only source for the other nodes.
+/// Requested with statistics, which are the only source of data on the other nodes.
 const TOTALS: &str = "overview?columns=node,disable_stats,object_totals,queue_totals,message_stats,churn_rates,listeners";
 
-/// How a question is put, and how its answer is read.
+/// A request and the parser for its response.
 struct Call {
     kind: SourceKind,
     path: &'static str,
     read: fn(&Answer) -> Result<Payload, SourceFailure>,
 }
 
-/// The questions that need one request; long lists need more (`lists`, `clients`).
+/// The queries that need a single request; long lists need more (`lists`, `clients`).
 const CALLS: [Call; 7] = [
     Call {
         kind: SourceKind::Totals,
@@ -73,7 +73,7 @@ const CALLS: [Call; 7] = [
 ];
 
 impl Call {
-    /// The answer, if its status is valid for this question: a health check reports a failure with
+    /// The response, if its status is valid for this query: a health check reports a failure with
     /// 503.
     fn accepts(&self, answer: Answer) -> Result<Answer, SourceFailure> {
         let is_no = self.kind == SourceKind::Alarms
@@ -83,26 +83,26 @@ impl Call {
     }
 }
 
-/// One question about the cluster, sent to one node at a time: to the last one that answered, and
-/// to the next one if it fails.
+/// One cluster-wide query, sent to one node at a time: first to the last one that answered, then to
+/// the next if that fails.
 #[derive(Debug)]
 pub(crate) struct ClusterView {
     api: Arc<Api>,
     /// The kind of source.
     kind: SourceKind,
-    /// Whether the last question asked for a long list. Only its failure has cost the broker much.
+    /// Whether the last query requested a long list; only then is a failure costly for the broker.
     asked_for_many: AtomicBool,
 }
 
-/// A question about one thing, which any node answers.
+/// A query about one object, which any node can answer.
 pub(crate) trait OneThing: std::fmt::Debug + Send + Sync {
-    /// The kind of question.
+    /// The kind of query.
     const KIND: SourceKind;
 
     /// What it is about.
     fn subject(&self) -> Subject;
 
-    /// Asks the node of `host`.
+    /// Queries the node of `host`.
     fn ask(
         &self,
         api: &Api,
@@ -110,7 +110,7 @@ pub(crate) trait OneThing: std::fmt::Debug + Send + Sync {
     ) -> impl Future<Output = Result<Payload, SourceFailure>> + Send;
 }
 
-/// A query about one thing that any node can answer.
+/// The source that runs a `OneThing` query against any node.
 #[derive(Debug)]
 pub(crate) struct ThingView<T> {
     cluster: ClusterView,
@@ -121,7 +121,7 @@ pub(crate) struct ThingView<T> {
 struct Said<T> {
     host: HostName,
     outcome: Result<T, SourceFailure>,
-    /// Whether it is known to be in a cluster without another declared node.
+    /// Whether its cluster is known to contain no other declared node.
     alone: bool,
 }
 
@@ -134,7 +134,7 @@ impl<T> Said<T> {
 }
 
 impl ClusterView {
-    /// The question of this kind.
+    /// The source for this kind of query.
     pub(crate) fn new(api: Arc<Api>, kind: SourceKind) -> Self {
         Self {
             api,
@@ -148,7 +148,7 @@ impl ClusterView {
         (call.read)(&call.accepts(answer)?)
     }
 
-    /// Asks one node after the other, until one answers that may speak for the cluster.
+    /// Tries the nodes in turn until one gives an answer that is valid for the cluster.
     async fn ask_any<T, F>(&self, question: impl Fn(HostName) -> F) -> Said<T>
     where
         F: Future<Output = Result<T, SourceFailure>>,
@@ -190,8 +190,8 @@ impl ClusterView {
                     }
                     asked.extend(candidates.next().map(&put));
                 }
-                // If all answer and none has another member, there is no cluster that one could
-                // have left; and a node that refuses the cluster's login is not a member of it.
+                // If every node answers and each is standalone, there is no cluster that one could
+                // have left; and a node that rejects the cluster's login is not a member.
                 None => match (first_failure, first_alone) {
                     (None, Some(alone)) => return alone,
                     (Some(failure), Some(alone)) if failure.knows_other_users() => return alone,
@@ -202,14 +202,14 @@ impl ClusterView {
         }
     }
 
-    /// Whether a member says that the one queue it was asked about does not exist.
+    /// Whether a member reports that the requested queue does not exist.
     fn is_gone<T>(&self, said: &Said<T>) -> bool {
         let failure = said.outcome.as_ref().err();
         let is_absent = failure.is_some_and(|failure| failure.kind == FailureKind::Absent);
         self.kind == SourceKind::Queue && is_absent && !said.alone
     }
 
-    /// Whether the node of `host` lists no other declared node as a member; `false` where it does not say.
+    /// Whether the node of `host` lists no other declared node as a member; `false` if unknown.
     async fn is_alone(&self, host: &HostName) -> bool {
         match self.api.is_alone(host) {
             Some(alone) => alone,
@@ -221,8 +221,8 @@ impl ClusterView {
         }
     }
 
-    /// The node that counts the rows of a long list also lists them. That takes time, and no other
-    /// node is asked meanwhile.
+    /// Fetches a long list from the node that counted its rows. That takes time, and no other node
+    /// is tried meanwhile.
     async fn ask_for_list(&self) -> (HostName, Result<Payload, SourceFailure>) {
         let is_of_queues = matches!(
             self.kind,
@@ -272,7 +272,7 @@ impl ClusterView {
 }
 
 impl<T: OneThing> ThingView<T> {
-    /// The question about `thing`.
+    /// The source for `thing`.
     pub(crate) fn new(api: Arc<Api>, thing: T) -> Self {
         let cluster = ClusterView::new(api, T::KIND);
         Self { cluster, thing }
@@ -306,8 +306,8 @@ impl<T: OneThing> Source for ThingView<T> {
 }
 
 /// Whether another node would give the same result: the same permissions apply on all of them, and
-/// a silent member delays all of them. A refused login does not count, because a node that left its
-/// cluster has forgotten the cluster's users.
+/// an unresponsive member stalls all of them. A rejected login does not count, because a node that
+/// has left its cluster no longer knows the cluster's users.
 fn ends_the_search<T>(outcome: &Result<T, SourceFailure>) -> bool {
     match outcome {
         Ok(_) => true,

@@ -1,5 +1,5 @@
-//! Checks the parsing of answers recorded from real clusters of three releases in four situations,
-//! against facts known from the set-up of the lab.
+//! Checks the parsing of responses recorded from real clusters (three releases, four situations)
+//! against facts known from the lab setup.
 
 use super::rows::{self, KnownQueues};
 use crate::model::broker::{BrokerReport, NodeType, QueueType};
@@ -29,7 +29,7 @@ fn view(release: &str, situation: &str, node: u8) -> Option<BrokerReport> {
 const RUNNING: Option<bool> = Some(true);
 
 #[rstest]
-fn every_node_of_a_healthy_cluster_sees_three_running(
+fn every_node_of_a_healthy_cluster_sees_three_running_nodes(
     #[values("3.10", "4.0", "4.3")] release: &str,
 ) {
     for node in 1..=3 {
@@ -98,7 +98,7 @@ fn a_drained_node_runs_but_its_listeners_are_closed(
 }
 
 #[rstest]
-fn queues_have_their_members_and_those_online(
+fn queues_list_their_members_and_online_replicas(
     #[values("3.10", "4.0", "4.3")] release: &str,
     #[values("healthy", "app_stopped", "host_dead")] situation: &str,
 ) {
@@ -125,7 +125,7 @@ fn queues_have_their_members_and_those_online(
 }
 
 #[rstest]
-fn the_policy_is_read_completely(#[values("3.10", "4.0", "4.3")] release: &str) {
+fn parses_every_field_of_a_policy(#[values("3.10", "4.0", "4.3")] release: &str) {
     let policies = rows::policies(&known(release, "healthy", "policies.json")).unwrap();
     assert_eq!(policies.len(), 1);
     assert_eq!(policies[0].pattern.raw(), "^orders\\.");
@@ -138,13 +138,16 @@ fn the_policy_is_read_completely(#[values("3.10", "4.0", "4.3")] release: &str) 
 #[case("3.10", None)]
 #[case("4.0", Some(false))]
 #[case("4.3", Some(true))]
-fn the_flag_shows_the_metadata_store(#[case] release: &str, #[case] enabled: Option<bool>) {
+fn feature_flag_identifies_the_metadata_store(
+    #[case] release: &str,
+    #[case] enabled: Option<bool>,
+) {
     let report = rows::metadata_store(&known(release, "healthy", "feature-flags.json")).unwrap();
     assert_eq!(report.khepri_enabled, enabled);
 }
 
 #[rstest]
-fn with_one_member_missing_the_others_are_critical(#[values("3.10", "4.0", "4.3")] release: &str) {
+fn node_is_quorum_critical_when_a_member_is_down(#[values("3.10", "4.0", "4.3")] release: &str) {
     let healthy = known(release, "healthy", "node1.quorum.json");
     assert_eq!(rows::says_ok(&healthy), Ok(()));
     let critical = known(release, "app_stopped", "node1.quorum.json");
@@ -158,7 +161,7 @@ fn with_one_member_missing_the_others_are_critical(#[values("3.10", "4.0", "4.3"
 }
 
 #[rstest]
-fn totals_count_the_message(#[values("3.10", "4.0", "4.3")] release: &str) {
+fn parses_message_totals_and_listeners(#[values("3.10", "4.0", "4.3")] release: &str) {
     let recorded = known(release, "healthy", "overview.json");
     assert!(
         rows::totals(&recorded).is_err(),

@@ -1,5 +1,5 @@
-//! Owns the question what is inside a node, while its details are on screen: the node that answers asks
-//! that one, which counts its memory then.
+//! Owns the query for a node's memory breakdown and plugins, made while its details are on screen.
+//! The responding node forwards it to that node, which measures its memory on demand.
 
 use super::cluster::OneThing;
 use super::{Api, expect_ok, wire};
@@ -31,8 +31,8 @@ impl OneThing for InsideNode {
 }
 
 fn read(node: &Value) -> InsideReport {
-    // `total` is the sum of the others, and `strategy` a word. A node that is too slow says
-    // `not_available` instead of all of them.
+    // `total` is the sum of the others, and `strategy` is a string. A node that is too slow returns
+    // `not_available` instead of the whole object.
     let parts = node.get("memory").and_then(Value::as_object);
     let parts = parts.into_iter().flatten();
     let used = parts.filter_map(|(name, bytes)| Some((Shown::new(name), bytes.as_u64()?)));
@@ -52,7 +52,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn the_largest_part_of_the_memory_comes_first() {
+    fn memory_breakdown_is_sorted_largest_first() {
         let node = json!({
             "memory": { "binary": 5, "code": 9, "plugins": 0, "strategy": "rss", "total": { "rss": 20 } },
             "enabled_plugins": ["rabbitmq_management"],

@@ -1,8 +1,8 @@
-//! Owns the listing of queues: completely, in any number, with as little load on the broker as
-//! possible. A few are requested with statistics. The statistics of many would cost the broker
-//! seconds each time (measured at 20,000), and pages do not help, because the broker lists and
-//! sorts all queues for each page. So many queues are requested in a single answer with only what
-//! the broker knows without statistics.
+//! Owns the listing of queues: complete however many there are, and with as little load on the
+//! broker as possible. A small number are requested with statistics. Statistics for many queues
+//! would cost the broker seconds each time (measured at 20,000), and paging does not help, because
+//! the broker lists and sorts all queues for each page. A large number are therefore fetched in a
+//! single request without statistics.
 
 use super::{Api, expect_ok, prometheus, rows, wire};
 use crate::model::broker::{QueueFigures, QueuePage, QueueRow};
@@ -18,7 +18,7 @@ use tokio::task::spawn_blocking;
 
 /// The time limit for a short list, so that a silent node is detected quickly.
 const FEW_LIMIT: Duration = Duration::from_secs(10);
-/// How often the list is repeated if more queues are counted than shown: queues come and go.
+/// How many times to list the queues if fewer are listed than counted, since queues come and go.
 const LOOKS: usize = 3;
 
 const COUNT: &str = "overview?disable_stats=true&columns=node,object_totals";
@@ -27,7 +27,7 @@ pub(super) const ROW: &str = "vhost,name,type,node,leader,members,online,slave_n
     synchronised_slave_nodes,state,sync_messages,durable,exclusive,policy,operator_policy,\
     effective_policy_definition,messages,messages_ready,messages_unacknowledged,consumers,\
     consumer_capacity,message_bytes,message_stats.publish_details,message_stats.deliver_get_details";
-/// What the broker knows of each queue without statistics.
+/// The columns that are available without statistics.
 const PLAIN: &str = "vhost,name,type,node,leader,members,online,state,durable,exclusive,policy,\
     operator_policy,effective_policy_definition";
 const DEPTHS: &str = "queues?disable_stats=true&enable_queue_totals=true&columns=vhost,name,\
@@ -36,8 +36,7 @@ const DEPTHS: &str = "queues?disable_stats=true&enable_queue_totals=true&columns
 /// The number of queues, including those hidden from the user; `None` if the user may not see it.
 pub(super) type Count = Option<u64>;
 
-/// Counts the queues, whose number the broker knows without listing them. It is unknown if the user
-/// may not ask for it.
+/// Counts the queues without listing them. The count is unknown if the user may not request it.
 pub(super) async fn count(api: &Api, host: &HostName) -> Result<Count, SourceFailure> {
     let answer = api.unless_held_up(host, api.get(host, COUNT)).await?;
     match expect_ok(answer) {
@@ -49,7 +48,7 @@ pub(super) async fn count(api: &Api, host: &HostName) -> Result<Count, SourceFai
     }
 }
 
-/// All queues that the node of `host` shows this user, of the `count` that exist.
+/// All queues that the node of `host` shows this user, out of `count` in total.
 pub(super) async fn queues(
     api: &Api,
     host: &HostName,
@@ -58,18 +57,18 @@ pub(super) async fn queues(
     let mut looks = 1;
     loop {
         let mut page = list(api, host, count).await?;
-        // A token names its user itself.
+        // With a token no user name is configured; the token identifies the user.
         page.user = Some(Shown::new(api.user())).filter(|user| !user.is_empty());
         page.exist = count;
         let shown = page.total.unwrap_or(0);
         if count.is_none_or(|count| count <= shown) {
             return Ok(page);
         }
-        // Queues that are gone by now were not missing from the list.
+        // Queues deleted since the count are not missing from the list.
         let later = self::count(api, host).await?;
         page.exist = count.min(later);
-        // If none came or went, the others are hidden from this user, and another attempt would not
-        // help.
+        // If the count is unchanged, the remaining queues are hidden from this user and a retry
+        // would not help.
         let is_settled = later == count || page.exist.is_none_or(|exist| exist <= shown);
         if is_settled || looks >= LOOKS {
             return Ok(page);
@@ -78,7 +77,7 @@ pub(super) async fn queues(
     }
 }
 
-/// How many messages each queue has, by the cheapest way that works.
+/// The message count of each queue, from the cheapest source that works.
 pub(super) async fn depths(api: &Api, host: &HostName) -> Result<Sweep, SourceFailure> {
     let (by, page) = match prometheus::depths(api, host).await {
         Some(rows) => (
@@ -96,7 +95,7 @@ pub(super) async fn depths(api: &Api, host: &HostName) -> Result<Sweep, SourceFa
     Ok(Sweep { by, page })
 }
 
-/// Every figure of every queue, however many there are: the most expensive question of all.
+/// All statistics of all queues, however many there are: the most expensive query of all.
 pub(super) async fn statistics(api: &Api, host: &HostName) -> Result<QueuePage, SourceFailure> {
     let limit = SourceKind::Statistics.spec().limit;
     let page = read(api, host, &format!("queues?columns={ROW}"), limit).await?;
@@ -107,7 +106,7 @@ pub(super) async fn statistics(api: &Api, host: &HostName) -> Result<QueuePage, 
     Ok(page)
 }
 
-/// The queues of a vhost, with their messages but without statistics. `vhost` is encoded.
+/// The queues of a vhost, with message counts but without statistics. `vhost` is percent-encoded.
 pub(super) async fn plain(
     api: &Api,
     host: &HostName,
@@ -126,7 +125,7 @@ async fn list(api: &Api, host: &HostName, count: Count) -> Result<QueuePage, Sou
     if few {
         let mut page = read(api, host, &whole, FEW_LIMIT).await?;
         if page.rows.iter().any(|row| row.figures().messages.is_none()) {
-            // Not counted yet, or the broker keeps no statistics: the queues themselves know.
+            // No statistics yet, or they are disabled: get the counts from the queues directly.
             fill_in(&mut page, api, host).await;
         }
         return Ok(page);
@@ -152,7 +151,7 @@ fn is_mirrored(row: &QueueRow) -> bool {
     definition.is_some_and(|definition| definition.raw().contains("\"ha-mode\""))
 }
 
-/// Reads a list while it arrives, without blocking other work.
+/// Parses a list as it streams in, without blocking other work.
 async fn read(
     api: &Api,
     host: &HostName,

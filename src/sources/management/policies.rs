@@ -1,12 +1,12 @@
-//! Owns the question to each node about policies: those it knows, and those it reports as in force
-//! on the queues. One node's answer proves nothing about another.
+//! Owns the per-node policy query: the policies a node knows, and those it reports as applied to
+//! the queues. One node's answer proves nothing about another.
 
 use super::{OneNode, POLICIES, expect_ok, lists};
 use crate::model::broker::PolicyView;
 use crate::model::observation::{Payload, SourceFailure, SourceId, SourceKind};
 use crate::sources::AskOne;
 
-/// What a node reports about policies and queues. Only asked on demand, never polled.
+/// What a node reports about policies and queues. Queried only on demand, never polled.
 #[derive(Debug)]
 pub(crate) struct PolicyCheck(pub(crate) OneNode);
 
@@ -20,8 +20,8 @@ impl AskOne for PolicyCheck {
         let count = lists::count(api, host).await?;
         let (policies, queues) =
             tokio::join!(self.0.get(POLICIES), lists::queues(api, host, count));
-        // The answers do not name the node; the last one that did must have been from this node,
-        // unless all have the same address.
+        // These responses do not name the node, so the last one that did must have come from this
+        // node, unless all nodes share one address.
         if !api.is_shared() {
             self.0.check()?;
         }

@@ -20,11 +20,12 @@ const METRICS: &str = "metrics/detailed?family=queue_coarse_metrics";
 const READY: &[u8] = b"rabbitmq_detailed_queue_messages_ready{";
 const UNACKNOWLEDGED: &[u8] = b"rabbitmq_detailed_queue_messages_unacked{";
 const IDENTITY: &[u8] = b"rabbitmq_identity_info{";
-/// A node with 100,000 queues takes a second or two. After this, the management API is asked instead.
+/// A node with 100,000 queues takes a second or two. After this limit, the management API is used
+/// instead.
 const LIMIT: Duration = Duration::from_secs(15);
 
-/// The messages of the queues on all running nodes, which `host` names. The leader of each row is the
-/// node that counted it. `None` if any of them cannot be asked this way.
+/// The message counts of the queues on all nodes that `host` lists as running. Each row's leader is
+/// the node that reported it. `None` if any node cannot be queried this way.
 pub(super) async fn depths(api: &Api, host: &HostName) -> Option<Vec<QueueRow>> {
     let nodes = api.get(host, NODES).await.and_then(expect_ok).ok()?;
     let asked = exporters(&nodes)?.into_iter().map(|it| ask(api, it));
@@ -45,7 +46,7 @@ async fn ask(api: &Api, exporter: Exporter) -> Option<Vec<QueueRow>> {
     reading.await.ok()?
 }
 
-/// Parses the text while it arrives; `None` if it is broken, or comes from another node.
+/// Parses the metrics as they stream in; `None` if they are malformed or come from another node.
 fn read(from: impl Read, node: &NodeName) -> Option<Vec<QueueRow>> {
     let mut from = BufReader::with_capacity(1 << 16, from);
     let (mut line, mut table) = (Vec::new(), Table::default());
@@ -68,11 +69,11 @@ fn read(from: impl Read, node: &NodeName) -> Option<Vec<QueueRow>> {
 struct Table {
     rows: Vec<QueueRow>,
     ready: Vec<u64>,
-    /// How many rows have both figures.
+    /// How many rows have both counts.
     done: usize,
     /// What the rows of each vhost share.
     facts: BTreeMap<String, Arc<QueueFacts>>,
-    /// A row for each pair of figures, so that equal ones are stored once.
+    /// One row per distinct pair of counts, so that equal counts are stored once.
     figures: BTreeMap<(u64, u64), QueueRow>,
 }
 
@@ -180,7 +181,7 @@ rabbitmq_identity_info{rabbitmq_node="rabbit@mq1",rabbitmq_cluster="prod"} 1
     }
 
     #[test]
-    fn each_queue_gets_its_own_figures_whatever_its_name() {
+    fn counts_are_matched_to_queues_even_with_escaped_names() {
         assert_eq!(
             read(TEXT).unwrap(),
             [r#"/ a"b\c,} ä: 7 of 9"#, "shop paid: 0 of 30"]
@@ -188,7 +189,7 @@ rabbitmq_identity_info{rabbitmq_node="rabbit@mq1",rabbitmq_cluster="prod"} 1
     }
 
     #[test]
-    fn a_doubtful_answer_is_not_used() {
+    fn rejects_foreign_mismatched_or_truncated_metrics() {
         assert_eq!(read(&TEXT.replace("@mq1", "@mq12")), None);
         assert_eq!(read(&TEXT.replacen("paid", "new", 1)), None);
         let (cut_in_a_figure, _) = TEXT.rsplit_once("0\n").unwrap();

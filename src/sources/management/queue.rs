@@ -1,5 +1,5 @@
-//! Owns the questions about single queues: one whose details are open or that a run changes, and those
-//! on screen. Their cost does not depend on how many queues there are; that of a page of the list does.
+//! Owns the queries for individual queues: one whose details are open or that a run changes, and
+//! those on screen. Unlike a page of the list, their cost does not depend on the number of queues.
 
 use super::cluster::OneThing;
 use super::lists::{self, ROW};
@@ -12,7 +12,7 @@ use crate::model::queue::report::SAMPLE;
 use crate::model::subject::Subject;
 use futures_util::future::try_join_all;
 
-/// How many figures of its history are asked for: ten minutes.
+/// How many history samples to request: ten minutes' worth.
 const SAMPLES: u64 = 20;
 /// The columns needed in addition to the queue's row in the list. The complete answer is three
 /// times as long.
@@ -48,7 +48,7 @@ impl OneThing for OneQueue {
         let (queue, bindings) = tokio::join!(api.get(host, &queue), api.get(host, &bindings));
         let mut report = rows::queue(&expect_ok(queue?)?, &expect_ok(bindings?)?)?;
         if report.figures.messages.is_none() {
-            // It is new, or the broker keeps no statistics: the queues themselves know.
+            // The queue is new or statistics are disabled: get the counts from the queues directly.
             let all = lists::plain(api, host, &vhost).await;
             let row = all.ok();
             let row = row.and_then(|page| page.rows.into_iter().find(|it| it.name == self.name));
@@ -64,11 +64,11 @@ impl OneThing for OneQueue {
     }
 }
 
-/// The queues on screen, out of very many.
+/// The queues on screen, when there are very many in total.
 #[derive(Debug)]
 pub(crate) struct SomeQueues(pub(crate) Vec<(VhostName, QueueName)>);
 
-/// How many of them are asked for at the same time.
+/// How many of them are requested concurrently.
 const AT_ONCE: usize = 8;
 
 impl OneThing for SomeQueues {

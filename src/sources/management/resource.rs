@@ -1,6 +1,6 @@
-//! Owns the question for all resources of one kind, while they are on screen. Any node answers it, and
-//! only with the fields that are shown: the others may be secrets. Definitions come whole, and only
-//! their number is kept.
+//! Owns the query for all resources of one kind, made while they are on screen. Any node can answer
+//! it. Only the displayed fields are requested, because others may be secrets. Definitions arrive
+//! in full, and only their counts are kept.
 
 use super::cluster::OneThing;
 use super::{Api, expect_ok, lists, wire};
@@ -73,15 +73,15 @@ impl OneThing for AllOf {
                 }
             }
         };
-        // There is no count to compare it with: the list is what this user may see.
+        // There is no separate count to compare with: the list is whatever this user may see.
         page.exist = page.total;
         Ok(Payload::Resources(page))
     }
 }
 
 impl AllOf {
-    /// What to ask for: only the fields that are shown. The statistics of very many queues, and their
-    /// definitions, would cost the broker too much.
+    /// The request path, with only the displayed fields. With very many queues, statistics and
+    /// definitions would cost the broker too much.
     async fn path(&self, api: &Api, host: &HostName) -> Result<String, SourceFailure> {
         let Self(spec) = self;
         let fields = spec.fields.iter();
@@ -112,8 +112,8 @@ impl AllOf {
     }
 }
 
-/// The lists among the definitions, each with its length. The rest is dropped unread, because it
-/// holds password hashes.
+/// The name and length of each list in the definitions. The contents are dropped unread, because
+/// they include password hashes.
 fn counted(parts: &BTreeMap<String, &RawValue>) -> impl Iterator<Item = Value> {
     parts.iter().filter_map(|(kind, part)| {
         let part: Vec<IgnoredAny> = serde_json::from_str(part.get()).ok()?;
@@ -140,7 +140,7 @@ fn cell(row: &Value, field: &ResourceField) -> Cell {
     }
 }
 
-/// A value as one would say it: `yes`, `administrator, monitoring`, `x-max-length 5`.
+/// A value as readable text: `yes`, `administrator, monitoring`, `x-max-length 5`.
 fn words(value: &Value) -> String {
     match value {
         Value::Null => String::new(),

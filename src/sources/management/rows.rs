@@ -1,5 +1,5 @@
-//! Owns the wire types of the management API and their translation to the model. Field names and
-//! their meaning by release: RabbitMQ's HTTP API reference and `operations` notes on 3.10 to 4.3.
+//! Owns the wire types of the management API and their conversion to the model. Field names and
+//! per-release meanings follow RabbitMQ's HTTP API reference and `operations` notes on 3.10 to 4.3.
 
 use super::wire::{self, Raw};
 use crate::model::alarm::{Alarm, Resource};
@@ -17,9 +17,9 @@ use serde::de::{Deserializer, Error as _, IgnoredAny, MapAccess, Visitor};
 use serde_json::value::RawValue;
 use std::fmt;
 
-/// Declares a wire type: every field is optional, borrowed, and of any type. The broker may write a
-/// field twice, which a derived parser would reject together with the whole row: here the first
-/// value is kept in the field, and later ones beside it. A row with two names is rejected.
+/// Declares a wire type in which every field is optional, borrowed and of any type. The broker may
+/// write a field twice, and a derived parser would then reject the whole row; here the field keeps
+/// the first value and `again` the later ones. A row with two names is rejected.
 macro_rules! wire {
     ($name:ident { $($field:ident $(as $renamed:literal)?),+ $(,)? }) => {
         #[derive(Default)]
@@ -173,14 +173,13 @@ fn leave_strangers_out(rows: &mut [NodeRow]) {
     }
 }
 
-/// Which node gave an overview; it does not say so to a user without the tag `monitoring`.
+/// The node that served an overview; hidden from users without the `monitoring` tag.
 pub(super) fn identity(overview: &Answer) -> Result<Option<NodeName>, SourceFailure> {
     let head: Overview<'_> = wire::whole(overview)?;
     Ok(wire::node(head.node))
 }
 
-/// What a node reports about itself alone: its name for the cluster, its version, and the fact that
-/// it answers.
+/// A node's report on itself only: its cluster name, its version, and the fact that it responds.
 pub(super) fn own_view(
     node: &NodeName,
     name: &Answer,
@@ -299,8 +298,8 @@ fn application_version(raw: Raw<'_>) -> Option<String> {
     wire::string(rabbit.version)
 }
 
-/// Message counts and rates of the cluster. A user who may not see the nodes gets figures of its own
-/// queues alone, and these are not the cluster's.
+/// Message counts and rates of the cluster. Fails for a user who may not see the nodes, because
+/// such a user gets totals only for its own queues.
 pub(super) fn totals(answer: &Answer) -> Result<MessageTotals, SourceFailure> {
     let overview: Overview<'_> = wire::whole(answer)?;
     if wire::node(overview.node).is_none() {
@@ -319,7 +318,7 @@ pub(super) fn totals(answer: &Answer) -> Result<MessageTotals, SourceFailure> {
         ack_rate: rate(stats.ack),
         churn: churn(overview.churn_rates),
         objects: if stats_disabled == Some(true) {
-            // Then the connections are only those of the answering node.
+            // Without statistics, the connection count covers only the responding node.
             ObjectTotals {
                 queues: objects(overview.object_totals).queues,
                 ..ObjectTotals::default()
@@ -338,7 +337,7 @@ pub(super) fn members(answer: &Answer) -> Result<Vec<NodeName>, SourceFailure> {
     Ok(wire::rows(answer, name)?.rows)
 }
 
-/// How many queues there are. A user who may not see the nodes gets only the number of its own.
+/// The number of queues; `None` for a user who may not see the nodes and so counts only its own.
 pub(super) fn queue_count(overview: &Answer) -> Result<Option<u64>, SourceFailure> {
     let head: Overview<'_> = wire::whole(overview)?;
     let queues = objects(head.object_totals).queues;
@@ -373,7 +372,7 @@ pub(super) fn names(answer: &Answer) -> Result<Vec<Shown>, SourceFailure> {
 pub(super) fn policies(answer: &Answer) -> Result<Vec<Policy>, SourceFailure> {
     let list = wire::rows(answer, |row| policy(&wire::exactly(row)?))?;
     let (policies, skipped) = (list.rows, list.skipped_rows);
-    // One policy affects others, so an incomplete list is not an answer.
+    // Policies affect each other, so an incomplete list is useless.
     if skipped > 0 {
         let all = policies.len() + skipped;
         let text = format!(
@@ -396,7 +395,7 @@ fn policy(row: &PolicyWire<'_>) -> Option<Policy> {
     })
 }
 
-/// The alarms in force: none if the check says so, or those that it lists.
+/// The active alarms: none if the check reports ok, otherwise those it lists.
 pub(super) fn alarms(answer: &Answer) -> Result<Vec<Alarm>, SourceFailure> {
     let check: Check<'_> = wire::whole(answer)?;
     if answer.status.is_success() && wire::string(check.status).as_deref() == Some("ok") {
@@ -421,7 +420,7 @@ fn alarm(row: &AlarmWire<'_>) -> Option<Alarm> {
     })
 }
 
-/// Some releases send an empty definition as a list, or as an empty text.
+/// Some releases send an empty definition as a list or an empty string.
 fn definition(raw: &RawValue) -> Shown {
     Shown::new(match raw.get() {
         "[]" | "\"\"" => "{}",
@@ -429,7 +428,7 @@ fn definition(raw: &RawValue) -> Shown {
     })
 }
 
-/// The user who asked; before 3.9 the tags are a single text.
+/// The logged-in user; before 3.9 the tags are a single string.
 pub(super) fn user(answer: &Answer) -> Result<ApiUser, SourceFailure> {
     let user: UserWire<'_> = wire::whole(answer)?;
     let listed: Option<Vec<String>> = wire::exactly(user.tags);
@@ -448,7 +447,7 @@ pub(super) fn user(answer: &Answer) -> Result<ApiUser, SourceFailure> {
     }
 }
 
-/// The failure of the check: 503 with the list of everything that would lose its quorum.
+/// Parses a failed check: a 503 that lists everything that would lose its quorum.
 pub(super) fn quorum_critical(answer: &Answer) -> Option<Vec<QuorumMember>> {
     let check: Check<'_> = serde_json::from_str(&answer.body).ok()?;
     let queues: Vec<Critical<'_>> = wire::exactly(check.queues)?;
@@ -467,14 +466,14 @@ pub(super) fn quorum_critical(answer: &Answer) -> Option<Vec<QuorumMember>> {
     Some(members.collect())
 }
 
-/// The failure of the check: 503 with the virtual hosts that are not running on the node.
+/// Parses a failed check: a 503 that lists the virtual hosts that are down on the node.
 pub(super) fn virtual_hosts_down(answer: &Answer) -> Option<Vec<VhostName>> {
     let check: Check<'_> = serde_json::from_str(&answer.body).ok()?;
     let names: Vec<String> = wire::exactly(check.virtual_hosts)?;
     (!names.is_empty()).then(|| names.iter().map(|name| VhostName::new(name)).collect())
 }
 
-/// The success of a check, which must be explicit.
+/// Fails unless the check explicitly reports ok.
 pub(super) fn says_ok(answer: &Answer) -> Result<(), SourceFailure> {
     let check: Check<'_> = wire::whole(answer)?;
     if wire::string(check.status).as_deref() == Some("ok") {

@@ -1,5 +1,5 @@
-//! Checks the questions to the management API against a scripted server: every bad answer has its
-//! own kind of failure and message, and affects nothing else.
+//! Checks the management API queries against a scripted server: every bad response has its own
+//! failure kind and message, and affects nothing else.
 
 mod answers;
 mod clients;
@@ -32,7 +32,7 @@ fn host(name: &str) -> HostName {
     HostName::parse(name).unwrap()
 }
 
-/// A file with a password, which is read at first use; it exists as long as the test needs it.
+/// A password file, which is read on first use and deleted when dropped.
 fn secret() -> tempfile::NamedTempFile {
     let mut file = tempfile::NamedTempFile::new().unwrap();
     file.as_file()
@@ -48,7 +48,7 @@ struct Bench {
     secret: tempfile::NamedTempFile,
 }
 
-/// Nodes at these URLs, named `node1`, `node2`, …, that answer at once, however busy this machine is.
+/// Nodes at these URLs, named `node1`, `node2`, …, with time limits long enough for a busy machine.
 fn bench(urls: &[&str]) -> Bench {
     within(urls, Duration::from_secs(60))
 }
@@ -209,7 +209,7 @@ async fn raw_server(bytes: &'static [u8]) -> String {
 }
 
 #[tokio::test]
-async fn every_bad_answer_has_its_kind_and_its_message() {
+async fn each_bad_response_has_its_own_failure_kind_and_message() {
     let cases = [
         (
             403,
@@ -264,7 +264,7 @@ async fn every_bad_answer_has_its_kind_and_its_message() {
 }
 
 #[tokio::test]
-async fn after_a_401_nothing_is_sent_to_that_node_until_the_pause_ends() {
+async fn node_gets_no_requests_during_the_pause_after_a_401() {
     let server = stranger(Duration::ZERO).await;
     let second = stranger(Duration::ZERO).await;
     let bench = bench(&[&server.uri(), &second.uri()]);
@@ -281,7 +281,7 @@ async fn after_a_401_nothing_is_sent_to_that_node_until_the_pause_ends() {
     assert_eq!(asked(&server).await, [WHOAMI, WHOAMI]);
 }
 
-/// It left the cluster and forgot the cluster's users; the others did not.
+/// The node has left the cluster and no longer knows its users; the others still do.
 #[tokio::test]
 async fn one_node_that_refuses_the_login_does_not_hide_the_cluster() {
     let stranger = stranger(Duration::ZERO).await;
@@ -307,10 +307,10 @@ async fn many_sources_try_a_wrong_password_only_once() {
     }
 }
 
-/// After a 401 the password is read again, but a server whose test is still running gets no second
-/// one.
+/// After a 401 the password is read again, but a server that is still testing it gets no second
+/// attempt.
 #[tokio::test]
-async fn a_refusal_by_one_node_causes_no_second_attempt_at_another() {
+async fn rejection_by_one_node_causes_no_second_login_at_another() {
     let quick = stranger(Duration::ZERO).await;
     let slow = stranger(Duration::from_millis(400)).await;
     let bench = bench(&[&quick.uri(), &slow.uri()]);
@@ -341,9 +341,9 @@ async fn an_accepted_password_is_not_tested_again() {
     );
 }
 
-/// Everyone who asks at the same time waits for a silent node together, not one after the other.
+/// Concurrent callers wait for an unresponsive node together, not one after the other.
 #[tokio::test]
-async fn a_failed_test_counts_for_everyone_who_waited() {
+async fn concurrent_requests_share_one_failed_login_test() {
     let slow = json(200, "{}").set_delay(Duration::from_secs(30));
     let server = serve(WHOAMI, slow).await;
     let bench = hasty(&[&server.uri()]);
@@ -357,7 +357,7 @@ async fn a_failed_test_counts_for_everyone_who_waited() {
 }
 
 #[tokio::test]
-async fn a_missing_password_is_named_and_nothing_is_sent() {
+async fn missing_password_is_reported_and_nothing_is_sent() {
     let server = serve(POLICIES, json(200, "[]")).await;
     let bench = bench(&[&server.uri()]);
     std::fs::remove_file(bench.secret.path()).unwrap();
@@ -383,9 +383,9 @@ async fn a_password_command_runs_once_for_many_sources() {
     }
 }
 
-/// The async runtime waits for blocking work before the program can end.
+/// The async runtime waits for blocking work before the program can exit.
 #[test]
-fn a_hanging_password_command_does_not_delay_the_end() {
+fn hanging_password_command_does_not_delay_exit() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let (sender, done) = std::sync::mpsc::channel();
     std::thread::spawn(move || {
@@ -432,7 +432,7 @@ async fn network_failures_are_distinguished() {
 }
 
 #[tokio::test]
-async fn an_endless_answer_is_cut_off_at_the_limit() {
+async fn endless_response_is_cut_off_at_the_size_limit() {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     let server = tokio::spawn(async move {
@@ -450,12 +450,12 @@ async fn an_endless_answer_is_cut_off_at_the_limit() {
     });
     let failure = bench(&[&url]).failure().await;
     assert_eq!(failure.kind, FailureKind::TooLarge, "{failure}");
-    // The socket's buffers hold a few megabytes, but a gigabyte was never read.
+    // The socket buffers hold a few megabytes, but the client stopped reading early.
     assert!(server.await.unwrap() < 64 << 20);
 }
 
 #[tokio::test]
-async fn if_one_node_fails_the_next_one_answers_and_is_then_asked_first() {
+async fn fails_over_to_the_next_node_and_then_prefers_it() {
     let first = serve(POLICIES, json(500, "{}")).await;
     let second = serve(POLICIES, json(200, "[]")).await;
     let bench = bench(&[&first.uri(), &second.uri()]);

@@ -21,17 +21,17 @@ pub(super) fn exactly<'a, T: Deserialize<'a>>(raw: Raw<'a>) -> Option<T> {
     serde_json::from_str(raw?.get()).ok()
 }
 
-/// A text that is not empty.
+/// A non-empty string.
 pub(super) fn string(raw: Raw<'_>) -> Option<String> {
     exactly::<String>(raw).filter(|text| !text.is_empty() && text != "undefined")
 }
 
-/// A text that is not empty, safe to display.
+/// A non-empty string, safe to display.
 pub(super) fn text(raw: Raw<'_>) -> Option<Shown> {
     string(raw).map(|text| Shown::new(&text))
 }
 
-/// A finite number, also if it is written as text.
+/// A finite number, even if it is written as a string.
 pub(super) fn float(raw: Raw<'_>) -> Option<f64> {
     exactly::<f64>(raw)
         .or_else(|| string(raw)?.trim().parse().ok())
@@ -48,7 +48,7 @@ pub(super) fn count(raw: Raw<'_>) -> Option<u64> {
         })
 }
 
-/// True or false, also if it is written as text.
+/// A boolean, even if it is written as a string.
 pub(super) fn flag(raw: Raw<'_>) -> Option<bool> {
     exactly::<bool>(raw).or_else(|| string(raw)?.parse().ok())
 }
@@ -103,8 +103,8 @@ pub(super) fn list<T>(
     mut from: impl Read,
     mut understand: impl FnMut(Raw<'_>) -> Option<T>,
 ) -> serde_json::Result<Page<T>> {
-    // serde_json parses a slice several times faster than a reader. So whole rows are cut out of the
-    // array piece by piece, and the reader only gets what is left.
+    // serde_json parses a slice several times faster than a reader, so complete rows are split off
+    // the array chunk by chunk, and the reader gets only the remainder.
     let (mut page, mut piece) = (Page::default(), Vec::new());
     loop {
         let read = from.by_ref().take(PIECE).read_to_end(&mut piece);
@@ -126,7 +126,7 @@ pub(super) fn list<T>(
     Ok(page)
 }
 
-/// The bytes of a list that are read at once.
+/// How many bytes of a list are read at once.
 const PIECE: u64 = 1 << 16;
 
 fn row_before_comma(bytes: &[u8]) -> Option<(&RawValue, &[u8])> {
@@ -246,7 +246,7 @@ mod tests {
     use super::{Raw, list};
 
     #[test]
-    fn no_row_is_lost_between_pieces_however_long_it_is() {
+    fn rows_of_any_length_survive_chunk_boundaries() {
         let row = |at: usize| {
             format!(
                 r#"{{"n":"{at}{}"}}"#,

@@ -1,4 +1,4 @@
-//! Proves the actor on virtual time: pace, limit, back-off, calls, pause and end.
+//! Tests the actor in virtual time: interval, timeout, back-off, signals, pause and shutdown.
 
 use super::{BACKOFF_CAP, Cadence, Neighbours, Pace, PollControl, pause_after, poll};
 use crate::model::broker::{QueueFacts, QueuePage, QueueRow};
@@ -28,17 +28,17 @@ const CADENCE: Cadence = Cadence {
     cost: Cost::Little,
 };
 
-/// What the source does when it is asked.
+/// What the source does when it is polled.
 #[derive(Debug, Clone, Copy)]
 enum Act {
     Answer,
     Fail(FailureKind),
     Hang,
-    /// Lists this many queues, of which the first is in this state, in this many seconds.
+    /// Lists this many queues, the first in this state, and takes this many seconds.
     List(u64, &'static str, u64),
 }
 
-/// Performs its acts in order, then answers.
+/// Performs its scripted acts in order, then answers normally.
 #[derive(Debug)]
 struct Scripted(Mutex<VecDeque<Act>>, Cadence);
 
@@ -133,7 +133,7 @@ fn run_at(cadence: Cadence, acts: impl IntoIterator<Item = Act>) -> Bench {
 }
 
 impl Bench {
-    /// The kind of the next failure, if it is one, and its time in seconds.
+    /// The next observation's failure kind, if any, and its time in seconds.
     async fn next(&mut self) -> (Option<FailureKind>, u64) {
         let observation = self.observations.recv().await.unwrap();
         let kind = observation.outcome.err().map(|failure| failure.kind);
@@ -142,7 +142,7 @@ impl Bench {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_source_is_asked_at_once_and_then_at_its_interval() {
+async fn source_is_polled_immediately_and_then_at_its_interval() {
     let mut bench = run([]);
     for expected in [0, 5, 10] {
         assert_eq!(bench.next().await, (None, expected));
@@ -150,7 +150,7 @@ async fn a_source_is_asked_at_once_and_then_at_its_interval() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_source_that_hangs_is_a_timeout_and_the_actor_lives_on() {
+async fn hung_source_times_out_and_polling_continues() {
     let mut bench = run([Act::Hang]);
     assert_eq!(bench.next().await, (Some(FailureKind::Timeout), 4));
     let (kind, at) = bench.next().await;
@@ -159,14 +159,14 @@ async fn a_source_that_hangs_is_a_timeout_and_the_actor_lives_on() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_failure_that_needs_a_person_is_retried_rarely_or_on_demand() {
+async fn failure_that_needs_an_operator_is_retried_rarely_or_on_demand() {
     let mut bench = run([Act::Fail(FailureKind::Unauthorized); 2]);
     bench.next().await;
     assert_eq!(bench.next().await, (Some(FailureKind::Unauthorized), 60));
     bench.now.notify_one();
     bench.now.notify_one();
     assert_eq!(bench.next().await, (None, 60));
-    // Two calls before the poll were one.
+    // The two signals before the poll were coalesced.
     assert_eq!(bench.next().await, (None, 65));
 }
 
@@ -188,7 +188,7 @@ async fn neighbours_are_woken_only_by_a_change() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_paused_source_is_asked_only_on_demand() {
+async fn paused_source_is_polled_only_on_demand() {
     let mut bench = run([]);
     bench.next().await;
     bench.pace.send_replace(Pace::Paused);
@@ -203,7 +203,7 @@ async fn a_paused_source_is_asked_only_on_demand() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_actor_ends_when_told_even_while_it_waits_for_an_answer() {
+async fn actor_stops_on_cancel_even_during_a_poll() {
     let bench = run([Act::Hang]);
     bench.end.cancel();
     bench.task.await.unwrap();
@@ -211,7 +211,7 @@ async fn the_actor_ends_when_told_even_while_it_waits_for_an_answer() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_list_that_times_out_takes_a_twentieth_of_the_time() {
+async fn timed_out_listing_uses_at_most_a_twentieth_of_the_time() {
     let mut bench = run_list([Act::Hang; 3]);
     for expected in [25, 525, 1025] {
         assert_eq!(bench.next().await, (Some(FailureKind::Timeout), expected));
@@ -219,7 +219,7 @@ async fn a_list_that_times_out_takes_a_twentieth_of_the_time() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn reasons_count_for_less_with_every_list_that_fails() {
+async fn minimum_pause_grows_with_each_failed_listing() {
     let mut bench = run_list([Act::Hang; 7]);
     let (_, mut before) = bench.next().await;
     for pause in [50, 100, 200, 400, 500, 500] {
@@ -237,17 +237,14 @@ async fn reasons_count_for_less_with_every_list_that_fails() {
 #[case::in_trouble(Act::List(100_000, "down", 2), 60)]
 #[case::slow_and_in_trouble(Act::List(100_000, "down", 10), 200)]
 #[tokio::test(start_paused = true)]
-async fn very_many_queues_are_listed_rarely_while_they_are_well(
-    #[case] act: Act,
-    #[case] pause: u64,
-) {
+async fn very_many_queues_are_listed_rarely_while_healthy(#[case] act: Act, #[case] pause: u64) {
     let mut bench = run_list([act; 2]);
     let (_, first) = bench.next().await;
     assert_eq!(bench.next().await, (None, first + pause));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_reason_waits_until_the_broker_has_rested_and_the_operator_does_not() {
+async fn change_respects_the_minimum_pause_but_poll_now_does_not() {
     let mut bench = run_list([Act::List(100_000, "running", 2); 4]);
     assert_eq!(bench.next().await, (None, 2));
     bench.reason.notify_one();
@@ -270,7 +267,7 @@ fn observed(kind: Option<FailureKind>, took: Duration) -> Observation {
 }
 
 #[test]
-fn a_slow_source_is_asked_less_often_but_before_its_answer_is_stale() {
+fn slow_source_is_polled_less_often_but_never_goes_stale() {
     let pause = |took| pause_after(CADENCE, &observed(None, took), 0, 0.5).usual;
     assert_eq!(pause(Duration::from_millis(10)), CADENCE.interval);
     assert_eq!(pause(Duration::from_millis(400)), Duration::from_secs(8));

@@ -12,8 +12,8 @@ pub(super) enum Event {
     Deleted(HostAddress),
 }
 
-/// Parses `2: eth0    inet 192.168.0.200/32 scope global eth0\ …`, with or without the mark of a
-/// deletion before it.
+/// Parses `2: eth0    inet 192.168.0.200/32 scope global eth0\ …`, with or without a `Deleted`
+/// prefix.
 pub(super) fn parse_event(line: &str) -> Option<Event> {
     let line = line.trim_start();
     // If several kinds of objects are watched, iproute2 puts a label before the line.
@@ -97,7 +97,7 @@ impl Table {
         Self(listing.lines().filter_map(parse_address).collect())
     }
 
-    /// Whether the event changed anything.
+    /// Applies an event; returns whether it changed anything.
     pub(super) fn apply(&mut self, event: &Event) -> bool {
         match event {
             Event::Added(added) if self.0.contains(added) => false,
@@ -142,7 +142,7 @@ mod tests {
         "2: eth0    inet 192.168.0.200/32 scope global proto keepalived eth0\\   valid";
 
     #[test]
-    fn a_listing_gives_every_address_with_its_interface() {
+    fn parses_every_address_with_its_interface() {
         let table = Table::parse(LISTING);
         let seen: Vec<(String, String, u8)> = table
             .0
@@ -185,7 +185,7 @@ mod tests {
 
     /// Output of iproute2 6.1 and 6.15.
     #[test]
-    fn flags_say_whether_an_address_is_used() {
+    fn flags_determine_whether_an_address_is_usable() {
         let line = |flags: &str| {
             format!(
                 "2: eth0    inet6 fd00::200/128 scope global {flags}\\       valid_lft forever preferred_lft forever"
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_of_flags_is_a_change_of_the_address() {
+    fn flag_change_updates_the_existing_address() {
         let address = "2: eth0    inet6 fd00::200/128 scope global";
         let mut table = Table::parse(LISTING);
         let before = table.clone();
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[rstest::rstest]
-    fn a_recorded_move_takes_the_vip_away_and_brings_it_back(
+    fn recorded_failover_removes_and_restores_the_vip(
         #[values("3.10", "4.0", "4.3")] release: &str,
     ) {
         let vip: IpAddr = "192.168.0.200".parse().unwrap();

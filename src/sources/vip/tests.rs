@@ -1,4 +1,4 @@
-//! Checks the watch on scripted hosts: what is reported when, and that a lost stream is reported.
+//! Checks the watch on scripted hosts: what is reported and when, including a lost stream.
 
 use super::Addresses;
 use crate::invocation::Read;
@@ -81,7 +81,7 @@ fn lost() -> RemoteError {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_change_is_reported_at_once_and_the_rest_is_confirmed() {
+async fn changes_are_reported_at_once_and_state_is_reconfirmed() {
     let script = script();
     let stream = script.stream();
     let mut bench = watch_on(script);
@@ -106,8 +106,8 @@ async fn an_audit_finds_what_the_stream_missed() {
     bench.next_report().await;
     stream.send(Ok(VIP.to_owned())).await.unwrap();
     assert_eq!(bench.next_report().await, (AddressVia::Stream, true));
-    // The next event is the audit's or a confirmation; the event from before the audit must not be
-    // replayed over the listing for ever.
+    // The next report is the audit's or a confirmation; the event from before the audit must not be
+    // replayed over the listing forever.
     let begun = Instant::now();
     while bench.next_report().await.1 {
         assert!(begun.elapsed() < Duration::from_secs(60));
@@ -116,7 +116,7 @@ async fn an_audit_finds_what_the_stream_missed() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lost_stream_is_a_failure_at_once_and_is_opened_again() {
+async fn lost_stream_is_reported_at_once_and_reopened() {
     let script = script();
     let stream = script.stream();
     let mut bench = watch_on(script);
@@ -133,7 +133,7 @@ async fn a_lost_stream_is_a_failure_at_once_and_is_opened_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn if_the_stream_is_refused_the_host_is_listed_every_second() {
+async fn falls_back_to_polling_every_second_if_the_stream_is_refused() {
     let script = script();
     script.refuse_stream(FailureKind::Server);
     let mut bench = watch_on(script);
@@ -145,7 +145,7 @@ async fn if_the_stream_is_refused_the_host_is_listed_every_second() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_empty_listing_is_a_failure_and_not_a_host_without_addresses() {
+async fn empty_listing_is_a_failure() {
     let script = Script::new().answer(Read::Addresses, 1, "", "Cannot open netlink socket\n");
     let _stream = script.stream();
     let mut bench = watch_on(script);
@@ -153,7 +153,7 @@ async fn an_empty_listing_is_a_failure_and_not_a_host_without_addresses() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_pause_ends_the_stream_and_resuming_opens_it() {
+async fn pausing_closes_the_stream_and_resuming_reopens_it() {
     let script = script();
     let stream = script.stream();
     let mut bench = watch_on(script);

@@ -1,5 +1,5 @@
-//! Checks requests that go through the SSH connection of a host: they name the real address, and no
-//! failure of the connection is taken for one of the server.
+//! Checks requests that are tunnelled through a host's SSH connection: they use the real address,
+//! and tunnel failures are never blamed on the server.
 
 use crate::config::Page;
 use crate::model::observation::{FailureKind, SourceFailure};
@@ -25,7 +25,7 @@ async fn get(tunnel: Tunnel) -> Result<Answer, SourceFailure> {
 }
 
 #[tokio::test]
-async fn the_server_sees_the_name_of_its_real_address() {
+async fn host_header_names_the_real_address() {
     let dir = tempfile::tempdir().unwrap();
     let socket = dir.path().join("port-0");
     let listener = UnixListener::bind(&socket).unwrap();
@@ -59,7 +59,7 @@ async fn the_server_sees_the_name_of_its_real_address() {
 )]
 #[case::hung_up(Found::Open, FailureKind::Lost, "was cut off")]
 #[tokio::test]
-async fn a_connection_that_is_cut_is_explained_by_the_host(
+async fn cut_connection_is_diagnosed_by_probing_from_the_host(
     #[case] found: Found,
     #[case] kind: FailureKind,
     #[case] words: &str,
@@ -79,7 +79,7 @@ async fn a_connection_that_is_cut_is_explained_by_the_host(
 }
 
 #[tokio::test]
-async fn a_server_that_says_nothing_is_mute() {
+async fn unresponsive_server_is_reported_as_mute() {
     let dir = tempfile::tempdir().unwrap();
     let socket = dir.path().join("port-0");
     let _listener = UnixListener::bind(&socket).unwrap();

@@ -1,4 +1,4 @@
-//! Owns the rows of connections and channels: their wire types, and what their names say.
+//! Owns the rows of connections and channels: their wire types, and the addresses in their names.
 
 use super::super::wire::{self, Raw};
 use super::{Flow, rate};
@@ -51,7 +51,7 @@ pub(in crate::sources::management) fn channels(
     whole(answer, |row| channel(&wire::exactly(row)?))
 }
 
-/// The broker's count leaves out those that it hides from this user.
+/// Parses a list. The broker's count excludes the rows that it hides from this user.
 fn whole<T>(
     answer: &Answer,
     understand: impl FnMut(Raw<'_>) -> Option<T>,
@@ -97,7 +97,7 @@ fn ends(row: &Connection<'_>) -> Option<Ends> {
     })
 }
 
-/// Without statistics, only the name of a connection has its ends.
+/// Parses both endpoints from a connection's name, their only source without statistics.
 pub(super) fn ends_by_name(name: &str) -> Option<Ends> {
     let (client, broker) = name.split_once(" -> ")?;
     let read = |text: &str| {
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[rstest]
-    fn recorded_connections_are_read_with_both_ends(#[values("3.10", "4.0", "4.3")] release: &str) {
+    fn recorded_connections_have_both_endpoints(#[values("3.10", "4.0", "4.3")] release: &str) {
         let body = fixture(release, "healthy", "connections.json").unwrap();
         let page = connections(&answer(&body)).unwrap();
         assert!(!page.rows.is_empty() && page.gap("connections").is_none());
@@ -180,14 +180,14 @@ mod tests {
                 format!("{} -> {}", ends.client, ends.broker)
             );
             assert_eq!(row.state.as_ref().unwrap().raw(), "running");
-            // These columns were not recorded: they are not known, and not zero.
+            // These columns were not recorded, so they are unknown rather than zero.
             assert_eq!((row.received, row.tls), (None, None));
         }
     }
 
     /// The form of the list that is requested when there are very many connections.
     #[test]
-    fn without_statistics_the_name_gives_both_ends() {
+    fn endpoints_come_from_the_name_without_statistics() {
         let body = r#"[{"name":"10.0.0.1:41000 -> 10.0.0.2:5672","user":"shop","node":"rabbit@a"},
             {"name":"::1:41000 -> fe80::2:5672"},{"name":"<rabbit@a.1.2.3>"}]"#;
         let page = connections(&answer(body)).unwrap();
@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn libraries_of_one_product_differ_in_their_platform() {
+    fn official_client_libraries_are_named_by_platform() {
         let of = |properties: &str| {
             let body = format!(r#"[{{"name":"c","client_properties":{properties}}}]"#);
             let page = connections(&answer(&body)).unwrap();
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn a_channel_at_its_prefetch_limit_that_acknowledges_nothing_is_stuck() {
+    fn channel_at_its_prefetch_limit_without_acks_is_stuck() {
         let row = |ack: &str| {
             format!(
                 r#"[{{"name":"a:1 -> b:2 (1)","consumer_count":2,"prefetch_count":10,

@@ -1,4 +1,4 @@
-//! Owns the answer that says where the Prometheus plugin of each node listens.
+//! Owns the parsing of where each node's Prometheus plugin listens.
 
 use super::super::wire::{self, Raw};
 use super::port;

@@ -22,8 +22,8 @@ wire!(Queue {
     consumers, consumer_capacity, message_bytes, message_stats,
 });
 
-/// Values of earlier lists that the next one can share: among thousands of queues most differ only
-/// in their names, and from one list to the next hardly a name changes.
+/// Values from earlier lists that the next one can reuse: most of thousands of queues differ only
+/// in name, and few names change between lists.
 #[derive(Debug, Default)]
 pub(in crate::sources::management) struct Known {
     /// Keyed by the raw text of the fields.
@@ -35,12 +35,12 @@ pub(in crate::sources::management) struct Known {
     next: usize,
 }
 
-/// If there are more facts than this, they are discarded, because most are outdated.
+/// The cached facts are cleared above this number, because most are then outdated.
 const FACTS: usize = 4096;
-/// How many queues may have disappeared between two others before the next one is no longer found.
+/// How many names to look ahead in the last list, to skip deleted queues.
 const AHEAD: usize = 16;
 
-/// A list of queues, parsed while it arrives.
+/// Parses a list of queues as it streams in.
 pub(in crate::sources::management) fn queues(
     from: impl Read,
     known: &mut Known,
@@ -106,7 +106,7 @@ impl Known {
     }
 }
 
-/// The row of a queue that was asked about alone.
+/// Parses the row of an individually requested queue.
 pub(in crate::sources::management) fn single(answer: &Answer) -> Result<QueueRow, SourceFailure> {
     let row: Queue<'_> = wire::whole(answer)?;
     queue_row(&row, &mut Known::default()).ok_or_else(|| {
@@ -167,9 +167,10 @@ fn facts(row: &Queue<'_>) -> Option<QueueFacts> {
     })
 }
 
-/// A classic queue consists of its leader and its mirrors; returned with those that could take
-/// over. For other types only the list of members counts, which the row of a new queue lacks for a
-/// while (up to five seconds, seen on 3.10.8): it may not have a replica where it was declared.
+/// The copies of a classic queue (its leader and mirrors), and those that could take over. For
+/// other types only the member list counts, even though a new queue's row lacks it for a while (up
+/// to five seconds, seen on 3.10.8): such a queue may have no replica on the node where it was
+/// declared.
 fn mirrored(row: &Queue<'_>, leader: Option<&NodeName>) -> (Vec<NodeName>, Vec<NodeName>) {
     let with_leader = |mirrors: Vec<NodeName>| {
         let mut all: Vec<NodeName> = leader.cloned().into_iter().collect();
@@ -183,10 +184,10 @@ fn mirrored(row: &Queue<'_>, leader: Option<&NodeName>) -> (Vec<NodeName>, Vec<N
     )
 }
 
-/// Nodes that are in every copy of a field. For a while after a member started, or a leader moved,
-/// a row contains a list twice: the current one, and the one last counted by the leader (seen on
-/// 3.10.8 for up to two minutes, on 4.0.5 for seconds). Only a replica that is in both could take
-/// over.
+/// The nodes that appear in every occurrence of a field. For a while after a member starts or a
+/// leader moves, a row contains a list twice: the current one, and the one the leader last reported
+/// (seen on 3.10.8 for up to two minutes, on 4.0.5 for seconds). Only a replica that is in both
+/// could take over.
 fn by_all(row: &Queue<'_>, field: &str, first: Raw<'_>) -> Vec<NodeName> {
     let mut nodes = wire::nodes(first);
     for (_, later) in row.again.iter().filter(|(name, _)| *name == field) {
@@ -220,7 +221,7 @@ mod tests {
     proptest! {
         /// Between two lists queues appear, disappear, and change order and state.
         #[test]
-        fn values_kept_from_the_last_list_do_not_change_the_next(
+        fn cache_from_earlier_lists_never_changes_the_result(
             lists in prop::collection::vec(prop::collection::vec(queue(), 0..40), 1..5),
         ) {
             let mut known = Known::default();

@@ -1,4 +1,4 @@
-//! Owns the answer about a single queue: its wire types, with its consumers and bindings.
+//! Owns the parsing of a single queue's details: its wire types, consumers and bindings.
 
 use super::super::wire::{self, Raw};
 use super::client::ends_by_name;
@@ -67,7 +67,7 @@ pub(in crate::sources::management) fn queue(
     })
 }
 
-/// The history of a figure, the latest last.
+/// The history of a metric, oldest first.
 fn samples(details: Raw<'_>) -> Vec<u64> {
     let history: History<'_> = wire::object(details);
     let samples: Vec<Sample<'_>> = wire::exactly(history.samples).unwrap_or_default();
@@ -128,7 +128,7 @@ mod tests {
 
     /// The answer is from 4.3.6, without the unused fields.
     #[test]
-    fn the_details_of_a_queue_have_its_consumers_bindings_and_history() {
+    fn queue_details_include_consumers_bindings_and_history() {
         let body = r#"{"vhost":"/","name":"q","messages":7,"type":"quorum",
             "arguments":{"x-max-length":100},"auto_delete":false,"message_bytes":490,
             "effective_policy_definition":{"max-length":40},"policy":"orders","operator_policy":null,
@@ -162,7 +162,7 @@ mod tests {
         assert_eq!(report.bindings[1].arguments["a"], 1);
     }
 
-    /// Without statistics, and as older releases write what is empty.
+    /// A row without statistics, with empty values as older releases write them.
     #[test]
     fn missing_fields_are_unknown() {
         let body = r#"{"vhost":"/","name":"q","arguments":[],"effective_policy_definition":"",

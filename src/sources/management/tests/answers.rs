@@ -1,5 +1,5 @@
-//! Tests for the parsing of answers: types, names, verdicts, identity. The parent module has the
-//! test bench.
+//! Tests the parsing of responses: types, names, check results and node identity. The test bench is
+//! in the parent module.
 
 use super::*;
 use crate::model::alarm::{Alarm, Resource};
@@ -14,7 +14,7 @@ async fn view(overview: &str, nodes: &str) -> Result<BrokerReport, SourceFailure
 }
 
 #[tokio::test]
-async fn the_five_keys_of_a_stopped_node_do_not_count_as_statistics() {
+async fn stopped_node_has_no_statistics() {
     let report = view(
         r#"{"node":"rabbit@node1","cluster_name":"c","rabbitmq_version":"4.3.6"}"#,
         r#"[{"name":"rabbit@node1","type":"disc","running":true,"mem_used":5},
@@ -33,7 +33,7 @@ async fn the_five_keys_of_a_stopped_node_do_not_count_as_statistics() {
 }
 
 #[tokio::test]
-async fn a_forgotten_node_is_not_a_side_of_a_partition() {
+async fn forgotten_node_is_dropped_from_partitions() {
     let cut_off_from = |name: &str| {
         format!(r#"[{{"name":"rabbit@a","partitions":["{name}"]}}, {{"name":"rabbit@b"}}]"#)
     };
@@ -46,7 +46,7 @@ async fn a_forgotten_node_is_not_a_side_of_a_partition() {
 }
 
 #[tokio::test]
-async fn a_value_of_a_wrong_type_affects_nothing_else() {
+async fn wrongly_typed_value_does_not_affect_other_fields() {
     let report = view(
         r#"{"node":7,"object_totals":[],"listeners":"","disable_stats":"true"}"#,
         r#"[{"name":"rabbit@a","running":"true","partitions":"","mem_used":"12",
@@ -79,7 +79,7 @@ async fn a_value_of_a_wrong_type_affects_nothing_else() {
 /// A proxy answers every path with an empty list: this must not look like a healthy node without
 /// queues.
 #[tokio::test]
-async fn a_list_is_neither_an_overview_nor_a_row() {
+async fn json_array_is_rejected_where_an_object_is_expected() {
     for overview in ["[]", r#" ["rabbit@node1","c","4.3.6"]"#] {
         let failure = view(overview, "[]").await.unwrap_err();
         assert_eq!(failure.kind, FailureKind::Malformed);
@@ -166,7 +166,7 @@ async fn stopped_virtual_hosts_are_named() {
 }
 
 #[tokio::test]
-async fn answers_of_another_node_never_count_for_the_declared_one() {
+async fn responses_from_the_wrong_node_are_rejected() {
     let check = "/api/health/checks/node-is-quorum-critical";
     let safe = json(200, r#"{"status":"ok"}"#);
     let server = serve_as("rabbit@other", check, safe.clone()).await;
@@ -188,7 +188,7 @@ async fn answers_of_another_node_never_count_for_the_declared_one() {
         );
         assert_eq!(failure.message.raw(), expected);
     }
-    // If it can no longer give its name, the last known name counts.
+    // If the node can no longer give its name, the last known name is used.
     server.reset().await;
     for at in [check, "/api/cluster-name"] {
         let answer = json(200, r#"{"status":"ok","name":"c"}"#);
@@ -202,7 +202,7 @@ async fn answers_of_another_node_never_count_for_the_declared_one() {
 }
 
 #[tokio::test]
-async fn a_verdict_counts_if_the_node_name_is_hidden_but_not_if_the_query_failed() {
+async fn verdict_is_accepted_if_node_name_is_hidden_not_if_lookup_fails() {
     let check = "/api/health/checks/node-is-quorum-critical";
     let safe = json(200, r#"{"status":"ok"}"#);
     let server = serve_as("", check, safe.clone()).await;
@@ -214,7 +214,7 @@ async fn a_verdict_counts_if_the_node_name_is_hidden_but_not_if_the_query_failed
 }
 
 #[tokio::test]
-async fn no_debug_output_holds_the_password() {
+async fn debug_output_never_contains_the_password() {
     let server = serve(QUEUES, json(200, "[]")).await;
     let bench = bench(&[&server.uri()]);
     bench.queues().await;
@@ -239,9 +239,9 @@ async fn a_node_delayed_by_a_silent_peer_still_reports_on_itself() {
     assert_eq!(report.nodes[0].stats, None);
 }
 
-/// 4.3 waits for a silent peer to count the queues, 3.10 to list them.
+/// With an unresponsive peer, 4.3 stalls when counting the queues, 3.10 when listing them.
 #[tokio::test]
-async fn nobody_waits_for_queues_while_a_silent_peer_delays_the_node() {
+async fn queue_listing_fails_fast_while_a_silent_peer_stalls_the_node() {
     let late = json(200, "[]").set_delay(Duration::from_secs(3600));
     let count = json(
         200,
@@ -296,7 +296,7 @@ async fn a_slow_list_is_awaited() {
 
 /// Bodies as written by `rabbit_mgmt_wm_health_check_alarms`.
 #[tokio::test]
-async fn the_alarm_check_fails_with_503_and_must_succeed_explicitly() {
+async fn alarm_check_needs_an_explicit_ok_or_a_503_with_alarms() {
     let ask = async |status, body| {
         let server = serve("/api/health/checks/alarms", json(status, body)).await;
         bench(&[&server.uri()])
@@ -339,8 +339,8 @@ async fn the_alarm_check_fails_with_503_and_must_succeed_explicitly() {
     }
 }
 
-/// The queues of 3.10.8 right after their declaration, shortened. A classic queue is where it was
-/// declared; the replicas of others are not known yet.
+/// Shortened rows from 3.10.8, right after the queues were declared. A classic queue lives on the
+/// node where it was declared; the replicas of other types are not known yet.
 #[tokio::test]
 async fn the_replicas_of_a_new_queue_are_unknown() {
     let body = r#"{"total_count":3,"items":[
@@ -379,7 +379,7 @@ async fn a_queue_with_a_repeated_field_is_still_read() {
 }
 
 #[tokio::test]
-async fn the_tags_of_a_user_are_a_list_or_one_text() {
+async fn user_tags_may_be_a_list_or_a_string() {
     for body in [
         r#"{"name":"ops","tags":["monitoring","policymaker"]}"#,
         r#"{"name":"ops","tags":"monitoring,policymaker"}"#,
@@ -396,10 +396,10 @@ async fn the_tags_of_a_user_are_a_list_or_one_text() {
     assert_eq!(silent.unwrap_err().kind, FailureKind::Malformed);
 }
 
-/// The answer of 3.10.8 for up to two minutes after the leader of a quorum queue moved off a node
-/// that lost its replica: first the current list, then the one counted by the former leader.
+/// What 3.10.8 returns for up to two minutes after the leader of a quorum queue moves off a node
+/// that lost its replica: first the current list, then the one the former leader reported.
 #[tokio::test]
-async fn the_members_of_a_queue_are_those_in_the_first_list() {
+async fn first_of_two_member_lists_is_used() {
     let page = r#"{"items":[{"leader":"rabbit@b","members":["rabbit@b","rabbit@c"],
         "members":["rabbit@a","rabbit@b","rabbit@c"],"name":"orders","node":"rabbit@a",
         "online":["rabbit@b"],"online":["rabbit@a","rabbit@b","rabbit@c"],"type":"quorum",
@@ -416,7 +416,7 @@ async fn the_members_of_a_queue_are_those_in_the_first_list() {
 /// The output of 4.0.5 for seconds after a member started: the second list is the leader's last
 /// report.
 #[tokio::test]
-async fn a_field_that_is_written_twice_does_not_lose_the_row() {
+async fn duplicate_field_does_not_drop_the_row() {
     let server = MockServer::start().await;
     Mock::given(path(QUEUES))
         .respond_with(json(

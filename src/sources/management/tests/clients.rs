@@ -1,4 +1,4 @@
-//! The list of connections: with statistics, unless there are very many.
+//! Checks that connections are listed with statistics, unless there are very many.
 
 use super::{bench, json};
 use crate::model::observation::{Payload, SourceKind};
@@ -8,9 +8,7 @@ use wiremock::{Mock, MockServer};
 
 #[rstest]
 #[tokio::test]
-async fn the_statistics_of_very_many_connections_are_not_asked_for(
-    #[values(1, 5000, 5001)] exist: u64,
-) {
+async fn statistics_are_skipped_for_very_many_connections(#[values(1, 5000, 5001)] exist: u64) {
     let server = MockServer::start().await;
     let count = format!(r#"{{"total_count":{exist},"items":[{{"name":"a"}}]}}"#);
     let ask = || Mock::given(path("/api/connections"));

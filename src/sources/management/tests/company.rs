@@ -1,4 +1,4 @@
-//! Which nodes may answer for the cluster: only those that are in a cluster with the others.
+//! Checks that only nodes that are clustered with the others may answer for the cluster.
 
 use super::{Bench, MockServer, POLICIES, QUEUES, bench, host, json, serve};
 use crate::model::name::NodeName;
@@ -28,12 +28,12 @@ async fn a_node_that_left_does_not_answer_for_the_cluster() {
         bench.ask(SourceKind::Queues).await.source.host,
         host("node2")
     );
-    // If only the node that left can answer, the question fails.
+    // If only the node that left can answer, the query fails.
     member.reset().await;
     bench.failure().await;
 }
 
-/// If all of several nodes are alone, such as blank ones, any of them may be asked first.
+/// If every node is standalone, as blank nodes are, any of them may answer.
 #[tokio::test]
 async fn if_every_node_is_alone_one_of_them_answers() {
     let first = speaking(r#"[{"name":"rabbit@node1"}]"#).await;
@@ -45,9 +45,10 @@ async fn if_every_node_is_alone_one_of_them_answers() {
     assert!(outcome.is_ok());
 }
 
-/// New nodes next to the first member of a cluster have users of their own: only its answer counts.
+/// Blank nodes that have yet to join the first member have their own users, so only the member's
+/// answer counts.
 #[tokio::test]
-async fn the_first_member_answers_although_new_nodes_refuse_its_users() {
+async fn first_member_answers_when_blank_nodes_reject_the_login() {
     let member = speaking(r#"[{"name":"rabbit@node1"}]"#).await;
     let fresh = serve("/api/nodes", json(401, r#"{"error":"not_authorised"}"#)).await;
     for at in [POLICIES, QUEUES, "/api/overview", "/api/whoami"] {
@@ -65,7 +66,7 @@ async fn the_first_member_answers_although_new_nodes_refuse_its_users() {
 
 /// A load balancer in front of all members: each answer may come from another one.
 #[tokio::test]
-async fn the_only_address_may_lead_to_any_member() {
+async fn single_declared_address_may_reach_any_member() {
     let both = r#"[{"name":"rabbit@node1","running":true},{"name":"rabbit@node2","running":true}]"#;
     let server = MockServer::start().await;
     let mut bench = bench(&[&server.uri()]);
@@ -106,8 +107,8 @@ async fn answers(server: &MockServer, members: &str, by: &str) {
     }
 }
 
-/// These nodes are in the configuration. Waits until the members of each are known, on a busy
-/// machine too.
+/// Declares these nodes in the configuration, and allows enough time to fetch each one's members
+/// even on a busy machine.
 fn declare(bench: &mut Bench, nodes: &[&str]) {
     let api = Arc::get_mut(&mut bench.api).unwrap();
     api.nodes = nodes

@@ -1,4 +1,5 @@
-//! The list of queues: complete, or with counts that show what is missing, and cheap in any number.
+//! Checks the queue list: it is complete or its counts show what is missing, and it stays cheap at
+//! any size.
 
 use super::{MockServer, PASSWORD, POLICIES, QUEUES, asked, bench, json};
 use crate::model::broker::{QueuePage, QueueType};
@@ -81,7 +82,7 @@ async fn a_few_queues_are_listed_with_their_message_counts() {
 
 /// For a new queue, or if the broker keeps no statistics, the queues themselves are asked.
 #[tokio::test]
-async fn figures_missing_from_the_statistics_come_from_the_queues() {
+async fn counts_missing_from_the_statistics_are_fetched_separately() {
     let server = counting(2).await;
     with_statistics(&server, &rows(2, "")).await;
     depths(&server, &rows(1, r#","messages":7"#)).await;
@@ -92,7 +93,7 @@ async fn figures_missing_from_the_statistics_come_from_the_queues() {
 
 /// Three thousand would need six pages, and the broker would sort all queues for each.
 #[tokio::test]
-async fn many_queues_are_listed_in_one_answer() {
+async fn many_queues_are_listed_in_one_request() {
     let server = counting(3000).await;
     let state = r#","node":"rabbit@a","state":"running""#;
     without_statistics(&server, &rows(3000, state)).await;
@@ -121,9 +122,9 @@ async fn many_queues_with_mirrors_are_listed_with_statistics() {
     }
 }
 
-/// Nodes that do not even count their queues have done no work, and are soon asked again.
+/// A node that fails even to count its queues has done no work, and is retried soon.
 #[tokio::test]
-async fn a_failure_is_only_costly_if_a_long_list_was_asked_for() {
+async fn failure_is_costly_only_if_a_long_list_was_requested() {
     for (server, cost) in [
         (counting(3000).await, Cost::Listing),
         (counting(10).await, Cost::Little),
@@ -151,7 +152,7 @@ async fn hidden_queues_are_counted() {
         gap.as_deref(),
         Some("0 of 812 queues are visible to monitor")
     );
-    // The broker lists them only once: another list would not be longer.
+    // The queues are listed only once: a retry would not show more.
     let asked = server.received_requests().await.unwrap();
     let lists = asked
         .iter()
@@ -175,9 +176,9 @@ async fn a_queue_deleted_meanwhile_is_not_missing() {
     assert!(listed(&server).await.is_whole());
 }
 
-/// A policy that is in force only on the six hundredth queue is found.
+/// A policy that applies only to the 600th queue is found.
 #[tokio::test]
-async fn the_policies_in_force_are_read_for_all_queues() {
+async fn effective_policies_are_read_for_all_queues() {
     let server = counting(600).await;
     with_statistics(&server, &rows(600, r#","messages":0"#)).await;
     Mock::given(path(POLICIES))
@@ -195,7 +196,7 @@ async fn the_policies_in_force_are_read_for_all_queues() {
 
 /// Without the tag `monitoring` the overview only counts what the user may see, and names no node.
 #[tokio::test]
-async fn the_number_of_visible_queues_is_not_the_number_of_all() {
+async fn visible_queue_count_is_not_taken_as_the_total() {
     let server = MockServer::start().await;
     let body = json(200, r#"{"object_totals":{"queues":1}}"#);
     Mock::given(path(COUNT))
