@@ -1,5 +1,6 @@
-//! Owns what the configuration files of load balancers should say, and where that belongs in a file in which
-//! others write too: between two marks. Pure: facts and the lines of a file go in, an edit comes out.
+//! Owns the generated part of a load balancer's configuration files, and its position between two
+//! marks in a file that others also edit. Pure: takes facts and the lines of a file, returns an
+//! edit.
 
 pub mod haproxy;
 pub mod hosts;
@@ -8,12 +9,12 @@ pub mod logs;
 
 use crate::syntax::haproxy::{Line, lex};
 
-/// Lines of a file that are replaced.
+/// A replacement of lines in a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Edit {
-    /// The line before which the new ones come, from 1; one more than the file has for its end.
+    /// The 1-based line before which the new lines are inserted; the line count plus one to append.
     pub at: usize,
-    /// The lines that go.
+    /// The lines to remove.
     pub drop: Vec<usize>,
     /// The new lines.
     pub text: Vec<String>,
@@ -58,7 +59,7 @@ pub fn changes(lines: &[String], edit: &Edit) -> Vec<String> {
         .collect()
 }
 
-/// The lines around our part of a file, one for each cluster.
+/// The marker lines around our part of a file; each cluster has its own pair.
 struct Marks {
     begin: String,
     end: String,
@@ -73,7 +74,7 @@ impl Marks {
         }
     }
 
-    /// The lines from mark to mark, from 1; empty in a file without marks.
+    /// The 1-based line numbers of our part, marks included; empty in a file without marks.
     fn range(&self, lines: &[String]) -> std::ops::Range<usize> {
         let place = |is_it: &dyn Fn(&str) -> bool| lines.iter().position(|line| is_it(line.trim()));
         let begin = place(&|line| line.starts_with(&self.begin));
@@ -83,7 +84,7 @@ impl Marks {
             .map_or(0..0, |(begin, end)| begin + 1..end + 2)
     }
 
-    /// `body` between the marks; `runbook` writes it.
+    /// Wraps `body` in the marks, which name `runbook` as its author.
     fn around(self, runbook: &str, body: Vec<String>) -> Vec<String> {
         let begin = format!(
             "{}`rmqtop run {runbook}` writes this part; your own lines go below its end.",

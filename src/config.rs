@@ -17,7 +17,7 @@ pub struct Config {
     pub default_cluster: Option<String>,
     /// All clusters, by name.
     pub clusters: BTreeMap<String, Cluster>,
-    /// The keys of the console's commands, where they differ from the usual ones.
+    /// Key bindings that override the console's defaults.
     pub keys: BTreeMap<String, Vec<String>>,
 }
 
@@ -46,9 +46,9 @@ pub struct Cluster {
     pub pages: BTreeMap<HostName, Page>,
     /// AMQP handshakes; off unless present.
     pub canary: Option<Canary>,
-    /// How messages are reached, where it is not as usual.
+    /// AMQP settings for accessing messages, where they differ from the defaults.
     pub amqp: Amqp,
-    /// Where the password for keepalived's adverts comes from, if they are to have one.
+    /// The source of the VRRP password, if one is configured.
     pub vrrp_password: Option<SecretSource>,
 }
 
@@ -67,7 +67,8 @@ impl Cluster {
         [api].into_iter().chain(pages).chain(canary)
     }
 
-    /// Whether the VIPs are reached through SSH: if no host that may hold them is reached directly.
+    /// Whether the VIPs are reached through SSH, which is the case if no host that may hold them is
+    /// reached directly.
     pub fn has_vips_via_ssh(&self) -> bool {
         let mut hosts = self.inventory.vrrp_hosts().peekable();
         hosts.peek().is_some() && hosts.all(|host| self.via_ssh.contains(&host.name))
@@ -92,11 +93,11 @@ pub struct Management {
     pub port: u16,
     /// `management.path_prefix`, without trailing slash.
     pub path_prefix: String,
-    /// User; empty with a token, which names its user itself.
+    /// User; empty with a token, which identifies the user.
     pub username: String,
     /// Where the password, or the token, comes from.
     pub password: SecretSource,
-    /// A private authority's certificate, PEM.
+    /// The certificate of a private CA, in PEM format.
     pub ca_file: Option<PathBuf>,
     /// A client certificate with its key, PEM.
     pub client_cert: Option<PathBuf>,
@@ -129,10 +130,10 @@ pub enum Scheme {
     Https,
 }
 
-/// How a load balancer's statistics page is read, beside its address.
+/// Settings for reading a load balancer's statistics page, apart from its address.
 #[derive(Debug, Clone, Default)]
 pub struct Page {
-    /// A private authority's certificate, PEM.
+    /// The certificate of a private CA, in PEM format.
     pub ca_file: Option<PathBuf>,
     /// The login it asks for; `None` if it needs none.
     pub login: Option<Login>,
@@ -147,14 +148,14 @@ pub struct Login {
     pub password: SecretSource,
 }
 
-/// How runbooks reach messages of the brokers, beside the port.
+/// Settings for the AMQP connections of runbooks, apart from the port.
 #[derive(Debug, Clone, Default)]
 pub struct Amqp {
-    /// A private authority's certificate, PEM.
+    /// The certificate of a private CA, in PEM format.
     pub ca_file: Option<PathBuf>,
     /// A client certificate with its key, PEM.
     pub client_cert: Option<PathBuf>,
-    /// The password of its own user; `None` to use the management API's.
+    /// The password of a separate AMQP user; `None` to use the management API's.
     pub password: Option<SecretSource>,
 }
 
@@ -169,7 +170,7 @@ pub struct Canary {
     pub vhost: String,
     /// The name in the certificate that clients see; `None` if they connect without TLS.
     pub tls_name: Option<String>,
-    /// A private authority's certificate, PEM.
+    /// The certificate of a private CA, in PEM format.
     pub ca_file: Option<PathBuf>,
     /// The port of the brokers themselves.
     pub broker_port: u16,
@@ -185,7 +186,7 @@ pub enum ChoiceError {
     Unknown {
         /// The name asked for.
         name: String,
-        /// The clusters there are.
+        /// The configured clusters.
         known: Vec<String>,
     },
     /// Several clusters and no default.
@@ -194,7 +195,7 @@ pub enum ChoiceError {
         known.join(", ")
     )]
     Ambiguous {
-        /// The clusters there are.
+        /// The configured clusters.
         known: Vec<String>,
     },
     /// No cluster at all.

@@ -1,5 +1,6 @@
-//! Owns the life of a run, for the console and the command line alike: observe, plan, review, lock,
-//! prepare, execute, follow, resume, abandon. Knows neither screen nor arguments.
+//! Owns the lifecycle of a run, for the console and the command line alike: observe, plan, review,
+//! lock, prepare, execute, follow, resume, abandon. Independent of the screen and of command-line
+//! arguments.
 
 pub mod copies;
 pub mod follow;
@@ -60,7 +61,7 @@ impl Engine {
         Self::over(cluster, crate::remote::links(cluster), StatePlace::OfUser)
     }
 
-    /// Like `open`, with these links, and with this place for the journals.
+    /// Like `open`, with these links, and with the journals stored in `state`.
     pub fn over(cluster: &Cluster, links: Links, state: StatePlace) -> Self {
         let fleet = Arc::new(Fleet::new(cluster, &crate::remote::observers(&links)));
         Self {
@@ -176,7 +177,8 @@ impl Engine {
         Ok(plan)
     }
 
-    /// The remaining steps of `run`, from fresh observations of the cluster. Nothing is sent.
+    /// Determines the remaining steps of `run` from fresh observations of the cluster. Nothing is
+    /// sent.
     ///
     /// # Errors
     ///

@@ -1,8 +1,8 @@
 //! Owns the commands that may be run on a host, as typed argv. `Read` and `Change` are different
 //! types, so that a poller can never hold a command that changes anything.
 //!
-//! There is no constructor from free text and no shell: every argument is a constant or a
-//! validated name. Of the crate it uses only the model's names, node types and policies.
+//! There is no constructor from free text and no shell: every argument is a constant or a validated
+//! name. From this crate it uses only the model's names, node types and policies.
 
 pub mod api;
 mod argv;
@@ -67,7 +67,7 @@ pub enum Read {
         /// The socket's path.
         socket: String,
     },
-    /// The level of access on `HAProxy`'s runtime socket: `admin` where it accepts commands.
+    /// The access level of `HAProxy`'s runtime socket: `admin` if it accepts commands.
     HaproxyLevel {
         /// The socket's path.
         socket: String,
@@ -88,7 +88,8 @@ pub enum Read {
         /// The node asked.
         node: NodeName,
     },
-    /// The members that a running node knows, and how much it holds, as JSON.
+    /// The members that a running node knows, and counts of its queues, users and other objects, as
+    /// JSON.
     Contents {
         /// The node asked.
         node: NodeName,
@@ -99,7 +100,7 @@ pub enum Read {
         /// The node asked.
         node: NodeName,
     },
-    /// The script that answers a source, by the table of sources.
+    /// The script of a source, as listed in the table of sources.
     Script(ScriptCall),
     /// The log of a node's latest start.
     StartLog {
@@ -118,7 +119,7 @@ pub enum Read {
         /// The programs.
         of: Vec<String>,
     },
-    /// The user we are on a host, and which of the three programs it has.
+    /// Our user on a host, and which of RabbitMQ, HAProxy and keepalived the host has.
     Surroundings,
     /// Where the host's `HAProxy` listens, and where its servers, statistics page and socket are.
     HaproxyFiles,
@@ -145,7 +146,7 @@ pub enum Read {
         /// The other nodes.
         of: Vec<peers::Peer>,
     },
-    /// The Erlang cookie, encrypted for the holder of the private key.
+    /// The Erlang cookie, encrypted with a public key.
     SealedCookie {
         /// The public key.
         key: PublicKey,
@@ -162,7 +163,7 @@ pub enum Read {
     },
     /// The copies of journals that runs have kept on the host, and who holds its lock.
     Journals {
-        /// Only of this run.
+        /// Limits the answer to this run.
         of: Option<RunId>,
     },
 }
@@ -229,8 +230,8 @@ impl Read {
         }
     }
 
-    /// Whether many hosts let only root do this: a runtime socket, a configuration file of mode
-    /// 600, a data directory, and the broker's own tools, which Debian's packages reserve for root.
+    /// Whether this usually needs root: a runtime socket, a configuration file of mode 600, a data
+    /// directory, and the broker's own tools, which Debian's packages reserve for root.
     pub fn wants_root(&self) -> bool {
         matches!(
             self,
@@ -297,13 +298,13 @@ pub enum Change {
     },
     /// `systemctl` on a service of the host.
     Service {
-        /// The service's name; journals older than that setting do not have it.
+        /// The service's name; absent in journals written before it became configurable.
         #[serde(default = "ServiceName::rabbitmq_server")]
         name: ServiceName,
         /// What to do.
         verb: ServiceVerb,
     },
-    /// The host's own package manager installs what is missing there.
+    /// Installs missing packages with the host's package manager.
     Install {
         /// Which manager.
         manager: Manager,
@@ -320,9 +321,9 @@ pub enum Change {
         /// The address, and the user.
         at: ApiAddress,
     },
-    /// Messages that are moved or looked at, through the host's node and this process.
+    /// Moves or inspects messages; this process does so over AMQP, through the host's node.
     Messages {
-        /// Which, and what happens to them.
+        /// Which messages, and what to do with them.
         call: MessageCall,
         /// The address, and the user.
         at: AmqpAddress,
@@ -331,11 +332,11 @@ pub enum Change {
     Haproxy(haproxy::SetServer),
     /// Closes the sessions of a server, over the runtime socket.
     ShutSessions(haproxy::ShutSessions),
-    /// A configuration file of the host. The old one is kept beside it.
+    /// Changes a configuration file of the host. A backup is kept beside it.
     File {
         /// Its path.
         path: DataPath,
-        /// Distinguishes the file that is kept from others.
+        /// Distinguishes this backup from others.
         stamp: Stamp,
         /// What happens to it.
         verb: files::FileVerb,
@@ -357,17 +358,18 @@ pub enum Change {
         /// How long the command itself may take.
         limit: Duration,
     },
-    /// Makes the user of the configuration an administrator. Its password is only added when it is sent.
+    /// Creates the configured user as an administrator. The password is added only when the command
+    /// is sent.
     MakeUser {
         /// On which node.
         node: NodeName,
         /// Its name.
         name: String,
-        /// How long each command of it may take.
+        /// How long each of its commands may take.
         limit: Duration,
     },
-    /// Lets a member on Khepri continue alone when it waits at boot for a majority that is lost, or
-    /// runs without one.
+    /// Lets a member on Khepri continue alone when it has lost its majority, whether it is waiting
+    /// at boot or running.
     ForceStandalone {
         /// The member.
         node: NodeName,
@@ -458,7 +460,7 @@ impl Change {
 }
 
 impl Change {
-    /// What a person does instead, where pasting the command would not be enough.
+    /// Manual instructions, for when pasting the command is not enough.
     pub fn by_hand(&self) -> Option<&'static str> {
         if let Self::Messages { call, .. } = self {
             return Some(call.by_hand());

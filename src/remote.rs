@@ -1,6 +1,6 @@
-//! Owns access to a host: `Observe` runs a `Read`; `Operate` runs a `Change` and demands a
+//! Owns access to a host: `Observe` runs a `Read`; `Operate` runs a `Change` and requires a
 //! `Permit`. A change is a command over SSH or a write to the management API of the host's node.
-//! Sources only ever get an `Observe`. Knows no model and no runbook.
+//! Sources only ever get an `Observe`. Independent of the `Model` and of runbooks.
 
 mod api;
 pub mod backoff;
@@ -59,7 +59,7 @@ pub trait Observe: Debug + Send + Sync {
     /// Runs `read` and streams its lines until it ends or the receiver is dropped.
     fn lines<'a>(&'a self, read: &'a Read) -> BoxFuture<'a, Result<Lines, RemoteError>>;
 
-    /// The means to reach the host's ports over the same connection, if it has them.
+    /// Port forwarding over the same connection, if the link supports it.
     fn forwards(&self) -> Option<&dyn Forward> {
         None
     }
@@ -67,7 +67,7 @@ pub trait Observe: Debug + Send + Sync {
     /// Lets the next command connect at once, even if an attempt has just failed.
     fn retry_now(&self) {}
 
-    /// Ends the connection for good, as soon as no command uses it. Dropping does the same.
+    /// Ends the connection for good, once no command uses it. Dropping does the same.
     fn close(&self) {}
 }
 
@@ -144,14 +144,14 @@ pub trait Operate: Observe {
     }
 }
 
-/// A link to every host of the cluster that has one configured. Connects to none yet.
+/// A link to every host of the cluster that has one configured. Does not connect yet.
 pub fn links(cluster: &Cluster) -> BTreeMap<HostName, Arc<dyn Operate>> {
     let login = messages::Login::of(cluster);
     managed(cluster, command_links(cluster), Some(&login))
 }
 
-/// The links that take commands, each together with the management API of the host's node, and the
-/// passwords of its files. They also take the messages that are moved.
+/// Adds to each link the management API of the host's node and the passwords for its files.
+/// Operations on messages go to the link too.
 pub fn with_api(
     cluster: &Cluster,
     links: BTreeMap<HostName, Arc<dyn Operate>>,

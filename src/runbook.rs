@@ -246,7 +246,7 @@ mod tests {
     use strum::IntoEnumIterator;
 
     #[test]
-    fn a_row_is_called_as_its_action_is_in_journals() {
+    fn runbook_names_match_action_names_in_journals() {
         for runbook in Runbook::iter() {
             assert_eq!(runbook.spec().name, <&str>::from(runbook));
         }
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn no_runbook_has_two_arguments_of_one_name_or_a_label_too_long_for_its_form() {
+    fn argument_names_are_unique_and_labels_fit_the_form() {
         for spec in Runbook::iter().map(Runbook::spec) {
             let keys: BTreeSet<&str> = spec.args.iter().map(|arg| arg.key).collect();
             assert_eq!(keys.len(), spec.args.len(), "{}", spec.name);
@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn help_begins_with_a_capital_but_not_with_a_typed_word_in_capitals() {
+    fn help_is_capitalised_unless_it_starts_with_a_literal_value() {
         let about = |runbook: Runbook, key: &str| {
             let mut args = runbook.spec().args.iter();
             args.find(|arg| arg.key == key).unwrap().about()
@@ -290,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_operator_types_first_finds_its_runbook_first() {
+    fn rabbitmqctl_command_names_rank_their_runbook_first() {
         for (typed, runbook) in [
             ("stop_app", "stop-app"),
             ("start_app", "start-app"),

@@ -141,9 +141,9 @@ impl From<Patience> for String {
 mod tests {
     use super::Patience;
 
-    /// Journals hold it as text, and a resumed run waits as long as the plan said.
+    /// Journals store the deadline as text, and a resumed run waits as long as the plan said.
     #[test]
-    fn a_deadline_is_stored_as_it_is_typed() {
+    fn deadline_round_trips_as_text() {
         for text in ["0s", "90s", "10m", "1h30m", "1h0m5s", "23h59m59s", "24h"] {
             let read: Patience = text.parse().unwrap();
             let stored = serde_json::to_value(read).unwrap();

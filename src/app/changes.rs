@@ -453,7 +453,7 @@ mod tests {
     }
 
     #[test]
-    fn a_finding_that_gets_worse_is_listed_once_and_is_over_in_the_end() {
+    fn timeline_lists_a_findings_start_escalation_and_end() {
         let (warning, critical) = (Some(Severity::Warning), Some(Severity::Critical));
         let slow = [(0, warning), (5000, critical), (10_000, None)];
         let worse = "critical now, was warning: it is down";

@@ -182,7 +182,7 @@ mod tests {
     use crokey::key;
 
     #[test]
-    fn every_chord_of_the_table_leads_to_its_command() {
+    fn every_chord_maps_to_its_command() {
         let map = COMMANDS.iter().collect::<Keymap>();
         for spec in COMMANDS {
             for chord in spec.chords {
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_of_the_configuration_replace_the_usual_ones_and_conflicts_name_both() {
+    fn configured_keys_replace_defaults_and_conflicts_name_both_commands() {
         let rule = |command: &str, chord: &str| {
             KeyRules::from([(command.to_owned(), vec![chord.to_owned()])])
         };

@@ -148,7 +148,7 @@ mod tests {
     ];
 
     #[test]
-    fn what_was_chosen_comes_back_and_unknown_columns_do_not_matter() {
+    fn saved_view_is_restored_and_unknown_columns_are_ignored() {
         let text = r#"{"queues": {"order": ["ready", "gone", "queue"], "hidden": ["queue", "gone"], "sort": "-ready"}}"#;
         let views: Views = serde_json::from_str(text).unwrap();
         let view = &views.0["queues"];

@@ -1,20 +1,21 @@
-//! Owns the proxy through which clients reach the brokers, as lines of haproxy.cfg. The settings began as
-//! those of a working pair; a comment in the file explains each that is not obvious.
+//! Owns the haproxy.cfg lines of the proxy through which clients reach the brokers. The settings
+//! were taken from a working HAProxy pair; comments in the generated file explain the less obvious
+//! ones.
 
 pub mod place;
 
 /// The data from which the proxy is generated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Proxy {
-    /// The cluster, by its name in the configuration: several may share a load balancer.
+    /// The cluster's name in the configuration; several clusters may share a load balancer.
     pub cluster: String,
     /// The name of a new proxy, unless it is taken.
     pub name: String,
     /// The port for clients, if the configuration sets one.
     pub port: Option<u16>,
-    /// The file with the certificate of that port, where HAProxy ends TLS.
+    /// The certificate file for that port, if HAProxy terminates TLS.
     pub certificate: Option<String>,
-    /// How HAProxy finds out whether a member serves.
+    /// How HAProxy checks the health of a member.
     pub check: Check,
     /// The nodes, in order.
     pub members: Vec<Member>,
@@ -27,28 +28,28 @@ pub struct Proxy {
 /// HAProxy's statistics over HTTP.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Page {
-    /// Its address; empty for all.
+    /// The address to bind; empty for all addresses.
     pub host: String,
     /// The port.
     pub port: u16,
-    /// The path, with its slash.
+    /// The path, including the leading slash.
     pub path: String,
-    /// User and password, as the file has them; `None` if everybody may read it.
+    /// User and password as written in the file; `None` if the page needs no login.
     pub login: Option<String>,
 }
 
-/// How HAProxy finds out whether a member serves.
+/// How HAProxy checks the health of a member.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Check {
-    /// The management API reports it, without a login (`ready-to-serve-clients`, RabbitMQ 4.1.1
-    /// on).
+    /// Queries the management API, without a login (`ready-to-serve-clients`, RabbitMQ 4.1.1 and
+    /// later).
     Api {
         /// Its port.
         port: u16,
         /// Its path up to `/api/`.
         path: String,
     },
-    /// The broker answers an AMQP protocol header.
+    /// Sends an AMQP protocol header and expects the broker's reply.
     Amqp,
 }
 
@@ -59,7 +60,7 @@ pub struct Member {
     pub name: String,
     /// Its address.
     pub address: String,
-    /// Where it accepts AMQP.
+    /// Its AMQP port.
     pub port: u16,
     /// Whether the node is not a member at the moment: a new server for it is `disabled`.
     pub is_out: bool,
@@ -83,7 +84,7 @@ impl Member {
 }
 
 impl Proxy {
-    /// Where clients connect.
+    /// The `bind` line for clients.
     pub(super) fn bind(&self, port: u16) -> String {
         match &self.certificate {
             Some(certificate) => format!("bind :{port} ssl crt {certificate}"),
@@ -139,7 +140,7 @@ pub fn global(socket: Option<&str>) -> Vec<String> {
     text.lines().map(str::to_owned).collect()
 }
 
-/// A further `global` section with a runtime socket. HAProxy reads any number of them.
+/// An additional `global` section with a runtime socket. HAProxy reads any number of them.
 fn socket_lines(path: &str) -> [String; 3] {
     [
         "# Over this socket rmqtop drains a server before its member stops.".to_owned(),
@@ -185,7 +186,7 @@ timeout connect 5s
 option redispatch 1
 ";
 
-/// How long a connection may be silent.
+/// How long a connection may be idle.
 const IDLE_MINUTES: u64 = 3;
 
 const API_CHECK: &str = "\
@@ -195,8 +196,8 @@ http-check send meth GET uri PATHhealth/checks/ready-to-serve-clients
 http-check expect status 200
 ";
 
-/// RabbitMQ logs three lines for each (seen on 3.10.8). HAProxy connects by itself, with the options of the
-/// server, which a rule `tcp-check connect` would replace.
+/// RabbitMQ logs three lines per check (seen on 3.10.8). There is no `tcp-check connect` rule:
+/// HAProxy connects implicitly with the server's options, which such a rule would override.
 const AMQP_CHECK: &str = "\
 # A port that accepts connections is no broker yet: it must speak AMQP. RabbitMQ logs each check as a
 # client that was lost, so that there are few; the first failure of a client makes them quick.

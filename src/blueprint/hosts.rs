@@ -3,7 +3,7 @@
 use super::{Edit, Marks};
 use std::net::IpAddr;
 
-/// What must change in a file of these lines, so that it has these names; `None` if it has.
+/// The edit that puts `names` into the file `lines`; `None` if the file is up to date.
 pub fn edit(lines: &[String], cluster: &str, names: &[(IpAddr, String)]) -> Option<Edit> {
     let marks = Marks::of(cluster);
     let drop = marks.range(lines).collect();
@@ -18,7 +18,7 @@ mod tests {
     use super::edit;
 
     #[test]
-    fn names_are_added_once_and_renewed() {
+    fn names_are_added_once_and_updated() {
         let names = |last: &str| {
             let all = [("10.0.0.1", "mq1"), (last, "mq2")];
             all.map(|(address, name)| (address.parse().unwrap(), name.to_owned()))

@@ -1,5 +1,5 @@
-//! Owns the VRRP instance that keeps a VIP on a host that serves, as lines of keepalived.conf, with the
-//! check that it tracks. Tried with keepalived 2.2.7, 2.3.3 and 2.3.4.
+//! Owns the keepalived.conf lines of the VRRP instance that keeps a VIP on a healthy host, and of
+//! the check that it tracks. Tested with keepalived 2.2.7, 2.3.3 and 2.3.4.
 
 pub mod place;
 
@@ -9,14 +9,14 @@ use std::net::IpAddr;
 /// The VRRP instance of a host that may hold the VIP.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Instance {
-    /// The cluster, by its name in the configuration.
+    /// The cluster's name in the configuration.
     pub cluster: String,
-    /// The name of the instance that already has the VIP there, from keepalived's whole
+    /// The name of the existing instance with the VIP, looked up in keepalived's whole
     /// configuration.
     pub known_as: Option<String>,
     /// Its interface.
     pub interface: String,
-    /// Its virtual router id: the same on all hosts, and on no other pair of the network.
+    /// Its virtual router id: the same on all hosts, and unique on the network.
     pub router_id: u8,
     /// The host with the highest priority takes the VIP first.
     pub priority: u8,
@@ -26,23 +26,23 @@ pub struct Instance {
     pub peers: Vec<IpAddr>,
     /// The VIPs.
     pub addresses: Vec<IpAddr>,
-    /// The password of the adverts, as the file has it; `None` without one.
+    /// The VRRP password as written in the file; `None` if there is none.
     pub password: Option<String>,
-    /// How it finds out whether HAProxy works there; `None` without HAProxy.
+    /// How it checks the local HAProxy; `None` without HAProxy.
     pub check: Option<Check>,
 }
 
-/// How keepalived finds out whether HAProxy works.
+/// How keepalived checks HAProxy.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Check {
-    /// It gives any answer over HTTP.
+    /// HAProxy returns any HTTP response.
     Answers {
         /// A name or an address.
         host: String,
         /// Its port.
         port: u16,
     },
-    /// Its process exists.
+    /// The HAProxy process exists.
     Exists,
 }
 
@@ -50,7 +50,7 @@ pub enum Check {
 const OURS: [&str; 5] = ["state", "preempt", "nopreempt", "preempt_delay", "priority"];
 
 impl Instance {
-    /// The name of a new one, and of the check.
+    /// The name for a new instance and for its check.
     fn word(&self) -> String {
         let fits = |c: char| c.is_ascii_alphanumeric() || c == '-';
         self.cluster
@@ -60,7 +60,8 @@ impl Instance {
             .collect()
     }
 
-    /// The definition of the check. Where `/bin` is a link, keepalived 2.3 calls a program below it insecure.
+    /// The definition of the check. If `/bin` is a symlink, keepalived 2.3 considers programs in it
+    /// insecure.
     fn script(&self) -> Vec<String> {
         let Some(check) = &self.check else {
             return Vec::new();

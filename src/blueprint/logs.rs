@@ -1,12 +1,12 @@
-//! Owns what rsyslog and logrotate of a host should do with what HAProxy and keepalived log: a file for each,
-//! whatever syslog facility they use. The rules belong to the host, whichever cluster it serves.
+//! Owns a host's rsyslog and logrotate rules for HAProxy and keepalived: one log file each,
+//! whatever syslog facility they use. The rules apply per host, not per cluster.
 
 use super::{Edit, Marks};
 
 /// A program with a log file of its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Log {
-    /// How its name begins in the syslog.
+    /// The prefix of its program name in syslog.
     pub program: &'static str,
     /// Its file.
     pub path: &'static str,
@@ -27,7 +27,7 @@ const RECEIVE: [&str; 2] = [
     "input(type=\"imudp\" address=\"127.0.0.1\" port=\"514\")",
 ];
 
-/// What must change in our rules of rsyslog, so that each of `logs` is written; `None` if nothing must.
+/// The edit to our rsyslog rules that writes each of `logs`; `None` if they are up to date.
 ///
 /// Later rules still get every message, since one may forward them to another machine. The short
 /// form of the action respects the host's default mode and group for log files.
@@ -41,7 +41,7 @@ pub fn rsyslog(lines: &[String], logs: &[Log], input: Input) -> Option<Edit> {
     ours(lines, body)
 }
 
-/// What must change in our rule of logrotate, so that each of `logs` is rotated; `None` if nothing must.
+/// The edit to our logrotate rule that rotates each of `logs`; `None` if it is up to date.
 pub fn logrotate(lines: &[String], logs: &[Log]) -> Option<Edit> {
     let paths: Vec<&str> = logs.iter().map(|log| log.path).collect();
     if paths.is_empty() {
@@ -83,7 +83,7 @@ mod tests {
         let first = rsyslog(&[], &LOGS, Input::Loopback).unwrap();
         assert!(first.text.iter().any(|line| line.contains("127.0.0.1")));
         assert_eq!(rsyslog(&first.text, &LOGS, Input::Loopback), None);
-        // Its package has brought a rule for HAProxy meanwhile.
+        // The HAProxy package has since installed its own rule.
         let [_, keepalived] = LOGS;
         let second = rsyslog(&first.text, &[keepalived], Input::AsItIs).unwrap();
         assert_eq!(second.drop.len(), first.text.len());
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_written_where_nothing_is_missing() {
+    fn writes_nothing_if_no_rule_is_missing() {
         assert_eq!(rsyslog(&[], &[], Input::AsItIs), None);
         assert_eq!(logrotate(&[], &[]), None);
         let rule = logrotate(&[], &LOGS).unwrap();

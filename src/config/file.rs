@@ -107,7 +107,7 @@ pub fn parse(path: &Path, text: &str) -> Result<Config, ConfigError> {
     })
 }
 
-/// A fault at a byte offset of the file.
+/// An error at a byte offset of the file.
 struct Fault {
     at: usize,
     message: String,
@@ -266,7 +266,7 @@ impl RawHost {
         }
     }
 
-    /// Checks that no host above has its name or its node, and notes both.
+    /// Checks that no earlier host has the same name or node, and records both.
     fn is_alone(
         &self,
         names: &mut BTreeSet<HostName>,
@@ -287,7 +287,7 @@ impl RawHost {
         }
     }
 
-    /// Whether its ports are reached through its SSH connection, which it must have.
+    /// Whether its ports are reached through SSH; fails if the host has no SSH connection.
     fn is_via_ssh(&self) -> Result<bool, Fault> {
         let Some(via_ssh) = self.via_ssh.as_ref().filter(|it| *it.get_ref()) else {
             return Ok(false);
@@ -422,7 +422,7 @@ fn secret(keys: SecretKeys, folder: &Path, at: usize, user: &str) -> Result<Secr
     password(keys, folder, at, "", &format!("user `{user}`"))
 }
 
-/// The password of `whose` user or files; the names of its keys begin with `prefix`.
+/// The source of a password whose keys begin with `prefix`. Errors name its owner as `whose`.
 fn password(
     keys: SecretKeys,
     folder: &Path,
@@ -459,7 +459,7 @@ fn password(
     }
 }
 
-/// `ssh` would take a destination that starts with `-` for an option.
+/// `ssh` would treat a destination that starts with `-` as an option.
 fn check_destination(word: &Spanned<String>) -> Result<(), Fault> {
     let text = word.get_ref();
     let ok = !text.is_empty()

@@ -1,5 +1,5 @@
-//! Owns the sources of a password or token, and the reading of it. The value is never printed, logged or put
-//! into an argv.
+//! Owns the sources of passwords and tokens, and reads them. The value is never printed, logged or
+//! put into an argv.
 
 use crate::model::text::Shown;
 use secrecy::{ExposeSecret, SecretString};
@@ -22,7 +22,7 @@ pub enum SecretSource {
     /// command's output.
     Token(Vec<String>),
     /// `guest`, which a broker accepts only from its own host; used when nothing is configured and
-    /// the broker of this host is watched.
+    /// the local broker is monitored.
     Guest,
     /// Typed by a person, for this process only.
     Typed(Typed),
@@ -79,7 +79,7 @@ pub enum SecretError {
     /// The command could not be started.
     #[error("cannot run the {program}")]
     Start {
-        /// What it prints, and the program: `password command pass`.
+        /// The kind of command and its program, such as `password command pass`.
         program: Shown,
         /// Why.
         #[source]
@@ -111,7 +111,7 @@ pub enum SecretError {
         /// The time limit.
         limit: Duration,
     },
-    /// The reading was interrupted.
+    /// Reading the password was interrupted.
     #[error("reading the password was interrupted")]
     Ended,
     /// The source is a command, which the caller must run.
@@ -156,7 +156,7 @@ impl SecretSource {
         matches!(self, Self::Token(_))
     }
 
-    /// The command that prints it, if there is one, and what an error calls that command.
+    /// The command that prints the secret, if there is one, and its name for error messages.
     pub fn command(&self) -> Option<(&[String], Shown)> {
         let (words, prints) = match self {
             Self::Command(words) => (words, "password"),

@@ -35,7 +35,7 @@ pub struct HostCopies {
 /// A run whose journal is copied on hosts.
 #[derive(Debug, Default)]
 pub struct Abroad {
-    /// The copy of each host, or why it cannot be used.
+    /// Each host's copy, or why it cannot be used.
     pub copies: BTreeMap<HostName, Result<JournalCopy, String>>,
     /// Whether the run still holds the lock on a host.
     pub goes_on: bool,
@@ -58,7 +58,7 @@ impl Abroad {
     ///
     /// # Errors
     ///
-    /// Why no copy can be used.
+    /// Returns the reason if no copy can be used.
     pub fn record(&self) -> Result<RunRecord, String> {
         let newest = self
             .newest()
@@ -138,7 +138,7 @@ impl Engine {
         )
     }
 
-    /// Why no host keeps copies.
+    /// Explains why no host keeps copies.
     pub fn only_here(&self) -> String {
         format!(
             "rmqtop runs no commands on the hosts of {}, so only the machine that started a run has its \

@@ -29,7 +29,7 @@ const FOLLOWED: usize = 300;
 
 impl Engine {
     /// Follows the runs on this machine until the receiver is dropped: first sends everything, then
-    /// what is new. A run that this process started before is only reported once it is over.
+    /// what is new. A run that this process started earlier is reported only after it ends.
     pub fn follow(&self) -> mpsc::Receiver<RunNews> {
         let (sender, news) = mpsc::channel(NEWS_QUEUED);
         let (subscriber, events) = mpsc::unbounded_channel();
@@ -52,12 +52,12 @@ pub enum Ending {
     Killed,
 }
 
-/// Passes a run's past events to `tell`, then new ones as they happen, until the run ends. The run may
-/// belong to any process on this machine.
+/// Passes a run's past events to `on_event`, then new ones as they happen, until the run ends. The
+/// run may belong to any process on this machine.
 ///
 /// # Errors
 ///
-/// If its journal cannot be read, or with the error of `tell`.
+/// If its journal cannot be read, or if `on_event` fails.
 pub async fn follow_run<E: From<JournalError>>(
     state: &StateDir,
     id: &RunId,
@@ -65,7 +65,8 @@ pub async fn follow_run<E: From<JournalError>>(
 ) -> Result<Ending, E> {
     let mut seen = 0;
     loop {
-        // Checked before the journal is read: a process that ends in between has written its end.
+        // Checked before the journal is read: a process that exits in between has already logged
+        // its outcome.
         let cluster = journal::record(state, id)?.plan.cluster;
         let goes_on = ClusterLock::is_held_by(state, &cluster, id);
         let (events, _tail) = journal::read(state, id)?;
@@ -102,7 +103,7 @@ async fn merge(
     }
 }
 
-/// Checks the journals until nobody listens any more; more often during a run.
+/// Checks the journals until the receiver is dropped; more often during a run.
 async fn look_again(state: StatePlace, own: OwnRuns, sender: mpsc::Sender<Result<Look, String>>) {
     let mut follower = match state.open() {
         Ok(state) => Follower::new(state, own),
@@ -164,7 +165,7 @@ pub struct Follower {
 struct Seen {
     len: u64,
     modified: Option<SystemTime>,
-    /// The cluster of a run without an end: each check finds out whether it is still running.
+    /// The cluster of an unfinished run; each check tests whether the run is still active.
     open: Option<String>,
     writer: Writer,
 }
@@ -200,7 +201,7 @@ impl Follower {
         Ok(is_new.then_some(Look { kept, older }))
     }
 
-    /// Whether a run has no end yet and its process is alive, so that more frequent checks are
+    /// Whether a run is unfinished and its process is alive, so that more frequent checks are
     /// worthwhile.
     pub fn is_live(&self) -> bool {
         self.seen
@@ -209,7 +210,8 @@ impl Follower {
     }
 
     fn news(&mut self, id: RunId) -> Option<Kept> {
-        // Checked before the file is read: a process that ends in between has written its end.
+        // Checked before the file is read: a process that exits in between has already logged its
+        // outcome.
         let before = self.seen.get(&id);
         let writer = before.map_or(Writer::Gone, |seen| self.writer(&id, seen.open.as_deref()));
         let file = fs::metadata(journal::path_of(&self.state, &id)).ok()?;
@@ -245,7 +247,7 @@ impl Follower {
         })
     }
 
-    /// Whether the run of a journal without an end is still running.
+    /// Whether the run of an unfinished journal is still running.
     fn writer(&self, id: &RunId, open: Option<&str>) -> Writer {
         if open.is_some_and(|cluster| ClusterLock::is_held_by(&self.state, cluster, id)) {
             Writer::Elsewhere

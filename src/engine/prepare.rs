@@ -94,7 +94,7 @@ impl Engine {
     }
 }
 
-/// Awaits `work` unless the operator stops it; everything that it had taken is then released.
+/// Awaits `work`. If the operator stops the run first, everything that `work` acquired is released.
 ///
 /// # Errors
 ///
@@ -240,7 +240,7 @@ mod tests {
     use crate::executor::control::{Controller, channel};
 
     #[test]
-    fn without_a_name_in_the_environment_the_system_is_asked() {
+    fn user_name_falls_back_from_the_environment_to_the_system() {
         let env = |name: &str| (name == "USER").then(|| "ops".to_owned());
         assert_eq!(user(env, || None), "ops");
         let empty = |_: &str| Some(String::new());
@@ -248,9 +248,9 @@ mod tests {
         assert!(user(empty, || None).starts_with("uid "));
     }
 
-    /// A preparation that hangs, like a host that takes minutes to refuse.
+    /// The preparation hangs, as it would if a host took minutes to refuse.
     #[tokio::test(start_paused = true)]
-    async fn a_preparation_ends_with_the_first_interrupt() {
+    async fn preparation_stops_at_the_first_interrupt() {
         let hangs = || std::future::pending::<Result<(), StartError>>();
         for stop in [
             |c: &Controller| {

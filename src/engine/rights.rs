@@ -85,7 +85,7 @@ pub enum State {
     Unknown,
 }
 
-/// The answers of the cluster.
+/// The results of querying the cluster.
 #[derive(Debug)]
 struct Known<'a> {
     cluster: &'a Cluster,

@@ -1,5 +1,5 @@
 //! Owns a run from its confirmation to its end: one handle, which exists before anything is
-//! prepared, and one task, which obeys the operator while it waits for anything.
+//! prepared, and one task, which the operator can stop at any wait.
 
 use super::Engine;
 use super::prepare::{self, Prepared, StartError, unless_stopped};
@@ -23,7 +23,7 @@ use tokio_util::task::TaskTracker;
 /// The outcome of a run whose task failed.
 const SILENT: &str = "the run stopped reporting before its end; its journal shows how far it got";
 
-/// A run that was confirmed. It continues without its handle.
+/// A run that was confirmed. It continues even if its handle is dropped.
 #[derive(Debug)]
 pub struct RunHandle {
     /// The run as it was confirmed.
@@ -54,7 +54,7 @@ impl RunHandle {
     ///
     /// # Errors
     ///
-    /// The reason why it never began. Nothing was sent.
+    /// Returns the reason if the run never began. Nothing was sent.
     pub async fn ended(self) -> Result<RunOutcome, StartError> {
         self.task.await.unwrap_or_else(|_gone| Ok(silent()))
     }
@@ -91,7 +91,7 @@ impl OwnRuns {
         self.live().iter().any(|(id, _)| id == run)
     }
 
-    /// Stops `run`, like one more interrupt.
+    /// Stops `run`; each call counts as one interrupt.
     pub fn stop(&self, run: &RunId) {
         for (_, controller) in self.live().iter().filter(|(id, _)| id == run) {
             controller.interrupt();
@@ -118,7 +118,7 @@ enum Beginning {
 }
 
 impl Engine {
-    /// Runs `plan`, which an operator saw completely and confirmed.
+    /// Runs `plan`, which an operator reviewed in full and confirmed.
     ///
     /// # Errors
     ///

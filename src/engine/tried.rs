@@ -32,7 +32,7 @@ impl Tried {
     ///
     /// # Errors
     ///
-    /// The refusal, if anything was refused.
+    /// Returns a refusal if anything was refused.
     fn note(self, plan: &mut Plan, check: &Check, instead: &str) -> Result<(), Refusal> {
         if self.allowed.is_empty() && self.refused.is_empty() {
             return Ok(());
@@ -62,7 +62,7 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// A refusal if one of them would not.
+    /// Returns a refusal if a host would not.
     pub(super) async fn check_rights(&self, plan: &mut Plan) -> Result<(), Refusal> {
         let mut tried = Tried::default();
         for step in &plan.steps {
@@ -95,7 +95,7 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// A refusal if nobody answers.
+    /// Returns a refusal if the VIP does not answer.
     pub(super) async fn check_clients(&self, plan: &mut Plan) -> Result<(), Refusal> {
         let Some(at) = plan.drill.as_ref().map(|drill| drill.at) else {
             return Ok(());
@@ -127,7 +127,7 @@ impl Engine {
         tried.note(plan, &CLIENTS_ARRIVE, instead)
     }
 
-    /// Tries the socket of every `HAProxy` that the plan sends a command: a socket that gives
+    /// Tests the socket of every `HAProxy` to which the plan sends a command: a socket that serves
     /// statistics may still refuse commands.
     pub(super) async fn try_sockets(&self, plan: &Plan) -> Sockets {
         let used = plan.steps.iter().filter_map(|step| match &step.change {
@@ -169,8 +169,9 @@ pub(super) struct Sockets {
 }
 
 impl Sockets {
-    /// Adds the check to `plan`, if anything was tried. Advisory: a load balancer that gets no
-    /// command notices by its own checks, and a dead member must be forgotten without it, too.
+    /// Adds the check to `plan`, if anything was tried. Only a warning: a load balancer that gets
+    /// no command relies on its own health checks, and it must still be possible to forget a dead
+    /// member.
     pub(super) fn note(self, plan: &mut Plan) {
         if self.good.is_empty() && self.deaf.is_empty() {
             return;
@@ -221,7 +222,7 @@ mod tests {
     #[case(0, "Unknown command: 'show cli level'\n", "", true)]
     #[case(0, "", "", false)]
     #[case(1, "", "socat: E connect: Permission denied\n", false)]
-    fn only_an_admin_sets_servers(
+    fn socket_needs_admin_level_to_accept_commands(
         #[case] code: i32,
         #[case] stdout: &str,
         #[case] stderr: &str,

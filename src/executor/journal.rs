@@ -465,7 +465,7 @@ mod tests {
 
     /// `/dev/full` answers every write like a full disk.
     #[test]
-    fn after_a_failed_write_nothing_follows() {
+    fn journal_rejects_appends_after_a_failed_write() {
         let open = |path: &str| OpenOptions::new().write(true).open(path).unwrap();
         let mut journal = Journal {
             path: "run.jsonl".into(),

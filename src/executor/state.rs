@@ -143,7 +143,7 @@ mod tests {
 
     /// Closing the demo right after it starts leaves nothing behind.
     #[test]
-    fn a_folder_that_is_gone_is_not_made_again() {
+    fn deleted_state_directory_is_not_recreated() {
         let home = tempfile::tempdir().unwrap();
         let place = StatePlace::At(StateDir::at(home.path()).unwrap());
         let path = home.path().to_owned();

@@ -15,9 +15,9 @@ use serde_json::{Value, json};
 pub struct ApiAddress {
     /// Up to and including `/api/`.
     pub url: String,
-    /// User; empty with a token, which names its user itself.
+    /// User; empty with a token, which identifies the user.
     pub user: String,
-    /// The certificate of a private authority, for the pasted line.
+    /// The certificate of a private CA, for the pasted line.
     pub ca_file: Option<String>,
     /// A client certificate with its key, for the pasted line.
     pub client_cert: Option<String>,
@@ -71,7 +71,7 @@ pub enum ApiCall {
         vhost: VhostName,
         /// Its name.
         queue: QueueName,
-        /// Only if all of these hold, which the broker itself checks.
+        /// Conditions that must all hold; the broker checks them.
         only: Vec<Condition>,
     },
     /// Closes a connection.
@@ -110,7 +110,7 @@ pub enum Method {
 }
 
 impl ApiCall {
-    /// The user must have one of these tags; none are listed where a permission is enough.
+    /// The user must have one of these tags; empty if a permission is enough.
     pub fn tags(&self) -> &'static [&'static str] {
         match self {
             Self::SetPolicy { .. } | Self::ClearPolicy { .. } => POLICYMAKERS,
@@ -180,7 +180,7 @@ impl ApiCall {
         Some(body.to_string())
     }
 
-    /// The reason that the request gives in its header `X-Reason`, as far as a header can hold it.
+    /// The value of the `X-Reason` header, without characters that a header cannot hold.
     pub fn reason(&self) -> Option<String> {
         let (Self::CloseConnection { reason, .. } | Self::CloseUser { reason, .. }) = self else {
             return None;
@@ -189,8 +189,8 @@ impl ApiCall {
         Some(letters.filter(|c| matches!(c, ' '..='~')).collect())
     }
 
-    /// The request as a `curl` command, which asks for the password; or which reads the header
-    /// with the token (`Authorization: Bearer …`) from its standard input.
+    /// The request as a `curl` command, which prompts for the password or reads the token header
+    /// (`Authorization: Bearer …`) from standard input.
     pub(super) fn argv(&self, at: &ApiAddress) -> Argv {
         let method = self.method().to_string();
         let [option, login] = if at.user.is_empty() {
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn a_policy_is_put_with_all_four_keys() {
+    fn policy_request_includes_all_four_keys() {
         let call = set("ha-all", "^");
         assert_eq!(
             (call.method(), call.path()),
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn the_pasted_line_holds_no_password_and_survives_a_shell() {
+    fn curl_command_is_shell_quoted_and_has_no_password() {
         assert_eq!(
             set("it's; $(id)", "^a'b").argv(&at()).to_string(),
             "curl --silent --show-error --fail-with-body --globoff --user admin --request PUT \
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_is_one_segment_of_the_path() {
+    fn names_are_encoded_as_single_path_segments() {
         let clear = ApiCall::ClearPolicy {
             vhost: VhostName::new("a/b"),
             name: PolicyName(Shown::new("../ä?x=1#y")),

@@ -26,7 +26,7 @@ impl Argv {
         }
     }
 
-    /// The line, as [`brief`] cuts it.
+    /// The command line, shortened by [`brief`].
     pub fn brief(&self) -> String {
         brief(&self.to_string())
     }
@@ -41,9 +41,9 @@ impl fmt::Display for Argv {
     }
 }
 
-/// A command as shown in a plan and its confirmation: a long script of ours, and the lines of a
-/// file, are shortened to what distinguishes them. An order to the engine of a container reads as if
-/// that were Docker.
+/// A command as shown in a plan and its confirmation: our long scripts and file contents are
+/// shortened to the parts that identify them. Container engine commands are shown as `docker`
+/// commands.
 pub fn brief(command: &str) -> String {
     const BEGIN: &str = "sh -c '";
     const END: &str = "' rmqtop ";
@@ -101,7 +101,7 @@ mod tests {
     use std::time::Duration;
 
     #[test]
-    fn the_pasted_line_is_the_command() {
+    fn argv_displays_as_a_shell_command_line() {
         let change = Change::Ctl {
             node: NodeName::parse("rabbit@rabbit-node3").unwrap(),
             verb: CtlVerb::StopApp,
@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_script_and_the_lines_of_a_file_are_cut() {
+    fn brief_shortens_long_scripts_and_file_contents() {
         let long = script(&"true; ".repeat(50), ["/etc/hosts", "# a\n1 b\n# c"]);
         let sudo = format!("sudo -n {long}");
         assert_eq!(

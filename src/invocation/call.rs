@@ -1,5 +1,4 @@
-//! Owns the call of a script that answers a source, with the arguments that `model::source::Script`
-//! lists.
+//! Owns the invocation of a source's script, with the arguments that `model::source::Script` lists.
 
 use super::cookie::Salt;
 use super::{Argv, script};
@@ -18,21 +17,21 @@ pub struct ScriptCall {
     pub services: ServiceNames,
     /// Makes digests of secrets useless to others.
     pub salt: Salt,
-    /// Where its last answer ended.
+    /// Where its previous output ended.
     pub place: Place,
 }
 
-/// Where the answer of a script ended, in the script's own format; empty at first.
+/// Where a script's output ended, in the script's own format; empty at first.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct Place(String);
 
 impl Place {
-    /// The place in the script's own format.
+    /// The position in the script's own format.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// The place in the last line of an answer, if it has one.
+    /// The position given in the last line of the output, if it has one.
     pub fn after(answer: &str) -> Self {
         let place = answer.lines().next_back();
         let place = place.and_then(|line| line.strip_prefix("next "));

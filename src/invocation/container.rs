@@ -1,6 +1,6 @@
-//! Owns the way of commands to programs that run in Docker or Podman containers. Every command is made
-//! for a host without containers; here it is sent into the right container, or gets shell functions
-//! that answer for one in the place of `systemctl` and the other tools.
+//! Owns the routing of commands to programs in Docker or Podman containers. Every command is built
+//! for a host without containers; this module runs it in the right container, or adds shell
+//! functions that replace `systemctl` and other tools and query the container instead.
 //!
 //! Container names are passed as arguments. Every command looks up which of the two engines has the
 //! container, so the result is never stale.
@@ -15,7 +15,7 @@ use crate::model::source::SourceKind;
 use functions::{BELOW, FUNCTIONS, WITHIN};
 use std::time::Duration;
 
-/// Gives an order to the engine that has the container `$1`. A person can read and paste it.
+/// Runs a command of the engine that has the container `$1`. Short enough to read and paste.
 macro_rules! to_engine {
     ($before:literal) => {
         concat!(
@@ -28,28 +28,28 @@ macro_rules! to_engine {
 
 const ENGINE: &str = to_engine!("");
 
-/// An order to stop. An engine removes a container that was made with `--rm` when it stops, and with it
-/// the volumes that have no name. Podman does not stop one that is paused.
+/// Stops a container. An engine removes a container created with `--rm` when it stops, along with
+/// its anonymous volumes. Podman does not stop a paused container.
 const ENDING: &str = to_engine!(
     r#"if [ "$("$e" container inspect --format "{{.HostConfig.AutoRemove}}" "$1" 2> /dev/null)" = true ]; then echo "$1 was made with --rm: if it stops, it is removed, perhaps with its data" >&2; exit 69; fi; "$e" unpause "$1" > /dev/null 2>&1; "#
 );
 
-/// An order to start it with its host, which Podman leaves to a unit.
+/// Makes a container start at boot; Podman needs a systemd unit for that.
 const ENABLING: &str =
     to_engine!(r#"[ "$e" = docker ] || systemctl --quiet enable podman-restart || exit; "#);
 
-/// All of them.
+/// All scripts that call an engine.
 pub(super) const ORDERS: [&str; 3] = [ENGINE, ENDING, ENABLING];
 
 /// How long a container may take to stop before its engine kills it, as systemd does with a service.
 const STOP_AFTER: Duration = Duration::from_secs(90);
 
-/// Where a command belongs.
+/// Where a command runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Seat {
-    /// On the host, whatever runs there.
+    /// On the host, regardless of containers.
     Host,
-    /// On the host, with the functions.
+    /// On the host, with the shell functions.
     Beside,
     /// Like `Beside`, with the broker's files below `$box_root`.
     Below,
@@ -67,7 +67,7 @@ impl Containers {
     pub fn change(&self, change: &Change) -> Argv {
         let seat = match change {
             Change::Service { name, verb } if self.has(name) => {
-                // Its image asks for a soft stop, which waits for every client.
+                // The HAProxy image requests a soft stop, which waits for every client.
                 let is_haproxy = self.haproxy.as_ref() == Some(name);
                 let limit = if is_haproxy {
                     Duration::from_secs(2)
@@ -112,7 +112,7 @@ impl Containers {
             Seat::Host => return argv,
             Seat::Inside(program) => match self.of(program) {
                 None => return argv,
-                // The tools of the broker know themselves as whom they must run.
+                // The broker's tools switch to the right user themselves.
                 Some(name) if !is_script => {
                     let words = ["exec", "-i", name.as_str(), &argv.program].map(str::to_owned);
                     return engine(name, words.into_iter().chain(argv.args));
@@ -134,7 +134,7 @@ impl Containers {
                 seated.args.extend(words);
                 seated.args.extend(argv.args.into_iter().skip(2));
             }
-            // After `-c`, the script, and its own name.
+            // Skip `-c`, the script, and its name.
             Seat::Beside | Seat::Below if is_script => {
                 seated.args.extend(argv.args.into_iter().skip(3));
             }
@@ -152,14 +152,14 @@ fn script_of(argv: &Argv) -> &str {
     argv.args.get(1).map_or("", String::as_str)
 }
 
-/// An order to the engine that has this container.
+/// A command for the engine that has this container.
 fn engine(container: &ServiceName, words: impl IntoIterator<Item = String>) -> Argv {
     let mut argv = script(ENGINE, [container.as_str()]);
     argv.args.extend(words);
     argv
 }
 
-/// What systemd would do with a service, done with a container.
+/// The container equivalent of a `systemctl` command.
 fn order(container: &ServiceName, verb: ServiceVerb, limit: Duration) -> Argv {
     let (stop_after, kill_after) = (limit.as_secs(), KILL_AFTER.as_secs());
     let words = match verb {
@@ -171,7 +171,7 @@ fn order(container: &ServiceName, verb: ServiceVerb, limit: Duration) -> Argv {
         }
         ServiceVerb::Reload => "kill --signal=HUP".to_owned(),
         ServiceVerb::Enable => "update --restart=always".to_owned(),
-        // An engine does not count starts.
+        // Container engines have no start counter to reset.
         ServiceVerb::ResetFailed => return Argv::new("true", []),
     };
     let text = match verb {
@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_without_containers_gets_the_command_itself() {
+    fn commands_are_unchanged_on_a_host_without_containers() {
         let none = Containers::default();
         assert_eq!(none.change(&stop_app()), stop_app().argv());
         assert!(!none.asks_engine(&Read::Runtimes));
@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tool_runs_in_the_container_of_the_engine_that_has_it() {
+    fn tools_run_through_the_engine_that_has_the_container() {
         let argv = contained().containers.change(&stop_app());
         let (code, said) = run(&argv, "running");
         let expected = "podman exec -i mq rabbitmqctl -n rabbit@a -t 60 --silent stop_app\n";
@@ -305,12 +305,12 @@ mod tests {
     }
 
     #[test]
-    fn the_engine_gets_the_same_commands_as_systemd() {
+    fn service_verbs_map_to_container_engine_commands() {
         for (verb, expected) in [
             (ServiceVerb::Start, "podman start mq"),
             (ServiceVerb::StartAnew, "podman start mq"),
             (ServiceVerb::Stop, "podman stop -t 90 mq"),
-            // Then the engine kills it.
+            // After the timeout, the engine kills it.
             (ServiceVerb::Kill, "podman stop -t 30 mq"),
             (ServiceVerb::Restart, "podman restart -t 90 mq"),
             (ServiceVerb::Reload, "podman kill --signal=HUP mq"),
@@ -321,7 +321,7 @@ mod tests {
             let expected = format!("{expected}\n");
             assert_eq!(run(&argv, "running"), (Some(0), expected));
         }
-        // HAProxy is a service there.
+        // HAProxy is a systemd service on this host.
         let name = contained().haproxy;
         let verb = ServiceVerb::Stop;
         let order = Change::Service { name, verb };
@@ -329,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn the_state_of_a_container_reads_like_that_of_a_service() {
+    fn container_state_is_reported_as_a_systemd_state() {
         let services = contained();
         let read = Read::UnitStates {
             of: services.clone(),
@@ -346,7 +346,7 @@ mod tests {
             for line in [format!("ActiveState={active}"), format!("SubState={sub}")] {
                 assert!(broker.lines().any(|found| found == line), "{line}: {said}");
             }
-            // HAProxy is a unit there.
+            // HAProxy is a systemd unit on this host.
             assert!(haproxy.starts_with("systemd show "), "{said}");
         }
         let (_, said) = run(&argv, "exited");
@@ -356,9 +356,9 @@ mod tests {
         );
     }
 
-    /// Nothing is known of a runtime whose container neither runs nor has ended.
+    /// If the container is neither running nor exited, the state of its Erlang VM is unknown.
     #[test]
-    fn a_container_that_ended_has_no_runtime() {
+    fn exited_container_has_no_erlang_vm() {
         let argv = contained().containers.read(&Read::Runtimes);
         assert_eq!(run(&argv, "exited"), (Some(0), String::new()));
         assert_eq!(run(&argv, "paused").0, Some(127));

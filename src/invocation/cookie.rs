@@ -1,6 +1,6 @@
 //! Owns the commands that deal with the Erlang cookie of a host. None prints it, passes it as an
 //! argument, or writes it anywhere but into its own file. It travels encrypted with a key pair that
-//! the receiving host made for this one transfer, and whose private half never leaves that host.
+//! the receiving host made for this one transfer, and whose private key never leaves that host.
 //!
 //! The scripts are constants. Each is one line, for the plans and journals that show it.
 
@@ -30,9 +30,10 @@ const SEAL: &str = concat!(
     r#"printf %s "$1" | base64 -d | openssl pkeyutl -encrypt -pubin -keyform DER -inkey /dev/stdin -pkeyopt rsa_padding_mode:oaep -in "$f" | base64 -w 0"#,
 );
 
-/// Decrypts the cookie and replaces the old one atomically; the old one stays beside it. An Erlang VM
-/// reads its cookie only at its start: so either the service is stopped, or the node `$3` is told to use
-/// the new one. It reads that itself, because an argument could be read by everybody on the host.
+/// Decrypts the cookie and replaces the old one atomically; the old one stays beside it. An Erlang
+/// VM reads its cookie only at startup, so either the service must be stopped, or the node `$3` is
+/// told to use the new one. The node reads the file itself, because every user on the host could
+/// read an argument.
 const OPEN: &str = concat!(
     "set -eu; umask 077; ",
     cookie_file!(),
@@ -52,7 +53,7 @@ const OPEN: &str = concat!(
 pub struct Salt(String);
 
 impl Salt {
-    /// A new one.
+    /// A new random salt.
     pub fn new() -> Self {
         use std::hash::{BuildHasher, RandomState};
         // The hasher's keys are the only source of randomness in std.
@@ -86,7 +87,7 @@ fn is_base64(text: &str, bytes: std::ops::Range<usize>) -> bool {
 pub struct PublicKey(String);
 
 impl PublicKey {
-    /// Accepts what the host printed if it can be a key.
+    /// Accepts the host's output if it looks like a key.
     pub fn parse(text: &str) -> Option<Self> {
         let text = text.trim();
         is_base64(text, 200..2000).then(|| Self(text.to_owned()))
@@ -98,7 +99,7 @@ impl PublicKey {
 pub struct Sealed(String);
 
 impl Sealed {
-    /// Accepts what the host printed if it can be an encrypted cookie.
+    /// Accepts the host's output if it looks like an encrypted cookie.
     pub fn parse(text: &str) -> Option<Self> {
         let text = text.trim();
         is_base64(text, 200..2000).then(|| Self(text.to_owned()))
@@ -115,8 +116,8 @@ impl fmt::Debug for Sealed {
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CookieVerb {
-    /// Copies the cookie of another host. Plans hold this one; it is sent as an `Open`, with what
-    /// the other host encrypted.
+    /// Copies the cookie of another host. Plans contain this variant; it is sent as an `Open` with
+    /// the cookie that the other host encrypted.
     Take {
         /// The other host.
         from: HostName,
@@ -143,7 +144,7 @@ pub enum CookieVerb {
 }
 
 impl CookieVerb {
-    /// The command. That of a `Take` has a placeholder for the encrypted cookie.
+    /// The command. For a `Take`, it has a placeholder for the encrypted cookie.
     pub(super) fn argv(&self) -> Argv {
         match self {
             Self::Take {
@@ -177,7 +178,7 @@ mod tests {
     use super::{PublicKey, Salt, Sealed};
 
     #[test]
-    fn only_base64_is_passed_on() {
+    fn keys_and_sealed_cookies_must_be_base64() {
         let key = format!("{}==", "Ab+/".repeat(60));
         assert!(PublicKey::parse(&format!("{key}\n")).is_some());
         for text in [

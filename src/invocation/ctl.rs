@@ -16,7 +16,7 @@ const FORCE_STANDALONE: &str = concat!(
     r#"if [ -n "$a" ]; then echo "$a"; fi; exit "$c""#,
 );
 
-/// Closes connections 20 ms apart, like `close_all_connections`. That command does not fit: its
+/// Closes connections 20 ms apart, like `close_all_connections`. That command is unsuitable: its
 /// `--limit` counts the connections of all nodes, and its `--global`, which is for one node, has no
 /// limit.
 const CLOSE_SOME: &str = "Some = lists:sublist(rabbit_connection_tracking:list_on_node(node()), COUNT), \
@@ -53,7 +53,7 @@ pub enum CtlVerb {
         gone: NodeName,
     },
     /// Removes another member from the node's cluster while the node itself is down: the tool acts
-    /// in its place. At its next start the node loads its own data without waiting for peers.
+    /// on its behalf. At its next start the node loads its own data without waiting for peers.
     ForgetOffline {
         /// The other member.
         gone: NodeName,
@@ -68,11 +68,11 @@ pub enum CtlVerb {
         /// Its new name.
         name: ClusterName,
     },
-    /// New queues of the virtual host `/` are quorum queues, unless a client wants another type.
+    /// Makes quorum the default queue type of the virtual host `/`.
     QuorumByDefault,
-    /// Closes some connections of clients, one after the other.
+    /// Closes some client connections, one at a time.
     CloseConnections {
-        /// At most so many.
+        /// The maximum number.
         count: u64,
     },
     /// Sets the share of the host's memory that the node may use before it raises an alarm.
@@ -80,7 +80,7 @@ pub enum CtlVerb {
         /// 1 to 100.
         percent: u8,
     },
-    /// Sets how much must stay free on its disk before it raises an alarm.
+    /// Sets the free disk space below which the node raises an alarm.
     SetDiskFreeLimit {
         /// In bytes.
         bytes: u64,

@@ -5,14 +5,14 @@
 use super::Argv;
 use crate::model::name::{DataPath, ServiceName, Stamp};
 
-/// Settings that move the data elsewhere, each with its file; then systemd's own.
+/// Prints the settings that relocate the data, each with its file, then the unit's environment.
 const SETTINGS: &str = concat!(
     "grep -HsE '^[[:space:]]*(export[[:space:]]+)?(RABBITMQ_)?(MNESIA|DATA)_(BASE|DIR)=' /etc/rabbitmq/rabbitmq-env.conf /etc/default/rabbitmq-server; ",
     r#"systemctl show "$1" --property=Environment"#,
 );
 
-/// What is at a path, how many Erlang VMs the service's user runs, and which copies were moved
-/// aside.
+/// Prints what is at a path, how many Erlang VMs the service's user runs, and which copies were
+/// moved aside.
 const DIRECTORY: &str = concat!(
     r#"if [ "$(realpath -m -- "$1")" != "$1" ]; then echo link; "#,
     r#"elif [ ! -e "$1" ]; then echo absent; "#,

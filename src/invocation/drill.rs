@@ -16,7 +16,7 @@ pub enum DrillVerb {
         fault: DrillFault,
         /// The services that run again afterwards.
         services: Vec<ServiceName>,
-        /// It ends after this time at the latest.
+        /// The maximum duration.
         lasts: Duration,
     },
     /// Ends the fault.
@@ -32,7 +32,7 @@ pub enum DrillFault {
     /// The processes of this service are frozen.
     Hangs(ServiceName),
     /// The host neither sends nor receives anything. It begins a second later, so that the command
-    /// can still report its own end.
+    /// can still return.
     CutOff,
 }
 
@@ -45,8 +45,8 @@ const BEGIN: &str = concat!(
 /// The unit may have ended by itself.
 const END: &str = "systemctl stop rmqtop-drill 2> /dev/null; exit 0";
 
-/// Packets are dropped before anything else sees them, and ARP too: else the host would still answer for
-/// the VIP. Both tables are ours alone.
+/// Packets are dropped before anything else sees them, and ARP too; otherwise the host would still
+/// answer for the VIP. Only rmqtop uses these two tables.
 const CUT: &str = concat!(
     "nft \"add table inet rmqtop_drill; ",
     "add chain inet rmqtop_drill in { type filter hook input priority -500; policy drop; }; ",

@@ -1,6 +1,6 @@
-//! Owns the commands that change a configuration file of a host, and put it back. The old file stays beside
-//! the new one, with the digest of the new one: a file that somebody has changed since is left alone. The
-//! scripts are constants on one line each, for the plans and journals that show them.
+//! Owns the commands that edit and restore a configuration file on a host. A backup is kept beside
+//! the file, along with the new file's digest, so that a file changed since then is left alone. The
+//! scripts are one-line constants, because plans and journals show them.
 
 use super::{Argv, quoted};
 use crate::model::name::{DataPath, Digest, Stamp};
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 /// The exit code of a command that left the file as it was.
 pub const UNCHANGED: i32 = 70;
 
-/// Ends if the file is not the known one. One that does not exist counts as empty.
+/// Exits if the file's digest is not the expected one. A missing file counts as empty.
 macro_rules! unless_changed {
     ($known:literal) => {
         concat!(
@@ -28,8 +28,8 @@ macro_rules! unless_changed {
 /// probably needs variables that only the service has, so the check before the reload decides. Only
 /// messages with `$fault` are shown. `$umask` applies to a new file.
 ///
-/// Lines with a password come on standard input, because everybody on the host can read arguments. The file
-/// is then not for everybody either.
+/// Lines with a password are passed on standard input, because every user on the host can read
+/// arguments. The file is then made unreadable to other users.
 macro_rules! edit {
     ($umask:literal, $check:expr, $fault:literal) => {
         concat!(
@@ -64,8 +64,8 @@ macro_rules! edit {
 
 const EDIT_HAPROXY: &str = edit!("077", r#"timeout 20 haproxy -c -f "$1" 2>&1"#, "[ALERT]");
 
-/// keepalived also starts with faults that it can correct, see `model::source::config_check`. But
-/// if it complains about one of our checks, it will not run that check.
+/// keepalived also starts despite errors that it can correct, see `model::source::config_check`.
+/// But if it complains about one of our checks, it will not run that check.
 const EDIT_KEEPALIVED: &str = edit!(
     "077",
     r#"code=0; said=$(timeout 20 keepalived -t -f "$1" 2>&1) || code=$?; case $code$(keepalived --version 2>&1) in [345]*" v2."[01].*) code=$((code + 1)) ;; esac; ours=$(printf '%s\n' "$said" | grep rmqtop_) || :; printf '%s\n' "${ours:-$said}"; case "$ours$code" in 2 | 4 | *rmqtop_*) return 1 ;; esac"#,
@@ -81,7 +81,8 @@ const EDIT_RSYSLOG: &str = edit!(
     "error"
 );
 
-/// On Ubuntu only the main file names the user for whom `/var/log` is safe.
+/// Ignores "insecure permissions": on Ubuntu, only the main file sets the user that may rotate logs
+/// in `/var/log`.
 const EDIT_LOGROTATE: &str = edit!(
     "022",
     concat!(
@@ -127,10 +128,10 @@ impl ConfigKind {
 pub enum FileVerb {
     /// Some lines are replaced.
     Edit {
-        /// Which file it is; haproxy.cfg in older journals.
+        /// Which file it is; defaults to haproxy.cfg for older journals.
         #[serde(default)]
         kind: ConfigKind,
-        /// The digest of the file that the plan has seen.
+        /// The file's digest at planning time.
         digest: Digest,
         /// The new text goes before this line, counted from 1.
         at: usize,
@@ -144,7 +145,7 @@ pub enum FileVerb {
 }
 
 impl FileVerb {
-    /// The password that the new lines lack, if they have a place for one.
+    /// The password that the new lines need, if they have a placeholder for one.
     pub fn lacks(&self) -> Option<FilePassword> {
         let Self::Edit { kind, text, .. } = self else {
             return None;
@@ -216,7 +217,7 @@ mod tests {
         }
     }
 
-    /// Runs the command as a host would, with this on its standard input.
+    /// Runs the command as a host would, with `input` on standard input.
     fn run(verb: &FileVerb, path: &str, input: &str) -> Output {
         let stamp = Stamp::new(jiff::Timestamp::UNIX_EPOCH);
         let argv = verb.argv(&DataPath::parse(path).unwrap(), &stamp);
@@ -253,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn only_files_with_a_place_for_a_password_get_one() {
+    fn password_is_inserted_only_where_there_is_a_placeholder() {
         let page = edit(ConfigKind::Haproxy, "stats auth mon:<password>");
         assert_eq!(page.lacks(), Some(FilePassword::Page));
         assert_eq!(

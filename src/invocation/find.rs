@@ -1,6 +1,6 @@
-//! Owns the questions to a host whose part in the cluster is not known yet. The scripts are
-//! constants and only read. Only the lines of haproxy.cfg that matter leave the host: binds,
-//! servers, statistics page and socket, and never a password.
+//! Owns the queries to a host whose role in the cluster is not known yet. The scripts are constants
+//! and only read. Only the lines of haproxy.cfg that matter leave the host: binds, servers,
+//! statistics page and socket, and never a password.
 
 use super::Argv;
 
@@ -70,8 +70,8 @@ done
 echo end
 "#;
 
-/// Prints `file PATH` and its lines, each behind a bar, for every file given to the running
-/// HAProxy, or else for the usual one; `missing PATH` for one that cannot be read. `end` proves
+/// Prints `file PATH` and its lines, each prefixed with `|`, for every file given to the running
+/// HAProxy, or else for the default file; `missing PATH` for one that cannot be read. `end` proves
 /// that the output is complete.
 const HAPROXY: &str = r#"# reads only
 LC_ALL=C
@@ -147,7 +147,7 @@ pub(super) const BROKER_FACTS: &str = "io:format(\"~ts~n\", [rabbit_json:encode(
     listeners => [#{protocol => element(3, L), port => element(6, L)} \
         || L <- rabbit_networking:node_listeners(node())]})]).";
 
-/// Prints JSON, and then `ok`: the members that a node knows, and how much it holds.
+/// Prints JSON, and then `ok`: the members that a node knows, and counts of its objects.
 pub(super) const CONTENTS: &str = "io:format(\"~ts~n\", [rabbit_json:encode(#{\
     cluster_name => rabbit_nodes:cluster_name(), \
     version => unicode:characters_to_binary(rabbit_misc:version()), \
@@ -177,16 +177,16 @@ mod tests {
     }
 
     #[test]
-    fn a_host_without_the_programs_answers_completely() {
+    fn scripts_complete_on_a_host_without_the_programs() {
         let text = shell(SURROUNDINGS);
         assert!(text.starts_with("uid "), "{text}");
         assert!(text.ends_with("end\n"), "{text}");
         assert!(shell(HAPROXY).ends_with("end\n"));
     }
 
-    /// The script, reading a file of ours.
+    /// Runs the script on a temporary file.
     #[test]
-    fn no_password_of_haproxy_leaves_the_host() {
+    fn haproxy_passwords_never_leave_the_host() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let text = "global\n  stats socket /run/h.sock level admin\nuserlist u\n  user a insecure-password canary\n\
                     listen mq\n  bind :5671 ssl crt /etc/canary.pem\n  server a b:5672 check sni str(canary)\n\

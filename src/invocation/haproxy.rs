@@ -24,7 +24,7 @@ macro_rules! send {
 /// The largest weight (configuration manual, `weight`).
 const MOST: u16 = 256;
 
-/// What an administrator makes of a server (`HAProxy` management guide, "set server").
+/// The administrative state of a server (`HAProxy` management guide, "set server").
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum ServerState {
@@ -34,7 +34,7 @@ pub enum ServerState {
     Drain,
     /// It gets neither clients nor health checks.
     Maint,
-    /// Its share of the clients, beside the weights of the others; with 0 it gets none.
+    /// Its share of the clients, relative to the other weights; with 0 it gets none.
     Weight(u16),
 }
 
@@ -85,7 +85,7 @@ impl From<ServerState> for String {
     }
 }
 
-/// Gives a server a state, on one load balancer. A restart or reload of `HAProxy` undoes it.
+/// Sets the state of a server on one load balancer. A restart or reload of `HAProxy` undoes it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct SetServer {
     /// The runtime socket on the host.
@@ -96,7 +96,7 @@ pub struct SetServer {
     pub server: HaproxyName,
     /// Its new state.
     pub state: ServerState,
-    /// Whether it first counts as down, until its checks succeed: the member behind it has stopped,
+    /// Whether to first mark it as down until its checks succeed: the member behind it has stopped,
     /// and HAProxy has not noticed yet (management guide, "set server … health").
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_down: bool,
@@ -133,7 +133,7 @@ impl SetServer {
     }
 }
 
-/// Closes the sessions that a server has, on one load balancer. Their clients can connect again.
+/// Closes a server's sessions on one load balancer. The clients can reconnect.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ShutSessions {
     /// The runtime socket on the host.
@@ -195,9 +195,9 @@ mod tests {
         assert!(!args[1].contains("${") && !args[1].contains("$$"));
     }
 
-    /// Journals of earlier releases hold them, too.
+    /// Journals of earlier releases use the same format.
     #[test]
-    fn a_state_is_stored_as_it_is_typed() {
+    fn server_state_round_trips_as_text() {
         for text in ["ready", "drain", "maint", "weight=0", "weight=256"] {
             let state: ServerState = text.parse().unwrap();
             assert_eq!(serde_json::to_value(state).unwrap(), text);

@@ -1,18 +1,18 @@
 //! Owns the copies of journals that runs keep on the hosts: adding to one, and reading them. The
-//! scripts are constants, and the journal itself is sent on standard input. Knows nothing about its
-//! lines.
+//! scripts are constants, and the journal itself is sent on standard input. Does not interpret the
+//! journal's lines.
 
 use super::{Argv, script};
 use crate::model::name::RunId;
 
-/// The exit code if the copy goes on with something else: another machine has resumed the run.
+/// The exit code if the copy has diverged: another machine has resumed the run.
 pub const GOES_ON_OTHERWISE: i32 = 65;
-/// The exit code if the copy ends before the place where the part begins.
+/// The exit code if the copy ends before the offset where the part begins.
 pub const TOO_SHORT: i32 = 66;
 
-/// Adds standard input to a copy, from the byte `$2` on; what the copy already has of it is only
-/// compared. The directory belongs to root, and keeps the last 50. The input is read before the lock
-/// is taken, so that a connection that hangs blocks nobody.
+/// Appends standard input to a copy, starting at byte `$2`; any overlap with the copy is only
+/// compared. The directory belongs to root and keeps the last 50 copies. The input is read before
+/// the lock is taken, so that a hung connection cannot block others.
 const ADD: &str = r#"umask 077
 dir=/var/lib/rmqtop/runs
 mkdir -p $dir && cd $dir || exit 73
@@ -40,7 +40,7 @@ ls -t -- *.jsonl | tail -n +51 | while read -r old; do rm -f -- "$old"; done"#;
 
 /// Prints who holds the lock of the host, and the copy of one run or, without an argument, all of
 /// them. `end` proves that the output is complete. Only the kernel knows whether the lock is held:
-/// trying it would refuse it to others.
+/// testing it by taking it could make others fail to get it.
 const PRINT: &str = r#"# reads only
 lock=/run/rmqtop/lock
 inode=$(stat -c %i $lock 2> /dev/null) && grep -q "FLOCK .*:$inode 0 EOF" /proc/locks &&
@@ -61,15 +61,14 @@ pub struct JournalPart {
     pub run: RunId,
     /// Where the part begins, in bytes.
     pub from: u64,
-    /// Whether the run begins with it, or goes on after it was resumed: then a copy that goes on
-    /// otherwise is set aside.
+    /// Whether this part starts or resumes the run. If so, a copy that has diverged is set aside.
     pub opens: bool,
     /// The lines.
     pub text: String,
 }
 
 impl JournalPart {
-    /// Reads the lines on standard input.
+    /// The command, which reads the lines from standard input.
     pub fn argv(&self) -> Argv {
         let place = if self.opens { "opens" } else { "continues" };
         script(ADD, [&plain(&self.run), &self.from.to_string(), place])
@@ -80,7 +79,7 @@ pub(super) fn print(of: Option<&RunId>) -> Argv {
     script(PRINT, [&of.map(plain).unwrap_or_default()])
 }
 
-/// It becomes the name of a file.
+/// Sanitises the run id for use as a file name.
 fn plain(run: &RunId) -> String {
     let is_plain = |c: &char| c.is_ascii_alphanumeric() || *c == '-';
     run.0.chars().filter(is_plain).collect()
@@ -98,7 +97,7 @@ mod tests {
 
     const RUN: &str = "20261122-140231-7f3a";
 
-    /// Runs a script as on a host whose `/var/lib` is in `root`: its exit code and its output.
+    /// Runs a script as on a host whose `/var/lib` is in `root`; returns its exit code and output.
     fn on_host(root: &Path, script: &str, words: &[String], input: &str) -> (i32, String) {
         let root = root.to_str().unwrap();
         let script = script

@@ -1,18 +1,19 @@
-//! Owns the commands by which a run keeps its hold on a host: the host's lock, and the transient
-//! unit in which a change outlives a lost connection. Where a script cannot be avoided it is a
-//! constant, and what varies is an argument.
+//! Owns the commands for a host's lock, and for the transient unit in which a change outlives a
+//! lost connection. Where a script cannot be avoided it is a constant, and what varies is an
+//! argument.
 
 use super::{Argv, Read, script};
 use crate::model::inventory::Containers;
 
-/// Where locks and the output of detached commands are on a host; the directory belongs to root.
+/// Holds the lock of a host. The lock and the output of detached commands are in `/run/rmqtop`,
+/// which belongs to root.
 ///
-/// The lock is `flock`'s, so it is released when its holder ends. The holder is this script, which
-/// ends when its input ends or is silent for fifteen seconds. So a client machine that loses power
-/// frees the host too, where `sshd` alone would keep the session for hours.
+/// The lock uses `flock`, so it is released when its holder exits. The holder is this script, which
+/// exits when its input ends or is idle for fifteen seconds. A client machine that loses power
+/// therefore frees the host too, whereas `sshd` alone would keep the session for hours.
 ///
-/// The first holder after a boot finds no directory, and leaves a mark until the next holder comes:
-/// the mark means that nothing is known about commands from before the boot.
+/// The first holder after a boot finds no directory, and leaves a marker file that the next holder
+/// removes. The marker means that nothing is known about commands from before the boot.
 const HOLD: &str = r#"exec 2>&1
 umask 077
 [ -d /run/rmqtop ] && known=1
@@ -31,8 +32,9 @@ find /run/rmqtop -name '*.out' -mmin +1440 -delete 2>/dev/null
 while [ "$(timeout 15 head -c 1)" = . ]; do :; done
 : > /run/rmqtop/lock"#;
 
-/// The state of a unit, whether its command was begun, whether the host may have forgotten it, an empty line, and what it printed. 127 if
-/// there are no units: systemd is not running there (`sd_booted(3)`), or one of its tools is missing.
+/// Prints the state of a unit, whether its command was started, whether the host may have lost
+/// track of it, an empty line, and its output. Exits with 127 if units are unavailable: systemd is
+/// not running there (`sd_booted(3)`), or one of its tools is missing.
 const STATE: &str = r#"[ -d /run/systemd/system ] && command -v systemd-run >/dev/null || exit 127
 systemctl show "$1.service" --property=LoadState --property=ActiveState \
     --property=ExecMainCode --property=ExecMainStatus || exit
@@ -61,7 +63,8 @@ impl HostLock {
         }
     }
 
-    /// Prints `taken` and holds until its input ends; or prints `held` and the holder's text.
+    /// Prints `taken` and holds the lock until its input ends; or prints `held` and the holder's
+    /// text.
     pub fn argv(&self) -> Argv {
         script(HOLD, [&self.words])
     }
@@ -87,8 +90,8 @@ impl UnitName {
     }
 
     /// Runs a change in the unit and waits for its end. The unit survives the loss of its caller,
-    /// and stays after its end: `oneshot` makes the start wait for the end, and `RemainAfterExit`
-    /// keeps the result.
+    /// and remains after it exits: `oneshot` makes the start wait for the command, and
+    /// `RemainAfterExit` keeps the result.
     pub fn start(&self, inner: Argv) -> Argv {
         let mut argv = Argv::new(
             "systemd-run",
@@ -116,7 +119,7 @@ impl UnitName {
         script(STATE, [&self.0])
     }
 
-    /// Removes the unit and its output, and notes that its command was begun.
+    /// Removes the unit and its output, and records that its command was started.
     pub fn clear(&self) -> Argv {
         script(CLEAR, [&self.0])
     }
@@ -141,7 +144,7 @@ impl Rights {
         }
     }
 
-    /// The command of `read` on a host with these containers, with `sudo` where it wants root.
+    /// The command of `read` on a host with these containers, with `sudo` if it needs root.
     pub fn of_read(self, read: &Read, containers: &Containers) -> Argv {
         let argv = containers.read(read);
         if read.wants_root() || containers.asks_engine(read) {

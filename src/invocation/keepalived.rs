@@ -8,12 +8,12 @@
 use super::Argv;
 use crate::model::name::ServiceName;
 
-/// Prints `id NAME`, then `file PATH` with the lines of that file, each behind a bar; for a pattern
-/// first `pattern PATTERN`, then the files that match it. `skipped PATH` is a file that keepalived
-/// would not read either, `cut PATH` one that is too long. `end` proves that the output is
-/// complete.
+/// Prints `id NAME`, then `file PATH` with the lines of that file, each prefixed with `|`; for a
+/// pattern first `pattern PATTERN`, then the files that match it. `skipped PATH` is a file that
+/// keepalived would not read either, `cut PATH` one that is too long. `end` proves that the output
+/// is complete.
 ///
-/// Without a pattern it reads the file given to the running keepalived, or else the usual one.
+/// Without a pattern it reads the file given to the running keepalived, or else the default file.
 const FILES: &str = r##"# reads only
 LC_ALL=C
 export LC_ALL
@@ -215,7 +215,7 @@ mod tests {
     use super::{FILES, FilePattern, files};
     use std::process::Command;
 
-    /// What a host would send of this file.
+    /// What a host would send for this file.
     fn sent(text: &str) -> String {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("vrrp.conf");
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_else_keeps_its_place() {
+    fn lines_without_secrets_are_sent_unchanged() {
         let text = "$IF=lo\n$P=100\n$IPS=virtual_ipaddress { \\\n 10.0.0.9/24 fd00::9 \\\n}\n\
                     vrrp_script chk {\n script \"/usr/bin/killall -0 haproxy\"\n weight 10\n}\n\
                     vrrp_instance V\n{\n  interface ${IF}\n  priority $P\n  # rmqtop: accept L5 short\n}\n";

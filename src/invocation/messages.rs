@@ -1,4 +1,4 @@
-//! Owns what is done to the messages of a queue over AMQP, as data: they are moved, or looked at.
+//! Owns the description of AMQP operations on a queue's messages: moving and inspecting them.
 
 use super::Argv;
 use crate::model::message::Start;
@@ -15,23 +15,23 @@ pub const WINDOW: usize = 50;
 pub enum MessageCall {
     /// Moves messages elsewhere.
     Move(MessageMove),
-    /// They are taken, shown and put back.
+    /// Fetches, shows and requeues messages.
     Look(MessageLook),
 }
 
-/// Messages that are moved.
+/// A request to move messages.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct MessageMove {
     /// The vhost of all queues.
     pub vhost: VhostName,
-    /// Where they are.
+    /// The source queue.
     pub from: QueueName,
-    /// Where they go.
+    /// The destination.
     pub to: Destination,
-    /// At most so many.
+    /// The maximum number of messages.
     pub count: u64,
-    /// After how many deliveries the broker drops or dead-letters a message; `None` if putting one
-    /// back does not count as a delivery.
+    /// After how many deliveries the broker drops or dead-letters a message; `None` if requeuing
+    /// does not count as a delivery.
     pub delivery_limit: Option<u64>,
 }
 
@@ -48,23 +48,23 @@ pub enum Destination {
     OwnQueue,
 }
 
-/// Messages that are looked at.
+/// A request to inspect messages.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct MessageLook {
     /// The vhost of the queue.
     pub vhost: VhostName,
     /// The queue.
     pub queue: QueueName,
-    /// At most so many.
+    /// The maximum number of messages.
     pub count: u64,
-    /// Where a stream is read; `None` for any other queue.
+    /// Where to start reading a stream; `None` for any other queue.
     pub stream: Option<Start>,
     /// The delivery count at which the broker drops or dead-letters a message; `None` if showing a
     /// message does not count as a delivery.
     pub delivery_limit: Option<u64>,
 }
 
-/// Where a broker takes AMQP connections, and the user who logs in.
+/// Where a broker accepts AMQP connections, and the user who logs in.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct AmqpAddress {
     /// Host name or address.
@@ -73,7 +73,7 @@ pub struct AmqpAddress {
     pub port: u16,
     /// User.
     pub user: String,
-    /// Whether with TLS; in older journals never.
+    /// Whether to use TLS; defaults to false for older journals.
     #[serde(default)]
     pub with_tls: bool,
 }
@@ -94,7 +94,7 @@ impl MessageCall {
         }
     }
 
-    /// No other program does exactly this, so the line names our own.
+    /// No other program does exactly this, so the command line calls rmqtop.
     pub(super) fn argv(&self) -> Argv {
         let (runbook, queue, count, more) = match self {
             Self::Move(call) => {
@@ -116,7 +116,7 @@ impl MessageCall {
         argv
     }
 
-    /// How a person does the same without rmqtop.
+    /// How to do the same by hand, without rmqtop.
     pub(super) fn by_hand(&self) -> &'static str {
         match self {
             Self::Move(_) => {

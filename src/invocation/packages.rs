@@ -1,12 +1,13 @@
-//! Owns the command that installs packages on a host. It is a constant on one line, and the packages are those
-//! of a fixed list.
+//! Owns the command that installs packages on a host. It is a one-line constant, and the packages
+//! come from a fixed list.
 
 use super::{Argv, script};
 use crate::model::source::packages::{Manager, Package};
 
-/// Debian starts a service when it installs it. HAProxy and keepalived wait for their configuration: they are
-/// masked meanwhile, until the host boots at the latest. The example that a package brings goes aside, because
-/// the plan has seen that there is no file; one that was there before stays. The broker starts: it is blank.
+/// Debian starts a service when it installs it. HAProxy and keepalived must wait for their
+/// configuration, so they are masked during the installation (a reboot also unmasks them). An
+/// example file from a package is moved aside, because the plan expects no file; a file that
+/// existed before stays. The broker is started, as a blank node.
 const INSTALL: &str = concat!(
     "set -eu; manager=$1; shift; export DEBIAN_FRONTEND=noninteractive LC_ALL=C; held=; fresh=; ",
     "for name; do case $name in haproxy) file=/etc/haproxy/haproxy.cfg ;; ",
@@ -35,7 +36,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
     use std::process::Command;
 
-    /// HAProxy is held until its configuration is there; the broker starts.
+    /// HAProxy is masked so that it does not start unconfigured; the broker starts.
     #[rstest]
     #[case(
         Manager::Apt,

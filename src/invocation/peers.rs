@@ -1,12 +1,12 @@
-//! Owns the question how a host finds the other nodes: by their names, and at their ports.
+//! Owns the query that checks whether a host can resolve the other nodes and reach their ports.
 
 use super::Argv;
 use crate::model::name::NodeName;
 
-/// One line for each name that has an address, and one for each port that was tried. bash makes the
-/// connections, because every host of a broker has it; without it only the names are asked for. epmd
-/// says on which port an Erlang VM listens for others (its request `n`); if that node is down, the
-/// usual port shows at least whether packets arrive. All of it ends within five seconds.
+/// Prints one line for each name that resolves, and one for each port that was tried. bash makes
+/// the connections, because every broker host has it; without it, only the names are resolved. epmd
+/// reports an Erlang VM's distribution port (request `n`); if that node is down, the default port
+/// at least shows whether packets arrive. The script ends within five seconds.
 const TEXT: &str = r#"LC_ALL=C; export LC_ALL
 command -v getent > /dev/null || { echo 'getent is missing' >&2; exit 69; }
 limit=; command -v bash > /dev/null && command -v timeout > /dev/null && limit='timeout 2'
@@ -74,7 +74,7 @@ mod tests {
     use std::net::TcpListener;
     use std::process::Command;
 
-    /// The script itself, on this machine: one port is open, one refuses.
+    /// Runs the real script on this machine: one port is open, one refuses.
     #[test]
     fn each_port_is_tried() {
         let open = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -99,9 +99,9 @@ mod tests {
         assert!(said.contains(" localhost") && said.ends_with("end\n"));
     }
 
-    /// What epmd answers, from `erl_epmd`: its own port in four bytes, and a line for each name.
+    /// epmd's reply, according to `erl_epmd`: its own port in four bytes, and a line for each name.
     #[test]
-    fn epmd_names_the_port() {
+    fn distribution_port_is_read_from_epmd() {
         let epmd = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = epmd.local_addr().unwrap().port();
         let answers = std::thread::spawn(move || {

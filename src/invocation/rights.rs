@@ -1,10 +1,11 @@
-//! Owns the question which programs a login may run as root. The script is a constant and only reads.
+//! Owns the query that checks which programs a login may run as root. The script is a constant and
+//! only reads.
 
 use super::{Argv, script};
 
-/// Prints `login UID NAME`, then for each argument `allowed PROGRAM PATH`, `refused PROGRAM PATH`, or
-/// `absent PROGRAM`. `end` proves that the output is complete. `sudo -l` also lists what needs a password,
-/// so `sh`, without which nothing works, is really run.
+/// Prints `login UID NAME`, then for each argument `allowed PROGRAM PATH`, `refused PROGRAM PATH`,
+/// or `absent PROGRAM`. `end` proves that the output is complete. `sudo -l` also lists what needs a
+/// password, so the script actually runs `sh`, which everything else depends on.
 const LOOK: &str = r#"# reads only
 LC_ALL=C
 export LC_ALL

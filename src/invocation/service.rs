@@ -27,9 +27,9 @@ pub enum ServiceVerb {
     ResetFailed,
     /// Stops it and starts it.
     Restart,
-    /// Lets it read its configuration again.
+    /// Reloads its configuration.
     Reload,
-    /// Lets it start with its host.
+    /// Makes it start at boot.
     Enable,
 }
 

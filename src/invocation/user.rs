@@ -1,14 +1,16 @@
-//! Owns the command that makes the configured user on a new node, and enables the management API for it.
-//! Its password comes on standard input, as definitions that the node imports: an argument could be read by
-//! everybody on the host, and `rabbitmqctl add_user` reads no input any more (4.3.6 with Erlang 29).
+//! Owns the command that creates the configured user on a new node and enables the management API.
+//! The password is passed on standard input, in definitions that the node imports: every user on
+//! the host could read an argument, and `rabbitmqctl add_user` no longer reads standard input
+//! (4.3.6 with Erlang 29).
 
 use super::{Argv, script};
 use crate::model::name::NodeName;
 use serde_json::json;
 use std::time::Duration;
 
-/// Also removes `guest`, whose password everybody knows, unless that is the configured user; 67 means that
-/// it is gone already. The API opens last, so that nobody finds it with another password before.
+/// Also removes `guest`, whose password everybody knows, unless that is the configured user; exit
+/// code 67 means that it is already gone. The API is enabled last, so that it is never reachable
+/// with another password.
 const MAKE: &str = concat!(
     r#"set -eu; f=$(mktemp /run/rmqtop-user.XXXXXX); trap 'rm -f -- "$f"' EXIT; trap 'exit 1' HUP INT TERM; "#,
     r#"cat > "$f"; chown rabbitmq "$f"; "#,
@@ -22,7 +24,7 @@ pub(super) fn make(node: &NodeName, name: &str, limit: Duration) -> Argv {
     script(MAKE, [node.as_str(), &seconds, name])
 }
 
-/// What the command reads: an administrator with all permissions on the first virtual host.
+/// The command's input: an administrator with all permissions on the virtual host `/`.
 pub fn definitions(name: &str, password: &str) -> String {
     let user = json!({"name": name, "password": password, "tags": "administrator"});
     let all = json!({"user": name, "vhost": "/", "configure": ".*", "write": ".*", "read": ".*"});

@@ -231,7 +231,7 @@ mod tests {
     #[case("memory=0.6", AlarmLimit::Memory(0), "")]
     #[case("disk=MB", AlarmLimit::Disk(0), "")]
     #[case("disk=99999999TB", AlarmLimit::Disk(0), "")]
-    fn a_limit_is_written_as_it_was_typed(
+    fn alarm_limits_are_parsed_and_formatted(
         #[case] text: &str,
         #[case] limit: AlarmLimit,
         #[case] written: &str,

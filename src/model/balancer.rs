@@ -276,7 +276,7 @@ mod tests {
 
     /// HAProxy's own row decides, whatever else is unreadable.
     #[test]
-    fn the_own_row_of_a_backend_decides_whether_a_server_is_left() {
+    fn backend_row_decides_whether_any_server_is_left() {
         let rows: [(Rows, Left); 6] = [
             (("UP", Some(3), Some(0), &["UP", "UP", "UP"]), Left::Some),
             (("UP", Some(1), Some(0), &["DOWN", "MAINT"]), Left::Some),
@@ -296,7 +296,7 @@ mod tests {
     /// If the backend's row is unreadable, its servers decide: tested with and without an unread
     /// line.
     #[test]
-    fn the_table_of_a_backend_by_its_servers() {
+    fn servers_decide_if_the_backend_row_is_unreadable() {
         let rows: [(&'static [&'static str], Left, Left); 5] = [
             (&["UP 1/3", "DOWN"], Left::Some, Left::Some),
             (&["no check"], Left::Some, Left::Some),
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn the_table_of_a_frontend() {
+    fn frontend_state_follows_status_and_session_limit() {
         let rows = [
             ("OPEN", Some(1999), Some(2000), Entrance::Open),
             ("OPEN", Some(2000), Some(2000), Entrance::Full),
@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn clients_use_the_frontend_of_the_same_name_or_any_that_may_lead_there() {
+    fn backend_matches_its_own_frontend_or_else_all_candidates() {
         let frontend = |name: &str, mode: &str| Frontend {
             name: Shown::new(name),
             mode: Some(Shown::new(mode)),
@@ -369,7 +369,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unread_line_of_another_proxy_does_not_matter() {
+    fn unreadable_line_of_another_proxy_is_ignored() {
         let line = |proxy: Option<&str>, server: Option<&str>| UnreadLine {
             proxy: proxy.map(Shown::new),
             server: server.map(Shown::new),

@@ -124,7 +124,7 @@ mod tests {
     use crate::model::broker::{MetadataStore, Version};
 
     #[test]
-    fn the_store_follows_version_and_flag() {
+    fn metadata_store_depends_on_version_and_feature_flag() {
         let store =
             |version: &str, flag| Capability::new(Some(Version::parse(version)), flag).store;
         assert_eq!(store("3.10.8", None), Some(MetadataStore::Mnesia));

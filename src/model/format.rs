@@ -157,7 +157,7 @@ mod tests {
     use std::time::Duration;
 
     #[test]
-    fn counts_keep_three_figures_across_every_border() {
+    fn counts_keep_three_digits_at_every_unit_boundary() {
         let cases = [
             (0, "0"),
             (999, "999"),
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_share_of_nothing_is_not_a_number() {
+    fn share_of_a_zero_total_is_none() {
         assert_eq!(share(1, 0), None);
         assert_eq!(share(1, 2).as_deref(), Some("50%"));
     }

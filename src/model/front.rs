@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn the_table_of_a_load_balancer_with_systemd_s_state() {
+    fn judges_a_load_balancer_with_its_systemd_state() {
         use BalancerState::{Down, Unknown, Up};
         let by_hand = Evidence {
             sign: Sign::Statistics,
@@ -372,7 +372,7 @@ mod tests {
     }
 
     #[test]
-    fn the_table_of_a_load_balancer_without_ssh() {
+    fn judges_a_load_balancer_without_ssh() {
         use BalancerState::{Down, Unknown, Unreachable, Up};
         let sign = |sign| Evidence { sign, ..NONE };
         let page_alone = Evidence {
@@ -407,9 +407,10 @@ mod tests {
             assert_eq!(evidence.judge(), state, "{case}");
         }
     }
-    /// `bind <VIP>:5671` refuses at the host's own address, and serves.
+    /// With `bind <VIP>:5671`, HAProxy refuses connections at the host's own address but still
+    /// works.
     #[test]
-    fn the_table_of_a_load_balancer_that_may_listen_at_the_vip_only() {
+    fn judges_a_load_balancer_that_may_listen_only_on_the_vip() {
         use BalancerState::{Down, Unknown};
         let active = Some(&UnitState::Active);
         let rows = [

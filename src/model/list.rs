@@ -165,7 +165,7 @@ mod tests {
     #[case(&[Some(3), None], "at least 3 messages", None)]
     #[case(&[None, Some(0)], "at least 0 messages", None)]
     #[case(&[None], "an unknown number of messages", None)]
-    fn a_sum_says_that_parts_are_unknown(
+    fn sum_shows_when_some_counts_are_unknown(
         #[case] summands: &[Option<u64>],
         #[case] words: &str,
         #[case] whole: Option<u64>,

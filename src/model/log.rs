@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_entries_go_first() {
+    fn oldest_entries_are_dropped_first() {
         let mut logs = Logs::default();
         adds(&mut logs, "a", 0..i64::try_from(KEPT).unwrap());
         adds(&mut logs, "b", 5..8);

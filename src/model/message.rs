@@ -263,7 +263,7 @@ mod tests {
         assert_eq!((body.form(), body.start().as_str()), (form, start));
     }
 
-    /// As 4.3.6 writes it for a message that died in `paid`, then twice in `retry`.
+    /// The header as 4.3.6 writes it for a message that died in `paid`, then twice in `retry`.
     #[test]
     fn the_first_death_shows_where_a_message_came_from() {
         let header = json!([

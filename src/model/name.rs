@@ -382,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_name_has_a_domain_and_an_address_has_none() {
+    fn long_node_names_have_a_domain_but_ip_addresses_do_not() {
         let rows = [
             ("rabbit@a.example.net", ("a", Some("example.net"))),
             ("rabbit@a", ("a", None)),
@@ -470,7 +470,7 @@ mod tests {
     }
 
     #[test]
-    fn the_new_path_is_next_to_the_old_one() {
+    fn backup_path_is_next_to_the_original() {
         let dir = DataPath::parse(DATA).unwrap();
         let stamp = Stamp::new(jiff::Timestamp::from_second(1_795_356_151).unwrap());
         assert_eq!(

@@ -335,14 +335,14 @@ mod tests {
     use super::{parse_address, same_tail};
 
     #[test]
-    fn tails_join_only_numbered_names() {
+    fn names_match_by_suffix_only_if_it_is_numbered() {
         assert!(same_tail("mq-node3", "rabbit-node3"));
         assert!(!same_tail("mq-node3", "rabbit-node1"));
         assert!(!same_tail("mq-node", "rabbit-node"));
     }
 
     #[test]
-    fn addresses_are_read_in_every_form() {
+    fn parses_every_address_format() {
         let ip = |text: &str| text.parse().unwrap();
         let rows = [
             ("192.168.0.12:5672", Some((ip("192.168.0.12"), Some(5672)))),

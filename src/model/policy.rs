@@ -358,7 +358,7 @@ mod tests {
     use crate::model::broker::{QueueType, Version};
 
     #[test]
-    fn equal_definitions_are_equal_however_they_are_written() {
+    fn definitions_are_equal_regardless_of_key_order_and_spacing() {
         let one = Definition::parse(r#"{"ha-params":2, "ha-mode":"exactly"}"#).unwrap();
         let two = Definition::parse(r#"{"ha-mode":"exactly","ha-params":2}"#).unwrap();
         assert_eq!(one, two);
@@ -399,7 +399,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_a_path_cannot_hold_are_refused() {
+    fn policy_names_unusable_in_a_url_path_are_refused() {
         for bad in ["", ".", "..", "a\u{1b}b", "a\nb"] {
             assert!(PolicyName::parse(bad).is_err(), "{bad:?}");
         }
@@ -409,7 +409,7 @@ mod tests {
     }
 
     #[test]
-    fn kinds_of_queues_came_with_3_12() {
+    fn apply_to_a_queue_type_needs_3_12() {
         let quorum = ApplyTo::parse("quorum_queues").unwrap();
         assert!(!quorum.exists_in(&Version::parse("3.11.28")));
         assert!(quorum.exists_in(&Version::parse("3.12.0")));

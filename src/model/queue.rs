@@ -203,7 +203,7 @@ mod tests {
     #[case(QueueType::Quorum, "running", 5, 4, None)]
     #[case(QueueType::Quorum, "running", 5, 3, Some(Trouble::Thin))]
     #[case(QueueType::Quorum, "running", 3, 3, None)]
-    // On purpose.
+    // Deliberately fewer than three replicas.
     #[case(QueueType::Quorum, "running", 1, 1, None)]
     #[case(QueueType::Quorum, "running", 2, 2, None)]
     #[case(QueueType::Quorum, "running", 2, 1, Some(Trouble::NoMajority))]
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[rstest]
-    fn replicas_without_a_leader_are_useless() {
+    fn queue_with_replicas_but_no_leader_is_in_trouble() {
         let mut leaderless = row(QueueType::Quorum, "running", 3, 3);
         leaderless.facts_mut().leader = None;
         assert_eq!(trouble(&leaderless), Some(Trouble::NoLeader));

@@ -444,13 +444,13 @@ mod tests {
     use strum::VariantArray;
 
     #[test]
-    fn every_kind_has_its_row_at_the_right_index() {
+    fn resource_table_is_in_variant_order() {
         let kinds: Vec<Resource> = RESOURCES.iter().map(|spec| spec.kind).collect();
         assert_eq!(kinds, Resource::VARIANTS);
     }
 
     #[test]
-    fn keys_and_states_name_columns_that_exist_and_no_state_is_part_of_a_key() {
+    fn key_and_state_columns_exist_and_do_not_overlap() {
         for spec in &RESOURCES {
             let states = match spec.well {
                 Well::Always => vec![],

@@ -148,7 +148,11 @@ mod tests {
     #[case("4.3", "4.3", Some(""))]
     #[case("4.3", "4.2", None)]
     #[case("3.8", "3.11", None)]
-    fn the_shortest_way(#[case] from: &str, #[case] to: &str, #[case] expected: Option<&str>) {
+    fn finds_the_shortest_upgrade_path(
+        #[case] from: &str,
+        #[case] to: &str,
+        #[case] expected: Option<&str>,
+    ) {
         let read = |text: &str| text.parse::<Series>().unwrap();
         let found = way(read(from), read(to)).map(|way| {
             let names: Vec<String> = way.iter().map(|it| it.to.to_string()).collect();
@@ -158,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn only_releases_are_read() {
+    fn rejects_text_that_is_not_a_release_number() {
         for text in ["", "4", "four", "4.x", "4.2.x", "-4.2"] {
             assert!(text.parse::<Series>().is_err(), "{text}");
         }

@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_cookie_comes_before_the_wait_it_causes() {
+    fn wrong_cookie_takes_priority_over_the_wait_it_causes() {
         let lines = [
             Shown::new(
                 "** Connection attempt from node 'rabbit@c' rejected. Invalid challenge reply. **",

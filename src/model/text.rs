@@ -181,7 +181,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn shown_text_holds_no_control_and_showing_twice_changes_nothing(raw in ".*") {
+        fn escaping_removes_control_characters_and_is_idempotent(raw in ".*") {
             let once = Shown::new(&raw);
             prop_assert!(!once.as_str().chars().any(super::must_escape));
             let twice = Shown::new(once.as_str());

@@ -22,7 +22,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 const LIMIT: Duration = Duration::from_secs(30);
 /// The time limit from the status line to the end of the answer.
 const BODY_TIME: Duration = Duration::from_secs(5);
-/// More of an answer than any reason needs.
+/// How much of a response body is read; enough for any error reason.
 const BODY_LIMIT: usize = 16 << 10;
 /// The longest reason that is kept, in characters.
 const REASON_LIMIT: usize = 600;
@@ -43,7 +43,7 @@ struct Refusal {
 }
 
 impl Writer {
-    /// Names the node; sends nothing.
+    /// Creates a writer for the node; sends nothing.
     pub(super) fn new(at: ApiAddress, management: Management, way: Way) -> Self {
         Self {
             at,
@@ -68,7 +68,7 @@ impl Writer {
         self.permitted(call, at, limit).await
     }
 
-    /// Unless no connection was made, the request may have been sent.
+    /// Once a connection is made, the request may have been sent.
     async fn permitted(&self, call: &ApiCall, at: &ApiAddress, limit: Duration) -> CommandOutcome {
         // The password goes only to the configured address, even if a journal names another.
         if *at != self.at {
@@ -113,9 +113,9 @@ impl Writer {
         Ok((client, self.password().await?))
     }
 
-    /// The socket that leads to the API; `None` if it is reached directly. A forwarded connection is
-    /// accepted before anybody knows whether the API is there, and a request that is cut off may
-    /// have arrived: so the host looks first.
+    /// The socket that leads to the API; `None` if it is reached directly. A forwarded connection
+    /// is accepted even if the API is down, and a request that is cut off may have arrived, so the
+    /// host probes the port first.
     async fn socket(&self) -> Result<Option<PathBuf>, HttpFault> {
         match Endpoint::of(&self.at.url) {
             Some(to) if !self.way.is_direct() => {
@@ -155,7 +155,7 @@ impl Writer {
         }
     }
 
-    /// Never sent again: a connection that breaks may have delivered the request first.
+    /// Never retries: a connection that breaks may have delivered the request first.
     async fn exchange(&self, request: RequestBuilder, limit: Duration) -> CommandOutcome {
         let mut response = match request.send().await {
             Ok(response) => response,
@@ -171,7 +171,7 @@ impl Writer {
         };
         let status = response.status().as_u16();
         let mut body = Vec::new();
-        // The status has arrived: if the answer breaks off now, only the reason is lost.
+        // The status has arrived: if the response is cut off now, only the reason is lost.
         let read = async {
             while let Ok(Some(chunk)) = response.chunk().await {
                 body.extend_from_slice(&chunk);
@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn one_request_goes_out_whole_and_with_the_password() {
+    async fn sends_one_complete_request_with_the_password() {
         let (server, words) = answer(201, json!({})).await;
         assert_eq!(words, "201: done");
         let seen = server.received_requests().await.unwrap();
@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_broker_is_quoted_in_plain_text() {
+    async fn broker_errors_are_reported_as_plain_text() {
         let reason = "Validation failed\n\n[{&lt;&lt;\"ha-mod\"&gt;&gt;}] are not recognised\n";
         let (_, words) = answer(400, json!({"error": "bad_request", "reason": reason})).await;
         assert_eq!(

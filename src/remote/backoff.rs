@@ -1,5 +1,5 @@
-//! Owns how long to wait after failures: longer each time, capped, with jitter so that many waiters
-//! do not return at once. Pure except for the random number.
+//! Owns how long to wait after failures: longer each time, capped, with jitter so that retries are
+//! spread out. Pure except for the random number.
 
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
@@ -23,7 +23,7 @@ impl Backoff {
     }
 }
 
-/// A number in 0 to 1 that differs from call to call; good enough to spread waits.
+/// A number between 0 and 1 that differs from call to call; good enough to spread waits.
 pub fn roll() -> f64 {
     // The hasher's keys are the only source of randomness in std.
     let bits = RandomState::new().hash_one(0_u8) >> 32;
@@ -38,7 +38,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn waits_never_shrink_and_never_pass_the_cap(
+        fn waits_never_shrink_or_exceed_the_cap(
             base in 1_u64..10_000, cap in 1_u64..100_000, failures in 0_u32..100, roll in 0.0..1.0_f64,
         ) {
             let backoff = Backoff {

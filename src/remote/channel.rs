@@ -1,5 +1,5 @@
 //! Owns what all connections to a host have in common: how to send one command, and how to change
-//! the host, which demands a permit and never sends a change twice.
+//! the host, which requires a permit and never sends a change twice.
 
 use super::detached;
 use super::hold::{Hold, HoldError};
@@ -17,7 +17,7 @@ use std::time::Duration;
 
 /// A connection that sends single commands to a host, with the rights they need.
 pub(super) trait Channel: Sync {
-    /// Sends `argv` once, unaltered, with what it reads on standard input, and waits for its end.
+    /// Sends `argv` once, unaltered, with `input` on standard input, and waits for it to exit.
     fn send<'a>(
         &'a self,
         argv: &'a Argv,
@@ -25,7 +25,8 @@ pub(super) trait Channel: Sync {
         limit: Duration,
     ) -> BoxFuture<'a, CommandOutcome>;
 
-    /// Starts a command that takes a lock, unaltered, and keeps it for as long as the result lives.
+    /// Starts a command that takes a lock, unaltered, and keeps it running for as long as the
+    /// result lives.
     fn keep<'a>(&'a self, argv: &'a Argv) -> BoxFuture<'a, Result<Hold, HoldError>>;
 
     /// The user for commands that need root.

@@ -1,6 +1,6 @@
-//! Owns the running of a change in a systemd unit of its own, so that it outlives the connection
-//! over which it was sent: it is sent once and awaited, and after a lost connection its unit is
-//! looked up again. On a host without units the change is sent plainly. Never sends a change twice.
+//! Runs a change in its own systemd unit, so that it outlives the connection: the change is sent
+//! once and awaited, and after a lost connection its unit is looked up again. On a host without
+//! systemd the change runs directly. Never sends a change twice.
 
 use super::Printed;
 use super::channel::Channel;
@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 
 /// Pause between two queries for a unit.
 const PAUSE: Duration = Duration::from_millis(250);
-/// Pause between two queries for the output of a unit whose end is awaited anyway.
+/// Pause between two queries for the output of a unit whose start command is still being awaited.
 const PRINTED_PAUSE: Duration = Duration::from_secs(1);
 /// Time limit of one query.
 const LOOK_LIMIT: Duration = Duration::from_secs(5);
@@ -58,8 +58,8 @@ pub(super) async fn run(
     let argv = || channel.containers().change(change);
     let starting = sent(channel, unit.start(argv()), limit);
     let started = heard(starting, channel, unit, printed).await;
-    // Only a start that reports a failure may not have begun the command: a start waits for its
-    // end.
+    // The start waits for the command to end. Unless it reports a failure, the command may have
+    // run.
     let (failed, lost) = match started {
         CommandOutcome::NotSent(_) | CommandOutcome::TimedOut => return started,
         CommandOutcome::Lost(error) => (false, Some(error)),
@@ -82,7 +82,7 @@ pub(super) async fn run(
         // The host confirms that it created no unit, so the change was certainly not started.
         (UnitSeen::NoUnits, None) if failed => sent(channel, argv(), left).await,
         (UnitSeen::Absent { .. }, None) if failed => {
-            // Whoever resumes the run must not take it for a command that was never sent.
+            // A resumed run must not conclude that the command was never sent.
             clear(channel, unit).await;
             sent(channel, argv(), left).await
         }
@@ -95,7 +95,7 @@ pub(super) async fn run(
     }
 }
 
-/// Awaits `work`, and passes on meanwhile what the unit prints.
+/// Awaits `work` while forwarding the unit's output.
 async fn heard<T>(
     work: impl Future<Output = T>,
     channel: &dyn Channel,
@@ -116,7 +116,7 @@ async fn heard<T>(
     }
 }
 
-/// Passes on what a running unit has printed, if there is more of it.
+/// Forwards a running unit's output if it has changed.
 fn hand_on(found: &UnitSeen, printed: &Printed) {
     if let UnitSeen::Running(text) = found {
         printed.send_if_modified(|known| {
@@ -142,7 +142,7 @@ pub(super) async fn plain(
     }
 }
 
-/// The answer for a change that is not a command, which must never be run as one.
+/// The outcome for a change that is not a command, which must never be run as one.
 fn no_command() -> CommandOutcome {
     CommandOutcome::NotSent(RemoteError {
         destination: Shown::new("this host"),
@@ -153,7 +153,7 @@ fn no_command() -> CommandOutcome {
     })
 }
 
-/// Sends it with the rights it needs.
+/// Sends `argv` with the rights it needs.
 pub(super) async fn sent(channel: &dyn Channel, argv: Argv, limit: Duration) -> CommandOutcome {
     channel.send(&channel.rights().of(argv), None, limit).await
 }
@@ -244,7 +244,7 @@ async fn look(channel: &dyn Channel, unit: &UnitName) -> UnitSeen {
     }
 }
 
-/// Reads the answer to a query; `Err` says why it has no meaning.
+/// Parses the answer to a query; `Err` says why it is unusable.
 fn read(answer: &Output) -> Result<UnitSeen, String> {
     match answer.code {
         Some(0) => {}
@@ -290,7 +290,7 @@ fn read(answer: &Output) -> Result<UnitSeen, String> {
     }))
 }
 
-/// A unit that stays does no harm, so a failure to clear it does not matter.
+/// A leftover unit does no harm, so a failure to clear it does not matter.
 async fn clear(channel: &dyn Channel, unit: &UnitName) {
     let _left = sent(channel, unit.clear(), LOOK_LIMIT).await;
 }

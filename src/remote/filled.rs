@@ -1,5 +1,5 @@
-//! Owns the passwords that belong into configuration files of a host. They are read when a file is sent, and
-//! are never in a plan, a journal or an argument.
+//! Owns the passwords that go into a host's configuration files. They are read when a file is sent,
+//! and are never in a plan, a journal or an argument.
 
 use super::http::HttpFault;
 use super::password::password;
@@ -27,7 +27,7 @@ impl FilePasswords {
         }
     }
 
-    /// This password; `None` if the configuration has none.
+    /// The requested password; `None` if the configuration has none.
     pub(crate) async fn word(&self, of: FilePassword) -> Result<Option<SecretString>, HttpFault> {
         let source = match of {
             FilePassword::Page => &self.page,

@@ -1,5 +1,5 @@
-//! Owns the lock of a host while it is held: its heartbeat, its loss, its release. Knows no
-//! connection, only the input and output of the command that holds the lock.
+//! Owns the lock of a host while it is held: its heartbeat, its loss, its release. Independent of
+//! the connection; uses only the input and output of the command that holds the lock.
 
 use super::outcome::RemoteError;
 use super::pipe::LineReader;
@@ -8,7 +8,7 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::sync::{oneshot, watch};
 use tokio::time::timeout;
 
-/// Interval of the heartbeat; the host waits for five of them.
+/// Interval of the heartbeat; the host releases the lock after five missed beats.
 const BEAT: Duration = Duration::from_secs(3);
 /// How long the host may take to answer, and to release the lock.
 const ANSWER_LIMIT: Duration = Duration::from_secs(5);
@@ -30,14 +30,14 @@ pub struct Keeper {
 /// Why a lock was not taken.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum HoldError {
-    /// Someone else holds it; the text they left there, or nothing yet.
+    /// Someone else holds it; contains the holder's description, which may still be empty.
     Held(String),
     /// The host could not be asked for it.
     Failed(RemoteError),
 }
 
 impl Hold {
-    /// A lock, and the side that keeps it.
+    /// Creates a lock handle and the `Keeper` that maintains it.
     pub fn new() -> (Self, Keeper) {
         let (lost_sender, lost) = watch::channel(false);
         let (release, released) = oneshot::channel();

@@ -1,5 +1,5 @@
-//! Owns what all HTTP clients of the program share: how they are made, and what their errors mean.
-//! Sends nothing; who may send what is decided elsewhere.
+//! Owns what all HTTP clients of the program share: how they are built, and what their errors mean.
+//! Sends nothing; other modules decide what may be sent.
 
 use super::outcome::RemoteError;
 use crate::config::secret::SecretSource;
@@ -19,11 +19,11 @@ pub(crate) const CONNECT_LIMIT: Duration = Duration::from_secs(3);
 #[cfg(target_os = "linux")]
 const UNACKNOWLEDGED_LIMIT: Duration = Duration::from_secs(3);
 
-/// Why a client cannot be made, has no password, or gets no connection.
+/// Why a client cannot be built, has no password, or gets no connection.
 #[derive(Debug, Clone)]
 pub(crate) struct HttpFault {
     pub(crate) kind: FailureKind,
-    /// A lower-case fragment with its subject.
+    /// A lower-case message fragment that names its subject.
     pub(crate) words: String,
 }
 
@@ -42,11 +42,11 @@ impl From<RemoteError> for HttpFault {
     }
 }
 
-/// Which authorities to trust, and which client certificate to present.
+/// Which CAs to trust, and which client certificate to present.
 #[derive(Debug, Clone)]
 pub(crate) struct Trust {
     pub(crate) scheme: Scheme,
-    /// The certificate of a private authority, PEM; if set, no other is trusted.
+    /// The certificate of a private CA, in PEM format; if set, no other is trusted.
     pub(crate) ca_file: Option<PathBuf>,
     /// A client certificate with its key, PEM.
     pub(crate) client_cert: Option<PathBuf>,
@@ -62,11 +62,11 @@ impl From<&Management> for Trust {
     }
 }
 
-/// Makes a client that follows no redirect and uses no proxy. All its connections go to `socket`, if
-/// there is one; names and certificates stay those of the URL. Reads files, so it must not run on a
-/// thread that serves others.
+/// Builds a client that follows no redirects and uses no proxy. If `socket` is given, all
+/// connections go through it, but host names and certificate checks still follow the URL. Reads
+/// files, so it must run on a blocking thread.
 pub(crate) fn client(trust: &Trust, socket: Option<&Path>) -> Result<reqwest::Client, HttpFault> {
-    // A second installation is refused, which is fine.
+    // Installing the provider a second time fails, which is fine.
     let _installed = rustls::crypto::ring::default_provider().install_default();
     let mut builder = reqwest::Client::builder()
         .no_proxy()
@@ -90,7 +90,7 @@ pub(crate) fn client(trust: &Trust, socket: Option<&Path>) -> Result<reqwest::Cl
         })?;
         builder = builder.tls_certs_only(certificates);
     } else if trust.scheme == Scheme::Http {
-        // Plain connections need no authorities, so a host without any can make them.
+        // Plain HTTP needs no CA certificates, so it must work on a host that has none.
         builder = builder.tls_certs_only(Vec::new());
     }
     if let Some(file) = &trust.client_cert {
@@ -112,8 +112,8 @@ pub(crate) fn client(trust: &Trust, socket: Option<&Path>) -> Result<reqwest::Cl
     })
 }
 
-/// The request with its login. `secret` is what `source` gave: the password of `user`, or a token,
-/// which names its user itself.
+/// Adds authentication to the request. `secret` comes from `source`: either the password of `user`,
+/// or a token, which identifies the user.
 pub(crate) fn logged_in(
     request: RequestBuilder,
     user: &str,
@@ -174,7 +174,7 @@ pub(crate) fn explain(error: &reqwest::Error, limit: Duration) -> (FailureKind, 
         );
     }
     if error.is_connect() {
-        // The only part of connecting that is left is the resolution of the name.
+        // The only remaining cause of a connect error is name resolution.
         return (FailureKind::Unreachable, innermost(error));
     }
     let words = format!("the response was cut off: {}", innermost(error));

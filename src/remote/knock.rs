@@ -1,5 +1,5 @@
-//! Owns what a client does first: it connects, and waits until a broker speaks. Nobody logs in, and
-//! nothing is left behind.
+//! Owns the connection probe: connects like a client and waits for a broker to reply. Does not log
+//! in, and leaves nothing behind.
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -11,19 +11,19 @@ use tokio::net::TcpStream;
 /// What counts as an answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Answered {
-    /// The connection is accepted; a load balancer does that without a broker, too.
+    /// The connection is accepted; a load balancer does that even without a broker.
     ByAnybody,
-    /// A broker begins the AMQP handshake. It logs a warning when the client leaves then.
+    /// A broker begins the AMQP handshake. It logs a warning when the probe then disconnects.
     ByBroker,
 }
 
 /// Connects as clients do.
 pub trait Knock: Debug + Send + Sync {
-    /// Whether there is an answer at this address; it may never come.
+    /// Whether this address answers. The future may never complete.
     fn knock(&self, at: SocketAddr, answered: Answered) -> BoxFuture<'static, bool>;
 }
 
-/// Over the network.
+/// Probes over the real network.
 #[derive(Debug, Clone, Copy)]
 pub struct OverNetwork;
 

@@ -1,5 +1,5 @@
-//! Owns the running of commands on this machine, for hosts with `ssh = "local"`. The traits and
-//! limits are those of SSH; no shell is involved.
+//! Runs commands on this machine, for hosts with `ssh = "local"`. The traits and limits are the
+//! same as for SSH; no shell is involved.
 
 use super::channel::Channel;
 use super::hold::{self, Hold, HoldError};
@@ -30,7 +30,7 @@ pub struct Local {
 }
 
 impl Local {
-    /// This machine, with these rights where a command needs root, and these containers.
+    /// Creates a link to this machine; `rights` applies to commands that need root.
     pub fn new(rights: Rights, containers: Containers) -> Self {
         Self { rights, containers }
     }
@@ -48,7 +48,7 @@ fn fault(kind: FailureKind, message: impl AsRef<str>) -> RemoteError {
     }
 }
 
-/// What happens to a command when nobody waits for it any more.
+/// What happens to a command when its future is dropped.
 #[derive(Debug, Clone, Copy)]
 enum OnDrop {
     Kill,
@@ -226,7 +226,7 @@ mod tests {
     use std::time::Duration;
 
     #[tokio::test]
-    async fn a_command_runs_here_and_a_missing_one_is_absent() {
+    async fn runs_local_commands_and_reports_missing_ones() {
         let limit = Duration::from_secs(5);
         let output = Local::default().read(&Read::Nothing, limit).await.unwrap();
         assert_eq!(output.code, Some(0));

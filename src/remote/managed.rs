@@ -1,5 +1,5 @@
-//! Owns the changing of a host: commands go over its link, with a password where one reads it; writes
-//! to the management API of its node, and messages, are sent from here.
+//! Routes changes to a host: commands go over its link, with a password if they need one;
+//! management API writes and message operations are sent from this machine.
 
 use super::api::Writer;
 use super::filled::FilePasswords;
@@ -21,7 +21,7 @@ use secrecy::{ExposeSecret, SecretString};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A host, with what the configuration knows about changing it.
+/// A host, with the configuration needed to change it.
 #[derive(Debug)]
 pub(super) struct ManagedHost {
     link: Arc<dyn Operate>,
@@ -32,8 +32,8 @@ pub(super) struct ManagedHost {
 }
 
 impl ManagedHost {
-    /// Combines the link with the API writer and the mover of messages. Without a login for AMQP
-    /// the link handles messages.
+    /// Combines the link with the API writer and the AMQP client. Without an AMQP login, the link
+    /// handles messages.
     pub(super) fn new(
         link: Arc<dyn Operate>,
         api: Option<Writer>,
@@ -52,7 +52,7 @@ impl ManagedHost {
         }
     }
 
-    /// Sends a command that reads a secret, once that is known.
+    /// Sends a command that reads a secret, if the secret could be fetched.
     async fn with_secret(
         &self,
         permit: &Permit,

@@ -1,5 +1,5 @@
-//! Owns the AMQP connection over which messages are moved or looked at: the login, the time limits,
-//! and what a broken connection means. `passing` moves messages, `looking` looks at them.
+//! Owns the AMQP connection over which messages are moved or inspected: the login, the time limits,
+//! and what a broken connection means. `passing` moves messages, `looking` inspects them.
 
 mod looking;
 mod passing;
@@ -28,12 +28,12 @@ use std::time::Duration;
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout};
 
-/// Until the broker has accepted the login.
+/// The time limit for connecting and logging in.
 const CONNECT: Duration = Duration::from_secs(10);
 /// How long closing the connection may take.
 const CLOSE: Duration = Duration::from_secs(3);
 
-/// The login for messages, and whom to trust.
+/// The AMQP password and TLS certificates.
 #[derive(Debug, Clone)]
 pub(super) struct Login {
     password: SecretSource,
@@ -55,18 +55,18 @@ impl Login {
     }
 }
 
-/// Handles messages.
+/// Moves and inspects messages over AMQP.
 #[derive(Debug)]
 pub(super) struct Courier {
     pub(super) login: Login,
     pub(super) way: way::Way,
 }
 
-/// Why it ended early.
+/// Why an operation ended early.
 enum Ended {
     /// The broker answered, and all messages in flight are back where they were.
     Refused(String),
-    /// The connection broke: what was on its way may be in two places.
+    /// The connection broke: messages in flight may be in two places.
     Lost(String),
 }
 
@@ -77,7 +77,7 @@ impl From<lapin::Error> for Ended {
 }
 
 impl Courier {
-    /// Does what `call` says with as many messages as it names, or as there are.
+    /// Runs `call` on up to as many messages as it specifies.
     pub(super) async fn send(
         &self,
         _permit: &Permit,
@@ -101,8 +101,8 @@ impl Courier {
             }
         };
         let mut on_their_way = String::new();
-        // Channels must outlive the connection. One that is dropped starts to close itself, lapin then
-        // cuts the connection without a goodbye, and the broker logs a warning.
+        // Channels must outlive the connection. A dropped channel starts closing itself; lapin then
+        // drops the connection without a closing handshake, and the broker logs a warning.
         let (mut channel, mut transfer) = (None, None);
         let work = async {
             let channel = channel.insert(connection.create_channel().await?);
@@ -121,7 +121,7 @@ impl Courier {
             }
         };
         let done = timeout(limit + CLOSE, work).await.unwrap_or_else(late);
-        // Whatever was not acknowledged is in its queue again.
+        // Closing the connection requeues all unacknowledged messages.
         let _closed = timeout(CLOSE, connection.close(200, "done".into())).await;
         done.unwrap_or_else(|early| match early {
             Ended::Refused(reason) => ended(1, printed, &reason),
@@ -182,8 +182,8 @@ fn ended(code: i32, printed: &Printed, reason: &str) -> CommandOutcome {
     })
 }
 
-/// Up to `most` messages, the next one first. Nobody else gets them until they are acknowledged or put
-/// back.
+/// Fetches up to `most` messages in queue order. No other consumer gets them until they are
+/// acknowledged or requeued.
 async fn take(
     channel: &Channel,
     queue: &QueueName,
@@ -200,7 +200,7 @@ async fn take(
     Ok(taken)
 }
 
-/// Puts a message back into its queue.
+/// Requeues a message.
 async fn put_back(delivery: &Delivery) -> Result<(), lapin::Error> {
     let back = BasicNackOptions {
         requeue: true,

@@ -12,7 +12,7 @@ pub struct Output {
     pub code: Option<i32>,
     /// Standard output, at most 64 MiB.
     pub stdout: String,
-    /// Standard error, at most 64 KiB. Never a verdict: rabbitmqctl prints warnings there on
+    /// Standard error, at most 64 KiB. Does not imply failure: rabbitmqctl prints warnings there on
     /// success.
     pub stderr: String,
 }
@@ -51,7 +51,7 @@ pub enum CommandOutcome {
     Ended(Output),
     /// A management API answered the request; the postcondition decides.
     Answered(Response),
-    /// Messages were shown, and are in their queue again.
+    /// Messages were inspected and are back in their queue.
     Looked(Looked),
     /// It was certainly not started.
     NotSent(RemoteError),
@@ -85,7 +85,7 @@ pub struct Response {
     pub status: u16,
     /// The broker's own reason, where it gives one.
     pub reason: Option<Shown>,
-    /// The user who sent the request; empty with a token, which names its user itself.
+    /// The user who sent the request; empty with a token, which identifies the user.
     pub user: Shown,
 }
 

@@ -1,6 +1,6 @@
-//! Owns the fetching of a password, or of a token, from wherever it is kept, without delaying other sources. A
-//! password command is awaited, not polled, and is killed when it is late or no longer needed. What
-//! it prints is never logged.
+//! Fetches a password or token from its source without delaying other sources. A password command
+//! is awaited, not polled, and is killed when it times out or is no longer needed. Its output is
+//! never logged.
 
 use super::http::HttpFault;
 use crate::config::secret::{SecretError, SecretSource};
@@ -41,7 +41,7 @@ async fn fetch(source: SecretSource) -> Result<SecretString, SecretError> {
     read.unwrap_or_else(|_ended| Err(SecretError::Ended))
 }
 
-/// Errors call the command `program`.
+/// Runs a password command; `program` is its name in error messages.
 async fn run(
     words: &[String],
     program: Shown,
@@ -89,20 +89,20 @@ async fn run(
 type Line = oneshot::Receiver<SecretString>;
 
 /// The first line of an output, as soon as it arrives. The task then reads the rest, because a
-/// command may die when nobody reads what it writes; the end of the program does not wait for it.
+/// command may die if its output is not read; rmqtop does not wait for the task when it exits.
 fn line_of(output: impl AsyncRead + Send + Unpin + 'static) -> Line {
     let (sender, line) = oneshot::channel();
     tokio::spawn(async move {
         let mut output = BufReader::new(output);
         let mut bytes = Vec::new();
-        // If the output breaks off, this is its end; the command's exit status gives the reason.
+        // A read error counts as the end of the output; the command's exit status gives the reason.
         let _read = (&mut output)
             .take(LINE_LIMIT)
             .read_until(b'\n', &mut bytes)
             .await;
         let text = String::from_utf8_lossy(&bytes);
         let text = text.lines().next().unwrap_or_default();
-        // Once the command is killed, nobody waits for the line.
+        // The receiver is gone once the command has been killed.
         let _sent = sender.send(SecretString::from(text));
         let _rest = tokio::io::copy(&mut output, &mut tokio::io::sink()).await;
     });
@@ -140,8 +140,8 @@ mod tests {
             .map(|secret| secret.expose_secret().to_owned())
     }
 
-    /// A script that writes its process id and hangs, and a function that finds the folder of that
-    /// process once the id is written.
+    /// A script that writes its process id and hangs, and a function that finds the `/proc`
+    /// directory of that process once the id is written.
     fn hanging(folder: &Path) -> (String, impl Fn() -> Option<PathBuf>) {
         let file = folder.join("pid");
         let script = format!("echo $$ > {}; exec sleep 100", file.display());
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_command_nobody_waits_for_is_killed() {
+    async fn cancelled_command_is_killed() {
         let folder = tempfile::tempdir().unwrap();
         let (script, process) = hanging(folder.path());
         let begun = async {
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_background_process_of_a_command_delays_nothing() {
+    async fn background_process_does_not_delay_the_result() {
         assert_eq!(read("echo word; sleep 30 & ", LONG).await.unwrap(), "word");
         let error = read("sleep 30 & exit 3", LONG).await.unwrap_err();
         let text = "the password command sh failed (exit status: 3)";
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn long_output_after_the_first_line_is_not_a_fault() {
+    async fn long_output_after_the_first_line_is_ignored() {
         let script = "echo word; head -c 300000 /dev/zero; head -c 300000 /dev/zero >&2";
         assert_eq!(read(script, LONG).await.unwrap(), "word");
     }

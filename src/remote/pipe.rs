@@ -1,13 +1,13 @@
-//! Owns the bounded reading of a command's output: whole, or line by line. Nothing that a host
-//! prints can make rmqtop hold more than these limits.
+//! Reads a command's output within size limits, whole or line by line. Nothing that a host prints
+//! can make rmqtop hold more than these limits.
 
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, BufReader};
 
-/// Most bytes kept of standard output: the definitions of some hundred thousand queues.
+/// The size limit for standard output: enough for the definitions of a few hundred thousand queues.
 pub(super) const STDOUT_LIMIT: usize = 64 << 20;
-/// Most bytes kept of standard error.
+/// The size limit for standard error.
 pub(super) const STDERR_LIMIT: usize = 64 << 10;
-/// Most bytes kept of one streamed line.
+/// The size limit for one streamed line.
 pub(super) const LINE_LIMIT: usize = 64 << 10;
 
 /// What was read, and whether there was more.
@@ -48,7 +48,7 @@ impl<R: AsyncRead + Unpin> LineReader<R> {
         }
     }
 
-    /// The next line without its end; `None` at the end of the stream.
+    /// The next line without its line ending; `None` at the end of the stream.
     pub(super) async fn next(&mut self) -> Option<String> {
         let mut line = Vec::new();
         let mut any = false;
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn lines_end_at_their_limit_and_the_next_one_is_whole() {
+    async fn long_line_is_truncated_and_the_next_is_intact() {
         let long = "x".repeat(LINE_LIMIT + 100);
         let text = format!("a\r\n\n{long}\nlast");
         let mut lines = LineReader::new(text.as_bytes());

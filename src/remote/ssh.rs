@@ -1,6 +1,6 @@
-//! Owns one SSH connection per host, through the system's `ssh` and its control socket. It is made
-//! at first use, shared by all callers, and made again after a loss; many commands run over it at
-//! once. Only typed argv goes over it, with every word escaped.
+//! Owns one SSH connection per host, through the system's `ssh` and its control socket. It is
+//! opened on first use, shared by all callers, and reopened after a loss; many commands run over it
+//! at once. Only typed argv goes over it, with every word escaped.
 
 mod change;
 mod forward;
@@ -28,7 +28,7 @@ use tokio::io::AsyncWriteExt;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout, timeout_at};
 
-/// A half-open connection never answers a request for a channel; after this time it is given up.
+/// A half-open connection never answers a request for a channel; it is abandoned after this time.
 const OPEN_LIMIT: Duration = Duration::from_secs(3);
 /// Waits between attempts to connect.
 const RETRY: Backoff = Backoff {
@@ -94,7 +94,7 @@ enum Phase {
 }
 
 impl Link {
-    /// Names the host, with the containers of its programs; does not connect yet. `ssh_config` is passed
+    /// Creates a link to the host and its containers; does not connect yet. `ssh_config` is passed
     /// to `ssh -F`.
     pub fn new(
         destination: impl Into<String>,
@@ -117,8 +117,8 @@ impl Link {
         lock(&self.state)
     }
 
-    /// The connection, made if needed. Callers during an attempt wait for that attempt; one that
-    /// stops waiting does not end it.
+    /// The connection, opened if needed. Concurrent callers share one attempt, which continues even
+    /// if a caller stops waiting.
     async fn master(&self) -> Result<Arc<Master>, RemoteError> {
         let attempt = {
             let mut state = self.state();
@@ -320,7 +320,8 @@ impl Link {
     }
 }
 
-/// Whether a living master refused a request. The socket of one that was killed refuses connections.
+/// Whether a live master refused a request, as opposed to a killed master's socket refusing the
+/// connection.
 fn is_refusal(words: &str) -> bool {
     words.starts_with("Server refused the request")
 }
@@ -368,7 +369,7 @@ impl Observe for Link {
     fn lines<'a>(&'a self, read: &'a Read) -> BoxFuture<'a, Result<Lines, RemoteError>> {
         async move {
             let master = self.master().await?;
-            // Standard input stays open for as long as the lines are wanted: its end stops the
+            // Standard input stays open for as long as the lines are needed: closing it stops the
             // command on the host, even if this process is killed.
             let child = self
                 .open(&master, &self.argv_of(read), Stdio::piped())
@@ -404,7 +405,7 @@ impl Observe for Link {
 }
 
 impl Link {
-    /// Passes lines on until the command or the connection ends, or nobody wants them any more.
+    /// Forwards lines until the command or the connection ends, or the receiver is dropped.
     async fn pump(
         &self,
         master: Arc<Master>,

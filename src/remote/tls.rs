@@ -1,4 +1,5 @@
-//! Owns TLS for AMQP, for the canary and for messages: whom it trusts, and the certificate that it shows.
+//! Owns TLS for the AMQP connections of the canary and of message operations: the trusted CAs and
+//! the client certificate.
 
 use crate::model::observation::FailureKind;
 use rustls::pki_types::pem::PemObject;
@@ -15,8 +16,9 @@ use tokio_rustls::client::TlsStream;
 /// The kind, and the reason as a fragment.
 pub(crate) type Fault = (FailureKind, String);
 
-/// Encrypts a connection to a server whose certificate has this name. It trusts the authority in `ca_file`, or
-/// else those of the system, and shows the certificate in `client_cert`, if there is one.
+/// Encrypts a connection to a server whose certificate has this name. It trusts the CA in
+/// `ca_file`, or else the system's CAs, and presents the certificate in `client_cert`, if there is
+/// one.
 pub(crate) async fn encrypt<S: AsyncRead + AsyncWrite + Unpin>(
     stream: S,
     name: &str,
@@ -91,7 +93,7 @@ mod tests {
             .join(name)
     }
 
-    /// A server whose certificate is for `mq.example.org`, and signed by nobody else.
+    /// A server with a self-signed certificate for `mq.example.org`.
     fn acceptor() -> TlsAcceptor {
         let certificate = CertificateDer::from_pem_file(fixture("certificate.pem")).unwrap();
         let key = PrivateKeyDer::from_pem_file(fixture("key.pem")).unwrap();

@@ -1,6 +1,6 @@
-//! Owns the way to the ports of a host: directly, or through its SSH connection (`via_ssh`), for a
-//! machine that reaches nothing else. Whoever uses a port keeps its real address for names,
-//! certificates and messages; only the connection is made elsewhere.
+//! Owns the route to a host's ports: direct, or through its SSH connection (`via_ssh`) if this
+//! machine can reach nothing else. Callers keep using the real address for names, certificates and
+//! messages; only the connection is redirected.
 
 use super::Observe;
 use super::http::{self, HttpFault};
@@ -21,7 +21,7 @@ use tokio::io::{AsyncRead, AsyncWrite, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream, UnixStream};
 use tokio::time::timeout;
 
-/// The address of a port, as it is configured. A host that forwards connects to the same address.
+/// The address of a port, as it is configured. A forwarding host connects to the same address.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Endpoint {
     /// Name or address, without brackets.
@@ -51,7 +51,7 @@ impl Endpoint {
     }
 }
 
-/// What a host found at a port that it was to forward to.
+/// The state of a forwarded port, as seen from the host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Found {
     /// It accepts connections.
@@ -120,7 +120,7 @@ impl Way {
         select_ok(sockets).await.map(|(socket, _)| Some(socket))
     }
 
-    /// Connects and disconnects. The fault does not name the port.
+    /// Connects and disconnects. The error does not name the port.
     pub(crate) async fn knock(&self, to: &Endpoint) -> Result<(), HttpFault> {
         let looks = self.0.iter().filter_map(|link| link.forwards());
         let looks: Vec<_> = looks.map(|forward| forward.look(to)).collect();
@@ -134,7 +134,8 @@ impl Way {
         }
     }
 
-    /// Where a client that only speaks TCP connects, once and within seconds, to arrive at `to`.
+    /// The address through which a TCP-only client reaches `to`. Valid for one connection, within
+    /// seconds.
     pub(crate) async fn once(&self, to: &Endpoint) -> Result<Endpoint, HttpFault> {
         match self.socket(to).await? {
             Some(socket) => relay(async move { UnixStream::connect(&socket).await }).await,
@@ -165,7 +166,7 @@ impl Way {
     }
 }
 
-/// A port on this machine that leads to `far`, once and within seconds.
+/// A local port that relays to `far`. Accepts one connection, within seconds.
 async fn relay<S>(
     far: impl Future<Output = io::Result<S>> + Send + 'static,
 ) -> Result<Endpoint, HttpFault>

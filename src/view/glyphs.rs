@@ -157,21 +157,21 @@ mod tests {
     use strum::IntoEnumIterator;
 
     #[test]
-    fn every_sign_has_an_ascii_twin() {
+    fn every_glyph_has_an_ascii_fallback() {
         for glyph in Glyph::iter() {
             assert!(glyph.sign(Charset::Ascii).is_ascii(), "{glyph:?}");
         }
     }
 
     #[test]
-    fn the_greatest_figure_has_the_highest_bar() {
+    fn largest_value_has_the_highest_bar() {
         assert_eq!(Charset::Unicode.bars(&[0, 5, 10, u64::MAX]), "▁▁▁█");
         assert_eq!(Charset::Ascii.bars(&[0, 7, 14]), "_-#");
         assert_eq!(Charset::Ascii.bars(&[0, 0]), "__");
     }
 
     #[test]
-    fn the_states_differ_in_both_sets() {
+    fn state_glyphs_are_distinct_in_both_charsets() {
         let states = [
             Glyph::Well,
             Glyph::Warning,

@@ -281,7 +281,7 @@ mod tests {
 
     /// `shift` with a letter must not mean both a command and a column, nor two columns.
     #[test]
-    fn every_column_of_a_list_has_an_id_and_a_letter_of_its_own() {
+    fn column_ids_and_sort_letters_are_unique_in_each_list() {
         let taken: BTreeSet<&str> = COMMANDS
             .iter()
             .flat_map(|spec| spec.chords)

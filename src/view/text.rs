@@ -100,7 +100,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn names_lose_their_middle() {
+    fn long_names_are_shortened_in_the_middle() {
         assert_eq!(cut_middle("rabbit-node1", 20, "…"), "rabbit-node1");
         assert_eq!(cut_middle("orders.europe.paid", 11, "…"), "order….paid");
         assert_eq!(cut_middle("abc", 1, "…"), "…");
@@ -116,7 +116,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn nothing_is_wider_than_asked(text in "\\PC{0,60}", columns in 1usize..40) {
+        fn text_never_exceeds_the_given_width(text in "\\PC{0,60}", columns in 1usize..40) {
             prop_assert!(width(&cut_middle(&text, columns, "…")) <= columns);
             prop_assert!(width(&cut_end(&text, columns, "…")) <= columns);
             if columns >= 2 {

@@ -309,7 +309,7 @@ mod tests {
     ];
 
     #[test]
-    fn every_theme_can_be_read_in_every_role() {
+    fn every_role_has_enough_contrast_in_every_theme() {
         for (name, _) in EMBEDDED {
             let theme = theme(name, Depth::TrueColor);
             let ground = theme.file.background;
@@ -345,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn states_differ_in_lightness_so_that_grey_still_reads() {
+    fn states_are_distinguishable_in_greyscale() {
         for (name, _) in EMBEDDED {
             let theme = theme(name, Depth::TrueColor);
             let mut light: Vec<(f64, Role)> = STATES
@@ -366,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn without_colour_no_colour_is_sent_and_danger_still_stands_out() {
+    fn monochrome_sends_no_colour_and_critical_still_stands_out() {
         for (name, _) in EMBEDDED {
             let theme = theme(name, Depth::None);
             for role in Role::iter() {
@@ -397,7 +397,7 @@ mod tests {
     }
 
     #[test]
-    fn a_typing_error_is_reported_with_its_position() {
+    fn typos_in_theme_keys_and_names_are_reported() {
         let text = EMBEDDED[0].1.replace("crit =", "crti =");
         let error = Theme::parse("mine", &text, Depth::TrueColor, Charset::Unicode).unwrap_err();
         assert!(error.to_string().contains("crti"), "{error}");

@@ -166,7 +166,7 @@ mod tests {
     use crate::model::name::QueueName;
 
     #[test]
-    fn the_greatest_figures_come_first_and_equal_ones_keep_their_order() {
+    fn largest_values_come_first_and_ties_keep_their_order() {
         let row = |n: u8| QueueRow::new(QueueName::new(&n.to_string()), QueueFacts::default());
         let rows: Vec<QueueRow> = (0..9).map(row).collect();
         let mut top = Top::default();

@@ -1,5 +1,5 @@
-//! Owns the place of our proxy in a haproxy.cfg: between two marks that we own. Lines of the same proxy
-//! below the second mark, and everything else in the file, belong to whoever wrote them.
+//! Owns the position of our proxy in a haproxy.cfg: between our two marks. Lines of the same proxy
+//! below the second mark, and the rest of the file, are left alone.
 
 use super::{IDLE_MINUTES, Member, Proxy, socket_lines};
 use crate::blueprint::{Edit, Marks};
@@ -19,7 +19,7 @@ pub enum Obstacle {
     /// There is nothing to adopt.
     #[error("it has no proxy {0} with a broker as its server")]
     Missing(String),
-    /// Another proxy is ours already.
+    /// We already manage another proxy for this cluster.
     #[error("rmqtop already writes {0} for this cluster")]
     Managed(String),
     /// The client port is not known.
@@ -35,7 +35,7 @@ pub enum Obstacle {
 pub struct Placed {
     /// The name of the proxy there.
     pub name: String,
-    /// `None` if it is as it should be.
+    /// `None` if the file is up to date.
     pub edit: Option<Edit>,
 }
 
@@ -43,12 +43,12 @@ pub struct Placed {
 struct Old<'a> {
     /// `None` if the file has none yet.
     section: Option<&'a Section>,
-    /// Its lines between our marks, marks included; empty where somebody else wrote it.
+    /// Its lines between our marks, marks included; empty if somebody else wrote it.
     ours: std::ops::Range<usize>,
 }
 
-/// The edit that puts the proxy into a file of these lines. With `adopt`, a proxy of this name that
-/// somebody else wrote becomes ours.
+/// The edit that puts the proxy into the file `lines`. With `adopt`, takes over the existing proxy
+/// of that name.
 ///
 /// # Errors
 ///
@@ -89,7 +89,7 @@ pub fn edit(lines: &[String], proxy: &Proxy, adopt: Option<&str>) -> Result<Plac
     Ok(Placed { name, edit })
 }
 
-/// The name of a cluster, for HAProxy.
+/// The cluster name, with characters that HAProxy rejects replaced.
 fn word(cluster: &str) -> String {
     let fits = |c: char| c.is_ascii_alphanumeric() || "-_.:".contains(c);
     cluster.replace(|c: char| !fits(c), "_")
@@ -102,7 +102,7 @@ fn shows(section: &Section, port: u16) -> bool {
     is_page && binds(section).iter().any(|bind| bind.ports.contains(&port))
 }
 
-/// Whether a section has a runtime socket for administrators, or any one that may be at `path`.
+/// Whether a section has an admin-level runtime socket, or any socket that may be at `path`.
 fn takes_commands(section: &Section, path: &str) -> bool {
     let file = path.rsplit('/').next();
     let mut sockets = section
@@ -112,8 +112,8 @@ fn takes_commands(section: &Section, path: &str) -> bool {
         .any(|line| line.has("admin") || line.word(2).and_then(|it| it.rsplit('/').next()) == file)
 }
 
-/// The sides that get our timeout for silent connections. A longer one of an adopted proxy stays,
-/// because its clients may send no heartbeats. A backend has no say over the client's side.
+/// The sides that get our idle timeout. An adopted proxy keeps a longer timeout, because its
+/// clients may send no heartbeats. A backend cannot set the client timeout.
 fn idle(all: &[Section], old: &Old<'_>) -> Vec<&'static str> {
     let proxies = in_force::Proxy::all(all);
     let head = old.section.map(|it| it.head.number);
@@ -250,8 +250,8 @@ fn render(
     Ok(std::iter::once(head).chain(body).collect())
 }
 
-/// The parameters of a server that we do not set, as written, each after a blank. `ours` are the
-/// parameters without a value that we set.
+/// The server parameters that we do not set, as written, each preceded by a space. `ours` lists the
+/// valueless parameters that we set.
 fn others(text: &str, line: &Line, from: usize, ours: &[&str]) -> String {
     const PAIRS: [&str; 10] = [
         "port",
@@ -325,8 +325,8 @@ fn dropped(old: &Old<'_>, proxy: &Proxy, new: &[String]) -> Vec<usize> {
         .collect()
 }
 
-/// Refuses a port on which another proxy already listens: HAProxy would give a client to either of
-/// them.
+/// Refuses a port on which another proxy already listens: HAProxy would send clients to either
+/// proxy.
 fn no_double(all: &[Section], old: &Old<'_>, new: &[String], name: &str) -> Result<(), Obstacle> {
     let ours = sections(&new.join("\n"));
     let mut own: Vec<Bind<'_>> = ours.iter().flat_map(binds).collect();
@@ -363,7 +363,7 @@ pub fn client_port(lines: &[String], proxy: Option<&str>) -> Option<u16> {
     binds(front).first().map(|bind| *bind.ports.start())
 }
 
-/// Where a proxy listens: an address, or all of them, and ports.
+/// Where a proxy listens: one address or all, and a port range.
 struct Bind<'a> {
     text: &'a str,
     host: Option<&'a str>,

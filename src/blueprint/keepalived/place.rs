@@ -1,6 +1,6 @@
-//! Owns the place of our VRRP instance in a keepalived.conf: its check and the beginning of its block stand
-//! between two marks that we own. Lines of the same block below the second mark, such as a password or
-//! notify scripts, and everything else in the file, belong to whoever wrote them.
+//! Owns the position of our VRRP instance in a keepalived.conf: its check and the start of its
+//! block lie between our two marks. Lines of the same block below the second mark, such as a
+//! password or notify scripts, and the rest of the file are left alone.
 
 use super::{Instance, OURS};
 use crate::blueprint::{Edit, Marks};
@@ -18,7 +18,7 @@ pub enum Obstacle {
     /// There is nothing to adopt.
     #[error("it has no VRRP instance {0} with the VIP")]
     Missing(String),
-    /// Another instance is ours already.
+    /// We already manage another instance for this cluster.
     #[error("rmqtop already writes {0} for this cluster")]
     Managed(String),
     /// The instance with the VIP is in another file.
@@ -27,16 +27,16 @@ pub enum Obstacle {
     /// Another instance uses the same virtual router id.
     #[error("{0} has the virtual router id {1} on the same interface")]
     Taken(String, u8),
-    /// The lines that somebody else wrote lack a VIP.
+    /// The existing address list lacks a VIP.
     #[error("{0} has other addresses, but not {1}")]
     Lacks(String, IpAddr),
-    /// The lines that somebody else wrote do not reach every host.
+    /// The existing `unicast_peer` block does not list every host.
     #[error("{0} does not send to every host of the VIP")]
     Deaf(String),
     /// keepalived would not send to the other hosts.
     #[error("`vrrp_strict` forbids `unicast_peer`, which the hosts of the VIP need")]
     Strict,
-    /// It cannot be edited safely.
+    /// The file cannot be edited safely.
     #[error("line {0} cannot be understood without the rest of keepalived.conf")]
     Unclear(usize),
 }
@@ -46,11 +46,11 @@ pub enum Obstacle {
 pub struct Placed {
     /// The name of the instance there.
     pub name: String,
-    /// `None` if it is as it should be.
+    /// `None` if the file is up to date.
     pub edit: Option<Edit>,
     /// The settings that must be the same on all hosts.
     pub language: Language,
-    /// Whether the adverts of the instance there had a password so far; `None` without an instance.
+    /// Whether the existing instance had a VRRP password; `None` if there was no instance.
     pub had_password: Option<bool>,
 }
 
@@ -68,7 +68,7 @@ pub struct Language {
 }
 
 impl Language {
-    /// Where the hosts differ, in words.
+    /// Describes the settings in which two hosts differ.
     pub fn differences(&self, other: &Self) -> String {
         let password = |it: &Self| {
             if it.has_password {
@@ -97,8 +97,8 @@ impl Language {
     }
 }
 
-/// The edit that puts the instance into a file of these lines. With `adopt`, an instance of this
-/// name that somebody else wrote becomes ours.
+/// The edit that puts the instance into the file `lines`. With `adopt`, takes over the existing
+/// instance of that name.
 ///
 /// # Errors
 ///
@@ -195,7 +195,7 @@ fn find<'a>(
     }
 }
 
-/// The lines that ours replace in an instance that somebody else wrote.
+/// The lines that we replace in an adopted instance.
 fn adopted(lines: &[String], body: &[Statement], old: &Statement) -> Result<Vec<usize>, Obstacle> {
     let place = |at: usize| lines.get(at - 1).map_or("", |line| line.trim());
     let opens = (old.at.line..=old.end).find(|at| place(*at).contains('{'));
@@ -230,7 +230,7 @@ fn adopted(lines: &[String], body: &[Statement], old: &Statement) -> Result<Vec<
     Ok(drop)
 }
 
-/// Checks that the blocks that stay list every VIP and every other host.
+/// Checks that the remaining blocks list every VIP and every other host.
 fn complete(kept: &[&Statement], instance: &Instance, name: &str) -> Result<(), Obstacle> {
     let blocks = kept
         .iter()
@@ -253,7 +253,7 @@ fn complete(kept: &[&Statement], instance: &Instance, name: &str) -> Result<(), 
     }
 }
 
-/// Checks that no other instance in the file uses the virtual router id of a new one.
+/// Checks that no other instance in the file uses the virtual router id of the new instance.
 fn free(body: &[Statement], instance: &Instance) -> Result<(), Obstacle> {
     let says = |it: &Statement, key: &str, value: &str| {
         let mut inner = it.inner().iter();

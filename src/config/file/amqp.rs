@@ -1,5 +1,5 @@
-//! Owns what the configuration says about the AMQP connections of runbooks that move or show messages. Works
-//! only on the text of the file.
+//! Owns the AMQP connection settings for runbooks that move or show messages. Works only on the
+//! text of the file.
 
 use super::words::OneOrMany;
 use super::{Fault, SecretKeys, secret};
@@ -21,7 +21,7 @@ pub(super) struct RawAmqp {
     password_command: Option<OneOrMany>,
 }
 
-/// What the table says; relative paths start at `folder`.
+/// Validates the table; relative paths are resolved against `folder`.
 pub(super) fn validate(raw: Spanned<RawAmqp>, folder: &Path) -> Result<(AmqpEntry, Amqp), Fault> {
     let at = raw.span().start;
     let raw = raw.into_inner();

@@ -1,4 +1,4 @@
-//! Owns what the configuration says about files that runbooks write. Works only on the text of the file.
+//! Owns the settings for the files that runbooks write. Works only on the text of the file.
 
 use super::words::OneOrMany;
 use super::{Fault, SecretKeys};
@@ -30,7 +30,7 @@ pub(super) struct RawBlueprint {
     stats_password_command: Option<OneOrMany>,
 }
 
-/// The certificate of the port for clients.
+/// The certificate for the client port.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct RawTls {
@@ -46,7 +46,7 @@ pub(super) struct Blueprint {
     pub(super) vrrp_password: Option<SecretSource>,
 }
 
-/// The statistics page of a HAProxy whose own keys do not describe it.
+/// Defaults for the statistics page of a HAProxy that does not configure its own.
 #[derive(Default)]
 pub(super) struct PageDefaults {
     port: Option<u16>,
@@ -73,7 +73,7 @@ impl PageDefaults {
     }
 }
 
-/// What the table says; relative paths start at `folder`.
+/// Validates the table; relative paths are resolved against `folder`.
 pub(super) fn validate(raw: Spanned<RawBlueprint>, folder: &Path) -> Result<Blueprint, Fault> {
     let at = raw.span().start;
     raw.into_inner().validate(at, folder)
@@ -201,8 +201,8 @@ impl RawBlueprint {
 }
 
 impl RawTls {
-    /// The path of the certificate. HAProxy takes the key from the same file, or else from the one with
-    /// `.key` behind its name (since 2.2, `ssl-load-extra-files`).
+    /// The path of the certificate. HAProxy takes the key from the same file, or else from the same
+    /// path with `.key` appended (since 2.2, `ssl-load-extra-files`).
     fn certificate(self) -> Result<String, Fault> {
         let cert = self.cert.get_ref();
         let fits = |c: char| c.is_ascii_alphanumeric() || "/._-+@".contains(c);

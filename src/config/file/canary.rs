@@ -1,5 +1,5 @@
-//! Owns what the configuration says about the canary: its login, and how the brokers are reached.
-//! Works only on the text of the file.
+//! Owns the canary's settings: its login, and how the brokers are reached. Works only on the text
+//! of the file.
 
 use super::words::OneOrMany;
 use super::{Fault, secret};

@@ -24,7 +24,7 @@ pub(super) struct RawHaproxy {
     password_command: Option<OneOrMany>,
 }
 
-/// The load balancer of a host, and how its page is read; `usual` is the page if it does not say.
+/// Validates a host's load balancer and its statistics page; `usual` is the default page.
 pub(super) fn validate(
     raw: Spanned<RawHaproxy>,
     host: &HostName,
@@ -37,7 +37,7 @@ pub(super) fn validate(
     let url = usual.url.map(|url| Spanned::new(at..at, url));
     haproxy.stats = haproxy.stats.or(url);
     let fault = |message: String| Fault { at, message };
-    // A load balancer whose statistics cannot be read would be missing, and nobody would notice.
+    // A load balancer whose statistics cannot be read would be silently left out.
     let lack = match (&haproxy.stats, &haproxy.socket, access) {
         (None, None, _) => Some("has neither stats nor socket"),
         (None, Some(_), Access::None) => {
@@ -98,7 +98,7 @@ impl RawHaproxy {
         Ok((entry, page))
     }
 
-    /// Keys for the statistics page must apply to it.
+    /// Rejects keys that do not apply to the configured statistics page.
     fn check_page(&self) -> Result<(), Fault> {
         let url = self.stats.as_ref().map(|url| url.get_ref().as_str());
         if let Some(file) = &self.ca_file

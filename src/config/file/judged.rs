@@ -1,5 +1,4 @@
-//! Owns what the configuration says about findings: which are accepted, and until when. Works only on
-//! the text of the file.
+//! Owns the list of accepted findings and their expiry dates. Works only on the text of the file.
 
 use super::Fault;
 use crate::model::inventory::Accepted;

@@ -75,8 +75,8 @@ fn service(
     }
 }
 
-/// The name of a container, of the characters that Docker and Podman allow. `lacks` is the key of its
-/// program, if the host does not have it.
+/// Validates a container name against the characters that Docker and Podman allow. `lacks` is the
+/// missing key if the container's program is not configured on the host.
 fn container(
     raw: Option<Spanned<String>>,
     lacks: Option<&str>,
@@ -103,7 +103,7 @@ fn container(
     })
 }
 
-/// The port of a host without a node would never be used.
+/// Rejects port 0, and a port on a host without a node, where it would never be used.
 pub(super) fn check_port(
     host: &HostName,
     node: Option<&Spanned<NodeName>>,

@@ -51,7 +51,7 @@ pub(super) enum Knocked {
     Nameless,
 }
 
-/// Every port to which this machine connects, except those of SSH and those reached through it.
+/// Every port to which this machine connects, except SSH ports and ports forwarded over SSH.
 pub(super) fn doors(cluster: &Cluster, model: &Model) -> Vec<Opening> {
     let inventory = &cluster.inventory;
     let mut doors = Vec::new();

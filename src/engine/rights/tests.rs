@@ -81,7 +81,7 @@ fn sudo_for_watching(answers: [(&str, Result<Login, RemoteError>); 2]) -> Vec<Ne
 }
 
 #[test]
-fn the_line_of_sudoers_names_the_login_and_the_paths_of_its_host() {
+fn sudoers_line_names_the_login_and_the_hosts_program_paths() {
     let all = "login 1000 ops\nallowed sh /usr/bin/sh\nallowed socat /usr/bin/socat\n\
                allowed rabbitmqctl /usr/sbin/rabbitmqctl\n\
                VERDICT rabbitmq-diagnostics /usr/sbin/rabbitmq-diagnostics\nend\n";
@@ -93,7 +93,7 @@ fn the_line_of_sudoers_names_the_login_and_the_paths_of_its_host() {
          /usr/bin/sh, /usr/bin/socat"
     );
     assert_eq!((needs[0].state, &needs[0].reason), (State::There, &None));
-    // The rights are there, but the configuration does not use them.
+    // The rights are granted, but the configuration does not use them.
     assert_eq!(needs[1].state, State::Missing);
     assert!(needs[1].reason.as_ref().unwrap().contains("`sudo = true`"));
     assert!(!needs[1].what.contains("socat"), "b has no HAProxy");
@@ -104,7 +104,7 @@ fn the_line_of_sudoers_names_the_login_and_the_paths_of_its_host() {
 }
 
 #[test]
-fn root_needs_no_sudoers_line_and_no_answer_grants_nothing() {
+fn root_needs_no_sudoers_line_and_silent_hosts_are_unknown() {
     let root = Login::read("login 0 root\nend\n");
     let half = Login::read("login 0 root\n");
     let needs = sudo_for_watching([("a", Ok(root)), ("b", Ok(half))]);
@@ -119,7 +119,7 @@ fn root_needs_no_sudoers_line_and_no_answer_grants_nothing() {
 }
 
 #[test]
-fn a_family_needs_the_programs_of_its_commands() {
+fn runbook_family_needs_the_programs_that_it_runs() {
     let cluster = cluster();
     let host = &cluster.inventory.hosts[0];
     let programs = for_family(Group::Service, host);
@@ -223,7 +223,7 @@ fn a_host_whose_ports_are_reached_through_ssh_needs_no_other_opening() {
         ["a", "b", "192.168.0.200"].map(|to| doors.iter().filter(|door| door.to == to).count())
     };
     assert_eq!(counts(&cluster), [4, 2, 2]);
-    // Only `a` may hold the VIP, where vip-drill still connects as clients do.
+    // Only `a` may hold the VIP; vip-drill still connects to the VIP directly, like a client.
     cluster.via_ssh.insert(name("a"));
     assert_eq!(counts(&cluster), [0, 2, 1]);
 }

@@ -1,4 +1,4 @@
-//! Owns which tags and permissions the user of the management API needs, and which it has.
+//! Owns the tags and permissions that the management API user needs, and checks which it has.
 
 use super::{Kind, Known, Need, State};
 use crate::action::Runbook;
@@ -18,8 +18,8 @@ const PERMISSIONS: [&str; 3] = ["configure", "write", "read"];
 /// Whether a right is granted, and if not, why.
 type Verdict = (State, Option<String>);
 
-/// The tags that runbooks of this family need for their requests, with the runbooks. A test compares
-/// them with the plans.
+/// The runbooks of this family whose requests need a tag, with those tags. A test compares them
+/// with the plans.
 pub fn tags(group: Group) -> &'static [(&'static [Runbook], &'static [&'static str])] {
     match group {
         Group::Policies => &[
@@ -115,7 +115,7 @@ impl Known<'_> {
         (State::Missing, Some(format!("it has {has}")))
     }
 
-    /// The broker counts all queues, and lists those of the virtual hosts in which the user has a
+    /// The broker counts all queues, but lists only those in virtual hosts in which the user has a
     /// permission.
     fn sees_queues(&self) -> Verdict {
         let reading = &self.model.queues;

@@ -1,4 +1,4 @@
-//! A run that is stopped while it is being prepared sends nothing, and its followers learn its end.
+//! A run that is stopped during preparation sends nothing, and its followers are notified.
 
 use crate::config::file;
 use crate::engine::Engine;
@@ -129,7 +129,7 @@ fn plan() -> Plan {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_run_is_stopped_while_it_is_prepared() {
+async fn run_stopped_during_preparation_sends_nothing() {
     let text = "[clusters.one]\n[[clusters.one.hosts]]\nname = \"a\"\naddress = \"192.0.2.1\"\nnode = \"rabbit@a\"\n[clusters.one.management]\nusername = \"mon\"\npassword_env = \"NONE\"\n";
     let config = file::parse(Path::new("/etc/rmqtop/config.toml"), text).unwrap();
     let cluster = config.choose(None).unwrap().clone();

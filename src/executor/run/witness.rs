@@ -275,8 +275,7 @@ mod tests {
     use crate::model::moment::Moment;
     use std::time::Duration;
 
-    /// What is noticed if each of these attempts follows the one before after 20 ms; the time counts in
-    /// attempts.
+    /// What is reported for these attempts, made 20 ms apart; times are given as attempt numbers.
     fn noticed(attempts: &str) -> Vec<(u32, Noticed)> {
         let at = |number| Moment::ORIGIN.later(Duration::from_millis(20) * number);
         let mut felt = Felt::new(Moment::ORIGIN);
@@ -314,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn a_blip_is_noticed() {
+    fn brief_outage_is_reported() {
         let all = noticed(&format!("+--{}", "+".repeat(10)));
         assert_eq!(all, [(2, Noticed::Hindered), (4, Noticed::Served)]);
     }

@@ -1,10 +1,10 @@
 //! Owns the shell functions that let scripts written for systemd services query containers too.
 //! They are constants, and change nothing.
 
-/// Answers the calls of `systemctl show`, `journalctl`, `socat` and the programs in our scripts.
-/// `-` stands for a program that is not in a container. Any other service is
-/// systemd's own. Files of a container that is stopped are read by another of the same image, which has
-/// its volumes read-only and is removed at once.
+/// Intercepts calls to `systemctl show`, `journalctl`, `socat` and the programs themselves in our
+/// scripts. `-` stands for a program that is not in a container; other services are passed on to
+/// systemd. Files of a stopped container are read by a temporary container from the same image,
+/// which mounts the volumes read-only.
 pub(super) const FUNCTIONS: &str = r#"in_broker=$1 in_haproxy=$2 in_keepalived=$3
 shift 3
 shown='{{.Name}}|{{.State.Status}}|{{.State.Pid}}|{{.Image}}|{{.State.ExitCode}}|{{.RestartCount}}'
@@ -221,13 +221,14 @@ if [ "$in_keepalived" != - ]; then
 fi
 "#;
 
-/// What a script in a container gets instead of `systemctl`: its variables, and what the host knows.
+/// Replaces `systemctl` for a script inside a container: reports the container's environment and
+/// the facts that the host passed in.
 pub(super) const WITHIN: &str = r#"systemctl() {
     case $* in *=Environment*) echo "Environment=$(env | tr '\n' ' ')" ;; *) printf '%s\n' "$BOX_FACTS" ;; esac
 }
 "#;
 
-/// Where the host sees the file system of the broker.
+/// Finds the path of the broker's file system on the host.
 pub(super) const BELOW: &str = r#"box_root=
 if [ "$in_broker" != - ]; then box_root=$(root_of "$in_broker") || box_root=/proc/0/root; fi
 "#;

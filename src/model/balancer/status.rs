@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn a_partly_known_status_is_unknown() {
+    fn partly_recognised_status_is_treated_as_unknown() {
         for text in ["FUTURE", "UP (perhaps)", "MAINT (moon)", "DOWN 1", "no", ""] {
             let status = ServerStatus::parse(text);
             assert_eq!(status, ServerStatus::Other(Shown::new(text)), "{text}");
@@ -353,7 +353,7 @@ mod tests {
         }
     }
 
-    /// `act`, and whether a backup that is UP gets clients.
+    /// Each row has `act`, the other server's status, and whether a backup that is UP gets clients.
     #[test]
     fn a_backup_is_not_used_while_another_server_is_left() {
         let server = |status: &str, role| ServerRow {

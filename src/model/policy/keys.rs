@@ -338,7 +338,7 @@ mod tests {
     }
 
     #[test]
-    fn doubts_about_a_key_are_reported() {
+    fn questionable_policy_keys_are_reported() {
         let doubts_of = |text: &str, apply_to| {
             let definition = Definition::parse(text).unwrap();
             doubts(&definition, apply_to, Some(&Version::parse("4.0.5"))).join("; ")

@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn the_patterns_of_the_article_match_as_a_broker_matches() {
+    fn common_patterns_match_as_they_do_on_a_broker() {
         assert_eq!(matches("^", "orders"), Some(true));
         assert_eq!(matches("^ha.", "ha-orders"), Some(true));
         assert_eq!(matches("^ha.", "ha"), Some(false));
@@ -166,13 +166,13 @@ mod tests {
     }
 
     #[test]
-    fn names_are_bytes() {
+    fn patterns_match_bytes_not_characters() {
         assert_eq!(matches("^.$", "ä"), Some(false));
         assert_eq!(matches("^..$", "ä"), Some(true));
     }
 
     #[test]
-    fn a_dot_that_stands_alone_is_found() {
+    fn finds_bare_unescaped_dots() {
         assert_eq!(lone_dots("^ha."), [4]);
         assert_eq!(lone_dots("^a.b.c"), [3, 5]);
         assert!(lone_dots("^.*$").is_empty());

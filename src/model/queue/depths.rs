@@ -244,7 +244,7 @@ mod tests {
         let later = page(&[("b", None), ("new", None), ("c", None)]);
         let known = vec![Some(2), None, Some(0)];
         assert_eq!(sees(Payload::Queues(later)), (true, known));
-        // A former leader of `c` still reports it, and nobody reports `b`.
+        // A former leader of `c` still reports it, and no node reports `b`.
         let mut twice = page(&[("c", Some(5)), ("c", Some(99))]);
         twice.rows[1].facts_mut().leader = NodeName::parse("rabbit@former").ok();
         assert_eq!(sees(swept(twice)), (true, vec![None, None, Some(5)]));

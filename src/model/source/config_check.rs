@@ -130,7 +130,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
     use std::process::Command;
 
-    /// What HAProxy 2.6 and keepalived 2.2 said on Debian 12.
+    /// The output of HAProxy 2.6 and keepalived 2.2 on Debian 12.
     const BROKEN: &str = "checked haproxy 1\n\
         said haproxy [ALERT]    (812) : config : parsing [/etc/haproxy/haproxy.cfg:4] : unknown keyword 'maxcon'\n\
         checked keepalived 2\nsaid keepalived Unable to find configuration file\nend\n";
@@ -165,12 +165,16 @@ mod tests {
         assert!(!matches!(fit, Fit::Refused(_)));
     }
 
-    /// Both codes mean that it starts after a correction.
+    /// keepalived 2.0 and 2.1 exit with a code that is one lower than in later releases.
     #[rstest]
     #[case("v2.1.5", 4, 5)]
     #[case("v2.2.7", 5, 5)]
     #[case("v2.0.19", 3, 4)]
-    fn old_releases_count_one_less(#[case] version: &str, #[case] code: i32, #[case] meant: i32) {
+    fn old_keepalived_exit_codes_are_normalised(
+        #[case] version: &str,
+        #[case] code: i32,
+        #[case] meant: i32,
+    ) {
         let folder = tempfile::tempdir().unwrap();
         let program = folder.path().join("keepalived");
         let text = format!(
@@ -189,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_without_its_end_is_rejected() {
+    fn truncated_output_is_rejected() {
         assert_eq!(read("checked haproxy 0\n"), None);
         assert_eq!(read("checked haproxy\nend\n"), None);
     }

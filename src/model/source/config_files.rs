@@ -335,7 +335,7 @@ mod tests {
     use super::{ConfigFiles, ConfigKind, Digest, OTHER_PASSWORD, PASSWORD, TEXT, read};
     use std::process::Command;
 
-    /// Runs the script where `path` holds this text.
+    /// Runs the script as if the file at `path` contained `text`.
     fn on_host(path: &str, text: &str) -> (String, ConfigFiles) {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), text).unwrap();
@@ -424,7 +424,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_without_its_end_is_rejected() {
+    fn truncated_output_is_rejected() {
         assert_eq!(read("of haproxy\nfile /etc/haproxy/haproxy.cfg\n"), None);
         let several = "of haproxy\nfile /etc/haproxy/a.cfg\nfile /etc/haproxy/b.cfg\nend\n";
         let file = &read(several).unwrap()[&ConfigKind::Haproxy];

@@ -134,7 +134,7 @@ mod tests {
 
     /// The answer of a Debian host with a fresh package.
     #[test]
-    fn a_cookie_can_be_compared_and_not_read() {
+    fn cookie_report_has_a_digest_but_never_reveals_it() {
         let digest = "5e".repeat(32);
         let text = format!("openssl\nfile rabbitmq 400 regular file\ndigest {digest}\n");
         let report = read(&text).unwrap();
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_that_is_cut_short_is_refused() {
+    fn truncated_output_is_rejected() {
         for text in ["", "openssl\n", "file rabbitmq 400 regular file\ndigest \n"] {
             assert_eq!(read(text), None, "{text:?}");
         }

@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn the_files_of_mnesia_are_read() {
+    fn parses_mnesia_files() {
         let files = parse(MNESIA).unwrap();
         assert_eq!(files.release.clone().unwrap().numbers, (3, 10, 8));
         assert_eq!(files.store, Some(MetadataStore::Mnesia));
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn khepri_leaves_no_names() {
+    fn khepri_files_list_no_members() {
         let text = "release=4.0.5\ndata=/var/lib/rabbitmq/mnesia/rabbit@a\nkhepri=yes\n";
         let files = parse(text).unwrap();
         assert_eq!(files.store, Some(MetadataStore::Khepri));

@@ -108,7 +108,7 @@ mod tests {
     use std::path::Path;
     use std::process::Command;
 
-    /// Runs the script with a log of its own, as the host of a node would.
+    /// Runs the script on a test log, as a node's host would.
     fn run(log: &Path, place: &str) -> String {
         let shell = format!(
             "systemctl() {{ echo Environment=RABBITMQ_LOGS={}; }}\n{TEXT}",

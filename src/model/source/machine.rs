@@ -148,7 +148,7 @@ mod tests {
 
     /// The answer is from a Debian host where `HAProxy` is installed but disabled.
     #[test]
-    fn every_fact_has_its_line_and_a_cut_answer_is_rejected() {
+    fn parses_every_fact_and_rejects_truncated_output() {
         let text = "clock 1766080000\nboot 0f2d\nuptime 86400\nload 0.15 2\nmemory 2000 500\n\
             disk 1000 250 /\ndisk 4000 4000 /var/lib/rabbitmq\n\
             start rabbitmq-server enabled\nstart haproxy disabled\nstart keepalived \n\
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn this_machine_answers_the_script() {
+    fn script_works_on_this_machine() {
         let services = ["sh", "", "rabbitmq-server", "", "haproxy", "keepalived"];
         let output = Command::new("sh")
             .args(["-c", TEXT])

@@ -160,7 +160,7 @@ mod tests {
 
     /// As on Debian 13 with RabbitMQ, before `HAProxy` is installed; keepalived is in no repository.
     #[test]
-    fn apt_says_what_it_would_install() {
+    fn reads_installed_and_candidate_versions_from_apt() {
         let policy = "cat << 'END'\nrabbitmq-server:\n  Installed: 4.0.5-6\n  Candidate: 4.0.5-6\n\
             \x20 Version table:\n *** 4.0.5-6 500\nhaproxy:\n  Installed: (none)\n\
             \x20 Candidate: 3.0.11-1+deb13u1\nkeepalived:\n  Installed: (none)\n  Candidate: (none)\nEND";
@@ -204,12 +204,15 @@ mod tests {
     #[case("4.0.5-6+deb13u1", (4, 0, 5))]
     #[case("3.13.7-1.el9", (3, 13, 7))]
     #[case("4.3.0~rc.1-1", (4, 3, 0))]
-    fn a_version_has_an_epoch_and_a_revision(#[case] text: &str, #[case] numbers: (u16, u16, u16)) {
+    fn package_epoch_and_revision_are_ignored(
+        #[case] text: &str,
+        #[case] numbers: (u16, u16, u16),
+    ) {
         assert_eq!(release(&Shown::new(text)).numbers, numbers);
     }
 
     #[test]
-    fn a_host_without_a_known_manager_has_none_and_a_cut_answer_is_rejected() {
+    fn unknown_package_manager_is_none_and_truncated_output_is_rejected() {
         assert_eq!(read(&on_host(&[])).unwrap().manager, None);
         assert_eq!(read("manager apt\n"), None);
     }

@@ -167,7 +167,7 @@ mod tests {
     use super::{TEXT, read};
     use std::process::Command;
 
-    /// Runs the script where these files are.
+    /// Runs the script on a host with these files.
     fn on_host(conf: &str, terms: &str) -> (String, Vec<Vec<String>>) {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("rabbitmq.conf"), conf).unwrap();
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_without_its_end_is_rejected() {
+    fn truncated_output_is_rejected() {
         let text = "nonlocal4 1\nnonlocal6 0\nenforcing 0\nselinux enforcing\nconnects 0 0\n\
                     cookie rabbitmq 400 rabbitmq\nend\n";
         let report = read(text).unwrap();

@@ -224,7 +224,7 @@ mod tests {
     use std::time::Duration;
     use strum::IntoEnumIterator;
 
-    /// The sources hold no command that changes anything, and no script either.
+    /// Sources have no commands that change anything, and their scripts must not either.
     #[test]
     fn scripts_only_read() {
         let writes = [
@@ -241,7 +241,7 @@ mod tests {
 
     /// Every new kind needs a row, a slot, and a finding or runbook that reports its silence.
     #[test]
-    fn every_kind_has_a_row_a_slot_and_a_message_for_no_answer() {
+    fn every_source_has_a_spec_a_slot_and_a_no_answer_message() {
         let mut slots = BTreeSet::new();
         for kind in SourceKind::iter() {
             let row = kind.spec();

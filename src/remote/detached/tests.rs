@@ -1,4 +1,4 @@
-//! A scripted host behind the channel: which commands it gets, and how often.
+//! Checks which commands a scripted host receives, and how often.
 
 use super::{Channel, collect, run};
 use crate::invocation::keep::{Rights, UnitName};
@@ -53,7 +53,7 @@ fn no_unit() -> CommandOutcome {
     ended(0, text)
 }
 
-/// The host booted since: nothing would be left of it.
+/// The host has rebooted, so no trace of the unit would remain.
 fn booted() -> CommandOutcome {
     ended(
         0,
@@ -67,7 +67,7 @@ fn begun_and_gone() -> CommandOutcome {
     ended(0, text)
 }
 
-/// `systemctl show` fails: the bus is restarting, `sudo` has no room, a fork fails.
+/// `systemctl show` fails: the bus is restarting, `sudo` is out of space, or a fork fails.
 fn no_show() -> CommandOutcome {
     CommandOutcome::Ended(Output {
         code: Some(1),
@@ -197,7 +197,7 @@ async fn a_change_is_started_once(
 
 /// The unit is polled until the step's deadline; nothing is sent again.
 #[tokio::test(start_paused = true)]
-async fn a_host_that_stays_away_is_a_loss() {
+async fn outcome_is_lost_if_the_host_stays_unreachable() {
     let away = std::iter::repeat_with(|| CommandOutcome::NotSent(error())).take(1000);
     let host = Host::new(std::iter::once(CommandOutcome::Lost(error())).chain(away));
     let begun = tokio::time::Instant::now();
@@ -227,7 +227,7 @@ async fn the_outcome_is_lost_if_systemctl_never_shows_the_unit(#[case] start: i3
 
 /// A unit that is still running at the deadline has not failed.
 #[tokio::test(start_paused = true)]
-async fn a_unit_that_still_runs_is_reported_as_running() {
+async fn unit_still_running_at_the_deadline_is_not_a_failure() {
     let runs = || std::iter::repeat_with(|| unit_is("activating", 0)).take(1000);
     let unit = UnitName::new("r", 0, 1);
     for start in [ended(0, ""), CommandOutcome::Lost(error())] {

@@ -1,5 +1,5 @@
-//! Owns the looking at messages. Those of a queue are taken and put back; a stream is read, which takes
-//! nothing away. Where putting back would use up a message, a copy of it takes its place first.
+//! Owns message inspection. A queue's messages are fetched and requeued; reading a stream removes
+//! nothing. If requeuing would exceed a message's delivery limit, a copy replaces it first.
 
 use super::properties::unspent;
 use super::{Ended, put_back, take};
@@ -22,10 +22,10 @@ use tokio::time::{Instant, timeout};
 
 /// A stream that sends nothing for this long has no more messages.
 const IDLE: Duration = Duration::from_millis(700);
-/// How long a stream is read at most.
+/// The time limit for reading a stream.
 const LONGEST: Duration = Duration::from_secs(3);
 
-/// Looks at as many messages as asked for, or as there are.
+/// Inspects up to the requested number of messages.
 pub(super) async fn look(channel: &Channel, call: &MessageLook) -> Result<Looked, Ended> {
     let count = usize::try_from(call.count).unwrap_or(usize::MAX);
     let taken = if let Some(start) = call.stream {
@@ -50,8 +50,8 @@ pub(super) async fn look(channel: &Channel, call: &MessageLook) -> Result<Looked
     })
 }
 
-/// Puts messages back. One that the broker would drop then, because this was its last delivery, is
-/// replaced by a copy at the end of the queue.
+/// Requeues messages. A message on its last delivery, which the broker would drop, is replaced by a
+/// copy at the end of the queue.
 pub(super) async fn restore(
     channel: &Channel,
     queue: &QueueName,
@@ -87,7 +87,7 @@ pub(super) async fn restore(
         }
         delivery.acker.ack(BasicAckOptions::default()).await?;
     }
-    // Answered once all of these have been handled.
+    // A round trip: the broker replies only after it has handled all of the above.
     channel.basic_qos(0, BasicQosOptions::default()).await?;
     Ok(())
 }
@@ -103,7 +103,8 @@ async fn read(
         Start::First => AMQPValue::LongString("first".into()),
         Start::Offset(offset) => at(offset),
         Start::Last => {
-            // This begins with the last chunk, which may hold more or fewer than are wanted.
+            // This begins with the last chunk, which may hold more or fewer messages than
+            // requested.
             let last = AMQPValue::LongString("last".into());
             let mut read = attach(channel, call, last, usize::MAX).await?;
             let end = read.last().and_then(offset).map_or(0, |last| last + 1);
@@ -128,7 +129,7 @@ async fn attach(
     from: AMQPValue,
     count: usize,
 ) -> Result<Vec<Delivery>, lapin::Error> {
-    // A stream sends as many as are not acknowledged.
+    // The prefetch count limits how many unacknowledged messages a stream sends.
     channel.basic_qos(1000, BasicQosOptions::default()).await?;
     let mut arguments = FieldTable::default();
     arguments.insert("x-stream-offset".into(), from);

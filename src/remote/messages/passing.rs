@@ -1,6 +1,6 @@
-//! Owns the moving of messages. Each is published, confirmed by the broker, and only then acknowledged
-//! where it came from: none is lost, whenever this ends. What was confirmed and not acknowledged by then
-//! is in both places.
+//! Moves messages. Each is published, confirmed by the broker, and only then acknowledged in the
+//! source queue, so an interruption never loses one. A message that was confirmed but not yet
+//! acknowledged ends up in both places.
 
 use super::looking::{letter, restore};
 use super::properties::{copied, reborn, unspent};
@@ -21,7 +21,7 @@ use tokio::time::{Instant, timeout};
 
 /// The time limit for moving one window of messages.
 const ANSWER: Duration = Duration::from_secs(30);
-/// The shortest and the longest time between two lines about the progress. It grows, because a run
+/// The shortest and the longest time between two progress lines. The interval grows, because a run
 /// keeps 200 lines and may take an hour.
 const REPORT_PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
 /// At most this many messages that cannot be moved are held, for at most this long:
@@ -29,17 +29,17 @@ const REPORT_PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::fr
 const HELD: usize = 1000;
 const HELD_FOR: Duration = Duration::from_secs(20 * 60);
 
-/// The messages on their way.
+/// A move in progress.
 pub(super) struct Transfer<'a> {
     call: &'a MessageMove,
     user: &'a str,
     moved: u64,
     /// How many of them were reported.
     reported: u64,
-    /// Published, and not yet acknowledged where they came from.
+    /// Messages published but not yet acknowledged in the source queue.
     unsettled: usize,
-    /// Those that cannot be moved. They are held until the end, or they would be taken again and
-    /// again.
+    /// Messages that cannot be moved. They are held until the end, or they would be fetched
+    /// repeatedly.
     stay: Vec<(Delivery, String)>,
     /// Whether these exchanges exist.
     exchanges: BTreeMap<String, bool>,
@@ -82,7 +82,7 @@ impl<'a> Transfer<'a> {
     ) -> Result<(), Ended> {
         let is_one_queue = matches!(self.call.to, Destination::Queue(_));
         let held = Instant::now();
-        // The first message alone shows whether publishing works at all.
+        // Send the first message alone, to see whether publishing works at all.
         let mut window = 1;
         while self.moved + (self.stay.len() as u64) < self.call.count {
             // A broker closes a channel that holds messages for half an hour.
@@ -101,7 +101,7 @@ impl<'a> Transfer<'a> {
             if is_empty {
                 break;
             }
-            // If several were published at once, it would be unknown which one came back.
+            // If several were published at once, we could not tell which one was returned.
             window = if is_one_queue { WINDOW } else { 1 };
             let pause = (self.begun.elapsed() / 5).clamp(REPORT_PAUSE.0, REPORT_PAUSE.1);
             if self.reported_at.elapsed() >= pause {
@@ -142,7 +142,7 @@ impl<'a> Transfer<'a> {
         Ok(false)
     }
 
-    /// Where a message goes, or why it cannot.
+    /// Where a message goes, or why it cannot be moved.
     async fn parcel(
         &mut self,
         connection: &Connection,
@@ -181,7 +181,7 @@ impl<'a> Transfer<'a> {
         }))
     }
 
-    /// Whether there is such an exchange: publishing to another one closes the channel.
+    /// Whether the exchange exists: publishing to a missing one closes the channel.
     async fn exists(&mut self, connection: &Connection, exchange: &str) -> Result<bool, Ended> {
         if exchange.is_empty() {
             return Ok(true);
@@ -202,7 +202,8 @@ impl<'a> Transfer<'a> {
         Ok(exists)
     }
 
-    /// Publishes them, and acknowledges those that the broker has confirmed. The others are put back.
+    /// Publishes the messages, and acknowledges those that the broker confirms. The others are put
+    /// back.
     async fn pass_on(
         &mut self,
         connection: &Connection,
@@ -233,8 +234,8 @@ impl<'a> Transfer<'a> {
                     refused = refused.map(|reason| format!("{reason}{}", self.in_both()));
                 }
             }
-            // The broker closed the channel because of one of them; if there is only one, it is
-            // that.
+            // One of the messages made the broker close the channel; we know which only if there
+            // was just one.
             Err(error) if connection.status().connected() => {
                 self.out = None;
                 for (delivery, _) in parcels {
@@ -244,7 +245,7 @@ impl<'a> Transfer<'a> {
             }
             Err(error) => return Err(error.into()),
         }
-        // Answered once all acknowledgements before it have been handled.
+        // A round trip: the broker replies only after it has handled all earlier acknowledgements.
         channel.basic_qos(0, BasicQosOptions::default()).await?;
         self.unsettled = 0;
         match refused {
@@ -255,7 +256,7 @@ impl<'a> Transfer<'a> {
         }
     }
 
-    /// Publishes them, and waits until the broker has confirmed or returned each.
+    /// Publishes the messages, and waits until the broker has confirmed or returned each.
     async fn publish(
         &mut self,
         connection: &Connection,
@@ -288,7 +289,8 @@ impl<'a> Transfer<'a> {
         join_all(confirms).await.into_iter().collect()
     }
 
-    /// Keeps a message where it was: a dead letter until the end, so that the others can go.
+    /// Leaves a message in its source queue. A dead letter is held until the end, so that the
+    /// others can be moved.
     async fn keep(
         &mut self,
         channel: &Channel,
@@ -329,7 +331,7 @@ impl<'a> Transfer<'a> {
     }
 }
 
-/// Whether a confirmation came with a message that no queue took.
+/// Whether a confirmation came with a returned, unroutable message.
 fn came_back(confirmation: &Confirmation) -> bool {
     matches!(
         confirmation,
@@ -337,7 +339,7 @@ fn came_back(confirmation: &Confirmation) -> bool {
     )
 }
 
-/// Why a message was not taken; `None` if it was.
+/// Why a message was not accepted; `None` if it was.
 fn reason_of(confirmation: &Confirmation) -> Option<String> {
     match confirmation {
         Confirmation::Ack(None) => None,

@@ -1,5 +1,5 @@
-//! Owns the properties with which a message is published again: without those that would take effect a
-//! second time, and without the history of a dead letter. Pure.
+//! Owns the properties of a republished message: removes those that would take effect a second
+//! time, and the dead-letter history. Pure.
 
 use crate::model::message::Death;
 use lapin::BasicProperties;
@@ -7,7 +7,7 @@ use lapin::types::{AMQPValue, FieldArray, FieldTable, ShortString};
 
 /// Headers that would have an effect again, such as `CC`, or that the broker adds itself.
 const SPENT: [&str; 4] = ["CC", "BCC", "x-delivery-count", "x-acquired-count"];
-/// The headers of a dead letter. They are removed when it is published again, because consumers use
+/// The headers of a dead letter. They are removed when it is republished, because consumers use
 /// them to count failures.
 const DEATH: &str = "x-death";
 const DEATHS: [&str; 2] = ["x-first-death-", "x-last-death-"];

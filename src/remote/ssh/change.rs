@@ -1,5 +1,5 @@
-//! Owns the sending of a change, or of a lock request, over a host's connection: each is sent once,
-//! and the result always says truthfully whether it was sent.
+//! Sends a change or a lock request over a host's connection. Each is sent once, and the result
+//! states accurately whether it was sent.
 
 use super::{Link, OpenError};
 use crate::invocation::Argv;

@@ -1,6 +1,6 @@
-//! Owns the forwarding of ports over the connection to a host. Each port gets a socket in the
-//! private directory of its master, so that nobody else on this machine can use it, and it ends with
-//! the master.
+//! Owns port forwarding over the connection to a host. Each port gets a socket in the master's
+//! private directory, so that no other user on this machine can use it. The socket ends with the
+//! master.
 
 use super::master::Master;
 use super::{Link, OPEN_LIMIT, is_refusal, words};
@@ -17,19 +17,20 @@ use tokio::io::AsyncReadExt;
 use tokio::net::UnixStream;
 use tokio::time::timeout;
 
-/// The host refuses at once if nothing listens at an address of its own, and `ssh` then closes the
-/// connection. One that is still open after this time was accepted.
+/// The host refuses at once if nothing listens at one of its own addresses, and `ssh` then closes
+/// the connection. A connection that is still open after this time was accepted.
 const CLOSED_WITHIN: Duration = Duration::from_millis(600);
 
 impl Link {
-    /// A socket that leads to `to`, and the living master that it belongs to.
+    /// A socket that leads to `to`, and the live master that it belongs to.
     async fn forward(&self, to: &Endpoint) -> Result<(Arc<Master>, PathBuf), RemoteError> {
         let mut lost = None;
         // A connection that died unnoticed is replaced once.
         for _attempt in 0..2 {
             let master = self.master().await.map_err(|error| of_the_way(&error))?;
             let opened = async {
-                // The socket of a dead master would refuse, as if the port did.
+                // A dead master's socket would refuse connections, which would look like a closed
+                // port.
                 master.session.check().await?;
                 master.socket_to(to).await
             };
@@ -68,7 +69,7 @@ impl Link {
             }
             Some((kind, text)) => Ok(Found::Closed(kind, text)),
             None => match timeout(OPEN_LIMIT, master.session.check()).await {
-                // Whoever listens there accepted the connection and closed it.
+                // The listener accepted the connection and closed it.
                 Ok(Ok(())) => Ok(Found::Open),
                 Ok(Err(_)) | Err(_) => Err(of_the_way(&self.lost(&master))),
             },
@@ -76,8 +77,8 @@ impl Link {
     }
 }
 
-/// What a failure of the connection says about the ports behind it: a silent host is silent
-/// everywhere, but a refused login or a closed SSH port says nothing about any other.
+/// What an SSH failure implies for the forwarded ports: a host that does not answer is down on all
+/// ports, but a refused login or a closed SSH port says nothing about the others.
 fn of_the_way(error: &RemoteError) -> RemoteError {
     let says_nothing = matches!(
         error.kind,
@@ -104,7 +105,7 @@ impl Forward for Link {
 }
 
 impl Master {
-    /// The socket that leads to `to`, made at its first use.
+    /// The socket that leads to `to`, created on first use.
     async fn socket_to(&self, to: &Endpoint) -> Result<PathBuf, Error> {
         let mut sockets = self.sockets.lock().await;
         if let Some(socket) = sockets.get(to) {

@@ -1,6 +1,6 @@
-//! Owns one `ssh` control master: its options, its private directory, its end. Our options are on
-//! the command line, so the operator's configuration still names hosts, keys and jumps but cannot
-//! weaken them; nothing is ever written to the operator's files.
+//! Owns one `ssh` control master: its options, its private directory, and its shutdown. Our options
+//! are on the command line, so the operator's configuration still names hosts, keys and jump hosts
+//! but cannot weaken them; nothing is ever written to the operator's files.
 
 use super::words;
 use crate::model::observation::FailureKind;
@@ -24,9 +24,9 @@ use std::time::Duration;
 /// network part; the rest is for the login.
 const CONNECT_LIMIT: Duration = Duration::from_secs(6);
 
-/// Options no configuration file can override. A dead host is noticed after three unanswered
-/// seconds. A master whose rmqtop was killed ends itself: its commands see the end of their input
-/// and thirty idle seconds later nothing is left.
+/// Options no configuration file can override. A dead host is detected after three seconds without
+/// a reply. If rmqtop is killed, the master exits by itself: its commands see the end of their
+/// input, and it stops after thirty idle seconds.
 const OPTIONS: [&str; 15] = [
     "BatchMode=yes",
     "StrictHostKeyChecking=yes",
@@ -67,7 +67,7 @@ impl Target {
 #[derive(Debug)]
 pub(super) struct Master {
     pub(super) session: Session,
-    /// Those that lead to ports behind the host.
+    /// The sockets of forwarded ports.
     pub(super) sockets: tokio::sync::Mutex<BTreeMap<Endpoint, PathBuf>>,
     dir: Directory,
 }
@@ -127,7 +127,7 @@ impl Master {
         self.dir.read_log()
     }
 
-    /// The path of one more socket, which ends with this connection.
+    /// The path for a new socket, which is removed with this connection.
     pub(super) fn new_socket(&self, number: usize) -> PathBuf {
         self.dir.0.join(format!("port-{number}"))
     }
@@ -171,8 +171,8 @@ impl Drop for Directory {
 
 /// Ends the master, if there is one, and removes its directory.
 fn remove(dir: &Path) {
-    // Neither failure matters: a master that is gone needs no ending, and the next rmqtop removes a
-    // directory that stays.
+    // Neither failure matters: a master that is gone need not be stopped, and the next rmqtop
+    // removes a leftover directory.
     let _ended = terminate(&dir.join("master"));
     let _removed = fs::remove_dir_all(dir);
 }

@@ -1,5 +1,5 @@
-//! Owns the interpretation of what `ssh` prints when it cannot connect or loses a connection. Its
-//! exit status is always 255, so the text is all there is.
+//! Interprets what `ssh` prints when it cannot connect or loses a connection. Its exit status is
+//! always 255, so the text is all there is.
 
 use crate::model::observation::FailureKind;
 
@@ -88,7 +88,7 @@ pub(super) fn why_closed(log: &str) -> Option<(FailureKind, String)> {
 
 /// Why a connection ended.
 pub(super) fn why_lost(log: &str) -> (FailureKind, String) {
-    // What happened to a port behind the host does not explain it.
+    // Failures of forwarded ports do not explain why the connection ended.
     let own = log.lines().filter(|line| !line.contains(NOT_OPENED));
     let own: Vec<&str> = own.collect();
     match find(&own.join("\n")) {
@@ -121,8 +121,8 @@ mod tests {
     use crate::model::observation::FailureKind as Kind;
 
     #[test]
-    fn every_refusal_has_its_kind() {
-        // The lines are those of OpenSSH 9.2.
+    fn connection_failures_are_classified() {
+        // The lines are from OpenSSH 9.2.
         let cases = [
             (
                 "ssh: connect to host h port 22: Connection refused\r\n",
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_of_the_local_ssh_set_up_is_not_blamed_on_the_host() {
+    fn local_ssh_config_errors_are_not_blamed_on_the_host() {
         let cases = [
             "/x: line 1: Bad configuration option: foo\n/x: terminating, 1 bad configuration options",
             "Bad owner or permissions on /root/.ssh/config",
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_host_key_is_named_with_its_place() {
+    fn changed_host_key_is_reported_with_its_known_hosts_line() {
         let log = "@@@@\n@    WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED!     @\n@@@@\n\
                    Offending ED25519 key in /root/.ssh/known_hosts:3\n\
                    Host key verification failed.\n";

@@ -16,7 +16,7 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpStream, UnixListener};
 
-/// A host whose every port is this one.
+/// A host that forwards every port to the same socket.
 #[derive(Debug, Clone)]
 pub(crate) struct Tunnel {
     pub(crate) socket: Result<PathBuf, RemoteError>,
@@ -74,7 +74,7 @@ fn amqp() -> Endpoint {
 }
 
 #[tokio::test]
-async fn a_client_that_only_speaks_tcp_arrives_once() {
+async fn tcp_relay_accepts_exactly_one_connection() {
     let dir = tempfile::tempdir().unwrap();
     let socket = dir.path().join("port-0");
     let listener = UnixListener::bind(&socket).unwrap();
@@ -96,7 +96,7 @@ async fn a_client_that_only_speaks_tcp_arrives_once() {
 }
 
 #[tokio::test]
-async fn any_host_that_answers_leads_to_the_vip() {
+async fn vip_is_reached_through_any_host_that_answers() {
     let dead = Tunnel {
         socket: Err(ssh_fault(FailureKind::Timeout)),
         found: Found::Open,
@@ -112,7 +112,8 @@ async fn any_host_that_answers_leads_to_the_vip() {
     assert_eq!(error.kind, FailureKind::Timeout);
 }
 
-/// The ways to a host and to the VIP, if these lines of the article's cluster have `via_ssh`.
+/// The routes to a host and to the VIP, if these SSH destinations of the article's cluster have
+/// `via_ssh`.
 fn ways(destinations: &[&str]) -> (Way, Way) {
     let mut text = include_str!("../../../tests/config/valid/article.toml").to_owned();
     for destination in destinations {

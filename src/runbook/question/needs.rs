@@ -60,7 +60,7 @@ mod tests {
     use crate::model::name::NodeName;
 
     #[test]
-    fn a_node_is_asked_alone_only_if_no_question_needs_the_others() {
+    fn polls_single_nodes_only_if_no_question_needs_the_others() {
         let node = |name: &str| NodeName::parse(name).unwrap();
         let alone = |name| Question::alone(node(name));
         let drained = Question::drained(

@@ -232,7 +232,7 @@ mod tests {
     use super::{Depth, Rgb, nearest_indexed};
 
     #[test]
-    fn contrast_is_that_of_the_standard() {
+    fn contrast_matches_the_wcag_values() {
         let (black, white) = (Rgb(0, 0, 0), Rgb(255, 255, 255));
         assert!((black.contrast(white) - 21.0).abs() < 0.01);
         assert!((white.contrast(white) - 1.0).abs() < 0.01);
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn the_environment_decides_how_many_colours() {
+    fn colour_depth_is_detected_from_the_environment() {
         let depth = |vars: &[(&str, &str)]| {
             Depth::detect(|name| {
                 vars.iter()
@@ -266,14 +266,14 @@ mod tests {
     }
 
     #[test]
-    fn greys_and_pure_colours_find_their_index() {
+    fn greys_and_pure_colours_map_to_their_palette_index() {
         assert_eq!(nearest_indexed(Rgb(255, 0, 0)), 196);
         assert_eq!(nearest_indexed(Rgb(8, 8, 8)), 232);
         assert_eq!(nearest_indexed(Rgb(255, 255, 255)), 231);
     }
 
     #[test]
-    fn a_cluster_is_coloured_by_word_or_by_number() {
+    fn cluster_colour_is_a_name_or_a_hex_code() {
         assert!(Rgb::named("red").is_some());
         assert_eq!(Rgb::named("#102030"), Some(Rgb(16, 32, 48)));
         assert_eq!(Rgb::named("reddish"), None);

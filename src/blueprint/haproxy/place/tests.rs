@@ -1,4 +1,4 @@
-//! The place of our proxy in files of others.
+//! Tests placing our proxy in files that others wrote.
 
 use super::{Obstacle, client_port};
 use crate::blueprint::haproxy::{Check, Member, Page, Proxy};
@@ -50,7 +50,7 @@ fn proxy() -> Proxy {
     }
 }
 
-/// The edit that is needed; `None` if the file is as it should be.
+/// The edit that is needed; `None` if the file is up to date.
 fn edit(before: &[String], proxy: &Proxy, adopt: Option<&str>) -> Result<Option<Edit>, Obstacle> {
     super::edit(before, proxy, adopt).map(|placed| placed.edit)
 }
@@ -104,7 +104,7 @@ fn a_foreign_proxy_is_changed_only_if_it_is_adopted() {
         .unwrap();
     let after = edited(&before, &wanted);
     let text = after.join("\n");
-    // What they wrote, and we do not set, stays in the same proxy.
+    // Existing settings that we do not manage stay in the same proxy.
     let end = after
         .iter()
         .position(|line| line.starts_with("# rmqtop: end"))
@@ -137,12 +137,12 @@ fn a_foreign_proxy_is_changed_only_if_it_is_adopted() {
         diff.contains(&"+     balance leastconn".to_owned()),
         "{diff:?}"
     );
-    // It is ours now, and as it should be.
+    // The proxy is now ours and up to date.
     assert_eq!(edit(&after, &proxy(), None), Ok(None), "{text}");
 }
 
 #[test]
-fn a_file_without_one_gets_one_at_its_end() {
+fn appends_a_proxy_to_a_file_that_has_none() {
     let before = lines("global\n    maxconn 100\n");
     let wanted = edit(&before, &proxy(), None).unwrap().unwrap();
     let after = edited(&before, &wanted);
@@ -150,7 +150,7 @@ fn a_file_without_one_gets_one_at_its_end() {
     assert!(after.contains(&"listen rabbitmq".to_owned()));
     assert!(after.contains(&"    bind :5671".to_owned()));
     assert_eq!(edit(&after, &proxy(), None), Ok(None));
-    // A member that has left goes from there, and nothing else changes.
+    // A member that has left is removed, and nothing else changes.
     let mut fewer = proxy();
     fewer.members.pop();
     let less = edit(&after, &fewer, None).unwrap().unwrap();
@@ -162,7 +162,7 @@ fn a_file_without_one_gets_one_at_its_end() {
 
 /// The page comes before the proxy, and belongs to our part too.
 #[test]
-fn a_statistics_page_is_added_where_there_is_none() {
+fn adds_a_statistics_page_if_there_is_none() {
     let with_page = with_page();
     let bare = lines("global\n    maxconn 100\n");
     let wanted = edit(&bare, &with_page, None).unwrap().unwrap();
@@ -173,7 +173,7 @@ fn a_statistics_page_is_added_where_there_is_none() {
         ["listen rabbitmq_statistics", "listen rabbitmq"]
     );
     assert_eq!(edit(&after, &with_page, None), Ok(None));
-    // Somebody has added their own at the same port: ours is removed.
+    // Somebody has added their own page on the same port, so ours is removed.
     let theirs = lines("listen monitor\n    bind :8100\n    stats uri /stats\n");
     let both = [after, theirs].concat();
     let less = edit(&both, &with_page, None).unwrap().unwrap();
@@ -196,7 +196,7 @@ fn deployed(before: &str, proxy: &Proxy, adopt: Option<&str>) -> Vec<String> {
 #[case::for_reading_only("stats socket /run/haproxy/info.sock level user", 1)]
 #[case::by_another_path("stats socket /var/run/haproxy/admin.sock", 0)]
 #[case::for_administrators("stats socket /run/other.sock level admin", 0)]
-fn a_runtime_socket_is_added_where_there_is_none(#[case] theirs: &str, #[case] added: usize) {
+fn adds_a_runtime_socket_if_there_is_none(#[case] theirs: &str, #[case] added: usize) {
     let socket = Some("/run/haproxy/admin.sock".to_owned());
     let after = deployed(
         &format!("global\n {theirs}\n"),
@@ -219,7 +219,7 @@ fn adoption_never_shortens_a_timeout(#[case] head: &str, #[case] expected: &[&st
         .iter()
         .filter_map(|it| it.trim().strip_prefix("timeout "));
     let idle = set.filter(|it| it.starts_with("client") || it.starts_with("server"));
-    // Those of the statistics page.
+    // Skip the timeouts of the statistics page.
     let idle = idle.filter(|it| !it.ends_with(" 30s"));
     assert_eq!(idle.collect::<Vec<_>>(), expected);
 }
@@ -317,7 +317,7 @@ proptest! {
 }
 
 #[test]
-fn clients_come_in_at_the_frontend_of_the_servers() {
+fn client_port_is_read_from_the_backends_frontend() {
     let port = |text: &str, proxy| {
         let lines: Vec<String> = text.lines().map(str::to_owned).collect();
         client_port(&lines, proxy)

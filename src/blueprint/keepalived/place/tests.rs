@@ -1,4 +1,4 @@
-//! The place of our VRRP instance in files of others.
+//! Tests placing our VRRP instance in files that others wrote.
 
 use super::{Obstacle, Placed, edit};
 use crate::blueprint::keepalived::{Check, Instance};
@@ -91,7 +91,7 @@ fn after(before: &[String], instance: &Instance, adopt: Option<&str>) -> Vec<Str
 }
 
 #[test]
-fn a_file_without_one_gets_one_at_its_end() {
+fn appends_an_instance_to_a_file_that_has_none() {
     let whole = after(&[], &new(), None).join("\n");
     insta::assert_snapshot!(whole);
 }
@@ -114,7 +114,7 @@ fn a_foreign_instance_is_changed_only_if_it_is_adopted() {
     }
     let after = after(&before, &instance(), Some("VI_1"));
     let end = after.iter().position(|line| line == "# rmqtop: end prod");
-    // What the hosts agreed on, their password and what else they track stay as they were.
+    // The shared settings, the password and other tracked scripts are unchanged.
     let stays = "    interface eth0
     virtual_router_id 51
     advert_int 2
@@ -171,9 +171,9 @@ fn an_instance_that_would_not_work_is_refused() {
 }
 
 proptest! {
-    /// Whatever the file says, the result is as wanted, or it is refused.
+    /// For any file, the edit is either refused or leaves nothing more to change.
     #[test]
-    fn nothing_is_left_to_do_after_an_edit(text in "((vrrp_instance VI_1 \\{|state X|track_script \\{|haproxy|\\}|[a-z@#]{1,4})\n){0,12}") {
+    fn edits_are_idempotent(text in "((vrrp_instance VI_1 \\{|state X|track_script \\{|haproxy|\\}|[a-z@#]{1,4})\n){0,12}") {
         let before = lines(&text);
         for (instance, adopt) in [(new(), None), (instance(), Some("VI_1"))] {
             if let Ok(Placed { edit: Some(wanted), .. }) = edit(&before, &instance, adopt) {

@@ -303,8 +303,8 @@ mod tests {
     use crate::model::text::Shown;
     use jiff::Timestamp;
 
-    /// What the script printed on the first host of a cluster whose app on the third was stopped and
-    /// started again.
+    /// The script's output on the first host of a cluster, after the app on the third node was
+    /// stopped and started again.
     const RECORDED: [(&str, &str); 2] = [
         (
             "3.10",
@@ -364,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn times_are_compared_whatever_their_zone_and_form() {
+    fn timestamps_are_parsed_in_any_zone_and_format() {
         let at = |text: &str| text.parse::<Timestamp>().unwrap();
         let text = "clock 1797628657 +0100\n\
             file broker 2026-12-18 22:17:30.5+01:00 [info] <0.1.0> one\n\

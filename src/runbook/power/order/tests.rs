@@ -17,7 +17,7 @@ fn nodes(letters: &str) -> Vec<NodeName> {
     letters.chars().map(node).collect()
 }
 
-/// `"a abc"`: a saw a, b and c run when it stopped.
+/// `"a abc"`: a saw a, b and c running when it stopped.
 fn files(texts: &[&str]) -> Vec<(NodeName, NodeFiles)> {
     let read = |text: &&str| {
         let (name, ran) = text.split_once(' ').unwrap();
@@ -48,7 +48,7 @@ fn waves(texts: &[&str]) -> StartOrder {
 }
 
 #[test]
-fn the_one_that_stopped_last_starts_first() {
+fn member_that_stopped_last_starts_first() {
     assert_eq!(
         judged(&["a abc", "b bc", "c c"], ""),
         waves(&["c", "b", "a"])
@@ -67,7 +67,7 @@ fn members_that_lost_power_together_start_together() {
 }
 
 #[test]
-fn two_members_that_were_each_alone_have_no_order() {
+fn order_is_unknown_if_two_members_each_ran_alone() {
     assert!(matches!(
         judged(&["a a", "b b"], ""),
         StartOrder::Unknown(_)
@@ -94,12 +94,12 @@ fn a_lost_member_blocks_only_those_that_saw_it_running_at_the_end() {
 }
 
 #[test]
-fn a_forced_member_waits_for_nobody() {
+fn force_booted_member_does_not_wait_for_peers() {
     let mut files = files(&["a abc", "b bc"]);
     files[1].1.patience = Patience::Forced;
     let lost: BTreeSet<NodeName> = nodes("c").into_iter().collect();
     assert_eq!(of(&accounts(&files), &lost), waves(&["b", "a"]));
-    // Forced although another ran longer: then each would continue with its own data.
+    // Forced although another member ran longer, so each would continue with its own data.
     files[1].1.patience = Patience::Waits;
     files[0].1.patience = Patience::Forced;
     files[1].1.ran = Some(nodes("b"));
@@ -128,7 +128,7 @@ fn record(stopped: &str) -> StopRecord {
 }
 
 #[test]
-fn the_disks_count_if_the_journal_differs() {
+fn disks_take_priority_over_the_journal() {
     let mut files = files(&["a abc", "b bc", "c c"]);
     let known = |files: &[(NodeName, NodeFiles)], stopped| {
         let waves: Vec<Vec<NodeName>> = ["c", "b", "a"].iter().map(|w| nodes(w)).collect();
