@@ -5,9 +5,9 @@
 pub mod copies;
 pub mod follow;
 pub mod prepare;
+mod probes;
 pub mod rights;
 pub mod run;
-mod tried;
 
 use crate::action::Action;
 use crate::config::Cluster;
@@ -166,9 +166,9 @@ impl Engine {
         self.recall(action, &mut model);
         let mut plan = runbook::plan(action, &model, crate::clock::now())?;
         let sockets = self.try_sockets(&plan).await;
-        if !sockets.deaf.is_empty() {
+        if !sockets.faults.is_empty() {
             // Replan without the sockets that reject commands: the plan names them but does not use them.
-            model.deaf.clone_from(&sockets.deaf);
+            model.socket_faults.clone_from(&sockets.faults);
             plan = runbook::plan(action, &model, crate::clock::now())?;
         }
         self.check_rights(&mut plan).await?;

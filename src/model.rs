@@ -79,7 +79,7 @@ pub struct Model {
     /// The files that a run replaced, from the local journal if a plan requested them.
     pub replaced: Vec<Replaced>,
     /// Why a HAProxy accepts no commands from us, by its host, if that was tried.
-    pub deaf: BTreeMap<HostName, String>,
+    pub socket_faults: BTreeMap<HostName, String>,
     /// How often each host's broker was restarted while rmqtop was watching.
     pub restarts: BTreeMap<HostName, Restarts>,
     /// The state of every source.

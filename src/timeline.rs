@@ -420,7 +420,7 @@ impl Change {
             }
             Self::Connections { from, to } => format!("{to} client connections, {from} before"),
             Self::FindingOpened { finding } => format!("{}: {}", finding.severity, finding.title),
-            Self::FindingClosed { finding, now: None } => format!("over: {}", finding.title),
+            Self::FindingClosed { finding, now: None } => format!("cleared: {}", finding.title),
             Self::FindingClosed {
                 finding,
                 now: Some(now),

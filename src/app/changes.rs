@@ -459,10 +459,13 @@ mod tests {
         let worse = "critical now, was warning: it is down";
         assert_eq!(
             listed(&slow),
-            ["warning: it is down", worse, "over: it is down"]
+            ["warning: it is down", worse, "cleared: it is down"]
         );
         let quick = [(0, warning), (5000, critical), (5500, None)];
-        assert_eq!(listed(&quick), ["warning: it is down", "over: it is down"]);
+        assert_eq!(
+            listed(&quick),
+            ["warning: it is down", "cleared: it is down"]
+        );
         let passing = [(0, warning), (500, None)];
         assert_eq!(listed(&passing), [""; 0]);
     }

@@ -200,7 +200,7 @@ http-check expect status 200
 /// HAProxy connects implicitly with the server's options, which such a rule would override.
 const AMQP_CHECK: &str = "\
 # A port that accepts connections is no broker yet: it must speak AMQP. RabbitMQ logs each check as a
-# client that was lost, so that there are few; the first failure of a client makes them quick.
+# lost client, so checks are rare; they speed up as soon as a client's connection fails.
 option tcp-check
 tcp-check send-binary 414d515000000901
 tcp-check expect binary 000a000a

@@ -75,7 +75,7 @@ impl Instance {
                 ),
             ),
             Check::Exists => (
-                "# Whether HAProxy runs. One that hangs is not noticed, because it has no page to ask for.",
+                "# Whether HAProxy runs. Without a statistics page, a hanging HAProxy goes unnoticed.",
                 "/usr/bin/pgrep -x haproxy".to_owned(),
             ),
         };

@@ -32,7 +32,7 @@ const QUEUED: usize = 1;
 /// Options of `fleet`.
 #[derive(Debug, Args)]
 pub struct FleetArgs {
-    /// Print once and end [default on a terminal: a live list, in which enter opens a cluster]
+    /// Print once and exit [default on a terminal: a live list, in which enter opens a cluster]
     #[arg(long, value_enum)]
     pub format: Option<Format>,
 }

@@ -18,7 +18,7 @@ use std::path::Path;
 ///
 /// If it cannot be written.
 pub fn write(path: &Path, content: &impl Serialize) -> anyhow::Result<()> {
-    let folder = path.parent().context("a file has a folder")?;
+    let folder = path.parent().context("the path has no parent folder")?;
     let mut file = tempfile::NamedTempFile::new_in(folder)?;
     serde_json::to_writer_pretty(&mut file, content)?;
     file.persist(path)
@@ -36,7 +36,7 @@ pub fn read<T: DeserializeOwned + Default>(path: &Path) -> anyhow::Result<T> {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(T::default()),
         Err(error) => Err(error).with_context(|| format!("read {}", path.display())),
         Ok(text) => {
-            serde_json::from_slice(&text).with_context(|| format!("understand {}", path.display()))
+            serde_json::from_slice(&text).with_context(|| format!("parse {}", path.display()))
         }
     }
 }

@@ -31,7 +31,7 @@ pub struct RunArgs {
     /// The runbook
     #[command(subcommand)]
     pub runbook: Given,
-    /// Do it; without this the same as `plan`
+    /// Carry out the plan; without this, it is only shown
     #[arg(long, global = true)]
     pub execute: bool,
     /// Confirm with the name of what is disrupted; to destroy data, give this option twice:
@@ -263,7 +263,7 @@ fn show_messages(looked: &Looked, format: Format, out: &Out) -> anyhow::Result<(
             name => name,
         };
         let (number, key, form) = (message.number, &message.key, message.body.form());
-        let title = format!("message {number}, over {exchange} with key {key}: {form}");
+        let title = format!("message {number}, via {exchange} with key {key}: {form}");
         out.line(&out.bold(title))?;
         for death in &message.deaths {
             let line = format!("  died in {}: {}", death.queue, death.reason);

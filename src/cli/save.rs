@@ -34,7 +34,7 @@ pub fn save(app: &App, theme: &Theme, form: SavedAs) -> anyhow::Result<PathBuf> 
         .context("there is no current folder")?
         .join(name);
     let file = OpenOptions::new().write(true).create_new(true).open(&path);
-    let file = file.with_context(|| format!("make {}", path.display()))?;
+    let file = file.with_context(|| format!("create {}", path.display()))?;
     let mut file = BufWriter::new(file);
     let written = match form {
         SavedAs::Text => file.write_all(picture::text(&screen(app, theme)).as_bytes()),

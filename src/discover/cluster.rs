@@ -344,7 +344,7 @@ fn with_gaps(mut found: Discovered, hosts: &[HostFacts], broker: &BrokerFacts) -
     let words = [
         (
             found.port.is_none(),
-            "no broker that was asked has the management API open: rabbitmq-plugins enable \
+            "the management API is not enabled on any broker that answered: rabbitmq-plugins enable \
              rabbitmq_management",
         ),
         (

@@ -85,7 +85,10 @@ impl Target {
             let rest = text.strip_prefix("ssh://").unwrap_or(text);
             let user = rest.rsplit_once('@').map(|(user, _)| user);
             if user.is_some_and(|user| user.contains(':')) {
-                return Err(fault("the destination", "ssh takes no password there"));
+                return Err(fault(
+                    "the destination",
+                    "an SSH destination cannot contain a password",
+                ));
             }
             let destination = Destination::parse(text);
             return destination.map(Self::Ssh).map_err(|why| fault(text, why));

@@ -107,7 +107,7 @@ impl Engine {
                 let is_known = own.is_some_and(|own| own.first() == copy.events().first());
                 if let (false, Some(host)) = (is_known, abroad.unaware(copy)) {
                     return Err(format!(
-                        "the plan changes {host}, but {host} keeps no copy of it; resume the run on the \
+                        "the plan changes {host}, but {host} has no copy of the journal; resume the run on the \
                          machine that began it"
                     ));
                 }

@@ -170,7 +170,7 @@ pub enum StartError {
     #[error(transparent)]
     Keep(#[from] KeepError),
     /// Somebody else resumed the run while the operator was confirming.
-    #[error("resume the run {run}: its journal has grown meanwhile; check it again")]
+    #[error("resume the run {run}: somebody else has resumed it in the meantime; check it again")]
     Moved {
         /// Which run.
         run: RunId,

@@ -87,7 +87,7 @@ pub async fn run<'a>(
         earlier: BTreeMap::new(),
         acted: BTreeSet::new(),
         printed: 0,
-        audit_fault: None,
+        journal_error: None,
         copies: Copies::default(),
         witness: None,
         id,
@@ -141,7 +141,7 @@ pub async fn resume<'a>(
         earlier,
         acted: BTreeSet::new(),
         printed: 0,
-        audit_fault: None,
+        journal_error: None,
         copies: Copies::default(),
         witness: None,
         id: record.run.clone(),
@@ -193,7 +193,7 @@ struct Run<'a> {
     acted: BTreeSet<usize>,
     /// How many lines of the current command were reported.
     printed: usize,
-    audit_fault: Option<JournalError>,
+    journal_error: Option<JournalError>,
     copies: Copies,
     /// Tracks what clients notice during a drill.
     witness: Option<Witness>,
@@ -258,7 +258,7 @@ impl Run<'_> {
                 return self.take_back(end, index).await;
             }
         }
-        match &self.audit_fault {
+        match &self.journal_error {
             None => RunOutcome::Done,
             Some(fault) => RunOutcome::Failed {
                 reason: format!("every step is done, but rmqtop failed to {fault}"),
@@ -288,7 +288,7 @@ impl Run<'_> {
                 self.plan.cluster
             ));
         }
-        self.audit_fault.as_ref().map(no_audit_no_action)
+        self.journal_error.as_ref().map(no_audit_no_action)
     }
 
     /// The outcome of the run if it ends with this step; `None` if it continues.
@@ -414,7 +414,7 @@ impl Run<'_> {
             what,
         };
         if let Err(fault) = self.setting.audit.append(&event, durability) {
-            self.audit_fault.get_or_insert(fault);
+            self.journal_error.get_or_insert(fault);
         }
         if durability == Durability::Synced {
             self.copies.grow(self.setting.audit.kept().1);

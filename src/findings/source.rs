@@ -245,7 +245,7 @@ fn cause(system: System, kind: FailureKind) -> Option<&'static str> {
         FailureKind::Absent => "the endpoint, the program or the file does not exist there",
         FailureKind::Malformed => "something else answers on that port",
         FailureKind::HostKey => {
-            "the host was reinstalled, or somebody intercepts the connection: compare the key \
+            "the host was reinstalled, or somebody is intercepting the connection: compare the key \
             before accepting it"
         }
         FailureKind::Login => "the SSH key is not accepted there",

@@ -27,7 +27,7 @@ const DIRECTORY: &str = concat!(
 const SET_ASIDE: &str = concat!(
     "set -eu; ",
     r#"if systemctl is-active --quiet "$3" || pgrep -u rabbitmq beam > /dev/null; then echo "$3 or another Erlang VM of the user rabbitmq runs" >&2; exit 70; fi; "#,
-    r#"if [ "$(realpath -- "$1")" != "$1" ] || mountpoint -q -- "$1" || [ ! -d "$1" ]; then echo 'it is no plain directory' >&2; exit 70; fi; "#,
+    r#"if [ "$(realpath -- "$1")" != "$1" ] || mountpoint -q -- "$1" || [ ! -d "$1" ]; then echo 'it is not a plain directory' >&2; exit 70; fi; "#,
     r#"if [ -e "$2" ]; then echo "$2 exists already" >&2; exit 70; fi; "#,
     r#"mv -T -- "$1" "$2"; mkdir -m 700 -- "$1"; chown --reference="$2" -- "$1"; chmod --reference="$2" -- "$1""#,
 );

@@ -9,8 +9,8 @@ use super::hint::{Completion, Typing};
 use super::judge::balancers;
 use super::prelude::*;
 use super::question::BalancerServer;
-use super::spare::SOCKET_DEADLINE;
-use super::spare::socket;
+use super::rotation::SOCKET_DEADLINE;
+use super::rotation::socket;
 use crate::action::Patience;
 use crate::invocation::haproxy::{ServerState, SetServer};
 use crate::model::balancer::{ServerRow, ServerStatus};
@@ -287,12 +287,13 @@ pub(super) fn commands_for<'a>(
         Err(_) if servers.iter().all(|it| balancers::fits(it.server, to)) => {
             return Err(yes(format!("HAProxy on {on} already has this setting")));
         }
-        Err(why) => return Err(deaf(on, &why)),
+        Err(why) => return Err(no_commands(on, &why)),
     };
     let one = |known: &KnownServer<'a>| {
         possible(*known, to)?;
-        let name =
-            |name: &Shown| HaproxyName::parse(name.raw()).map_err(|it| deaf(on, &it.to_string()));
+        let name = |name: &Shown| {
+            HaproxyName::parse(name.raw()).map_err(|it| no_commands(on, &it.to_string()))
+        };
         let (backend, server) = (name(&known.backend.name)?, name(&known.server.name)?);
         let set = SetServer {
             socket: socket.clone(),
@@ -307,7 +308,7 @@ pub(super) fn commands_for<'a>(
     servers.iter().map(one).collect()
 }
 
-fn deaf(on: &HostName, why: &str) -> Answer {
+fn no_commands(on: &HostName, why: &str) -> Answer {
     no(format!("HAProxy on {on} accepts no commands: {why}"))
         .instead("give every load balancer a `socket` of level admin, and its host `ssh`")
 }
@@ -357,7 +358,7 @@ pub(super) fn plan(
             // Its sessions can only be shut with a command, even if its servers need none.
             Err(answer) if shut_after.is_some() && answer.verdict == Verdict::Passed => {
                 let socket = socket(model, balancer.0, balancer.1);
-                answers.push(socket.map_or_else(|why| deaf(on, &why), |_| answer));
+                answers.push(socket.map_or_else(|why| no_commands(on, &why), |_| answer));
             }
             Err(answer) => answers.push(answer),
         }

@@ -2,7 +2,7 @@
 
 use super::prelude::*;
 use super::replicas::shrink_off;
-use super::spare::Servers;
+use super::rotation::Servers;
 use super::spec::is_no_member;
 
 pub(super) static LEAVE: RunbookSpec = RunbookSpec {

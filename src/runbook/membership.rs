@@ -4,7 +4,7 @@
 
 use super::leave::removing;
 use super::prelude::*;
-use super::spare::{BalancerCommand, Servers};
+use super::rotation::{BalancerCommand, Servers};
 use super::spec::lacks_ram;
 use super::wipe;
 use crate::model::host::UnitState;

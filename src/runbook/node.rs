@@ -4,7 +4,7 @@
 //! and keepalived on its own host keep running. Steps that already hold are shown and skipped.
 
 use super::prelude::*;
-use super::spare;
+use super::rotation;
 use crate::action::StopManner;
 
 pub(super) static RESTART_APP: RunbookSpec = RunbookSpec {
@@ -151,18 +151,21 @@ fn manner(asking: &Asking<'_>) -> Prompt {
 }
 
 pub(super) fn stop_app(target: Target<'_>) -> Result<Plan, Refusal> {
-    stopping_app(target, spare::stopped(target, target.stop_app()))
+    stopping_app(target, rotation::stopped(target, target.stop_app()))
 }
 
 /// If the app is already stopped, it is only started.
 pub(super) fn restart_app(target: Target<'_>) -> Result<Plan, Refusal> {
-    is_expected(target, &mut Checks::new(target.action))?;
+    refuse_if_removed(target, &mut Checks::new(target.action))?;
     let start = vec![target.start_app()];
-    stopping_app(target, spare::restarted(target, target.stop_app(), start))
+    stopping_app(
+        target,
+        rotation::restarted(target, target.stop_app(), start),
+    )
 }
 
 /// Refuses to start the app of a node that its cluster removed while it was down.
-fn is_expected(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
+fn refuse_if_removed(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
     if target.is_running() || !target.beside_a_member().is_forgotten() {
         return Ok(());
     }
@@ -181,9 +184,9 @@ fn stopping_app(target: Target<'_>, steps: Vec<Step>) -> Result<Plan, Refusal> {
 
 pub(super) fn start_app(target: Target<'_>) -> Result<Plan, Refusal> {
     let mut checks = Checks::of_start(target);
-    is_expected(target, &mut checks)?;
+    refuse_if_removed(target, &mut checks)?;
     checks.require(target, Target::is_up, "neither running nor app stopped")?;
-    let steps = spare::started(target, vec![target.start_app()]);
+    let steps = rotation::started(target, vec![target.start_app()]);
     checks.plan(target, Vec::new(), steps)
 }
 
@@ -197,13 +200,13 @@ pub(super) fn drain(target: Target<'_>) -> Result<Plan, Refusal> {
         blast = blast::of_drain(target);
     }
     checks.require(target, Target::is_running, ONLY_RUNNING)?;
-    checks.plan(target, blast, spare::stopped(target, target.drain()))
+    checks.plan(target, blast, rotation::stopped(target, target.drain()))
 }
 
 pub(super) fn revive(target: Target<'_>) -> Result<Plan, Refusal> {
     let mut checks = Checks::of_start(target);
     checks.require(target, Target::is_running, ONLY_RUNNING)?;
-    let steps = spare::started(target, vec![target.revive()]);
+    let steps = rotation::started(target, vec![target.revive()]);
     checks.plan(target, Vec::new(), steps)
 }
 
@@ -214,7 +217,7 @@ pub(super) fn start_node(target: Target<'_>) -> Result<Plan, Refusal> {
     checks.make(&DATA_THERE, target);
     let fits = |target: Target<'_>| matches!(target.state, NodeState::Running | NodeState::Down);
     checks.require(target, fits, "neither running nor down")?;
-    let steps = spare::started(target, target.unlimited(target.start_node()));
+    let steps = rotation::started(target, target.unlimited(target.start_node()));
     checks.plan(target, Vec::new(), steps)
 }
 
@@ -223,7 +226,7 @@ pub(super) fn stop_node(target: Target<'_>, manner: StopManner) -> Result<Plan, 
         return kill(target);
     }
     let (checks, step) = to_stop(target);
-    when_asked(target, checks, spare::stopped(target, step))
+    when_asked(target, checks, rotation::stopped(target, step))
 }
 
 /// If it is already down, it is only started.
@@ -231,7 +234,7 @@ pub(super) fn restart_node(target: Target<'_>) -> Result<Plan, Refusal> {
     let (mut checks, step) = to_stop(target);
     checks.make(&DATA_THERE, target);
     let start = target.unlimited(target.start_node());
-    when_asked(target, checks, spare::restarted(target, step, start))
+    when_asked(target, checks, rotation::restarted(target, step, start))
 }
 
 /// A node that is not a member can be stopped in any state of the cluster.
@@ -274,5 +277,5 @@ fn kill(target: Target<'_>) -> Result<Plan, Refusal> {
     }
     checks.require(target, Target::is_seen, UNSEEN)?;
     let blast = blast::of_kill(target, "it runs again");
-    checks.plan(target, blast, spare::stopped(target, target.kill_node()))
+    checks.plan(target, blast, rotation::stopped(target, target.kill_node()))
 }

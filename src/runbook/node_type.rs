@@ -2,7 +2,7 @@
 //! the member and joins it again, so anything that only it had is lost. Mnesia only, until 4.2.
 
 use super::prelude::*;
-use super::spare;
+use super::rotation;
 use super::spec::lacks_ram;
 
 pub(super) static NODE_TYPE: RunbookSpec = RunbookSpec {
@@ -75,9 +75,9 @@ pub(super) fn plan(target: Target<'_>, kind: NodeType) -> Result<Plan, Refusal> 
     let start = target.start_app().and_until([now_so]);
     let steps = vec![change, start];
     if is_so {
-        return checks.plan(target, Vec::new(), spare::started(target, steps));
+        return checks.plan(target, Vec::new(), rotation::started(target, steps));
     }
-    let steps = spare::restarted(target, target.stop_app(), steps);
+    let steps = rotation::restarted(target, target.stop_app(), steps);
     let fate = format!("{node} is reset and joins again: data held only there is lost");
     let mut blast = blast::of_removal(target, &fate);
     blast.extend(blast::on_the_servers(target, "it serves again"));

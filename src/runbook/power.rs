@@ -14,7 +14,7 @@ pub(super) use start::plan as start;
 pub(super) use stop::plan as stop;
 
 use super::prelude::*;
-use super::spare::BALANCER_DEADLINE;
+use super::rotation::BALANCER_DEADLINE;
 use crate::model::host::UnitState;
 
 pub(super) static STOP_CLUSTER: RunbookSpec = RunbookSpec {

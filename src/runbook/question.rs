@@ -133,7 +133,7 @@ questions! { model, now;
         about [node], needs STATES, members::peers_see(model, node, *state, now);
     /// Used when no other member answers.
     HostSees as host_sees { node: NodeName, state: NodeState }
-        ("the host of {node} shows it {}", state.words())
+        ("the host of {node} reports it as {}", state.words())
         about [node], needs STATES, members::host_sees(model, node, *state, now);
     DoesNotRun as does_not_run { node: NodeName }
         ("{node} is not running")

@@ -5,7 +5,7 @@ use super::judge::balancers;
 use super::power::run_together;
 use super::prelude::*;
 use super::question::BalancerServer;
-use super::spare;
+use super::rotation;
 use super::steps::for_member;
 
 pub(super) static RECOVER_PARTITION: RunbookSpec = RunbookSpec {
@@ -125,7 +125,7 @@ fn meet(target: Target<'_>) -> Answer {
 
 /// Whether clients have another server while the others are down.
 fn served(target: Target<'_>, others: &[Target<'_>]) -> Answer {
-    let orders = others.iter().flat_map(|other| spare::drains(*other));
+    let orders = others.iter().flat_map(|other| rotation::drains(*other));
     let rows: Vec<_> = orders
         .map(|(on, set)| BalancerServer::of(&on, &set))
         .collect();
@@ -145,7 +145,7 @@ fn steps(trusted: Target<'_>, kept: &[NodeName], others: &[Target<'_>]) -> Vec<S
     let stops = others.iter().zip(&stopped).flat_map(|(other, is_so)| {
         let stop = other.stop_app().only_if([runs.clone()]);
         let steps = if other.is_running() {
-            spare::stopped(*other, stop.proved_by([is_so.clone()]))
+            rotation::stopped(*other, stop.proved_by([is_so.clone()]))
         } else {
             // In maintenance mode it looks as if it were stopped; a second stop does nothing.
             vec![stop.done_when([is_so.clone()])]

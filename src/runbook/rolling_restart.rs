@@ -9,7 +9,7 @@ use super::judge::queues::synchronised_by_hand;
 use super::mirror;
 use super::prelude::*;
 use super::replicas;
-use super::spare;
+use super::rotation;
 use super::steps::for_member;
 use crate::action::RestartManner;
 use reboot::Machine;
@@ -188,17 +188,17 @@ fn blast_radius(targets: &[Target<'_>], machines: &[Machine<'_>]) -> Vec<String>
 /// The steps that restart one member and then synchronise the mirrors of these queues. If `machine`
 /// is given, it is rebooted instead.
 fn member(target: Target<'_>, by_hand: &[&QueueRow], machine: Option<&Machine<'_>>) -> Vec<Step> {
-    let (node, orders) = (target.node, spare::drains(target));
+    let (node, orders) = (target.node, rotation::drains(target));
     let mut drain = target.drain();
     let drained = [drain.after.clone(), vec![target.others_unchanged()]].concat();
     // This is awaited while all members still serve.
     let mut steps = vec![quorum(target)];
     if let Some(machine) = machine {
         drain.before.extend(machine.may_begin());
-        let drains = spare::drained(target, &orders, drain);
+        let drains = rotation::drained(target, &orders, drain);
         steps.extend(machine.rebooted(drains, drained));
     } else {
-        steps.extend(spare::drained(target, &orders, drain));
+        steps.extend(rotation::drained(target, &orders, drain));
         steps.extend([target.stop_node().only_if(drained), target.start_node()]);
     }
     steps.push(caught_up(target));
@@ -209,7 +209,7 @@ fn member(target: Target<'_>, by_hand: &[&QueueRow], machine: Option<&Machine<'_
         Step { id, ..step }
     };
     steps.extend(by_hand.iter().map(sync));
-    steps.extend(spare::used_again(target, &orders));
+    steps.extend(rotation::used_again(target, &orders));
     for_member(node, steps)
 }
 

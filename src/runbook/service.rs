@@ -207,7 +207,7 @@ fn of(
 ) -> Vec<(Check, Answer)> {
     let (model, now) = (asked.model, asked.now);
     let fits = || front::accepts(model, &host.name, program, now);
-    let spare = || front::spare(model, host, program, now);
+    let can_stop = || front::can_stop(model, host, program, now);
     let awaits = || match program {
         Front::Keepalived => (FRONT_SERVES, front::awaits(model, host, now)),
         Front::Haproxy => (FRONT_SERVES, moot("HAProxy does not move the VIP")),
@@ -217,11 +217,11 @@ fn of(
         // A start that fails breaks nothing.
         ServiceOrder::Start => vec![(CONFIG_FITS.advising(), fits()), awaits()],
         ServiceOrder::Reload => vec![(CONFIG_FITS, fits())],
-        ServiceOrder::Stop => vec![(FRONT_SPARE, spare())],
+        ServiceOrder::Stop => vec![(FRONT_SPARE, can_stop())],
         // A restart may be the only way to repair the program.
         ServiceOrder::Restart => vec![
             (CONFIG_FITS, fits()),
-            (FRONT_SPARE.advising(), spare()),
+            (FRONT_SPARE.advising(), can_stop()),
             awaits(),
         ],
     }

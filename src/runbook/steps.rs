@@ -5,7 +5,7 @@ mod service;
 
 use super::prelude::*;
 use super::question::MaintenanceWord;
-use super::spare::{BALANCER_DEADLINE, BalancerCommand};
+use super::rotation::{BALANCER_DEADLINE, BalancerCommand};
 use crate::action::Runbook;
 use crate::invocation::UpgradeVerb;
 use crate::model::balancer::ServerRow;

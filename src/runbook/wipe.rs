@@ -3,7 +3,7 @@
 
 use super::judge::disk;
 use super::prelude::*;
-use super::spare::Servers;
+use super::rotation::Servers;
 use crate::model::data::DataState;
 use crate::model::name::{DataPath, Stamp};
 

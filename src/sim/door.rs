@@ -124,7 +124,7 @@ impl Observe for HostLink {
                 Said::Reply(reply) => Ok(output(reply)),
                 Said::Nothing => {
                     sleep_until(deadline).await;
-                    let words = format!("no end within {} s", limit.as_secs());
+                    let words = format!("timed out after {} s", limit.as_secs());
                     Err(self.fault(FailureKind::Timeout, &words))
                 }
             }

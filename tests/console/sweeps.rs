@@ -79,7 +79,7 @@ fn a_long_list_is_current_until_the_next_one_and_shows_its_age() {
         format!("{crashed:?}").contains("the queues were listed 4m"),
         "{crashed:?}"
     );
-    let is_late = |title: &str| title.starts_with("queues of") && title.contains("answered last");
+    let is_late = |title: &str| title.starts_with("queues of") && title.contains("last answered");
     assert!(!found.iter().any(|it| is_late(&it.title)), "{found:?}");
     let mut stage = Stage::on(&scene);
     stage.press("3");

@@ -92,7 +92,7 @@ fn a_listed_finding_is_also_listed_when_it_clears() {
     stage.passes(Duration::from_secs(5)).shows(&app_stopped());
     let both: &[&[&str]] = &[
         &["rabbit@rabbit-node3: app stopped"],
-        &["over: memory alarm on rabbit@rabbit-node3"],
+        &["cleared: memory alarm on rabbit@rabbit-node3"],
     ];
     shows(&stage.text(120, 40), both);
 }

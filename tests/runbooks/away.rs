@@ -3,7 +3,7 @@
 
 use crate::cluster::{Cluster, Life, node};
 use crate::doubles::{Act, Reply, World, act};
-use crate::spare::{done, plan, told};
+use crate::rotation::{done, plan, told};
 use rmqtop::action::{Action, StopManner};
 use rmqtop::executor::event::RunOutcome;
 use rmqtop::invocation::Change;

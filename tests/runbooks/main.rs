@@ -71,6 +71,6 @@ mod returned;
 #[cfg(test)]
 mod rolling;
 #[cfg(test)]
-mod spare;
+mod rotation;
 #[cfg(test)]
 mod written;

@@ -22,7 +22,7 @@ pub enum Obstacle {
     #[error("rmqtop already writes {0} for this cluster")]
     Managed(String),
     /// The instance with the VIP is in another file.
-    #[error("{0} has the VIP, but is not written out in this file")]
+    #[error("{0} has the VIP, but is not defined in this file")]
     Elsewhere(String),
     /// Another instance uses the same virtual router id.
     #[error("{0} has the virtual router id {1} on the same interface")]

@@ -188,7 +188,7 @@ impl Run<'_> {
             step: index,
             command: link.line(change).to_string(),
         });
-        if let Some(fault) = &self.audit_fault {
+        if let Some(fault) = &self.journal_error {
             return StepOutcome::NotRun {
                 reason: no_audit_no_action(fault),
             };

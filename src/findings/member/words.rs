@@ -261,7 +261,7 @@ fn causes(model: &Model, node: &NodeView<'_>, now: Moment) -> Vec<String> {
         NodeState::Unreachable => vec![unreachable(node, host)],
         NodeState::NotRunning => vec![unseen(node, host)],
         NodeState::Starting | NodeState::Restarting if is_forgotten(node) => vec![
-            "no other member lists it: it was forgotten or reset, and waits for a cluster it does \
+            "no other member lists it: it was forgotten or reset, and is waiting for a cluster it does \
             not belong to"
                 .to_owned(),
             StartFault::Forgotten.advice().to_owned(),

@@ -113,7 +113,7 @@ impl<'a> Transfer<'a> {
         match self.stay.first() {
             None => Ok(()),
             Some((_, reason)) => Err(Ended::Refused(format!(
-                "{} stay in {}, the first because {reason}",
+                "{} stay in {}; reason for the first: {reason}",
                 self.stay.len(),
                 self.call.from
             ))),

@@ -48,7 +48,7 @@ pub(super) fn why_refused(log: &str) -> (FailureKind, String) {
             (FailureKind::Login, format!("the login was refused: {line}"))
         }
         Some((FailureKind::Local, line)) => {
-            let text = format!("the ssh configuration on this host cannot be used: {line}");
+            let text = format!("the ssh configuration on this machine cannot be used: {line}");
             (FailureKind::Local, text)
         }
         Some(found) => found,
@@ -178,7 +178,10 @@ mod tests {
             assert!(!kind.proves_host_alive() && !kind.suggests_host_dead());
             let line = log.lines().next().unwrap_or_default();
             assert!(words.ends_with(line), "{words}");
-            assert!(words.contains("ssh configuration on this host"), "{words}");
+            assert!(
+                words.contains("ssh configuration on this machine"),
+                "{words}"
+            );
         }
     }
 

@@ -6,7 +6,7 @@ use crate::model::balancer::{ServerRow, ServerStatus};
 use crate::model::node::Liveness;
 use crate::runbook::prelude::*;
 use crate::runbook::question::BalancerServer;
-use crate::runbook::spare::{Seen, seen};
+use crate::runbook::rotation::{Seen, seen};
 use jiff::Timestamp;
 
 /// The servers of `node` on one load balancer; empty if not all of them are known.

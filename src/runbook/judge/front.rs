@@ -118,7 +118,7 @@ pub(crate) fn ready(model: &Model, host: &HostName, address: IpAddr, now: Moment
 }
 
 /// Whether clients are served while `program` is down on `host`.
-pub(crate) fn spare(model: &Model, host: &HostEntry, program: Front, now: Moment) -> Answer {
+pub(crate) fn can_stop(model: &Model, host: &HostEntry, program: Front, now: Moment) -> Answer {
     let vips = model.vips(now);
     match program {
         Front::Haproxy => {

@@ -52,7 +52,7 @@ pub(crate) fn service_not_failed(model: &Model, node: &NodeName, now: Moment) ->
     let service = service(model, node);
     match unit(model, node, now) {
         None => unknown(format!("the host of {node} does not report its services")),
-        Some(UnitState::Failed) => no(format!("{service} of {node} is failed")),
+        Some(UnitState::Failed) => no(format!("{service} of {node} has failed")),
         Some(state) => yes(format!("{service} of {node} is {}", state.word())),
     }
 }

@@ -6,7 +6,7 @@ use crate::action::Patience;
 use crate::invocation::haproxy::ShutSessions;
 use crate::runbook::prelude::*;
 use crate::runbook::question::BalancerServer;
-use crate::runbook::spare::SOCKET_DEADLINE;
+use crate::runbook::rotation::SOCKET_DEADLINE;
 
 /// Waits for the sessions of all these servers, and then shuts those that are left, but only of a
 /// server that still gets no new clients.

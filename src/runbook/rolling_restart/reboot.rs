@@ -155,7 +155,7 @@ fn spared(target: Target<'_>) -> Answer {
     let mut balancers = declared(target).filter(|(_, program)| *program == Front::Haproxy);
     match balancers.next() {
         Some((entry, _)) if !model.holds_a_vip(&entry.name, now) => {
-            front::spare(model, entry, Front::Haproxy, now)
+            front::can_stop(model, entry, Front::Haproxy, now)
         }
         Some((entry, _)) => moot(format!("the VIP leaves {} first", entry.name)),
         None => moot(format!("{} has no HAProxy", target.host.name)),

@@ -25,7 +25,7 @@ impl World {
             Destination::Exchange | Destination::OwnQueue => {
                 let Some(name) = died_in(call.from.0.raw()) else {
                     let words = format!(
-                        "{} stay in {}, the first because it was never dead-lettered",
+                        "{} stay in {}; reason for the first: it was never dead-lettered",
                         call.count, call.from
                     );
                     return Progress::Ended(Reply::fails(1, words));

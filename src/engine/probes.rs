@@ -22,13 +22,13 @@ const CLIENT_LIMIT: Duration = Duration::from_secs(2);
 
 /// The results, as text.
 #[derive(Debug, Default)]
-struct Tried {
+struct Probed {
     allowed: Vec<String>,
     refused: Vec<String>,
 }
 
-impl Tried {
-    /// Adds the check to `plan`, if anything was tried.
+impl Probed {
+    /// Adds the check to `plan`, if anything was probed.
     ///
     /// # Errors
     ///
@@ -64,7 +64,7 @@ impl Engine {
     ///
     /// Returns a refusal if a host would not.
     pub(super) async fn check_rights(&self, plan: &mut Plan) -> Result<(), Refusal> {
-        let mut tried = Tried::default();
+        let mut probed = Probed::default();
         for step in &plan.steps {
             let (Some(change), Some(link)) = (&step.change, self.links.get(&step.host)) else {
                 continue;
@@ -74,20 +74,22 @@ impl Engine {
             }
             let command = link.line(change);
             match (link.refusal(change).await, change) {
-                (Some(words), _) => tried.refused.push(format!("{} refuses {words}", step.host)),
+                (Some(words), _) => probed
+                    .refused
+                    .push(format!("{} refuses {words}", step.host)),
                 // This machine sends the request; only the lock needs root on the host.
                 (None, change) if !change.is_command() => {
                     let words = format!("{} lets rmqtop take its lock", step.host);
-                    tried.allowed.push(words);
+                    probed.allowed.push(words);
                 }
-                (None, _) => tried
+                (None, _) => probed
                     .allowed
                     .push(format!("{} allows `{command}`", step.host)),
             }
         }
         let instead = "allow it there without a password (NOPASSWD in sudoers), together with `sh` \
                        and `systemd-run`; or log in as root";
-        tried.note(plan, &RIGHTS, instead)
+        probed.note(plan, &RIGHTS, instead)
     }
 
     /// Connects to the VIP of a drill, because a drill can only measure a VIP that this machine
@@ -101,9 +103,9 @@ impl Engine {
             return Ok(());
         };
         let knock = |answered| timeout(CLIENT_LIMIT, self.knock.knock(at, answered));
-        let mut tried = Tried::default();
+        let mut probed = Probed::default();
         if knock(Answered::ByBroker).await == Ok(true) {
-            tried.allowed.push(format!("a broker answers at {at}"));
+            probed.allowed.push(format!("a broker answers at {at}"));
         } else if plan.action
             == (Action::VipDrill {
                 mode: Failing::Hang,
@@ -112,19 +114,19 @@ impl Engine {
             let why = format!(
                 "no broker answers plain AMQP at {at}, so a hanging HAProxy would seem to work"
             );
-            tried.refused.push(why);
+            probed.refused.push(why);
         } else if knock(Answered::ByAnybody).await == Ok(true) {
-            tried.allowed.push(format!(
+            probed.allowed.push(format!(
                 "{at} accepts connections, but no broker answers plain AMQP: it may use TLS"
             ));
         } else {
-            tried
+            probed
                 .refused
                 .push(format!("nothing accepts connections at {at}"));
         }
         let instead = "correct `amqp_port` in your configuration, or run it on a machine that reaches \
                        the VIP as clients do";
-        tried.note(plan, &CLIENTS_ARRIVE, instead)
+        probed.note(plan, &CLIENTS_ARRIVE, instead)
     }
 
     /// Tests the socket of every `HAProxy` to which the plan sends a command: a socket that serves
@@ -151,7 +153,7 @@ impl Engine {
             match answer {
                 Ok(words) => sockets.good.push(format!("{socket} on {host} {words}")),
                 Err(why) => {
-                    sockets.deaf.insert(host, why);
+                    sockets.faults.insert(host, why);
                 }
             }
         }
@@ -165,23 +167,23 @@ pub(super) struct Sockets {
     /// Descriptions of the sockets that accept commands.
     good: Vec<String>,
     /// Why the other sockets reject commands, by host.
-    pub(super) deaf: BTreeMap<HostName, String>,
+    pub(super) faults: BTreeMap<HostName, String>,
 }
 
 impl Sockets {
-    /// Adds the check to `plan`, if anything was tried. Only a warning: a load balancer that gets
+    /// Adds the check to `plan`, if anything was probed. Only a warning: a load balancer that gets
     /// no command relies on its own health checks, and it must still be possible to forget a dead
     /// member.
     pub(super) fn note(self, plan: &mut Plan) {
-        if self.good.is_empty() && self.deaf.is_empty() {
+        if self.good.is_empty() && self.faults.is_empty() {
             return;
         }
-        let verdict = if self.deaf.is_empty() {
+        let verdict = if self.faults.is_empty() {
             Verdict::Passed
         } else {
             Verdict::Warning
         };
-        let bad = self.deaf.iter().map(|(host, why)| {
+        let bad = self.faults.iter().map(|(host, why)| {
             format!(
                 "HAProxy on {host} accepts no commands ({why}): it keeps sending clients to a \
                 stopped member until its own checks notice; to change that, set `level admin` for \
@@ -245,7 +247,7 @@ mod tests {
         let host = HostName::parse("lb1").unwrap();
         let sockets = Sockets {
             good: vec!["/run/x.sock on lb2 accepts commands (level admin)".to_owned()],
-            deaf: [(host, "its level is user, not admin".to_owned())].into(),
+            faults: [(host, "its level is user, not admin".to_owned())].into(),
         };
         sockets.note(&mut plan);
         let check = &plan.preflight[0];

@@ -335,7 +335,7 @@ fn a_haproxy_that_accepts_no_commands_gets_none(#[case] action: Action, #[case] 
     let now = Moment::ORIGIN;
     let mut model = cluster.model(now);
     let why = "its level is user, not admin".to_owned();
-    model.deaf.insert(host(1), why.clone());
+    model.socket_faults.insert(host(1), why.clone());
     let plan = runbook::plan(&action, &model, now).unwrap();
     let is_told = |step: &Step| matches!(step.change, Some(Change::Haproxy(_)));
     let mut told = plan.steps.iter().filter(|step| is_told(step));

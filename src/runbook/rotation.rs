@@ -81,7 +81,7 @@ pub(super) fn socket(
     if host.access == Access::None {
         return Err("your configuration has no `ssh` for its host".to_owned());
     }
-    if let Some(why) = model.deaf.get(&host.name) {
+    if let Some(why) = model.socket_faults.get(&host.name) {
         return Err(format!("it accepts no commands on {socket}: {why}"));
     }
     SocketPath::parse(socket).map_err(|fault| fault.to_string())
