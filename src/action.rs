@@ -3,7 +3,9 @@
 
 mod manner;
 
-pub use manner::{PackageManner, Patience, ReplayInto, RestartManner, ServiceOrder, StopManner};
+pub use manner::{
+    PackageManner, Patience, ReplayInto, RestartManner, ServerManner, ServiceOrder, StopManner,
+};
 
 use crate::invocation::haproxy::ServerState;
 use crate::model::alarm::AlarmLimit;
@@ -268,13 +270,17 @@ pub enum Action {
     },
     /// Sets the state or the weight of a server on every load balancer.
     LbServer {
-        /// Its name in haproxy.cfg, with its backend if that is needed: `amqp/mq-node1`.
+        /// Its name in haproxy.cfg, with its backend if that is needed: `amqp/mq-node1`. Commas
+        /// separate several.
         server: Shown,
         /// How.
         to: ServerState,
         /// When the sessions that it then still has are shut; `None`: never.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         shut_after: Option<Patience>,
+        /// How long it lasts.
+        #[serde(default, skip_serializing_if = "ServerManner::is_runtime")]
+        manner: ServerManner,
     },
     /// Writes the proxy of the brokers into the configuration of load balancers.
     LbDeploy {
@@ -397,6 +403,7 @@ impl Action {
                 user: Some(user), ..
             } => ActsOn::User(user),
             Self::Service { host, .. } => ActsOn::Host(host),
+            Self::LbServer { server, .. } if server.raw().contains(',') => ActsOn::Cluster,
             Self::LbServer { server, .. } => ActsOn::Server(server),
             Self::ConnectionClose { .. }
             | Self::LbDeploy { .. }

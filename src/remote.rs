@@ -14,6 +14,7 @@ pub mod local;
 mod managed;
 mod messages;
 pub mod outcome;
+mod page;
 pub(crate) mod password;
 mod pipe;
 pub mod ssh;
@@ -167,17 +168,20 @@ fn managed(
 ) -> BTreeMap<HostName, Arc<dyn Operate>> {
     for host in &cluster.inventory.hosts {
         if let Some(link) = links.remove(&host.name) {
+            let way = if cluster.via_ssh.contains(&host.name) {
+                Way::through(Arc::clone(&link) as Arc<dyn Observe>)
+            } else {
+                Way::default()
+            };
             let api = host.node.as_ref().map(|_| {
                 let at = ApiAddress::of(&cluster.inventory.api, host);
-                let way = if cluster.via_ssh.contains(&host.name) {
-                    Way::through(Arc::clone(&link) as Arc<dyn Observe>)
-                } else {
-                    Way::default()
-                };
-                api::Writer::new(at, cluster.management.clone(), way)
+                api::Writer::new(at, cluster.management.clone(), way.clone())
             });
+            let url = host.balancer.as_ref().and_then(|it| it.stats_url.clone());
+            let page = cluster.pages.get(&host.name).cloned().unwrap_or_default();
+            let page = url.map(|url| page::PageWriter { url, page, way });
             let passwords = FilePasswords::of(cluster, &host.name);
-            let managed = managed::ManagedHost::new(link, api, mover, passwords);
+            let managed = managed::ManagedHost::new(link, api, page, mover, passwords);
             links.insert(host.name.clone(), Arc::new(managed));
         }
     }

@@ -118,8 +118,8 @@ runbooks! { asked;
     MirrorMajority { vhost, pattern }: mirror::MAJORITY,
         mirror::majority(asked.anywhere()?, vhost, pattern);
     MirrorSync { vhost, queue }: mirror::SYNC, mirror::sync(asked.anywhere()?, vhost, queue);
-    LbServer { server, to, shut_after }: lb_server::LB_SERVER,
-        lb_server::plan(asked, server, *to, *shut_after);
+    LbServer { server, to, shut_after, manner }: lb_server::LB_SERVER,
+        lb_server::plan(asked, server, *to, *shut_after, *manner);
     LbDeploy { hosts, adopt, undo }: lb_deploy::LB_DEPLOY,
         lb_deploy::plan(asked, hosts, adopt.as_ref(), undo.as_ref());
     ClientsRebalance { at_once }: clients_rebalance::REBALANCE,

@@ -88,6 +88,24 @@ impl PackageManner {
     }
 }
 
+/// How long the new state of a server lasts.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ServerManner {
+    /// Until HAProxy reloads or restarts.
+    #[default]
+    Runtime,
+    /// It is also written into haproxy.cfg.
+    Keep,
+}
+
+impl ServerManner {
+    /// Whether only the running HAProxy is changed.
+    pub fn is_runtime(&self) -> bool {
+        *self == Self::Runtime
+    }
+}
+
 /// How long the sessions of a server that gets no new clients may continue, in whole seconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]

@@ -3,6 +3,7 @@
 //! ones.
 
 pub mod place;
+pub mod server;
 
 /// The data from which the proxy is generated.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -4,6 +4,7 @@
 
 use super::Engine;
 use crate::action::Action;
+use crate::invocation::haproxy::{AdminChannel, SetServer, ShutSessions};
 use crate::invocation::{Change, Read};
 use crate::model::name::HostName;
 use crate::model::vip::takeover::Failing;
@@ -133,8 +134,16 @@ impl Engine {
     /// statistics may still refuse commands.
     pub(super) async fn try_sockets(&self, plan: &Plan) -> Sockets {
         let used = plan.steps.iter().filter_map(|step| match &step.change {
-            Some(Change::Haproxy(set)) => Some((step.host.clone(), set.socket.clone())),
-            Some(Change::ShutSessions(shut)) => Some((step.host.clone(), shut.socket.clone())),
+            Some(
+                Change::Haproxy(SetServer {
+                    via: AdminChannel::Socket(socket),
+                    ..
+                })
+                | Change::ShutSessions(ShutSessions {
+                    via: AdminChannel::Socket(socket),
+                    ..
+                }),
+            ) => Some((step.host.clone(), socket.clone())),
             _ => None,
         });
         let used: BTreeSet<(HostName, _)> = used.collect();

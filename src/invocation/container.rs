@@ -76,6 +76,7 @@ impl Containers {
                 };
                 return order(name, *verb, limit);
             }
+            _ if !change.is_command() => Seat::Host,
             Change::Ctl { .. }
             | Change::Upgrade { .. }
             | Change::Queues { .. }

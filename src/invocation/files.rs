@@ -47,7 +47,8 @@ macro_rules! edit {
             r#"[ "$text" = "$5" ] || chmod o= -- "$new"; fi; "#,
             r#"printf '%s\n' "$text" | awk -v at="$3" -v drop=",$4," '"#,
             r#"function add() { while ((getline line < "/dev/stdin") > 0) print line } "#,
-            r#"FNR == at { add() } index(drop, "," FNR ",") == 0 { print } "#,
+            r#"FNR == at { add() } index(drop, "," FNR ",") == 0 { print; next } "#,
+            r#"at == 0 && (getline line < "/dev/stdin") > 0 { print line } "#,
             r#"END { if (FNR < at) add() }' "$old" > "$new"; "#,
             r#"if ! said=$(check "$new") && { [ "$old" = /dev/null ] || (check "$old") > /dev/null; }; "#,
             r#"then rm -f -- "$new"; "#,
@@ -133,8 +134,9 @@ pub enum FileVerb {
         kind: ConfigKind,
         /// The file's digest at planning time.
         digest: Digest,
-        /// The new text goes before this line, counted from 1.
-        at: usize,
+        /// The new text goes before this line, counted from 1. With `None`, each new line takes the
+        /// place of one that is removed.
+        at: Option<usize>,
         /// The lines to remove.
         drop: Vec<usize>,
         /// The new lines. A password in them is only added when they are sent.
@@ -178,7 +180,7 @@ impl FileVerb {
                 text,
             } => {
                 let numbers: Vec<String> = drop.iter().map(usize::to_string).collect();
-                let (at, drop) = (at.to_string(), numbers.join(","));
+                let (at, drop) = (at.unwrap_or(0).to_string(), numbers.join(","));
                 let text = text.join("\n");
                 let words = [path.as_str(), digest.as_str(), &at, &drop, &text, &kept];
                 let script = match kind {
@@ -211,7 +213,7 @@ mod tests {
                 "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855",
             )
             .unwrap(),
-            at: 1,
+            at: Some(1),
             drop: Vec::new(),
             text: vec!["# ours".to_owned(), line.to_owned()],
         }

@@ -1,6 +1,6 @@
-//! Owns the commands that `HAProxy` accepts on its runtime socket. The script is a constant; what
-//! varies is a validated argument, so that no name can end a line of the protocol or begin a second
-//! command.
+//! Owns the commands that `HAProxy` accepts on its runtime socket, or in the form on its statistics
+//! page. The script is a constant; what varies is a validated argument, so that no name can end a line
+//! of the protocol or begin a second command.
 
 use super::Argv;
 use crate::model::name::{HaproxyName, SocketPath};
@@ -85,11 +85,68 @@ impl From<ServerState> for String {
     }
 }
 
+/// Where a load balancer accepts commands.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum AdminChannel {
+    /// Its runtime socket, on its host.
+    Socket(SocketPath),
+    /// The URL of its statistics page, which has `stats admin`. The page cannot set a weight.
+    Page(String),
+}
+
+impl fmt::Display for AdminChannel {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Socket(path) => path.fmt(f),
+            Self::Page(url) => f.write_str(url),
+        }
+    }
+}
+
+/// A command as requests to the statistics page (`stats_process_http_post` in HAProxy's sources).
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Form {
+    /// The page.
+    pub url: String,
+    /// The body of each POST, in order.
+    pub requests: Vec<String>,
+}
+
+impl Form {
+    /// `None` for a socket. The names of HAProxy need no escaping in a form.
+    fn of(
+        via: &AdminChannel,
+        backend: &HaproxyName,
+        server: &HaproxyName,
+        actions: &[&str],
+    ) -> Option<Self> {
+        let AdminChannel::Page(url) = via else {
+            return None;
+        };
+        let request = |action| format!("b={backend}&s={server}&action={action}");
+        let (url, requests) = (url.clone(), actions.iter().map(request).collect());
+        Some(Self { url, requests })
+    }
+
+    /// The same requests, as a line to paste.
+    fn argv(&self) -> Argv {
+        let mut argv = Argv::new("curl", []);
+        for (place, request) in self.requests.iter().enumerate() {
+            let next = (place > 0).then_some("--next");
+            let words = next.into_iter().chain(["-sSf", "-d", request, &self.url]);
+            argv.args.extend(words.map(str::to_owned));
+        }
+        argv
+    }
+}
+
 /// Sets the state of a server on one load balancer. A restart or reload of `HAProxy` undoes it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct SetServer {
-    /// The runtime socket on the host.
-    pub socket: SocketPath,
+    /// Where HAProxy accepts the command.
+    #[serde(alias = "socket")]
+    pub via: AdminChannel,
     /// The proxy the server belongs to.
     pub backend: HaproxyName,
     /// The server.
@@ -103,8 +160,19 @@ pub struct SetServer {
 }
 
 impl SetServer {
+    /// The requests, if it goes to the statistics page.
+    pub fn form(&self) -> Option<Form> {
+        let state = self.state.to_string();
+        let down = self.is_down.then_some("hdown");
+        let actions: Vec<&str> = down.into_iter().chain([state.as_str()]).collect();
+        Form::of(&self.via, &self.backend, &self.server, &actions)
+    }
+
     /// The command.
     pub fn argv(&self) -> Argv {
+        if let Some(form) = self.form() {
+            return form.argv();
+        }
         let state = if self.is_down {
             send!("set server $2/$3 health down; set server $2/$3 state $4")
         } else {
@@ -124,7 +192,7 @@ impl SetServer {
                 "-c",
                 script,
                 "rmqtop",
-                self.socket.as_str(),
+                &self.via.to_string(),
                 self.backend.as_str(),
                 self.server.as_str(),
                 &value,
@@ -136,8 +204,9 @@ impl SetServer {
 /// Closes a server's sessions on one load balancer. The clients can reconnect.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ShutSessions {
-    /// The runtime socket on the host.
-    pub socket: SocketPath,
+    /// Where HAProxy accepts the command.
+    #[serde(alias = "socket")]
+    pub via: AdminChannel,
     /// The proxy the server belongs to.
     pub backend: HaproxyName,
     /// The server.
@@ -145,15 +214,23 @@ pub struct ShutSessions {
 }
 
 impl ShutSessions {
+    /// The request, if it goes to the statistics page.
+    pub fn form(&self) -> Option<Form> {
+        Form::of(&self.via, &self.backend, &self.server, &["shutdown"])
+    }
+
     /// The command (management guide, "shutdown sessions server").
     pub fn argv(&self) -> Argv {
+        if let Some(form) = self.form() {
+            return form.argv();
+        }
         Argv::new(
             "sh",
             [
                 "-c",
                 send!("shutdown sessions server $2/$3"),
                 "rmqtop",
-                self.socket.as_str(),
+                &self.via.to_string(),
                 self.backend.as_str(),
                 self.server.as_str(),
             ],
@@ -163,13 +240,13 @@ impl ShutSessions {
 
 #[cfg(test)]
 mod tests {
-    use super::{ServerState, SetServer};
+    use super::{AdminChannel, ServerState, SetServer};
     use crate::model::name::{HaproxyName, SocketPath};
 
     #[test]
     fn names_are_passed_as_arguments() {
         let set = SetServer {
-            socket: SocketPath::parse("/run/haproxy/admin.sock").unwrap(),
+            via: AdminChannel::Socket(SocketPath::parse("/run/haproxy/admin.sock").unwrap()),
             backend: HaproxyName::parse("rabbitmq_cluster").unwrap(),
             server: HaproxyName::parse("mq-node3").unwrap(),
             state: ServerState::Drain,

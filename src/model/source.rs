@@ -118,6 +118,8 @@ pub enum Payload {
     NodeFiles(NodeFiles),
     /// HAProxy's statistics, over HTTP or its runtime socket.
     Haproxy(BalancerReport),
+    /// Whether the statistics page of a HAProxy without a socket accepts commands (`stats admin`).
+    StatsAdmin(bool),
     /// The host's addresses, streamed over SSH.
     Vip(AddressReport),
     /// systemd units and epmd registrations, over SSH.
@@ -205,6 +207,8 @@ pub struct Readings {
     pub files: ByHost<NodeFiles>,
     /// HAProxy.
     pub balancers: ByHost<BalancerReport>,
+    /// Whether each statistics page accepts commands.
+    pub stats_admin: ByHost<bool>,
     /// Addresses.
     pub addresses: ByHost<AddressReport>,
     /// Services.
@@ -360,6 +364,11 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
     SourceSpec {
         kind: SourceKind::Haproxy, scope: Scope::Balancer, demand: Demand::Always, interval: secs(3), limit: secs(8), fresh: secs(10), silence: Some(System::Haproxy),
         keep: |known, seen| seen.keep(&mut known.balancers, Payload::try_as_haproxy),
+        ..NODE
+    },
+    SourceSpec {
+        kind: SourceKind::StatsAdmin, scope: Scope::Balancer, demand: Demand::Plans, fresh: secs(40),
+        keep: |known, seen| seen.keep(&mut known.stats_admin, Payload::try_as_stats_admin),
         ..NODE
     },
     SourceSpec {

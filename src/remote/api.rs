@@ -1,10 +1,10 @@
 //! Owns writes to a management API: one request under a permit, sent once, and its outcome. The
 //! client that pollers hold can only read.
 
-use super::http::{self, HttpFault};
+use super::http;
 use super::outcome::{CommandOutcome, RemoteError, Response};
 use super::password::password;
-use super::way::{Endpoint, Way};
+use super::way::Way;
 use crate::config::Management;
 use crate::guard::Permit;
 use crate::invocation::api::{ApiAddress, ApiCall, Method};
@@ -13,7 +13,6 @@ use crate::model::text::Shown;
 use reqwest::{Client, RequestBuilder};
 use secrecy::SecretString;
 use serde::Deserialize;
-use std::path::PathBuf;
 use std::time::Duration;
 use tokio::time::{Instant, timeout, timeout_at};
 
@@ -99,31 +98,9 @@ impl Writer {
 
     async fn ready(&self) -> Result<(Client, SecretString), RemoteError> {
         let trust = http::Trust::from(&self.management);
-        let socket = self.socket().await;
-        let socket = socket.map_err(|fault| self.error(fault.kind, fault.words))?;
-        let made = tokio::task::spawn_blocking(move || http::client(&trust, socket.as_deref()));
-        let made = made.await;
-        let client = match made {
-            Ok(made) => made.map_err(|fault| self.error(fault.kind, fault.words))?,
-            Err(_ended) => {
-                let words = "the HTTP client could not be created";
-                return Err(self.error(FailureKind::Local, words));
-            }
-        };
+        let client = http::writer(trust, &self.at.url, &self.way).await;
+        let client = client.map_err(|fault| self.error(fault.kind, fault.words))?;
         Ok((client, self.password().await?))
-    }
-
-    /// The socket that leads to the API; `None` if it is reached directly. A forwarded connection
-    /// is accepted even if the API is down, and a request that is cut off may have arrived, so the
-    /// host probes the port first.
-    async fn socket(&self) -> Result<Option<PathBuf>, HttpFault> {
-        match Endpoint::of(&self.at.url) {
-            Some(to) if !self.way.is_direct() => {
-                self.way.knock(&to).await?;
-                Ok(self.way.socket(&to).await?)
-            }
-            Some(_) | None => Ok(None),
-        }
     }
 
     /// The configured user's password.

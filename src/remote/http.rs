@@ -2,6 +2,7 @@
 //! Sends nothing; other modules decide what may be sent.
 
 use super::outcome::RemoteError;
+use super::way::{Endpoint, Way};
 use crate::config::secret::SecretSource;
 use crate::config::{Management, Scheme};
 use crate::model::observation::FailureKind;
@@ -50,6 +51,22 @@ pub(crate) struct Trust {
     pub(crate) ca_file: Option<PathBuf>,
     /// A client certificate with its key, PEM.
     pub(crate) client_cert: Option<PathBuf>,
+}
+
+impl Trust {
+    /// The trust for the statistics page at `url`.
+    pub(crate) fn of_page(url: &str, ca_file: Option<PathBuf>) -> Self {
+        let is_encrypted = url.starts_with("https://");
+        Self {
+            scheme: if is_encrypted {
+                Scheme::Https
+            } else {
+                Scheme::Http
+            },
+            ca_file,
+            client_cert: None,
+        }
+    }
 }
 
 impl From<&Management> for Trust {
@@ -110,6 +127,26 @@ pub(crate) fn client(trust: &Trust, socket: Option<&Path>) -> Result<reqwest::Cl
         );
         HttpFault::new(FailureKind::Tls, text)
     })
+}
+
+/// A client for a request that changes something at `url`. A forwarded connection is accepted even if
+/// nothing listens behind it, and a request that is cut off may have arrived; so the host tests the port
+/// first.
+pub(super) async fn writer(
+    trust: Trust,
+    url: &str,
+    way: &Way,
+) -> Result<reqwest::Client, HttpFault> {
+    let socket = match Endpoint::of(url) {
+        Some(to) if !way.is_direct() => {
+            way.knock(&to).await?;
+            way.socket(&to).await?
+        }
+        Some(_) | None => None,
+    };
+    let made = tokio::task::spawn_blocking(move || client(&trust, socket.as_deref())).await;
+    let words = "the HTTP client could not be created";
+    made.map_err(|_ended| HttpFault::new(FailureKind::Local, words))?
 }
 
 /// Adds authentication to the request. `secret` comes from `source`: either the password of `user`,

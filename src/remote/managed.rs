@@ -6,6 +6,7 @@ use super::filled::FilePasswords;
 use super::hold::{Hold, HoldError};
 use super::messages::{Courier, Login};
 use super::outcome::{CommandOutcome, Leftover, Output, RemoteError};
+use super::page::PageWriter;
 use super::way::Forward;
 use super::{Lines, Observe, Operate, Printed};
 use crate::guard::Permit;
@@ -27,6 +28,8 @@ pub(super) struct ManagedHost {
     link: Arc<dyn Operate>,
     /// `None` without a node.
     api: Option<Writer>,
+    /// `None` without a statistics page.
+    page: Option<PageWriter>,
     courier: Option<Courier>,
     passwords: FilePasswords,
 }
@@ -37,6 +40,7 @@ impl ManagedHost {
     pub(super) fn new(
         link: Arc<dyn Operate>,
         api: Option<Writer>,
+        page: Option<PageWriter>,
         login: Option<&Login>,
         passwords: FilePasswords,
     ) -> Self {
@@ -47,6 +51,7 @@ impl ManagedHost {
         Self {
             link,
             api,
+            page,
             courier,
             passwords,
         }
@@ -115,6 +120,9 @@ impl Operate for ManagedHost {
         change: &'a Change,
         limit: Duration,
     ) -> BoxFuture<'a, CommandOutcome> {
+        if let Some((form, page)) = change.form().zip(self.page.as_ref()) {
+            return async move { page.send(permit, &form, limit).await }.boxed();
+        }
         match change {
             Change::MakeUser { name, .. } => async move {
                 let secret = match &self.api {

@@ -256,7 +256,7 @@ pub(super) fn write(
     let verb = FileVerb::Edit {
         kind,
         digest: file.digest.clone(),
-        at: edit.at,
+        at: Some(edit.at),
         drop: edit.drop.clone(),
         text: edit.text.clone(),
     };
@@ -265,6 +265,30 @@ pub(super) fn write(
     Step::new(id, title, on.clone(), DEADLINE)
         .sends(change(path, stamp, verb))
         .proved_by([written])
+}
+
+/// Replaces single lines of haproxy.cfg, each given with its number, in order.
+pub(super) fn replace_lines(
+    on: &HostName,
+    file: &Content,
+    lines: Vec<(usize, String)>,
+    stamp: &Stamp,
+    title: String,
+) -> Step {
+    let (kind, digest) = (ConfigKind::Haproxy, file.digest.clone());
+    let (drop, text): (Vec<usize>, Vec<String>) = lines.into_iter().unzip();
+    let written = |line: &String| Question::written(on, kind, vec![line.clone()]);
+    let written: Vec<Question> = text.iter().map(written).collect();
+    let verb = FileVerb::Edit {
+        kind,
+        digest,
+        at: None,
+        drop,
+        text,
+    };
+    Step::new(format!("write-haproxy {on}"), title, on.clone(), DEADLINE)
+        .sends(change(&file.path, stamp, verb))
+        .done_when(written)
 }
 
 fn change(path: &DataPath, stamp: &Stamp, verb: FileVerb) -> Change {

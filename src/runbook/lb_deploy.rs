@@ -291,7 +291,8 @@ pub(super) fn check(entry: &HostEntry) -> Option<keepalived::Check> {
     Some(place.unwrap_or(keepalived::Check::Exists))
 }
 
-fn member(
+/// A node, as a server of the load balancer on `on`.
+pub(super) fn member(
     asked: Asked<'_>,
     on: &HostEntry,
     host: &HostEntry,

@@ -2,21 +2,21 @@
 //! others are put back, so that no load balancer uses a server that another has taken out. With a
 //! deadline, the sessions of a server that gets no new clients are awaited, and then shut.
 
+mod command;
+mod keep;
 mod sessions;
+
+pub(super) use command::{ServerCommand, commands_for};
 
 use super::checks::{BALANCERS, NO_STRANGER, SERVERS_SETTABLE};
 use super::hint::{Completion, Typing};
 use super::judge::balancers;
 use super::prelude::*;
 use super::question::BalancerServer;
-use super::rotation::SOCKET_DEADLINE;
-use super::rotation::socket;
-use crate::action::Patience;
-use crate::invocation::haproxy::{ServerState, SetServer};
-use crate::model::balancer::{ServerRow, ServerStatus};
-use crate::model::front::BalancerState;
-use crate::model::inventory::BalancerEntry;
-use crate::model::name::HaproxyName;
+use super::rotation::channel;
+use super::rotation::file::Rewrite;
+use crate::action::{Patience, ServerManner};
+use crate::invocation::haproxy::ServerState;
 use crate::model::path::KnownServer;
 use crate::model::policy::given_name;
 
@@ -26,7 +26,7 @@ pub(super) static LB_SERVER: RunbookSpec = RunbookSpec {
     group: Group::Front,
     words: "drain, disable or reweight a server on every HAProxy",
     details: "If one load balancer refuses, the others are reverted. A restart or reload of \
-        HAProxy undoes it.",
+        HAProxy undoes it, unless --keep also writes it into haproxy.cfg.",
     args: &[
         Arg {
             key: "server",
@@ -34,7 +34,7 @@ pub(super) static LB_SERVER: RunbookSpec = RunbookSpec {
             takes: Takes::Text(|text| fault(given_name(text, "a server"))),
             value: "SERVER",
             label: "server",
-            help: "its name in haproxy.cfg, or BACKEND/SERVER",
+            help: "its name in haproxy.cfg, or BACKEND/SERVER; commas separate several",
             ask: Some(ask_server),
             ..OPTION
         },
@@ -60,6 +60,17 @@ pub(super) static LB_SERVER: RunbookSpec = RunbookSpec {
             help: "with drain or maint: close the remaining sessions after this time (90s, 10m)",
             ..OPTION
         },
+        Arg {
+            key: "keep",
+            takes: Takes::Flag {
+                field: "manner",
+                off: "until HAProxy reloads",
+                on: "also in haproxy.cfg",
+            },
+            label: "lasts",
+            help: "also write it into haproxy.cfg, so that it survives a reload; not with drain",
+            ..OPTION
+        },
     ],
     make: Some(|given| {
         let to = given.read("to", str::parse)?;
@@ -69,7 +80,16 @@ pub(super) static LB_SERVER: RunbookSpec = RunbookSpec {
             let why = "sessions can be closed only after drain or maint";
             return Err(Fault::new("shut-after", why));
         }
+        if given.has("keep") && to == ServerState::Drain {
+            let why = "haproxy.cfg cannot drain a server: use maint or weight=0";
+            return Err(Fault::new("keep", why));
+        }
         Ok(Action::LbServer {
+            manner: if given.has("keep") {
+                ServerManner::Keep
+            } else {
+                ServerManner::Runtime
+            },
             server: given.read("server", |text| given_name(text, "a server"))?,
             to,
             shut_after: shut_after.transpose()?,
@@ -94,6 +114,7 @@ pub(super) static LB_SERVER: RunbookSpec = RunbookSpec {
         let none = || "your configuration names no load balancer".to_owned();
         balancers.next().is_none().then(none)
     },
+    asks: &[Ask::Of(SourceKind::ConfigFiles)],
     ..USUAL
 };
 
@@ -135,10 +156,6 @@ fn called(model: &Model, it: KnownServer<'_>) -> String {
 }
 
 fn ask_server(asking: &Asking<'_>) -> Prompt {
-    // The same server may be marked on each load balancer.
-    if let Some(refusal) = asking.refuse_several("server", |it| Some(it.server()?.name())) {
-        return refusal;
-    }
     let mut seen = BTreeSet::new();
     let mut choices = Vec::new();
     for known in known(asking.model) {
@@ -150,6 +167,18 @@ fn ask_server(asking: &Asking<'_>) -> Prompt {
     }
     if choices.is_empty() {
         return Prompt::Unanswerable("no load balancer lists a server for the brokers".to_owned());
+    }
+    // The same server may be marked on each load balancer.
+    let is_marked = |it: &KnownServer<'_>| {
+        let mut marks = asking.marks.iter().filter_map(Subject::server);
+        marks.any(|mark| it.subject(None).is_about(mark))
+    };
+    let marked = known(asking.model).filter(is_marked);
+    let marked: BTreeSet<String> = marked.map(|it| called(asking.model, it)).collect();
+    if marked.len() > 1 {
+        let all = Vec::from_iter(marked).join(",");
+        choices.insert(0, Choice::new(&all, &all).noted("all marked servers"));
+        return Prompt::pick(choices).beginning_at(&all);
     }
     let selected = selected(asking).next().map(|it| called(asking.model, it));
     Prompt::pick(choices).beginning_at(&selected.unwrap_or_default())
@@ -201,169 +230,23 @@ fn meant<'m>(asked: Asked<'m>, wanted: &str) -> Result<Vec<KnownServer<'m>>, Ref
     Ok(found)
 }
 
-/// A server on one load balancer, and the command for it.
-pub(super) struct ServerCommand<'a> {
-    server: &'a ServerRow,
-    row: BalancerServer,
-    set: SetServer,
-}
-
-impl ServerCommand<'_> {
-    /// The state to restore.
-    fn back(&self) -> Option<ServerState> {
-        Some(match (self.set.state, &self.server.status) {
-            (ServerState::Weight(_), _) => {
-                ServerState::Weight(self.server.weight?.try_into().ok()?)
-            }
-            (_, ServerStatus::Maint) => ServerState::Maint,
-            (_, ServerStatus::Drain(_) | ServerStatus::DrainByAgent) => ServerState::Drain,
-            _ => ServerState::Ready,
-        })
-    }
-
-    fn is(&self, to: ServerState) -> Question {
-        Question::server_set(&self.row, to)
-    }
-
-    /// The step that sends the command, if `before` holds.
-    pub(super) fn step(&self, before: Vec<Question>) -> Step {
-        let id = word(self.set.state);
-        self.telling(id, self.set.clone()).only_if(before)
-    }
-
-    /// Restores its current state; `None` if that is not known.
-    pub(super) fn undo(&self, id: &str) -> Option<Step> {
-        let state = self.back()?;
-        let set = SetServer {
-            state,
-            ..self.set.clone()
-        };
-        Some(self.telling(id, set))
-    }
-
-    fn telling(&self, id: &str, set: SetServer) -> Step {
-        let (on, row, to) = (&self.row.on, &self.row, set.state);
-        let title = format!("{} on {on}", deed(row, to));
-        Step::new(
-            format!("{id} {on} {row}"),
-            title,
-            on.clone(),
-            SOCKET_DEADLINE,
-        )
-        .sends(Change::Haproxy(set))
-        .proved_by([self.is(to)])
-    }
-}
-
-/// The commands for its servers on one load balancer, or why none is sent.
-pub(super) fn commands_for<'a>(
-    asked: Asked<'a>,
-    host: &HostEntry,
-    entry: &BalancerEntry,
-    servers: &[KnownServer<'a>],
-    to: ServerState,
-) -> Result<Vec<ServerCommand<'a>>, Answer> {
-    let (model, now, on) = (asked.model, asked.now, &host.name);
-    if model.balancer(on, now).is_none() {
-        return Err(match model.balancer_state(host, now) {
-            BalancerState::Down => warning(format!(
-                "HAProxy on {on} is not running, so it gets no command: when it starts, haproxy.cfg \
-                 applies"
-            )),
-            BalancerState::Unreachable => warning(format!(
-                "{on} does not answer from here, so it gets no command: if its HAProxy runs, it \
-                 continues as before"
-            )),
-            BalancerState::Up | BalancerState::Unknown => {
-                unknown(format!("HAProxy on {on} cannot be asked"))
-            }
-        });
-    }
-    if servers.is_empty() {
-        return Err(warning(format!("HAProxy on {on} has no such server")));
-    }
-    let socket = match socket(model, host, entry) {
-        Ok(socket) => socket,
-        Err(_) if servers.iter().all(|it| balancers::fits(it.server, to)) => {
-            return Err(yes(format!("HAProxy on {on} already has this setting")));
-        }
-        Err(why) => return Err(no_commands(on, &why)),
-    };
-    let one = |known: &KnownServer<'a>| {
-        possible(*known, to)?;
-        let name = |name: &Shown| {
-            HaproxyName::parse(name.raw()).map_err(|it| no_commands(on, &it.to_string()))
-        };
-        let (backend, server) = (name(&known.backend.name)?, name(&known.server.name)?);
-        let set = SetServer {
-            socket: socket.clone(),
-            backend,
-            server,
-            state: to,
-            is_down: false,
-        };
-        let (server, row) = (known.server, BalancerServer::of(on, &set));
-        Ok(ServerCommand { server, row, set })
-    };
-    servers.iter().map(one).collect()
-}
-
-fn no_commands(on: &HostName, why: &str) -> Answer {
-    no(format!("HAProxy on {on} accepts no commands: {why}"))
-        .instead("give every load balancer a `socket` of level admin, and its host `ssh`")
-}
-
-/// Refuses a change that HAProxy would not make, or would make without showing it.
-fn possible(known: KnownServer<'_>, to: ServerState) -> Result<(), Answer> {
-    let (on, name, status) = (known.on, &known.server.name, &known.server.status);
-    let is = format!("{name} is {status} on {on}");
-    match (to, status) {
-        (ServerState::Drain, status) if status.is_down() => Err(no(format!(
-            "{is}: HAProxy does not show whether such a server would be drained"
-        ))
-        .instead(format!("lb-server {name} maint"))),
-        (ServerState::Weight(_), status) if status.is_set_aside() => {
-            Err(no(format!("{is}: it gets no clients, whatever its weight"))
-                .instead(format!("lb-server {name} ready")))
-        }
-        (_, ServerStatus::MaintByResolution | ServerStatus::MaintVia(_)) => {
-            let by = known.server.kept_out_by().unwrap_or_default();
-            Err(no(format!("{is}, {by}: a command does not change that")))
-        }
-        _ => Ok(()),
-    }
-}
-
 pub(super) fn plan(
     asked: Asked<'_>,
     wanted: &Shown,
     to: ServerState,
     shut_after: Option<Patience>,
+    manner: ServerManner,
 ) -> Result<Plan, Refusal> {
     let model = asked.model;
     let mut checks = Checks::new(asked.action);
-    let servers = meant(asked, wanted.raw())?;
-    let (mut all, mut answers) = (Vec::new(), Vec::new());
-    for balancer in model.inventory.balancers() {
-        let on = &balancer.0.name;
-        let own = servers.iter().filter(|it| it.on == on).copied();
-        let own: Vec<_> = own.collect();
-        match commands_for(asked, balancer.0, balancer.1, &own, to) {
-            Ok(commands) => {
-                answers.push(yes(format!(
-                    "HAProxy on {on} accepts commands on its socket"
-                )));
-                all.extend(commands);
-            }
-            // Its sessions can only be shut with a command, even if its servers need none.
-            Err(answer) if shut_after.is_some() && answer.verdict == Verdict::Passed => {
-                let socket = socket(model, balancer.0, balancer.1);
-                answers.push(socket.map_or_else(|why| no_commands(on, &why), |_| answer));
-            }
-            Err(answer) => answers.push(answer),
-        }
+    let mut servers: Vec<KnownServer<'_>> = Vec::new();
+    for name in wanted.raw().split(',') {
+        let mut found = meant(asked, name)?;
+        found.retain(|new| !servers.iter().any(|it| std::ptr::eq(it.server, new.server)));
+        servers.extend(found);
     }
-    checks.found(&SERVERS_SETTABLE, Answer::gravest(answers));
+    let (all, answer) = commands(asked, &servers, to, shut_after);
+    checks.found(&SERVERS_SETTABLE, answer);
     if matches!(to, ServerState::Ready | ServerState::Weight(1..)) {
         checks.found(&NO_STRANGER, of_the_cluster(asked, &servers));
     }
@@ -377,33 +260,76 @@ pub(super) fn plan(
     }
     checks.verdict()?;
     let others = takes_out.then_some(Question::others_serve(rows));
-    let mut steps = steps(&all, others.as_ref(), to);
+    let kept = keep::plan(asked, &servers, to, manner).map_err(|why| {
+        let answer = no(why).instead("leave out --keep, and edit haproxy.cfg yourself");
+        Checks::refusal(asked.action, &FILE_PLACE, answer)
+    })?;
+    let mut steps = steps(&all, kept.rewrites, others.as_ref(), to);
     // Comes after the undo steps: a session that cannot be shut must not trigger them.
     let shut = shut_after.map(|after| sessions::steps(&all, wanted, after));
     steps.extend(shut.into_iter().flatten());
-    checks.plan(asked, effects(&all, wanted, to, shut_after), steps)
+    let effects = vec![effect(&all, wanted, to, shut_after), kept.sentence];
+    checks.plan(asked, effects, steps)
+}
+
+/// The commands for all load balancers, and whether every one of them accepts its own.
+fn commands<'a>(
+    asked: Asked<'a>,
+    servers: &[KnownServer<'a>],
+    to: ServerState,
+    shut_after: Option<Patience>,
+) -> (Vec<ServerCommand<'a>>, Answer) {
+    let (mut all, mut answers) = (Vec::new(), Vec::new());
+    for (host, entry) in asked.model.inventory.balancers() {
+        let on = &host.name;
+        let own: Vec<_> = servers.iter().filter(|it| it.on == on).copied().collect();
+        match commands_for(asked, host, entry, &own, to) {
+            Ok(commands) => {
+                let via = commands.first().map(|it| it.set.via.to_string());
+                let via = via.unwrap_or_default();
+                answers.push(yes(format!("HAProxy on {on} accepts commands on {via}")));
+                all.extend(commands);
+            }
+            // Its sessions can only be shut with a command, even if its servers need none.
+            Err(answer) if shut_after.is_some() && answer.verdict == Verdict::Passed => {
+                let via = channel(asked.model, host, entry);
+                answers.push(via.map_or_else(|why| command::no_commands(on, &why), |_| answer));
+            }
+            Err(answer) => answers.push(answer),
+        }
+    }
+    (all, Answer::gravest(answers))
 }
 
 /// Clients must not reach a broker outside this cluster.
 fn of_the_cluster(asked: Asked<'_>, servers: &[KnownServer<'_>]) -> Answer {
     let (model, now) = (asked.model, asked.now);
-    let mut behind = servers.iter();
-    let node = behind.find_map(|known| Some(model.member_behind(known.on, known.server)?.0));
-    let Some(node) = node else {
+    let behind = servers
+        .iter()
+        .filter_map(|it| model.member_behind(it.on, it.server));
+    let nodes: BTreeSet<&NodeName> = behind.map(|(node, _)| node).collect();
+    if nodes.is_empty() {
         return warning("rmqtop cannot match this server to a member");
-    };
-    match model.is_member(node, now) {
-        Some(true) => yes(format!("{node} is a member")),
-        Some(false) => no(format!(
-            "{node} is not a member: clients would reach another cluster's broker"
-        ))
-        .instead(format!("join it first: join {node}")),
-        None => warning(format!("whether {node} is a member is not known")),
     }
+    Answer::gravest(nodes.into_iter().map(|node| {
+        match model.is_member(node, now) {
+            Some(true) => yes(format!("{node} is a member")),
+            Some(false) => no(format!(
+                "{node} is not a member: clients would reach another cluster's broker"
+            ))
+            .instead(format!("join it first: join {node}")),
+            None => warning(format!("whether {node} is a member is not known")),
+        }
+    }))
 }
 
 /// One step for each server, and then one that puts each back in case a later one fails.
-fn steps(all: &[ServerCommand<'_>], others: Option<&Question>, to: ServerState) -> Vec<Step> {
+fn steps(
+    all: &[ServerCommand<'_>],
+    files: Vec<Rewrite>,
+    others: Option<&Question>,
+    to: ServerState,
+) -> Vec<Step> {
     let one = |(place, command): (usize, &ServerCommand<'_>)| {
         let so_far = all.iter().take(place).map(|earlier| earlier.is(to));
         command.step(others.cloned().into_iter().chain(so_far).collect())
@@ -412,44 +338,37 @@ fn steps(all: &[ServerCommand<'_>], others: Option<&Question>, to: ServerState) 
         let step = command.undo("back")?.taking_back(place);
         Some(step)
     };
-    let steps = all.iter().enumerate().map(one);
-    let ways_back = all.iter().enumerate().filter(|_| all.len() > 1);
-    steps.chain(ways_back.filter_map(back)).collect()
-}
-
-fn word(to: ServerState) -> &'static str {
-    match to {
-        ServerState::Ready => "ready",
-        ServerState::Drain => "drain",
-        ServerState::Maint => "maint",
-        ServerState::Weight(_) => "weight",
+    let mut steps: Vec<Step> = all.iter().enumerate().map(one).collect();
+    let mut undo: Vec<Step> = all.iter().enumerate().filter_map(back).collect();
+    for Rewrite { write, restore } in files {
+        undo.push(restore.taking_back(steps.len()));
+        steps.push(write);
     }
-}
-
-/// Describes the change to a server.
-fn deed(row: &BalancerServer, to: ServerState) -> String {
-    match to {
-        ServerState::Ready => format!("let {row} get clients"),
-        ServerState::Drain => format!("drain {row}"),
-        ServerState::Maint => format!("put {row} into maintenance"),
-        ServerState::Weight(weight) => format!("give {row} weight {weight}"),
+    if steps.len() > 1 {
+        steps.extend(undo);
     }
+    steps
 }
 
-/// What clients notice, in sentences.
-fn effects(
+/// What clients notice.
+fn effect(
     all: &[ServerCommand<'_>],
     wanted: &Shown,
     to: ServerState,
     shut_after: Option<Patience>,
-) -> Vec<String> {
+) -> String {
     let sessions: u64 = all
         .iter()
         .filter_map(|command| command.server.sessions)
         .sum();
     let sessions = count(sessions, "session");
     let shut = shut_after.map(|after| sessions::fate(&sessions, after));
-    let goes_on = match (to, shut) {
+    let wanted = if wanted.raw().contains(',') {
+        format!("the group {wanted}")
+    } else {
+        wanted.to_string()
+    };
+    match (to, shut) {
         (ServerState::Drain | ServerState::Maint, Some(fate)) => {
             format!("{wanted} gets no new clients; {fate}")
         }
@@ -466,9 +385,5 @@ fn effects(
             "{wanted} gets no new clients; its {sessions} can continue, unless haproxy.cfg closes \
              them (`on-marked-down shutdown-sessions`)"
         ),
-    };
-    vec![
-        goes_on,
-        "a restart or reload of HAProxy undoes it".to_owned(),
-    ]
+    }
 }

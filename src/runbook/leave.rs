@@ -2,7 +2,7 @@
 
 use super::prelude::*;
 use super::replicas::shrink_off;
-use super::rotation::Servers;
+use super::rotation::{Servers, kept_out};
 use super::spec::is_no_member;
 
 pub(super) static LEAVE: RunbookSpec = RunbookSpec {
@@ -14,7 +14,11 @@ pub(super) static LEAVE: RunbookSpec = RunbookSpec {
     begins: &[NodeState::Running, NodeState::AppStopped],
     forbids: is_no_member,
     takes_down: Down::Current,
-    asks: &[Ask::Queues, Ask::ClosedApi],
+    asks: &[
+        Ask::Queues,
+        Ask::ClosedApi,
+        Ask::Of(SourceKind::ConfigFiles),
+    ],
     takes_out: true,
     ..USUAL
 };
@@ -37,7 +41,11 @@ pub(super) static FORGET: RunbookSpec = RunbookSpec {
     ],
     forbids: is_no_member,
     takes_down: Down::Current,
-    asks: &[Ask::Queues, Ask::ClosedApi],
+    asks: &[
+        Ask::Queues,
+        Ask::ClosedApi,
+        Ask::Of(SourceKind::ConfigFiles),
+    ],
     takes_out: true,
     ..USUAL
 };
@@ -79,15 +87,20 @@ fn going(
     fate: &str,
     steps: Vec<Step>,
 ) -> Result<Plan, Refusal> {
-    let servers = Servers::of(target);
+    let (servers, (files, risks)) = (Servers::of(target), kept_out(target));
     let (mut before, mut blast) = (vec![target.others_unchanged()], Vec::new());
     if target.is_listed() {
-        blast = [blast::of_removal(target, fate), servers.words(target.node)].concat();
+        blast = [
+            blast::of_removal(target, fate),
+            servers.words(target.node),
+            risks,
+        ]
+        .concat();
         if target.is_running() {
             before = target.may_go();
         }
     }
-    let steps = [servers.take_out(target, &before), steps].concat();
+    let steps = [servers.take_out(target, &before), steps, files].concat();
     let plan = checks.plan(target, blast, steps)?;
     Ok(plan.copying(target.kept()))
 }

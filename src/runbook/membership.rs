@@ -51,6 +51,7 @@ pub(super) static JOIN: RunbookSpec = RunbookSpec {
         Ask::Of(SourceKind::NodeStatus),
         Ask::Of(SourceKind::Names),
         Ask::Of(SourceKind::Cookie),
+        Ask::Of(SourceKind::ConfigFiles),
         Ask::TakenOut,
     ],
     ..USUAL
@@ -80,6 +81,7 @@ pub(super) static REJOIN: RunbookSpec = RunbookSpec {
         Ask::Of(SourceKind::Names),
         Ask::Of(SourceKind::Cookie),
         Ask::Of(SourceKind::Data),
+        Ask::Of(SourceKind::ConfigFiles),
         Ask::TakenOut,
     ],
     ..USUAL

@@ -3,9 +3,12 @@
 //! member stays out until the node has joined again; the server of a stopped member is left to
 //! HAProxy's checks.
 
+pub(super) mod file;
+
 use super::prelude::*;
 use super::question::BalancerServer;
-use crate::invocation::haproxy::{ServerState, SetServer};
+use crate::blueprint::haproxy::server::Setting;
+use crate::invocation::haproxy::{AdminChannel, ServerState, SetServer};
 use crate::model::balancer::{ServerRow, ServerStatus, Usage};
 use crate::model::inventory::BalancerEntry;
 use crate::model::name::{HaproxyName, SocketPath};
@@ -15,6 +18,9 @@ use crate::model::path::Placed;
 pub(super) const SOCKET_DEADLINE: Duration = Duration::from_secs(20);
 /// HAProxy's `rise` times its check interval, with a margin.
 pub(super) const BALANCER_DEADLINE: Duration = Duration::from_secs(60);
+/// How long short sessions get to finish. AMQP clients stay for days, so a longer wait would end no more.
+const GRACE: Duration = Duration::from_secs(5);
+const NO_SOCKET: &str = "your configuration has no `socket` for it";
 
 /// One load balancer, and the command for the server of a node there.
 pub(super) type BalancerCommand = (HostName, SetServer);
@@ -52,11 +58,11 @@ fn seen_on<'a>(target: Target<'a>, host: &'a HostEntry, entry: &BalancerEntry) -
     if servers.is_empty() {
         return vec![Seen::Missing];
     }
-    let socket = socket(model, host, entry);
+    let via = channel(model, host, entry);
     let name = |name: &Shown| HaproxyName::parse(name.raw()).map_err(|fault| fault.to_string());
     let command = |backend: &Shown, server: &Shown| {
         Ok(SetServer {
-            socket: socket.clone()?,
+            via: via.clone()?,
             backend: name(backend)?,
             server: name(server)?,
             state: ServerState::Drain,
@@ -70,21 +76,27 @@ fn seen_on<'a>(target: Target<'a>, host: &'a HostEntry, entry: &BalancerEntry) -
 }
 
 /// Where a load balancer accepts commands, or why it does not.
-pub(super) fn socket(
+pub(super) fn channel(
     model: &Model,
     host: &HostEntry,
     entry: &BalancerEntry,
-) -> Result<SocketPath, String> {
-    let Some(socket) = &entry.socket else {
-        return Err("your configuration has no `socket` for it".to_owned());
-    };
+) -> Result<AdminChannel, String> {
     if host.access == Access::None {
         return Err("your configuration has no `ssh` for its host".to_owned());
     }
+    let Some(socket) = &entry.socket else {
+        let has_form = model.stats_admin.get(&host.name).and_then(|it| it.last());
+        return match (entry.stats_url.clone(), has_form) {
+            (Some(url), Some(true)) => Ok(AdminChannel::Page(url)),
+            (_, Some(false)) => Err(format!("{NO_SOCKET}, and its page has no `stats admin`")),
+            (_, _) => Err(NO_SOCKET.to_owned()),
+        };
+    };
     if let Some(why) = model.socket_faults.get(&host.name) {
         return Err(format!("it accepts no commands on {socket}: {why}"));
     }
-    SocketPath::parse(socket).map_err(|fault| fault.to_string())
+    let path = SocketPath::parse(socket).map_err(|fault| fault.to_string())?;
+    Ok(AdminChannel::Socket(path))
 }
 
 /// The condition that the load balancer shows once the command has worked.
@@ -204,8 +216,20 @@ pub(super) fn stopped(target: Target<'_>, stop: Step) -> Vec<Step> {
     let orders = drains_before(target, &stop, is_checked);
     let has_stopped = stop.after.clone();
     let mut steps = drained(target, &orders, stop);
+    steps.splice(orders.len()..orders.len(), grace(target, &orders));
     steps.extend(left_to_checks(target, &orders, &has_stopped));
     steps
+}
+
+/// Waits briefly for the sessions of servers that get no new clients; `None` if they have none.
+fn grace(target: Target<'_>, orders: &[BalancerCommand]) -> Option<Step> {
+    let rows = orders.iter().map(|(on, set)| BalancerServer::of(on, set));
+    let over = Question::sessions_over(rows.collect::<Vec<_>>());
+    let has_some = over.ask(target.model, target.now).verdict == Verdict::Failed;
+    let (node, seconds) = (target.node, GRACE.as_secs());
+    let title = format!("wait at most {seconds} s for the sessions of {node} to end");
+    let step = target.step("sessions", title, GRACE).proved_by([over]);
+    (has_some && target.is_running()).then(|| step.going_on())
 }
 
 /// Ends the drain of servers whose member has stopped.
@@ -311,7 +335,8 @@ impl Servers {
             }
             Ok(set) => {
                 let name = (on.clone(), set.backend.clone(), set.server.clone());
-                if target.model.taken_out.contains(&name) {
+                let is_ours = target.model.taken_out.contains(&name) && !target.is_listed();
+                if is_ours || file::has_left(target.into(), on, name.1.as_str(), name.2.as_str()) {
                     return self.out.push((on.clone(), set));
                 }
                 "no run in the local journal took it out".to_owned()
@@ -339,7 +364,7 @@ impl Servers {
         let used = (!names.is_empty()).then(|| {
             format!(
                 "HAProxy on {} no longer sends clients to {node}: its server stays in MAINT until it \
-                has joined again or HAProxy reloads; lb-deploy disables it in haproxy.cfg too",
+                has joined again",
                 and(names)
             )
         });
@@ -349,20 +374,52 @@ impl Servers {
     /// The steps that take it out, each only if `may_go` holds.
     pub(super) fn take_out(&self, target: Target<'_>, may_go: &[Question]) -> Vec<Step> {
         let step = |order| steer("lb-out-", target.node, order, &self.used).only_if(may_go);
-        self.used.iter().map(step).collect()
+        let steps = self.used.iter().map(step);
+        steps.chain(grace(target, &self.used)).collect()
     }
 
     /// The steps that put it back once it runs as a member: on the load balancers in `also`, where
     /// this run took it out, and, if it is not a member now, on those where an earlier run did. If
     /// anybody else took it out, they had a reason.
     pub(super) fn put_back(&self, target: Target<'_>, also: &[BalancerCommand]) -> Vec<Step> {
-        let out = self.out.iter().filter(|_| !target.is_listed());
-        let (node, all) = (target.node, out.chain(also).map(ready));
+        let (node, all) = (target.node, self.out.iter().chain(also).map(ready));
         let all: Vec<_> = all.collect();
         let runs = [Question::peers_see(node, NodeState::Running)];
         let step = |order| steer("lb-back-", node, order, &all).only_if(&runs[..]);
-        all.iter().map(step).collect()
+        let balancers = target.model.inventory.balancers();
+        let files =
+            balancers.filter_map(|(host, _)| rewrite(target, host, Setting::Joined).ok()?);
+        let files = files.map(|step| step.only_if(&runs[..]));
+        all.iter().map(step).chain(files).collect()
     }
+}
+
+fn rewrite(target: Target<'_>, on: &HostEntry, setting: Setting) -> Result<Option<Step>, String> {
+    let names = file::names(target.into(), on, target.node);
+    let rewrite = file::rewrite(target.into(), on, &names, setting)?;
+    Ok(rewrite.map(|it| it.write))
+}
+
+/// The steps that keep a node out after a reload of HAProxy, and a warning for each file that cannot be
+/// edited. They come last in a plan: a file that cannot be written must not keep a dead member in its
+/// cluster. A running HAProxy that accepts no commands is skipped, because no `join` could enable the
+/// server there again.
+pub(super) fn kept_out(target: Target<'_>) -> (Vec<Step>, Vec<String>) {
+    let (mut steps, mut risks) = (Vec::new(), Vec::new());
+    for (host, entry) in target.model.inventory.balancers() {
+        if channel(target.model, host, entry).is_err() {
+            continue;
+        }
+        match rewrite(target, host, Setting::Left) {
+            Ok(step) => steps.extend(step),
+            Err(why) => risks.push(format!(
+                "after a reload, HAProxy on {} sends clients to {} again, unless you disable its \
+                server in haproxy.cfg: {why}",
+                host.name, target.node
+            )),
+        }
+    }
+    (steps, risks)
 }
 
 /// The state that a server should get. A server that gets no clients although its checks succeed,

@@ -3,7 +3,7 @@
 
 use super::judge::disk;
 use super::prelude::*;
-use super::rotation::Servers;
+use super::rotation::{Servers, kept_out};
 use crate::model::data::DataState;
 use crate::model::name::{DataPath, Stamp};
 
@@ -27,6 +27,7 @@ pub(super) static WIPE: RunbookSpec = RunbookSpec {
         Ask::Of(SourceKind::NodeStatus),
         Ask::Of(SourceKind::Contents),
         Ask::Of(SourceKind::Data),
+        Ask::Of(SourceKind::ConfigFiles),
     ],
     outside: Some(Outside {
         programs: &[Program::Broker],
@@ -57,7 +58,7 @@ pub(super) fn plan(target: Target<'_>) -> Result<Plan, Refusal> {
     }
     checks.verdict()?;
     let mut fresh = on_nothing(target)?;
-    let servers = Servers::of(target);
+    let (servers, (files, risks)) = (Servers::of(target), kept_out(target));
     let mut blast = Vec::new();
     if blankness.holds() {
         // It is already blank, so it keeps running.
@@ -67,10 +68,10 @@ pub(super) fn plan(target: Target<'_>) -> Result<Plan, Refusal> {
         }
     } else {
         blast = blast::of_wipe(target, fresh.aside.as_deref());
-        blast.extend(servers.words(node));
+        blast.extend(servers.words(node).into_iter().chain(risks));
     }
     let mut steps = servers.take_out(target, &target.still_outside());
-    steps.extend(fresh.stop.into_iter().chain(fresh.begin));
+    steps.extend(fresh.stop.into_iter().chain(fresh.begin).chain(files));
     checks.plan(target, blast, steps)
 }
 

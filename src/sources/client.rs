@@ -8,7 +8,7 @@ mod proof;
 
 pub(crate) use arriving::arriving;
 
-use crate::config::{Login, Management, Page, Scheme};
+use crate::config::{Login, Management, Page};
 use crate::model::observation::{FailureKind, SourceFailure};
 use crate::model::text::Shown;
 use crate::remote::http::{self, HttpFault, Trust};
@@ -114,15 +114,7 @@ impl Client {
 
     /// A client for the statistics page at `url`.
     pub(crate) fn for_page(url: &str, page: Page, limits: Limits) -> Self {
-        let trust = Trust {
-            scheme: if url.starts_with("https://") {
-                Scheme::Https
-            } else {
-                Scheme::Http
-            },
-            ca_file: page.ca_file,
-            client_cert: None,
-        };
+        let trust = Trust::of_page(url, page.ca_file);
         Self::new(trust, page.login, None, limits)
     }
 

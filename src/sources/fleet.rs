@@ -11,7 +11,7 @@ pub use watch::Watch;
 use super::canary::Handshake;
 use super::data::DataOnHost;
 use super::definitions::DefinitionsOf;
-use super::haproxy::{Clients, Haproxy};
+use super::haproxy::{Clients, Haproxy, StatsAdmin};
 use super::host::Services;
 use super::keepalived::Keepalived;
 use super::management::{
@@ -89,6 +89,7 @@ impl Site<'_> {
         Some(match kind {
             _ if !is_asked => return None,
             SourceKind::Haproxy => Arc::new(self.haproxy()?),
+            SourceKind::StatsAdmin => Arc::new(StatsAdmin::of(self.haproxy()?)?),
             SourceKind::Vip => Arc::new(Addresses::new(reach)),
             SourceKind::Keepalived => {
                 Arc::new(Keepalived::new(reach, host.services.keepalived.clone()))

@@ -120,6 +120,40 @@ impl AskOne for Haproxy {
     }
 }
 
+/// Asks whether a statistics page accepts commands from us.
+#[derive(Debug)]
+pub(crate) struct StatsAdmin {
+    of: Haproxy,
+    url: String,
+}
+
+impl StatsAdmin {
+    /// `None` if no run would use the page: HAProxy has a socket, or its host cannot be locked.
+    pub(crate) fn of(of: Haproxy) -> Option<Self> {
+        let is_needed = of.entry.socket.is_none() && of.reach.link.is_some();
+        let url = of.entry.stats_url.clone().filter(|_| is_needed)?;
+        Some(Self { of, url })
+    }
+}
+
+impl AskOne for StatsAdmin {
+    fn source(&self) -> SourceId {
+        self.of.reach.source(SourceKind::StatsAdmin)
+    }
+
+    /// HAProxy shows its form only to a request that `stats admin` applies to.
+    async fn ask(&self) -> Result<Payload, SourceFailure> {
+        let page = self
+            .of
+            .client
+            .get(&format!("{};norefresh", self.url))
+            .await?;
+        Ok(Payload::StatsAdmin(
+            page.body.contains("<select name=action>"),
+        ))
+    }
+}
+
 impl Haproxy {
     pub(crate) fn new(
         reach: HostAccess,

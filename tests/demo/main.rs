@@ -14,6 +14,7 @@ mod logs;
 mod recording;
 mod refresh;
 mod rights;
+mod rotation;
 mod runbooks;
 mod runs;
 mod scenarios;

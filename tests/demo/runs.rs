@@ -398,29 +398,6 @@ async fn raising_the_limit_clears_an_alarm() {
     all_well(&demo).await;
 }
 
-/// Its clients leave, and come back once it is back in service.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_server_is_drained_and_put_back_into_service() {
-    let demo = begin(Scenario::Healthy, Release::R43).await;
-    let told = |to: &str, shut_after: Option<&str>| Action::LbServer {
-        server: Shown::new("mq-node3"),
-        to: to.parse().unwrap(),
-        shut_after: shut_after.map(|after| after.parse().unwrap()),
-    };
-    let tell = |to: &str| told(to, None);
-    let sent = done(&demo, tell("drain")).await;
-    assert_eq!(sent.len(), 2, "{sent:?}");
-    again(&demo, tell("drain")).await;
-    until(&demo, |found| found.iter().any(|(id, _)| id == "S3")).await;
-    let sent = done(&demo, told("drain", Some("1s"))).await;
-    assert_eq!(sent.len(), 1, "sessions come through the VIP: {sent:?}");
-    done(&demo, tell("ready")).await;
-    again(&demo, tell("ready")).await;
-    done(&demo, tell("weight=5")).await;
-    again(&demo, tell("weight=5")).await;
-    all_well(&demo).await;
-}
-
 #[rstest]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_policy_is_set_and_cleared(

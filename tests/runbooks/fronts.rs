@@ -2,7 +2,7 @@
 
 use crate::cluster::{Cluster, Life};
 use crate::doubles::{Act, Reply, World, act, twice};
-use rmqtop::action::Action;
+use rmqtop::action::{Action, ServerManner};
 use rmqtop::executor::event::RunOutcome;
 use rmqtop::executor::record::RunRecord;
 use rmqtop::invocation::haproxy::ServerState;
@@ -14,6 +14,7 @@ use rstest::rstest;
 
 fn tell(server: &str, to: &str) -> Action {
     Action::LbServer {
+        manner: ServerManner::Runtime,
         server: Shown::new(server),
         to: to.parse().unwrap(),
         shut_after: None,
@@ -23,6 +24,7 @@ fn tell(server: &str, to: &str) -> Action {
 /// Drains `server`, and closes the sessions that remain after this time.
 fn empty(server: &str, after: &str) -> Action {
     Action::LbServer {
+        manner: ServerManner::Runtime,
         server: Shown::new(server),
         to: ServerState::Drain,
         shut_after: Some(after.parse().unwrap()),

@@ -1,6 +1,7 @@
 //! Owns the position of our proxy in a haproxy.cfg: between our two marks. Lines of the same proxy
 //! below the second mark, and the rest of the file, are left alone.
 
+use super::server::{LEFT, has_left};
 use super::{IDLE_MINUTES, Member, Proxy, socket_lines};
 use crate::blueprint::{Edit, Marks};
 use crate::syntax::haproxy::proxy::{self as in_force, duration};
@@ -169,6 +170,17 @@ fn find<'a>(
     }
 }
 
+/// The servers that lead to this node, each with the name of its proxy first.
+pub fn servers_of(lines: &[String], member: &Member) -> Vec<(String, String)> {
+    let mut found = Vec::new();
+    for section in sections(&lines.join("\n")) {
+        let own = section.all("server").filter(|line| is_behind(member, line));
+        let names = own.filter_map(|line| section.name().zip(line.word(1)));
+        found.extend(names.map(|(proxy, server)| (proxy.to_owned(), server.to_owned())));
+    }
+    found
+}
+
 /// Whether a `server` line points at this node's AMQP port.
 fn is_behind(member: &Member, line: &Line) -> bool {
     let Some((name, place)) = line.word(1).zip(line.word(2)) else {
@@ -200,15 +212,11 @@ fn render(
         let mut binds = it.all("bind");
         it.kind() == "backend" || binds.any(|line| !old.ours.contains(&line.number))
     });
-    // In our own part we also set `disabled`.
-    let ours: &[&str] = if is_marked {
-        &["check", "disabled"]
-    } else {
-        &["check"]
-    };
     let defaults = own.iter().filter(|line| line.keyword() == "default-server");
     let defaults = defaults.filter(|line| is_rewritten(line));
-    let also: String = defaults.map(|line| others(text, line, 1, ours)).collect();
+    let also: String = defaults
+        .map(|line| others(text, line, 1, &["check"]))
+        .collect();
     let mut body = Vec::new();
     if !has_bind {
         let port = proxy.port.ok_or(Obstacle::NoPort)?;
@@ -228,21 +236,19 @@ fn render(
             .iter()
             .filter(|line| is_behind(member, line))
             .peekable();
-        let out = if member.is_out { " disabled" } else { "" };
+        let out = if member.is_out { LEFT } else { "" };
         if same.peek().is_none() {
             body.push(member.line() + out);
         }
         let same = same.filter(|line| is_rewritten(line));
         body.extend(same.filter_map(|line| {
             let place = text.get(line.words.get(1)?.at.start..line.words.get(2)?.at.end)?;
-            let also = others(text, line, 3, ours);
+            let also = others(text, line, 3, &["check", "disabled"]);
             // HAProxy rejects `check` on a server that tracks another one.
             let check = if line.has("track") { "" } else { " check" };
-            let out = if line.has("disabled") && !is_marked {
-                ""
-            } else {
-                out
-            };
+            // A server that an operator disabled stays disabled.
+            let is_theirs = line.has("disabled") && !has_left(lines.get(line.number - 1)?);
+            let out = if is_theirs { " disabled" } else { out };
             Some(format!("server {place}{check}{also}{out}"))
         }));
     }

@@ -325,7 +325,7 @@ pub(crate) fn drainable(target: Target<'_>) -> Answer {
                 server.name,
                 server.state()
             )),
-            Seen::Server(_, Ok(set)) => good.push(format!("{on} accepts commands on {}", set.socket)),
+            Seen::Server(_, Ok(set)) => good.push(format!("{on} accepts commands on {}", set.via)),
             Seen::Server(_, Err(why)) => bad.push(format!(
                 "HAProxy on {on} cannot drain the member ({why}): until its checks find it down, new clients sent there are refused"
             )),

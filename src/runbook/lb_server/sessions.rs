@@ -24,7 +24,7 @@ pub(super) fn steps(all: &[ServerCommand<'_>], wanted: &Shown, shut_after: Patie
         let (row, set) = (&command.row, &command.set);
         let on = &row.on;
         let change = Change::ShutSessions(ShutSessions {
-            socket: set.socket.clone(),
+            via: set.via.clone(),
             backend: set.backend.clone(),
             server: set.server.clone(),
         });

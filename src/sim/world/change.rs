@@ -259,7 +259,11 @@ impl World {
             if is_renewed {
                 balancer.turn(Unit::Inactive, now);
             }
+            let starts = balancer.unit != unit;
             balancer.turn(unit, now);
+            if starts {
+                balancer.read_config(&host.haproxy_cfg.lines, now);
+            }
             return self.takes(Reply::done());
         }
         if *name == host.services.keepalived

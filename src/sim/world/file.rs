@@ -103,16 +103,18 @@ impl ConfigFile {
                     return Err(changed());
                 }
                 let old = self.lines.clone();
-                let mut new = Vec::new();
+                let (mut new, mut in_place) = (Vec::new(), text.iter().filter(|_| at.is_none()));
                 for (number, line) in (1..).zip(&old) {
-                    if number == *at {
+                    if Some(number) == *at {
                         new.extend_from_slice(text);
                     }
-                    if !drop.contains(&number) {
+                    if drop.contains(&number) {
+                        new.extend(in_place.next().cloned());
+                    } else {
                         new.push(line.clone());
                     }
                 }
-                if *at > old.len() {
+                if *at > Some(old.len()) {
                     new.extend_from_slice(text);
                 }
                 self.lines = new;

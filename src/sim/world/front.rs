@@ -169,6 +169,18 @@ impl Balancer {
         self.unit = unit;
     }
 
+    /// Puts the servers that haproxy.cfg disables into maintenance, as a start does.
+    pub(super) fn read_config(&mut self, lines: &[String], now: Duration) {
+        let lines = lines
+            .iter()
+            .filter(|line| line.trim_start().starts_with("server "));
+        for (server, line) in self.servers.iter_mut().zip(lines) {
+            if line.contains(" disabled") {
+                server.set_state(ServerState::Maint, now);
+            }
+        }
+    }
+
     /// Checks every server, if a check is due.
     pub(super) fn check(&mut self, now: Duration, meets: impl Fn(usize) -> Met) {
         if !self.runs() || now < self.checked + INTERVAL {

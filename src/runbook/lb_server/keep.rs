@@ -1,0 +1,82 @@
+//! Owns whether the new state of a server survives a reload: what haproxy.cfg says about it, and the
+//! steps that write it there.
+
+use crate::action::ServerManner;
+use crate::blueprint::haproxy::server::Setting;
+use crate::invocation::haproxy::ServerState;
+use crate::model::path::KnownServer;
+use crate::runbook::prelude::*;
+use crate::runbook::rotation::file::{self, Names, Rewrite};
+
+/// What a run writes, and what a reload does afterwards.
+pub(super) struct Kept {
+    pub(super) rewrites: Vec<Rewrite>,
+    pub(super) sentence: String,
+}
+
+/// Plans the files of all load balancers.
+///
+/// # Errors
+///
+/// Says why a file cannot be edited, if the operator asked to keep the state.
+pub(super) fn plan(
+    asked: Asked<'_>,
+    servers: &[KnownServer<'_>],
+    to: ServerState,
+    manner: ServerManner,
+) -> Result<Kept, String> {
+    let setting = match to {
+        ServerState::Maint => Setting::Disabled,
+        ServerState::Ready => Setting::Enabled,
+        ServerState::Weight(weight) => Setting::Weight(weight),
+        ServerState::Drain => {
+            let sentence = "a restart or reload of HAProxy undoes it".to_owned();
+            let rewrites = Vec::new();
+            return Ok(Kept { rewrites, sentence });
+        }
+    };
+    let (mut rewrites, mut differ) = (Vec::new(), Vec::new());
+    for (host, _) in asked.model.inventory.balancers() {
+        let names = names(asked, host, servers);
+        let rewrite = |setting| file::rewrite(asked, host, &names, setting);
+        if manner == ServerManner::Keep {
+            rewrites.extend(rewrite(setting)?);
+            continue;
+        }
+        // A member that was joined by hand may still be marked as having left.
+        let unmark = (to == ServerState::Ready).then(|| rewrite(Setting::Joined));
+        if let Some(Ok(Some(unmark))) = unmark {
+            rewrites.push(unmark);
+        } else if !matches!(rewrite(setting), Ok(None)) {
+            differ.push(&host.name);
+        }
+    }
+    let sentence = if differ.is_empty() {
+        "it survives a reload of HAProxy, because haproxy.cfg says the same".to_owned()
+    } else {
+        format!(
+            "a restart or reload of HAProxy on {} may undo it; --keep also writes it into haproxy.cfg",
+            and(differ)
+        )
+    };
+    Ok(Kept { rewrites, sentence })
+}
+
+/// The servers on one load balancer. One that is not running has no statistics, so its servers are
+/// found by their members.
+fn names(asked: Asked<'_>, on: &HostEntry, servers: &[KnownServer<'_>]) -> Vec<Names> {
+    let model = asked.model;
+    if model.balancer(&on.name, asked.now).is_some() {
+        let own = servers.iter().filter(|it| *it.on == on.name);
+        let names = own.map(|it| (it.backend.name.raw().into(), it.server.name.raw().into()));
+        return names.collect();
+    }
+    let members = servers
+        .iter()
+        .filter_map(|it| model.member_behind(it.on, it.server));
+    let members: BTreeSet<&NodeName> = members.map(|(node, _)| node).collect();
+    let names = members
+        .into_iter()
+        .flat_map(|node| file::names(asked, on, node));
+    names.collect()
+}
