@@ -6,6 +6,7 @@ pub mod haproxy;
 pub mod hosts;
 pub mod keepalived;
 pub mod logs;
+pub mod rabbitmq;
 
 use crate::syntax::haproxy::{Line, lex};
 

@@ -15,6 +15,7 @@ mod data;
 pub mod drill;
 pub mod files;
 mod find;
+pub mod firewall;
 pub mod haproxy;
 pub mod journals;
 pub mod keep;
@@ -45,6 +46,10 @@ use std::time::Duration;
 const WATCH_ADDRESSES: &str =
     "ip -o monitor address & exec >/dev/null 2>&1; cat; kill $! 2>/dev/null";
 
+/// Like `WATCH_ADDRESSES`. Without `-v`, tcpdump does not print the password in an advert.
+const WATCH_ADVERTS: &str = "PATH=$PATH:/usr/sbin; command -v tcpdump > /dev/null || exit 69; \
+    tcpdump --immediate-mode -lnt -i any proto 112 2> /dev/null & exec >/dev/null 2>&1; cat; kill $! 2>/dev/null";
+
 /// A command that only reads. Pollers hold only these.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Read {
@@ -52,6 +57,8 @@ pub enum Read {
     Addresses,
     /// Streams address changes until it is cancelled.
     WatchAddresses,
+    /// Streams the VRRP adverts that the host sends and receives, until it is cancelled.
+    WatchAdverts,
     /// The state of the broker's service and of HAProxy's, in this order, and the listening
     /// sockets.
     UnitStates {
@@ -172,6 +179,7 @@ impl Read {
         match self {
             Self::Addresses => Argv::new("ip", ["-o", "addr", "show"]),
             Self::WatchAddresses => Argv::new("sh", ["-c", WATCH_ADDRESSES]),
+            Self::WatchAdverts => Argv::new("sh", ["-c", WATCH_ADVERTS]),
             Self::UnitStates { of } => service::states(of),
             Self::Runtimes => Argv::new("epmd", ["-names"]),
             Self::HaproxyStatistics { socket } | Self::HaproxyLevel { socket } => Argv {
@@ -247,6 +255,7 @@ impl Read {
                 | Self::Script(_)
                 | Self::StartLog { .. }
                 | Self::HaproxyFiles
+                | Self::WatchAdverts
                 | Self::Users { .. }
                 | Self::BrokerFacts { .. }
                 | Self::Journals { .. }

@@ -8,6 +8,7 @@ pub mod canary;
 pub mod capability;
 pub mod client;
 pub mod data;
+pub mod firewall;
 pub mod format;
 pub mod front;
 pub mod history;

@@ -181,7 +181,14 @@ fn managed(
             let page = cluster.pages.get(&host.name).cloned().unwrap_or_default();
             let page = url.map(|url| page::PageWriter { url, page, way });
             let passwords = FilePasswords::of(cluster, &host.name);
-            let managed = managed::ManagedHost::new(link, api, page, mover, passwords);
+            let managed = managed::ManagedHost::new(
+                link,
+                api,
+                page,
+                mover,
+                passwords,
+                cluster.canary.clone(),
+            );
             links.insert(host.name.clone(), Arc::new(managed));
         }
     }

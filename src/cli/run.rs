@@ -10,7 +10,7 @@ use crate::engine::Engine;
 use crate::engine::prepare::StartError;
 use crate::engine::run::RunHandle;
 use crate::executor::control::{Controller, Stop};
-use crate::executor::event::{RunEvent, RunEventKind, RunOutcome};
+use crate::executor::event::{Noticed, RunEvent, RunEventKind, RunOutcome};
 use crate::executor::hosts::HostLockError;
 use crate::executor::lock::LockError;
 use crate::executor::record::RunRecord;
@@ -240,6 +240,9 @@ pub(super) async fn followed(
         for line in handle.record.measured() {
             drop(out.line(&out.bold(line)));
         }
+        for line in handle.record.closing() {
+            drop(out.line(line));
+        }
     }
     if let Some(looked) = &handle.looked {
         drop(show_messages(looked, format, out));
@@ -398,6 +401,11 @@ fn narrate(what: &RunEventKind, plan: &Plan) -> Option<String> {
         RunEventKind::Uncopied { host, reason } => {
             format!("  {host} could not add to its copy of the journal: {reason}")
         }
+        // There is one every second; the summary has those that matter.
+        RunEventKind::Noticed {
+            noticed: Noticed::Advert { .. },
+            ..
+        } => return None,
         RunEventKind::Noticed { after, noticed } => {
             format!("  at {:.2} s {noticed}", after.as_secs_f64())
         }

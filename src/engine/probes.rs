@@ -282,6 +282,7 @@ mod tests {
             definitions: Vec::new(),
             drill: None,
             undo: None,
+            closing: Vec::new(),
         }
     }
 }

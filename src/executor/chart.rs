@@ -1,4 +1,4 @@
-//! Draws a drill as SVG: when clients were served, and below that which host had the VIP.
+//! Draws a drill as SVG: when clients were served, and below that which host had the VIP and sent adverts.
 
 use super::event::Noticed;
 use super::measured::seconds;
@@ -39,6 +39,14 @@ impl Chart {
 
     fn x(&self, at: Duration) -> f64 {
         f64::from(NAMES) + f64::from(TIME) * at.as_secs_f64() / self.whole.as_secs_f64()
+    }
+
+    /// A dot with a white edge, which shows on a bar too.
+    fn advert(&mut self, lane: u32, at: Duration, color: &str) {
+        let (x, y) = (self.x(at), HEAD + LANE * lane + 13);
+        self.add(format_args!(
+            "<circle cx=\"{x:.1}\" cy=\"{y}\" r=\"3.5\" fill=\"{color}\" stroke=\"#ffffff\"/>"
+        ));
     }
 
     fn bar(&mut self, lane: u32, (from, to): (Duration, Duration), color: &str) {
@@ -107,6 +115,9 @@ impl RunRecord {
             for time in self.held(host) {
                 chart.bar(lane, time, HOLDS);
             }
+            for (at, _, priority) in self.adverts().filter(|it| it.1 == host.as_str()) {
+                chart.advert(lane, at, if priority == 0 { REFUSED } else { TEXT });
+            }
         }
         for (lane, name) in lanes {
             chart.text((10.0, HEAD + LANE * lane + 18), name);
@@ -119,6 +130,8 @@ impl RunRecord {
             chart.text((at, floor + 15), &format!("step {number}"));
         }
         chart.text((f64::from(NAMES), floor + 35), "0 s");
+        let legend = "bar: holds the VIP   dot: VRRP advert, red with priority 0";
+        chart.text((f64::from(NAMES) + 150.0, floor + 35), legend);
         chart.text(
             (f64::from(NAMES + TIME) - 50.0, floor + 35),
             &seconds(whole),

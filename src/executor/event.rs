@@ -139,6 +139,13 @@ pub enum Noticed {
         /// The host.
         host: HostName,
     },
+    /// A VRRP advert was on the wire.
+    Advert {
+        /// The host that sent it, or its address if no configured host has that.
+        from: String,
+        /// With 0 the sender gives the VIP up.
+        priority: u8,
+    },
 }
 
 impl fmt::Display for Noticed {
@@ -149,6 +156,7 @@ impl fmt::Display for Noticed {
             Self::Refused => f.write_str("no client can connect"),
             Self::Took { host } => write!(f, "{host} takes the VIP"),
             Self::GaveUp { host } => write!(f, "{host} gives the VIP up"),
+            Self::Advert { from, priority } => write!(f, "{from} advertises priority {priority}"),
             Self::Silent { host } => write!(f, "{host} does not answer any more"),
         }
     }

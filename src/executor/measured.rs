@@ -1,8 +1,9 @@
 //! Owns what a drill has measured: how long clients were without service, how long that was
 //! expected to take, and how the VIP moved.
 
-use super::event::Noticed;
-use super::record::RunRecord;
+use super::event::{Noticed, RunOutcome};
+use super::record::{RunRecord, StepRecord};
+use crate::runbook::plan::Step;
 use std::time::Duration;
 
 /// A period with one level of client service. Times count from the start of the run.
@@ -47,14 +48,7 @@ impl RunRecord {
         let Some(failed) = self.steps.first().and_then(|step| step.started) else {
             return Vec::new();
         };
-        // Only a command repairs something; a step without one waits for the host.
-        let repairs = self
-            .plan
-            .steps
-            .get(1)
-            .is_some_and(|step| step.change.is_some());
-        let repaired = self.steps.get(1).filter(|_| repairs);
-        let repaired = repaired.and_then(|step| step.started);
+        let repaired = self.step_named("mend").and_then(|(_, step)| step.started);
         let is_first = |span: &Span<'_>| repaired.is_none_or(|at| span.begun < at);
         let (first, later): (Vec<_>, Vec<_>) = self.outages().into_iter().partition(is_first);
         let mut lines = suffered(&first);
@@ -62,9 +56,74 @@ impl RunRecord {
             *line = format!("{line}; expected: {}", drill.foretold);
         }
         lines.extend(self.handover(failed));
+        lines.extend(self.on_the_wire());
+        lines.extend(self.reconnected(failed));
         let after = repaired.iter().flat_map(|_| suffered(&later));
         lines.extend(after.map(|line| format!("after the repair: {line}")));
         lines
+    }
+
+    /// The closing lines of the plan, if the run has succeeded.
+    pub fn closing(&self) -> &[String] {
+        match self.outcome {
+            Some(RunOutcome::Done) => &self.plan.closing,
+            _ => &[],
+        }
+    }
+
+    fn step_named(&self, id: &str) -> Option<(&Step, &StepRecord)> {
+        let mut steps = self.plan.steps.iter().zip(&self.steps);
+        steps.find(|(step, _)| step.id == id)
+    }
+
+    /// The observations, without adverts that only repeat the previous one.
+    pub(super) fn changes(&self) -> impl Iterator<Item = &(Duration, Noticed)> {
+        let mut last = None;
+        self.noticed.iter().filter(move |(_, noticed)| {
+            !matches!(noticed, Noticed::Advert { .. }) || last.replace(noticed) != Some(noticed)
+        })
+    }
+
+    /// Every advert: its time, sender and priority.
+    pub(super) fn adverts(&self) -> impl Iterator<Item = (Duration, &str, u8)> + Clone {
+        self.noticed.iter().filter_map(|(at, noticed)| {
+            let Noticed::Advert { from, priority } = noticed else {
+                return None;
+            };
+            Some((*at, from.as_str(), *priority))
+        })
+    }
+
+    /// The first change of sender among the adverts.
+    fn on_the_wire(&self) -> Option<String> {
+        let on = &self.plan.drill.as_ref()?.capture.as_ref()?.on;
+        let Some((_, first, _)) = self.adverts().next() else {
+            return Some(format!(
+                "no adverts were captured: that needs tcpdump on {on}"
+            ));
+        };
+        let mut pairs = self.adverts().zip(self.adverts().skip(1));
+        let Some(((then, from, old), (at, to, new))) = pairs.find(|(a, b)| a.1 != b.1) else {
+            return Some(format!("on the wire: only {first} sent adverts"));
+        };
+        let gap = seconds(at.saturating_sub(then));
+        Some(format!(
+            "on the wire: {from} sent priority {old}, and {to} priority {new} {gap} later"
+        ))
+    }
+
+    /// When the clients of the old holder had reconnected, counted from the fault.
+    fn reconnected(&self, failed: Duration) -> Option<String> {
+        let (planned, step) = self.step_named("clients")?;
+        let (begun, ended) = step.started.zip(step.ended)?;
+        let after = seconds(ended.saturating_sub(failed));
+        Some(if ended.saturating_sub(begun) < planned.deadline {
+            format!("the old clients were back within {after} of the fault")
+        } else {
+            format!(
+                "some old clients were not back {after} after the fault: an idle one notices only at its next heartbeat"
+            )
+        })
     }
 
     /// Which host took the VIP first, and when, counted from the fault.

@@ -75,6 +75,7 @@ pub fn text(record: &RunRecord) -> String {
     lines.extend(copies(record).map(|(what, path)| format!("{what}: {path}")));
     lines.push(conclusion(record));
     lines.extend(record.measured());
+    lines.extend_from_slice(record.closing());
     lines.push(String::new());
     for (index, step) in record.steps.iter().enumerate() {
         lines.push(format!(
@@ -159,7 +160,7 @@ fn noticed(record: &RunRecord) -> String {
         writeln!(out, "- {}", escaped(&line)).ok();
     }
     out.push_str("\n| after | |\n|---|---|\n");
-    for (at, noticed) in &record.noticed {
+    for (at, noticed) in record.changes() {
         let noticed = escaped(&noticed.to_string());
         writeln!(out, "| {:.2} s | {noticed} |", at.as_secs_f64()).ok();
     }

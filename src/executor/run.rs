@@ -2,6 +2,7 @@
 //! to continue, and writes the journal. Success is what the cluster reports afterwards, never an
 //! exit status. A change is never sent twice.
 
+mod adverts;
 mod aftermath;
 mod command;
 mod copies;

@@ -5,8 +5,10 @@ use super::api::{ApiAddress, ApiCall};
 use super::argv::{Argv, bounded};
 use super::cookie::CookieVerb;
 use super::ctl::{self, CtlVerb, QueuesVerb, UpgradeVerb};
+use super::firewall::RuleSet;
 use super::messages::{AmqpAddress, MessageCall};
 use super::{ServiceVerb, data, drill, files, haproxy, packages, user};
+use crate::model::firewall::Opening;
 use crate::model::name::{DataPath, NodeName, ServiceName, Stamp};
 use crate::model::source::packages::{Manager, Package};
 use serde::{Deserialize, Serialize};
@@ -61,6 +63,13 @@ pub enum Change {
     },
     /// `systemctl reboot`: the host stops its services in order, and boots again.
     Reboot,
+    /// Adds rules to the firewall of the host.
+    Firewall {
+        /// Where.
+        rules: RuleSet,
+        /// What they let in.
+        openings: Vec<Opening>,
+    },
     /// A request to the management API of the host's node. It is sent from here and not run on the
     /// host; `argv` only gives a line to paste.
     Api {
@@ -172,6 +181,7 @@ impl Change {
             } => true,
             Self::Service { .. }
             | Self::Reboot
+            | Self::Firewall { .. }
             | Self::Drill { .. }
             | Self::Haproxy(_)
             | Self::ShutSessions(_)
@@ -194,6 +204,7 @@ impl Change {
             }
             Self::Service { name, verb } => verb.argv(name),
             Self::Install { manager, packages } => packages::install(*manager, packages),
+            Self::Firewall { rules, openings } => rules.argv(openings),
             Self::Reboot => Argv::new("systemctl", ["reboot"]),
             Self::File { path, stamp, verb } => verb.argv(path, stamp),
             Self::Api { call, at } => call.argv(at),

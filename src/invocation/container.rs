@@ -93,6 +93,7 @@ impl Containers {
             | Change::Drill { .. }
             | Change::MakeUser { .. }
             | Change::Install { .. }
+            | Change::Firewall { .. }
             | Change::SetAside { .. } => Seat::Host,
         };
         self.seated(change.argv(), seat)
@@ -202,6 +203,7 @@ fn seat_of(read: &Read) -> Seat {
         Read::StartLog { .. } => Seat::Below,
         Read::Addresses
         | Read::WatchAddresses
+        | Read::WatchAdverts
         | Read::Nothing
         | Read::Rights { .. }
         | Read::Journals { .. }

@@ -41,7 +41,7 @@ macro_rules! edit {
             unless_changed!(r#""$2""#),
             r#"text=$5; case $text in *'<password>'*) text=$(cat); "#,
             r#"if [ -z "$text" ]; then echo 'the lines with the password are missing' >&2; exit 70; fi ;; esac; "#,
-            "check() { ",
+            r#"mkdir -p -- "$(dirname -- "$1")"; check() { "#,
             $check,
             r#"; }; new="$1.rmqtop~"; if [ -e "$1" ]; then cp -a -- "$1" "$new"; "#,
             r#"[ "$text" = "$5" ] || chmod o= -- "$new"; fi; "#,
@@ -73,7 +73,8 @@ const EDIT_KEEPALIVED: &str = edit!(
     " "
 );
 
-const EDIT_HOSTS: &str = edit!("022", ":", " ");
+/// For files that their program cannot check.
+const EDIT_UNCHECKED: &str = edit!("022", ":", " ");
 
 /// rsyslog refuses a file without any rule, so a rule that writes nothing is added for the check.
 const EDIT_RSYSLOG: &str = edit!(
@@ -156,7 +157,11 @@ impl FileVerb {
         match kind {
             ConfigKind::Haproxy => lacks.then_some(FilePassword::Page),
             ConfigKind::Keepalived => lacks.then_some(FilePassword::Vrrp),
-            ConfigKind::Hosts | ConfigKind::Rsyslog | ConfigKind::Logrotate => None,
+            ConfigKind::Hosts
+            | ConfigKind::Rsyslog
+            | ConfigKind::Logrotate
+            | ConfigKind::Broker
+            | ConfigKind::Sysctl => None,
         }
     }
 
@@ -186,7 +191,7 @@ impl FileVerb {
                 let script = match kind {
                     ConfigKind::Haproxy => EDIT_HAPROXY,
                     ConfigKind::Keepalived => EDIT_KEEPALIVED,
-                    ConfigKind::Hosts => EDIT_HOSTS,
+                    ConfigKind::Hosts | ConfigKind::Broker | ConfigKind::Sysctl => EDIT_UNCHECKED,
                     ConfigKind::Rsyslog => EDIT_RSYSLOG,
                     ConfigKind::Logrotate => EDIT_LOGROTATE,
                 };

@@ -1,5 +1,5 @@
-//! Owns the command that creates the configured user on a new node and enables the management API.
-//! The password is passed on standard input, in definitions that the node imports: every user on
+//! Owns the command that creates the users of a new cluster and enables the management API.
+//! Passwords are passed on standard input, in definitions that the node imports: every user on
 //! the host could read an argument, and `rabbitmqctl add_user` no longer reads standard input
 //! (4.3.6 with Erlang 29).
 
@@ -8,25 +8,81 @@ use crate::model::name::NodeName;
 use serde_json::json;
 use std::time::Duration;
 
+/// The user that can watch everything and change nothing.
+pub const MONITOR: &str = "rmqtop-monitor";
+/// Where its password is generated. It never leaves that host through rmqtop.
+pub const MONITOR_PASSWORD: &str = "/var/lib/rmqtop/monitor.password";
+/// Stands for that password in the definitions.
+const GENERATED: &str = "@generated@";
+
 /// Also removes `guest`, whose password everybody knows, unless that is the configured user; exit
 /// code 67 means that it is already gone. The API is enabled last, so that it is never reachable
-/// with another password.
+/// with that password. A lost connection must not end the script half-way.
 const MAKE: &str = concat!(
     r#"set -eu; f=$(mktemp /run/rmqtop-user.XXXXXX); trap 'rm -f -- "$f"' EXIT; trap 'exit 1' HUP INT TERM; "#,
-    r#"cat > "$f"; chown rabbitmq "$f"; "#,
-    r#"rabbitmqctl -n "$1" -t "$2" --silent import_definitions "$f" < /dev/null; "#,
+    r#"mkdir -p -- "$(dirname -- "$4")"; [ -s "$4" ] || (umask 077; od -An -N16 -tx1 /dev/urandom | tr -d ' ' > "$4"); "#,
+    r#"awk -v mark="$5" 'NR == FNR { word = $0; next } { sub(mark, word); print }' "$4" - > "$f"; chown rabbitmq "$f"; "#,
+    r#"rabbitmqctl -n "$1" -t "$2" --silent import_definitions "$f" < /dev/null > /dev/null; "#,
     r#"if [ "$3" != guest ]; then rabbitmqctl -n "$1" -t "$2" --silent delete_user guest < /dev/null || [ $? = 67 ]; fi; "#,
-    r#"rabbitmq-plugins -n "$1" -t "$2" --silent enable rabbitmq_management < /dev/null"#,
+    r#"rabbitmq-plugins -n "$1" -t "$2" --silent enable rabbitmq_management < /dev/null > /dev/null"#,
 );
 
 pub(super) fn make(node: &NodeName, name: &str, limit: Duration) -> Argv {
     let seconds = limit.as_secs().max(1).to_string();
-    script(MAKE, [node.as_str(), &seconds, name])
+    script(
+        MAKE,
+        [node.as_str(), &seconds, name, MONITOR_PASSWORD, GENERATED],
+    )
 }
 
-/// The command's input: an administrator with all permissions on the virtual host `/`.
-pub fn definitions(name: &str, password: &str) -> String {
-    let user = json!({"name": name, "password": password, "tags": "administrator"});
-    let all = json!({"user": name, "vhost": "/", "configure": ".*", "write": ".*", "read": ".*"});
-    json!({"users": [user], "permissions": [all]}).to_string()
+/// A user to create.
+#[derive(Clone, Copy)]
+#[expect(missing_debug_implementations, reason = "it holds a password")]
+pub struct Account<'a> {
+    /// Its name.
+    pub name: &'a str,
+    /// Its password.
+    pub password: &'a str,
+    /// The virtual host that it may open.
+    pub vhost: &'a str,
+}
+
+/// The standard input of the command. The administrator may do everything in its virtual host; the
+/// monitoring user and the canary may only open theirs.
+pub fn definitions(admin: Account<'_>, canary: Option<Account<'_>>) -> String {
+    let monitor = Account {
+        name: MONITOR,
+        password: GENERATED,
+        ..admin
+    };
+    // The script fills in the first mark, so the monitoring user comes first.
+    let others = [Some((monitor, "monitoring")), canary.map(|it| (it, ""))];
+    let others = others
+        .into_iter()
+        .flatten()
+        .filter(|(it, _)| it.name != admin.name);
+    let all = others
+        .map(|(it, tags)| (it, tags, "^$"))
+        .chain([(admin, "administrator", ".*")]);
+    let (mut users, mut permissions) = (Vec::new(), Vec::new());
+    for (
+        Account {
+            name,
+            password,
+            vhost,
+        },
+        tags,
+        may,
+    ) in all
+    {
+        users.push(json!({"name": name, "password": password, "tags": tags}));
+        permissions.push(
+            json!({"user": name, "vhost": vhost, "configure": may, "write": may, "read": may}),
+        );
+    }
+    let own = canary
+        .map(|it| it.vhost)
+        .filter(|vhost| *vhost != admin.vhost);
+    let vhosts = Vec::from_iter(own.map(|name| json!({"name": name})));
+    json!({"users": users, "vhosts": vhosts, "permissions": permissions}).to_string()
 }

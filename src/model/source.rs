@@ -5,6 +5,7 @@ pub mod config_check;
 pub mod config_files;
 pub mod cookie;
 pub mod files;
+mod firewall;
 pub mod logs;
 pub mod machine;
 pub mod packages;
@@ -23,6 +24,7 @@ use super::broker::{
 };
 use super::client::{ChannelPage, ConnectionPage};
 use super::data::DataReport;
+use super::firewall::FirewallReport;
 use super::host::{AddressReport, CanaryReport, NameReport, ServiceReport};
 use super::impact::QuorumVerdict;
 use super::log::{LogPage, Logs};
@@ -140,6 +142,8 @@ pub enum Payload {
     Machine(MachineReport),
     /// What the package manager of a host has installed, and could install, over SSH.
     Packages(PackageReport),
+    /// The firewall of a host and its rules, over SSH.
+    Firewall(FirewallReport),
     /// Whether HAProxy and keepalived would start with the files that they have now, over SSH.
     ConfigCheck(ConfigCheck),
     /// The configuration files of a host without their secrets, over SSH.
@@ -229,6 +233,8 @@ pub struct Readings {
     pub machines: ByHost<MachineReport>,
     /// What the package manager of each host says.
     pub packages: ByHost<PackageReport>,
+    /// The firewall of each host.
+    pub firewalls: ByHost<FirewallReport>,
     /// What HAProxy and keepalived on each host say about their files.
     pub config_checks: ByHost<ConfigCheck>,
     /// The configuration files of each host.
@@ -397,7 +403,7 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         ..CANARY
     },
     SourceSpec {
-        kind: SourceKind::Names, demand: Demand::Looking, interval: secs(30),
+        kind: SourceKind::Names, scope: Scope::Host, demand: Demand::Looking, interval: secs(30),
         keep: |known, seen| seen.keep(&mut known.names, Payload::try_as_names),
         ..SSH
     },
@@ -419,6 +425,11 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
     SourceSpec {
         kind: SourceKind::Packages, limit: secs(30), script: Some(packages::SCRIPT),
         keep: |known, seen| seen.keep(&mut known.packages, Payload::try_as_packages),
+        ..FILES
+    },
+    SourceSpec {
+        kind: SourceKind::Firewall, script: Some(firewall::SCRIPT),
+        keep: |known, seen| seen.keep(&mut known.firewalls, Payload::try_as_firewall),
         ..FILES
     },
     SourceSpec {

@@ -6,6 +6,7 @@ use super::outcome::{CommandOutcome, RemoteError, Response};
 use super::password::password;
 use super::way::Way;
 use crate::config::Management;
+use crate::config::secret::SecretSource;
 use crate::guard::Permit;
 use crate::invocation::api::{ApiAddress, ApiCall, Method};
 use crate::model::observation::FailureKind;
@@ -105,7 +106,11 @@ impl Writer {
 
     /// The configured user's password.
     pub(super) async fn password(&self) -> Result<SecretString, RemoteError> {
-        let source = self.management.password.clone();
+        self.read(self.management.password.clone()).await
+    }
+
+    /// The password of any user of this node.
+    pub(super) async fn read(&self, source: SecretSource) -> Result<SecretString, RemoteError> {
         let read = password(source).await;
         read.map_err(|fault| self.error(fault.kind, fault.words))
     }

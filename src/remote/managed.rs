@@ -9,12 +9,15 @@ use super::outcome::{CommandOutcome, Leftover, Output, RemoteError};
 use super::page::PageWriter;
 use super::way::Forward;
 use super::{Lines, Observe, Operate, Printed};
+use crate::config::Canary;
 use crate::guard::Permit;
 use crate::invocation::files::FileVerb;
 use crate::invocation::journals::JournalPart;
 use crate::invocation::keep::{HostLock, UnitName};
+use crate::invocation::user::Account;
 use crate::invocation::{Argv, Change, Read, user};
 use crate::model::name::DataPath;
+use crate::model::policy::DEFAULT_VHOST;
 use crate::model::text::Shown;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -32,6 +35,8 @@ pub(super) struct ManagedHost {
     page: Option<PageWriter>,
     courier: Option<Courier>,
     passwords: FilePasswords,
+    /// A new cluster gets its user too.
+    canary: Option<Canary>,
 }
 
 impl ManagedHost {
@@ -43,6 +48,7 @@ impl ManagedHost {
         page: Option<PageWriter>,
         login: Option<&Login>,
         passwords: FilePasswords,
+        canary: Option<Canary>,
     ) -> Self {
         let courier = login.zip(api.as_ref()).map(|(login, api)| Courier {
             login: login.clone(),
@@ -54,6 +60,7 @@ impl ManagedHost {
             page,
             courier,
             passwords,
+            canary,
         }
     }
 
@@ -70,6 +77,30 @@ impl ManagedHost {
             Ok(None) => self.link.change(permit, change, limit).await,
             Err(error) => CommandOutcome::NotSent(error),
         }
+    }
+
+    /// The users of a new cluster with their passwords; `None` on a host without a node.
+    async fn users(&self, admin: &str) -> Result<Option<SecretString>, RemoteError> {
+        let Some(api) = &self.api else {
+            return Ok(None);
+        };
+        let word = api.password().await?;
+        let admin = Account {
+            name: admin,
+            password: word.expose_secret(),
+            vhost: DEFAULT_VHOST,
+        };
+        let Some(canary) = &self.canary else {
+            return Ok(Some(user::definitions(admin, None).into()));
+        };
+        let word = api.read(canary.password.clone()).await?;
+        let (name, vhost) = (&canary.username, &canary.vhost);
+        let canary = Account {
+            name,
+            password: word.expose_secret(),
+            vhost,
+        };
+        Ok(Some(user::definitions(admin, Some(canary)).into()))
     }
 
     /// The new lines of a file with their password; `None` if they have none.
@@ -125,13 +156,7 @@ impl Operate for ManagedHost {
         }
         match change {
             Change::MakeUser { name, .. } => async move {
-                let secret = match &self.api {
-                    Some(api) => api.password().await.map(|password| {
-                        let text = user::definitions(name, password.expose_secret());
-                        Some(SecretString::from(text))
-                    }),
-                    None => Ok(None),
-                };
+                let secret = self.users(name).await;
                 self.with_secret(permit, change, secret, limit).await
             }
             .boxed(),
@@ -150,6 +175,7 @@ impl Operate for ManagedHost {
             | Change::Service { .. }
             | Change::Reboot
             | Change::Install { .. }
+            | Change::Firewall { .. }
             | Change::Messages { .. }
             | Change::Haproxy(_)
             | Change::ShutSessions(_)

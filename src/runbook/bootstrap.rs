@@ -3,11 +3,14 @@
 //! broker or a load balancer.
 
 mod boot;
-mod broker;
+pub(super) mod broker;
+mod entry;
+pub(super) mod firewall;
 mod fronts;
 mod names;
 mod packages;
 mod queues;
+pub(super) mod settings;
 mod user;
 
 use super::contained;
@@ -21,7 +24,7 @@ pub(super) static BOOTSTRAP: RunbookSpec = RunbookSpec {
     known_as: &["new cluster"],
     group: Group::Cluster,
     words: "build the configured cluster on new hosts",
-    details: "Sets up host names, plugins, user, cookie, members, load balancers and VIP. What already exists \
+    details: "Sets up firewalls, host names, broker settings, plugins, users, cookie, members, load balancers and VIP. What already exists \
         is kept: to add a host, add it to the configuration and run this again. With --install, apt, \
         dnf or yum installs what a host lacks (dnf and yum were tested only in a simulation).",
     args: &[Arg {
@@ -46,6 +49,9 @@ pub(super) static BOOTSTRAP: RunbookSpec = RunbookSpec {
         Ask::Of(SourceKind::Packages),
         Ask::Of(SourceKind::ConfigFiles),
         Ask::Of(SourceKind::ConfigCheck),
+        Ask::Of(SourceKind::Firewall),
+        Ask::Of(SourceKind::Settings),
+        Ask::Of(SourceKind::DirectCanary),
     ],
     outside: Some(Outside {
         programs: &[Program::Broker, Program::Haproxy, Program::Keepalived],
@@ -65,7 +71,67 @@ pub(super) fn plan(asked: Asked<'_>, manner: PackageManner) -> Result<Plan, Refu
     let lacks = packages::lacks(asked, manner)?;
     let brokers = broker::all(asked, &lacks)?;
     checks.found(&INSTALLED, packages::answer(&lacks, &brokers));
-    // The others join the broker that knows the most members or, on a tie, is in use.
+    let first = first(&brokers, &mut checks)?;
+    let members: BTreeSet<&NodeName> = first.status.members().collect();
+    let new: Vec<&Broker<'_>> = brokers
+        .iter()
+        .filter(|it| !members.contains(it.node))
+        .collect();
+    checks.found(&BLANK, broker::blank(&new, first));
+    let mut steps: Vec<Step> = lacks.iter().map(packages::Lack::step).collect();
+    steps.extend(network(asked, &brokers, &mut checks)?);
+    let settings = settings::plan(asked, &brokers, first);
+    steps.extend(settings.writes);
+    steps.extend(
+        first
+            .restart()
+            .into_iter()
+            .filter(|_| settings.restarts_first),
+    );
+    let users = user::step(asked, first)?;
+    let entry = users
+        .as_ref()
+        .map(|_| entry::lines(&asked.model.inventory, &first.host.name));
+    steps.extend(users);
+    steps.extend(new.iter().filter_map(|it| it.cookie(asked, first)));
+    steps.extend(new.iter().flat_map(|it| it.join(first)));
+    let others = brokers.iter().filter(|it| it.node != first.node);
+    steps.extend(others.map(Broker::api));
+    steps.extend(first.cluster_name(asked));
+    steps.extend(settings.proofs);
+    let all: Vec<&NodeName> = brokers.iter().map(|it| it.node).collect();
+    let mut effects = Vec::new();
+    match queues::step(asked, first, all.len()) {
+        Ok(step) => steps.extend(step),
+        Err(why) => effects.push(why),
+    }
+    if !new.is_empty() {
+        let names = and(new.iter().map(|it| it.node));
+        effects.push(format!(
+            "nothing of {names} is lost: they are blank before they join"
+        ));
+    }
+    fronts::add(
+        asked,
+        &all,
+        settings.evidence,
+        &mut checks,
+        &mut steps,
+        &mut effects,
+    )?;
+    steps.extend(boot::steps(asked, &steps));
+    let plan = checks.plan(asked, effects, steps)?;
+    Ok(Plan {
+        closing: entry.unwrap_or_default(),
+        ..plan
+    })
+}
+
+/// The broker that the others join: the one that knows the most members or, on a tie, is in use.
+fn first<'b, 'a>(
+    brokers: &'b [Broker<'a>],
+    checks: &mut Checks<'_>,
+) -> Result<&'b Broker<'a>, Refusal> {
     let worth = |it: &&Broker<'_>| (it.status.members().count(), it.is_used());
     let first = brokers.iter().rev().max_by_key(worth);
     let Some(first) = first else {
@@ -82,38 +148,37 @@ pub(super) fn plan(asked: Asked<'_>, manner: PackageManner) -> Result<Plan, Refu
         let instead = format!("let the cluster forget it first: forget {}", lost.node);
         return checks.refuse(reason, instead);
     }
-    let new: Vec<&Broker<'_>> = brokers
-        .iter()
-        .filter(|it| !members.contains(it.node))
-        .collect();
-    checks.found(&BLANK, broker::blank(&new, first));
-    checks.found(&PORTS, broker::met(asked, &brokers));
+    Ok(first)
+}
+
+/// The steps after which the hosts find and reach each other.
+fn network(
+    asked: Asked<'_>,
+    brokers: &[Broker<'_>],
+    checks: &mut Checks<'_>,
+) -> Result<Vec<Step>, Refusal> {
+    let (mut steps, opened) = firewall::plan(asked);
+    let nodes: Vec<NodeName> = brokers.iter().map(|it| it.node.clone()).collect();
+    let mut met = broker::met(asked.model, &nodes, asked.now);
+    // The ports are tested again once the firewalls are open, before anything else changes.
+    let again = steps
+        .first()
+        .filter(|_| met.verdict == Verdict::Failed)
+        .map(|step| {
+            let title = "check that the hosts reach each other";
+            let step = Step::new("ports", title, step.host.clone(), Duration::from_secs(20));
+            step.proved_by([Question::ports_open(nodes)])
+        });
+    if again.is_some() {
+        met = warning("firewalls block some ports; the run opens them, and tests again");
+    }
+    checks.found(&FIREWALLS, opened);
+    checks.found(&PORTS, met);
     checks.found(&CLOCKS, clocks(asked));
     checks.verdict()?;
-
-    let mut steps: Vec<Step> = lacks.iter().map(packages::Lack::step).collect();
-    steps.extend(names::steps(asked, &brokers)?);
-    steps.extend(user::step(asked, first)?);
-    steps.extend(new.iter().filter_map(|it| it.cookie(asked, first)));
-    steps.extend(new.iter().flat_map(|it| it.join(first)));
-    let others = brokers.iter().filter(|it| it.node != first.node);
-    steps.extend(others.map(Broker::api));
-    steps.extend(first.cluster_name(asked));
-    let all: Vec<&NodeName> = brokers.iter().map(|it| it.node).collect();
-    let mut effects = Vec::new();
-    match queues::step(asked, first, all.len()) {
-        Ok(step) => steps.extend(step),
-        Err(why) => effects.push(why),
-    }
-    if !new.is_empty() {
-        let names = and(new.iter().map(|it| it.node));
-        effects.push(format!(
-            "nothing of {names} is lost: they are blank before they join"
-        ));
-    }
-    fronts::add(asked, &all, &mut checks, &mut steps, &mut effects)?;
-    steps.extend(boot::steps(asked, &steps));
-    checks.plan(asked, effects, steps)
+    steps.extend(names::steps(asked, brokers)?);
+    steps.extend(again);
+    Ok(steps)
 }
 
 /// Compares the hosts with each other: the clock of this machine may be the wrong one.

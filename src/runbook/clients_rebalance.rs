@@ -13,7 +13,7 @@ pub(super) static REBALANCE: RunbookSpec = RunbookSpec {
     group: Group::Front,
     words: "spread clients over the members again",
     details: "Closes connections on the busiest members, a few at a time, so that HAProxy sends \
-        those clients to the others. It stops early if those clients do not reconnect.",
+        those clients to the others. It stops early if those clients do not reconnect, or messages pile up.",
     args: &[Arg {
         key: "at-once",
         takes: Takes::Number(1, 1000),
@@ -107,8 +107,35 @@ fn closing(asked: Asked<'_>, shares: &Shares, at_once: u64) -> Result<Vec<Step>,
     steps.truncate(MOST);
     for (place, step) in (1..).zip(&mut steps) {
         step.id = format!("close-{place}");
+        step.before
+            .extend(backlog_limit(asked).map(Question::backlog_below));
     }
     Ok(steps)
+}
+
+/// The backlog that shows that consumers did not come back: a tenth more than now, plus what is published
+/// in ten seconds, and at least a thousand more. `None` if the broker keeps no statistics.
+#[expect(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "the cast saturates"
+)]
+fn backlog_limit(asked: Asked<'_>) -> Option<u64> {
+    let totals = asked.model.current_totals(asked.now)?;
+    let published = (totals.publish_rate.unwrap_or(0.0) * 10.0) as u64;
+    let ready = totals.ready?;
+    Some(ready.saturating_add((ready / 10).saturating_add(published).max(1000)))
+}
+
+/// Whether no more than `limit` messages are ready in the whole cluster.
+pub(super) fn backlog_below(model: &Model, limit: u64, now: Moment) -> Answer {
+    match model.current_totals(now).and_then(|it| it.ready) {
+        Some(ready) if ready <= limit => yes(format!("{ready} messages are ready")),
+        Some(ready) => no(format!(
+            "the backlog has grown to {ready} messages: consumers may not have come back"
+        )),
+        None => unknown("the number of ready messages is not known"),
+    }
 }
 
 fn close(target: Target<'_>, batch: u64, at_most: u64, total: u64) -> Step {

@@ -4,6 +4,7 @@
 
 pub(super) mod balancers;
 pub(super) mod boot;
+pub(super) mod canary;
 pub(super) mod cluster;
 pub(super) mod config;
 pub(super) mod disk;

@@ -3,13 +3,15 @@
 
 use super::contained;
 use super::deploy::{FileChange, Files, HOSTS, Theirs, UNDO, forbidden, meant, runs, undoing};
-use super::judge::{config, packages};
+use super::judge::{canary, config, packages};
 use super::prelude::*;
 use super::service::returning;
 use crate::blueprint::haproxy::place::{Obstacle, edit};
 use crate::blueprint::haproxy::{Check, Member, Page, Proxy, global};
 use crate::blueprint::keepalived;
+use crate::model::canary::Greeting;
 use crate::model::name::{HaproxyName, RunId, SocketPath};
+use crate::model::observation::FailureKind;
 use crate::model::path::KnownServer;
 use crate::model::source::config_files::{ConfigKind, Content, PASSWORD};
 use crate::model::source::packages::{Package, release};
@@ -52,6 +54,7 @@ pub(super) static LB_DEPLOY: RunbookSpec = RunbookSpec {
     asks: &[
         Ask::Of(SourceKind::ConfigFiles),
         Ask::Of(SourceKind::ConfigCheck),
+        Ask::Of(SourceKind::Canary),
     ],
     outside: Some(Outside {
         programs: &[Program::Haproxy],
@@ -239,7 +242,7 @@ fn proxy(asked: Asked<'_>, on: &HostEntry, coming: &[&NodeName]) -> Result<Proxy
 }
 
 /// Where the configuration expects the statistics, if they can be there without TLS.
-fn page(on: &HostEntry) -> Option<Page> {
+pub(super) fn page(on: &HostEntry) -> Option<Page> {
     let balancer = on.balancer.as_ref()?;
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-@".contains(c);
     let mut user = balancer.login.iter().flat_map(|user| user.chars());
@@ -377,7 +380,20 @@ fn serves(
     });
     let question =
         |view: NodeView<'_>| Question::proxy_serves(view.name, on, proxy.to_owned(), since);
-    served.map(question).collect()
+    // A new proxy listens at every address of its host.
+    let is_closed = |it: Greeting<'_>| {
+        it.failure()
+            .is_some_and(|why| why.kind == FailureKind::Refused)
+    };
+    let is_new = !file
+        .lines
+        .iter()
+        .any(|line| line.split_whitespace().nth(1) == Some(proxy));
+    let opens = is_new && canary::last(model, on).is_some_and(is_closed);
+    let canary = opens
+        .then(|| Question::canary_passes(on))
+        .or_else(|| canary::as_before(model, on));
+    served.map(question).chain(canary).collect()
 }
 
 /// What clients notice, in sentences.

@@ -8,7 +8,7 @@ use crate::invocation::{Argv, Change, CtlVerb, QueuesVerb, UpgradeVerb};
 use crate::model::name::{HostName, NodeName};
 use crate::model::shutdown::WholeStop;
 use serde::{Deserialize, Serialize};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 /// What will be done, why it may be done, and how each step is verified.
@@ -41,6 +41,9 @@ pub struct Plan {
     /// The action that restores the previous state, if a single one can.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undo: Option<Box<Action>>,
+    /// Lines for the operator, shown once the run has succeeded.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub closing: Vec<String>,
 }
 
 /// The measurements to take while a plan runs.
@@ -54,6 +57,20 @@ pub struct Drill {
     pub foretold: String,
     /// The host repairs the fault automatically after this time at the latest.
     pub lasts: Duration,
+    /// Where the adverts are captured, if a second host can be asked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub capture: Option<Capture>,
+}
+
+/// A capture of VRRP adverts.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Capture {
+    /// The host that runs tcpdump.
+    pub on: HostName,
+    /// The virtual router whose adverts count; `None` for all.
+    pub router_id: Option<u8>,
+    /// The addresses of the hosts that may send them.
+    pub senders: Vec<(IpAddr, HostName)>,
 }
 
 impl Plan {

@@ -6,22 +6,26 @@
 //! judge and the same wording.
 
 mod needs;
+mod table;
 
 pub use needs::Needs;
 
 use super::alarm_relief;
 use super::answer::{Answer, unknown};
+use super::bootstrap::{broker, firewall, settings};
 use super::checks::{ALARMS, BALANCERS, COOKIE, QUORUM};
 use super::clients_rebalance;
 use super::connection_close;
 use super::judge::balancers::Admission;
 use super::judge::{
-    balancers, boot, cluster, config, disk, front, members, packages, policy, power, queue, queues,
+    balancers, boot, canary, cluster, config, disk, front, members, packages, policy, power, queue,
+    queues,
 };
 use crate::invocation::haproxy::{ServerState, SetServer};
 use crate::model::Model;
 use crate::model::alarm::Resource;
 use crate::model::broker::NodeType;
+use crate::model::firewall::Opening;
 use crate::model::front::Front;
 use crate::model::moment::Moment;
 use crate::model::name::{
@@ -40,7 +44,8 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::borrow::Borrow;
 use std::fmt;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
+use table::questions;
 
 const MANAGEMENT: &[SourceKind] = &[SourceKind::Management];
 const STATES: &[SourceKind] = &[SourceKind::Management, SourceKind::Services];
@@ -55,77 +60,6 @@ const HAPROXY: &[SourceKind] = &[SourceKind::Haproxy];
 /// The owner of a server follows from the ports on which a member listens and the addresses of its
 /// host.
 const SERVERS: &[SourceKind] = &[SourceKind::Haproxy, SourceKind::Management, SourceKind::Vip];
-
-/// Generates `Question` from its rows:
-/// `Name as constructor { fields } ("words", …) about members, needs sources, judge;`. `about` may be
-/// preceded by `from [the only one to ask]`, `into [things to look up]` and
-/// `or [a costly source for what the others leave open]`.
-macro_rules! questions {
-    ($model:ident, $now:ident; $(
-        $(#[$doc:meta])*
-        $name:ident $(as $make:ident { $($field:ident: $type:ty),* })? ($($words:tt)+)
-            $(from [$alone:expr])? $(into [$($thing:expr),+])? $(or [$dear:expr])?
-            about $about:expr, needs $needs:expr, $judge:expr;
-    )*) => {
-        /// A question to the cluster, whose answer decides how a run continues. Its text states what is
-        /// asked.
-        #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-        #[serde(rename_all = "kebab-case", tag = "probe")]
-        pub enum Question {
-            $($(#[$doc])* $name $({ $($field: $type),* })?,)*
-        }
-
-        impl Question {$($(
-            pub(super) fn $make($($field: impl Borrow<$type>),*) -> Self {
-                Self::$name { $($field: ToOwned::to_owned($field.borrow())),* }
-            }
-        )?)*}
-
-        #[expect(unused_variables, reason = "each column of a row uses the fields that it needs")]
-        impl Question {
-            /// The judge's answer, or the gap in the observations that prevents one.
-            fn judge(&self, $model: &Model, $now: Moment) -> Result<Answer, String> {
-                Ok(match self { $(Self::$name $({ $($field),* })? => $judge,)* })
-            }
-
-            /// The sources that are needed for the answer.
-            pub fn needs(&self) -> &'static [SourceKind] {
-                match self { $(Self::$name $({ $($field),* })? => $needs,)* }
-            }
-
-            /// The members whose state it asks for; empty if it is about the whole cluster.
-            pub fn subjects(&self) -> Vec<&NodeName> {
-                match self { $(Self::$name $({ $($field),* })? => Vec::from_iter($about),)* }
-            }
-
-            /// Sources that are only asked if the others leave the question open: a list of all queues
-            /// costs the broker more than a report from each member.
-            pub fn needs_else(&self) -> &'static [SourceKind] {
-                match self { $(Self::$name $({ $($field),* })? => const { &[$($dear)?] },)* }
-            }
-
-            /// The node or host whose own answer decides. The others are not queried: some answers take
-            /// seconds.
-            fn asks_alone(&self) -> Option<Subject> {
-                match self { $(Self::$name $({ $($field),* })? => [$($alone)?].into_iter().next(),)* }
-            }
-
-            /// The things that must be looked up one by one.
-            fn looks_into(&self) -> Vec<Subject> {
-                match self { $(Self::$name $({ $($field),* })? => vec![$($($thing),+)?],)* }
-            }
-        }
-
-        /// The question as a statement, for plans, exports and scripts.
-        #[expect(unused_variables, reason = "the words name only what distinguishes one question \
-            from another")]
-        impl fmt::Display for Question {
-            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                match self { $(Self::$name $({ $($field),* })? => write!(f, $($words)+),)* }
-            }
-        }
-    };
-}
 
 questions! { model, now;
     PeersSee as peers_see { node: NodeName, state: NodeState }
@@ -223,6 +157,9 @@ questions! { model, now;
     SessionsOver as sessions_over { rows: Vec<BalancerServer> }
         ("it has no session left on {}", and(rows.iter().map(|it| &it.on)))
         about [], needs HAPROXY, balancers::sessions_over(model, rows, now);
+    SessionsBack as sessions_back { on: Vec<HostName>, at_least: u64 }
+        ("HAProxy on {} has at least {}", and(on), count(*at_least, "session"))
+        about [], needs HAPROXY, balancers::sessions_back(model, on, *at_least, now);
     OthersServe as others_serve { rows: Vec<BalancerServer> }
         ("{}", BALANCERS.title)
         about [], needs HAPROXY, balancers::without(model, rows, now);
@@ -272,6 +209,19 @@ questions! { model, now;
     BrokerStartsWithHost as broker_starts_with_host { host: HostName }
         ("RabbitMQ starts when {host} boots") from [Subject::Host(host.clone())]
         about [], needs &[SourceKind::Machine], boot::starts_broker(model, host, now);
+    FirewallOpen as firewall_open { host: HostName, zone: String, openings: Vec<Opening> }
+        ("the firewall of {host} has the new rules") from [Subject::Host(host.clone())]
+        about [], needs &[SourceKind::Firewall], firewall::is_open(model, host, zone, openings, now)?;
+    PortsOpen as ports_open { nodes: Vec<NodeName> }
+        ("the hosts of {} reach each other's ports", and(nodes))
+        about [], needs &[SourceKind::Names], broker::met(model, nodes, now);
+    ListensOnlyAt as listens_only_at { host: HostName, at: SocketAddr }
+        ("{host} listens at {at}, and not at all its addresses") from [Subject::Host(host.clone())]
+        about [], needs &[SourceKind::Services], settings::listens_only_at(model, host, *at, now);
+    /// `through` is the host of a load balancer, or the canary's name for a VIP.
+    CanaryPasses as canary_passes { through: HostName }
+        ("the canary reaches a broker through {through}") from [Subject::Host(through.clone())]
+        about [], needs &[SourceKind::Canary], canary::passes(model, through);
     Installed as installed { host: HostName, packages: Vec<Package> }
         ("{host} has {}", and(packages)) from [Subject::Host(host.clone())]
         about [], needs &[SourceKind::Packages], packages::installed(model, host, packages, now);
@@ -371,6 +321,9 @@ questions! { model, now;
     ClientsMoved as clients_moved { from: NodeName, at_most: u64, in_all: u64 }
         ("{from} has at most {at_most} clients, and all members together at least {in_all}")
         about [], needs MANAGEMENT, clients_rebalance::moved(model, from, *at_most, *in_all, now);
+    BacklogBelow as backlog_below { limit: u64 }
+        ("at most {limit} messages wait for a consumer")
+        about [], needs &[SourceKind::Totals], clients_rebalance::backlog_below(model, *limit, now);
     ConnectionsClosed as connections_closed { names: Vec<Shown> }
         ("{}", closed(names))
         about [], needs &[SourceKind::Connections], connection_close::closed(model, names, now);

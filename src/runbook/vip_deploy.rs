@@ -5,7 +5,7 @@
 use super::checks::{FRONT_SERVES, VRRP_AGREED};
 use super::contained;
 use super::deploy::{FileChange, Files, HOSTS, Theirs, UNDO, forbidden, meant, runs, undoing};
-use super::judge::front;
+use super::judge::{canary, front};
 use super::lb_deploy;
 use super::prelude::*;
 use crate::blueprint::keepalived::Instance;
@@ -52,6 +52,7 @@ pub(super) static VIP_DEPLOY: RunbookSpec = RunbookSpec {
     asks: &[
         Ask::Of(SourceKind::ConfigFiles),
         Ask::Of(SourceKind::ConfigCheck),
+        Ask::Of(SourceKind::Canary),
     ],
     outside: Some(Outside {
         programs: &[Program::Keepalived],
@@ -260,10 +261,12 @@ impl<'a> Speaker<'a> {
     fn wanted(self, asked: Asked<'_>, holder: &HostName) -> FileChange<'a> {
         let vips = asked.model.inventory.vips.iter();
         let served = vips.flat_map(|address| {
-            [
-                Question::vip_held_by(*address, holder),
-                Question::vip_ready(*address, &self.host.name),
-            ]
+            let through = asked.model.inventory.canary_of(*address);
+            let canary = through.and_then(|it| canary::as_before(asked.model, &it));
+            let held = Question::vip_held_by(*address, holder);
+            [held, Question::vip_ready(*address, &self.host.name)]
+                .into_iter()
+                .chain(canary)
         });
         FileChange {
             host: self.host,

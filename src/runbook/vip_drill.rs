@@ -1,8 +1,8 @@
 //! Owns `vip-drill`: deliberately causes a fault on the VIP holder. Another host must take the VIP and
 //! serve clients; the drill measures how long clients are affected, and then repairs the fault.
 
-use super::judge::{config, fresh, front};
-use super::plan::Drill;
+use super::judge::{balancers, config, fresh, front};
+use super::plan::{Capture, Drill};
 use super::prelude::*;
 use super::vip_move::{After, VIP_MOVE, afterwards, holder, ready};
 use crate::blueprint::haproxy::place::client_port;
@@ -53,6 +53,9 @@ const PATIENCE: Duration = Duration::from_secs(20);
 const BACK: Duration = Duration::from_secs(90);
 /// A flapping VIP would show within this time.
 const SETTLED: Duration = Duration::from_secs(6);
+/// How long the fault stays for the old clients to reconnect. An idle one notices only at its next
+/// heartbeat, which may take longer.
+const RECONNECTS: Duration = Duration::from_secs(15);
 
 /// The hosts and the fault of a drill.
 struct Scene<'a> {
@@ -113,6 +116,7 @@ pub(super) fn plan(asked: Asked<'_>, mode: Failing) -> Result<Plan, Refusal> {
         hosts: hosts.map(|host| host.name.clone()).collect(),
         foretold: takeover.to_string(),
         lasts: scene.lasts(),
+        capture: scene.capture(asked),
     };
     let effects = scene.effects(&takeover);
     Ok(checks
@@ -251,13 +255,52 @@ impl Scene<'_> {
             .steady_for(Duration::from_secs(1))
     }
 
+    /// A standby hears the holder's adverts, and sends its own afterwards.
+    fn capture(&self, asked: Asked<'_>) -> Option<Capture> {
+        let (model, now, vip) = (asked.model, asked.now, self.held.first()?);
+        let on = vip.standbys.first()?.clone();
+        let senders = model.inventory.vrrp_hosts().flat_map(|host| {
+            let listed = model
+                .address(&host.name, now)
+                .into_iter()
+                .flat_map(|it| &it.addresses);
+            let own = listed.filter(|it| it.flaw().is_none() && it.address != vip.address);
+            own.map(|it| (it.address, host.name.clone()))
+        });
+        Some(Capture {
+            router_id: model
+                .instance(&on, vip.address, now)
+                .and_then(|it| it.router_id),
+            senders: senders.collect(),
+            on,
+        })
+    }
+
+    /// Waits for the clients of the holder to arrive on the standbys; `None` if it has none.
+    fn clients(&self, asked: Asked<'_>) -> Option<Step> {
+        let sessions = |on: &[HostName]| balancers::sessions(asked.model, on, asked.now);
+        let standbys = &self.held.first()?.standbys;
+        let old = sessions(std::slice::from_ref(&self.from.name)).filter(|some| *some > 0)?;
+        let back = Question::sessions_back(standbys, old + sessions(standbys)?);
+        let title = format!(
+            "wait at most {} s for {} to reconnect",
+            RECONNECTS.as_secs(),
+            count(old, "client")
+        );
+        let step = Step::new("clients", title, standbys.first()?.clone(), RECONNECTS);
+        Some(step.done_when([back]).going_on())
+    }
+
     fn steps(&self, asked: Asked<'_>) -> Vec<Step> {
         let on = &self.from.name;
         let step = |id: &str, title: String| Step::new(id, title, on.clone(), self.back(asked));
         let whole = [self.runs(), self.settled()].concat();
+        let mut steps = vec![self.begin()];
+        steps.extend(self.clients(asked));
         if self.mode == Failing::Host {
             let back = step("back", format!("wait until {on} is back"));
-            return vec![self.begin(), back.done_when(whole).steady_for(SETTLED)];
+            steps.push(back.done_when(whole).steady_for(SETTLED));
+            return steps;
         }
         let title = match self.after {
             After::Stopped => format!("repair the fault, and wait for the VIP to return to {on}"),
@@ -268,7 +311,8 @@ impl Scene<'_> {
         let repair = step("mend", title).sends(end.clone()).done_when(whole);
         let undo = step("undo", format!("repair the fault on {on}")).sends(end);
         let undo = undo.done_when(self.runs()).taking_back(0);
-        vec![self.begin(), repair.steady_for(SETTLED), undo]
+        steps.extend([repair.steady_for(SETTLED), undo]);
+        steps
     }
 
     /// What clients notice, in sentences.

@@ -85,6 +85,7 @@ fn undo(step: &Step) -> Undo {
         | Change::ForceStandalone { .. }
         | Change::SetAside { .. }
         | Change::Install { .. }
+        | Change::Firewall { .. }
         | Change::Reboot => return Undo::Never,
     }
     Undo::With(Box::new(change))

@@ -132,15 +132,34 @@ impl Observe for HostLink {
         .boxed()
     }
 
-    fn lines<'a>(&'a self, _read: &'a Read) -> BoxFuture<'a, Result<Lines, RemoteError>> {
+    fn lines<'a>(&'a self, read: &'a Read) -> BoxFuture<'a, Result<Lines, RemoteError>> {
         async move {
             self.reach(NO_ROUTE).await?;
             let (sender, lines) = mpsc::channel(QUEUED);
             let lost = self.fault(FailureKind::Lost, "the connection was lost");
-            tokio::spawn(follow_addresses(self.stage.clone(), self.at, sender, lost));
+            if *read == Read::WatchAdverts {
+                tokio::spawn(follow_adverts(self.stage.clone(), sender));
+            } else {
+                tokio::spawn(follow_addresses(self.stage.clone(), self.at, sender, lost));
+            }
             Ok(lines)
         }
         .boxed()
+    }
+}
+
+/// Reports the adverts of the holders every second, and those of a new holder at once.
+async fn follow_adverts(stage: Stage, sender: mpsc::Sender<Result<String, RemoteError>>) {
+    let (mut last, mut due) = (Vec::new(), Instant::now());
+    while !sender.is_closed() {
+        let adverts = stage.with(|world| shell::adverts(world));
+        if adverts != last || Instant::now() >= due {
+            for advert in &adverts {
+                drop(sender.send(Ok(advert.clone())).await);
+            }
+            (last, due) = (adverts, Instant::now() + Duration::from_secs(1));
+        }
+        sleep(LOOK).await;
     }
 }
 

@@ -29,7 +29,7 @@ pub(super) fn answer(world: &World, at: usize, read: &Read) -> Said {
     Said::Reply(match read {
         Read::Addresses => Reply::says(addresses(world, at)),
         // `door` handles these: it streams the address changes and stores the journals.
-        Read::WatchAddresses | Read::Journals { .. } => return Said::Nothing,
+        Read::WatchAddresses | Read::WatchAdverts | Read::Journals { .. } => return Said::Nothing,
         Read::UnitStates { .. } => Reply::says(broker::units(world, at)),
         Read::Runtimes => Reply::says(broker::runtimes(world, at)),
         Read::HaproxyStatistics { .. } => front::or_refused(stats::page(world, at, Asked::Socket)),
@@ -67,7 +67,8 @@ pub(super) fn answer(world: &World, at: usize, read: &Read) -> Said {
 type Script = fn(&World, usize, &ScriptCall) -> String;
 
 /// The SSH script sources that the demo supports.
-const SCRIPTS: [(SourceKind, Script); 7] = [
+const SCRIPTS: [(SourceKind, Script); 8] = [
+    (SourceKind::Firewall, |_, _, _| "end\n".to_owned()),
     (SourceKind::NodeFiles, |world, at, _| disc::files(world, at)),
     (SourceKind::Cookie, |world, at, call| {
         digest(world, at, &call.salt)
@@ -104,6 +105,18 @@ fn addresses(world: &World, at: usize) -> String {
         text += "\n";
     }
     text
+}
+
+/// One advert of each holder, as tcpdump prints it.
+pub(super) fn adverts(world: &World) -> Vec<String> {
+    let advert = |at| {
+        let host = world.host(at).filter(|_| world.is_on(at))?;
+        let (from, priority) = (host.address, host.keepalived.as_ref()?.priority());
+        Some(format!(
+            "eth0 In IP {from} > 224.0.0.18: VRRPv2, Advertisement, vrid 51, prio {priority}, length 20"
+        ))
+    };
+    world.holders().filter_map(advert).collect()
 }
 
 /// The line of the VIP, as `ip` prints it.

@@ -90,6 +90,11 @@ impl Site<'_> {
             _ if !is_asked => return None,
             SourceKind::Haproxy => Arc::new(self.haproxy()?),
             SourceKind::StatsAdmin => Arc::new(StatsAdmin::of(self.haproxy()?)?),
+            SourceKind::Names => {
+                let needs_nodes = host.node.is_some() || host.balancer.is_some();
+                let others = Some(self.peers()).filter(|it| needs_nodes && !it.is_empty())?;
+                Arc::new(NamesOnHost { reach, others })
+            }
             SourceKind::Vip => Arc::new(Addresses::new(reach)),
             SourceKind::Keepalived => {
                 Arc::new(Keepalived::new(reach, host.services.keepalived.clone()))
@@ -136,18 +141,13 @@ impl Site<'_> {
                 others,
             }),
             SourceKind::Contents => Arc::new(ContentsOfNode { reach, node }),
-            SourceKind::Names if others.is_empty() => return None,
-            SourceKind::Names => {
-                let others = self.peers(&node);
-                Arc::new(NamesOnHost { reach, others })
-            }
             SourceKind::Data => Arc::new(DataOnHost { reach, service }),
             _ => return None,
         })
     }
 
     /// The other nodes, with the ports that their peers must be able to reach.
-    fn peers(&self, node: &NodeName) -> Vec<Peer> {
+    fn peers(&self) -> Vec<Peer> {
         let inventory = &self.cluster.inventory;
         let amqp = &inventory.amqp;
         let usual = if amqp.tls == AmqpTls::Always {
@@ -155,7 +155,9 @@ impl Site<'_> {
         } else {
             5672
         };
-        let others = inventory.nodes().filter(|(_, other)| *other != node);
+        let others = inventory
+            .nodes()
+            .filter(|(other, _)| other.name != self.host.name);
         let peer = |(host, other): (&HostEntry, &NodeName)| Peer {
             node: other.clone(),
             address: host.address.clone(),

@@ -158,7 +158,7 @@ fn host_details_show_name_resolution_and_port_checks() {
     let mut stage = Stage::on(&scene);
     stage.press("8 enter");
     let rows: &[&[&str]] = &[
-        &["Other nodes"],
+        &["Other hosts"],
         &["name", "epmd", "Erlang", "AMQP", "API"],
         &["to", "rabbit-node2", "right", "25672"],
         &["from", "rabbit-node2", "other IP", "silent"],

@@ -117,7 +117,6 @@ fn replay_is_refused_if_the_queue_is_gone() {
 }
 
 #[rstest]
-#[case("6", "lb-server", "server")]
 #[case("8", "service", "host")]
 #[case("5", "policy-clear", "policy")]
 #[case("5", "policy-set", "policy")]
@@ -143,4 +142,12 @@ fn server_marked_on_both_load_balancers_counts_once() {
     assert_eq!(stage.app.list_state().marked.len(), 2);
     let action = planned(&mut stage, "a enter enter");
     assert_eq!(action, "lb-server mq-node2 drain");
+}
+
+#[test]
+fn several_marked_servers_are_set_in_one_run() {
+    let mut stage = Stage::on(&healthy());
+    stage.press("6 space j space");
+    let action = planned(&mut stage, "a enter enter");
+    assert_eq!(action, "lb-server mq-node1,mq-node2 drain");
 }

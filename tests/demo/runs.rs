@@ -264,7 +264,18 @@ async fn a_drill_measures_client_downtime_and_leaves_no_trace(#[case] mode: Fail
         "{:#?}",
         record.noticed
     );
-    assert_eq!(record.chart().unwrap().matches("<path").count(), 2);
+    let said = measured.join("\n");
+    assert!(
+        said.contains("on the wire: rabbit-node1 sent priority"),
+        "{said}"
+    );
+    assert!(said.contains("old clients"), "{said}");
+    let chart = record.chart().unwrap();
+    assert_eq!(chart.matches("<path").count(), 3, "a line for each step");
+    assert!(
+        chart.matches("<circle").count() > 5,
+        "a dot for each advert"
+    );
     all_well(&demo).await;
 }
 

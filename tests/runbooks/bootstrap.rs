@@ -5,6 +5,7 @@ use crate::cluster::{Cluster, host};
 use rmqtop::action::{Action, PackageManner};
 use rmqtop::invocation::Change;
 use rmqtop::model::Model;
+use rmqtop::model::firewall::{Firewall, FirewallReport, Zone};
 use rmqtop::model::inventory::QueueDefault;
 use rmqtop::model::moment::Moment;
 use rmqtop::model::observation::{
@@ -182,4 +183,86 @@ fn a_disabled_broker_service_is_enabled(#[case] word: &str, #[case] is_enabled: 
         ids(&plan).contains(&"enable-rabbitmq-server rabbit-node2"),
         is_enabled
     );
+}
+
+/// Gives every host a firewall of this kind that lets nothing in.
+fn behind(mut model: Model, program: Firewall) -> Model {
+    let zone = Zone {
+        name: "public".to_owned(),
+        is_default: true,
+        ..Zone::default()
+    };
+    let zones = if program == Firewall::Iptables {
+        Vec::new()
+    } else {
+        vec![zone]
+    };
+    let report = FirewallReport {
+        program: Some(program),
+        zones,
+        saved_in: None,
+    };
+    for at in 0..3 {
+        model
+            .firewalls
+            .entry(host(at))
+            .or_default()
+            .succeed(report.clone(), Moment::ORIGIN);
+    }
+    model
+}
+
+#[test]
+fn erlang_is_opened_only_for_the_other_members() {
+    let model = behind(blank("4.3.6"), Firewall::Firewalld);
+    let plan = plan(&model, PackageManner::Present).unwrap();
+    let Some(Change::Firewall { openings, .. }) = &plan.steps[0].change else {
+        panic!("{:?}", ids(&plan));
+    };
+    let from = |traffic: &str| {
+        let own = openings
+            .iter()
+            .filter(|it| it.traffic.to_string() == traffic);
+        own.map(|it| it.from).collect::<Vec<_>>()
+    };
+    let peers = [1, 2].map(|at| model.inventory.hosts[at].addresses.first().copied());
+    assert!(peers.iter().all(Option::is_some));
+    for erlang in ["4369", "25672", "35672-35682"] {
+        assert_eq!(from(erlang), peers);
+    }
+    assert_eq!(from("15672"), [None]);
+}
+
+#[test]
+fn iptables_rules_are_named_and_not_edited() {
+    let plan = plan(
+        &behind(blank("4.3.6"), Firewall::Iptables),
+        PackageManner::Present,
+    )
+    .unwrap();
+    assert!(!ids(&plan).iter().any(|id| id.starts_with("firewall")));
+    let check = plan
+        .preflight
+        .iter()
+        .find(|check| check.id == "P86")
+        .unwrap();
+    assert_eq!(check.verdict, Verdict::Warning);
+    assert!(check.evidence[0].contains("TCP 25672"), "{check:?}");
+}
+
+#[test]
+fn the_firewall_of_a_working_cluster_is_left_alone() {
+    let cluster = Cluster {
+        balancers: Vec::new(),
+        holder: None,
+        ..Cluster::healthy()
+    };
+    let model = behind(cluster.model(Moment::ORIGIN), Firewall::Ufw);
+    let plan = plan(&model, PackageManner::Present).unwrap();
+    assert!(
+        !ids(&plan).iter().any(|id| id.starts_with("firewall")),
+        "{:?}",
+        ids(&plan)
+    );
+    assert_eq!(plan.closing, Vec::<String>::new());
 }

@@ -31,7 +31,10 @@ pub(crate) fn take_effect(cluster: &mut Cluster, on: usize, change: &Change) {
         Change::File { .. } => panic!("no test of this cluster edits a file"),
         Change::Drill { .. } => panic!("no test of this cluster is a drill"),
         Change::Cookie { verb } => disc::cookie(cluster, on, verb),
-        Change::EnableApi { .. } | Change::MakeUser { .. } | Change::Install { .. } => {
+        Change::EnableApi { .. }
+        | Change::MakeUser { .. }
+        | Change::Install { .. }
+        | Change::Firewall { .. } => {
             panic!("no test of this cluster makes a new one")
         }
         Change::ForceStandalone { node, .. } => node::standalone(cluster, index(node)),

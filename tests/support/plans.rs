@@ -119,7 +119,7 @@ pub(crate) fn plan() -> Plan {
         ],
         stop: None,
         definitions: Vec::new(),
-        drill: None, undo: None,
+        drill: None, undo: None, closing: Vec::new(),
     }
 }
 

@@ -125,6 +125,7 @@ fn plan() -> Plan {
         definitions: Vec::new(),
         drill: None,
         undo: None,
+        closing: Vec::new(),
     }
 }
 

@@ -1,8 +1,8 @@
 //! Owns the observations during a drill: whether clients are served at the VIP, tested every few
 //! milliseconds, and which host has the address, as each host reports it.
 
-use super::Run;
 use super::words::Answer;
+use super::{Run, adverts};
 use crate::executor::Links;
 use crate::executor::event::{Noticed, RunEventKind};
 use crate::invocation::Read;
@@ -66,6 +66,17 @@ impl Witness {
                 };
                 at_work.spawn(ear.listens(listens.clone()));
             }
+        }
+        if let Some(capture) = drill.capture.clone()
+            && let Some(link) = links.get(&capture.on).cloned()
+        {
+            at_work.spawn(adverts::capture(
+                capture,
+                link,
+                clock,
+                sender.clone(),
+                listens.clone(),
+            ));
         }
         drop(listens);
         // The channel closes when every listener has dropped its sender.

@@ -133,6 +133,10 @@ show keepalived "${given:-/etc/keepalived/keepalived.conf}" "$since" '
 
 root=
 show hosts /etc/hosts '' '{ sub(/\r$/, ""); print "|" $0 }'
+echo 'of broker'
+content /etc/rabbitmq/conf.d/20-rmqtop.conf '' '/^# rmqtop: begin / { ours = 1 } { print ours ? "|" $0 : "~" } /^# rmqtop: end / { ours = 0 }'
+echo 'of sysctl'
+content /etc/sysctl.d/90-rmqtop.conf '' '{ print "|" $0 }'
 
 echo 'of rsyslog'
 if [ -x /usr/sbin/rsyslogd ]; then
@@ -187,6 +191,15 @@ pub enum ConfigKind {
     /// Our logrotate rule for the log files.
     #[strum(to_string = "/etc/logrotate.d/rmqtop", serialize = "logrotate")]
     Logrotate,
+    /// Our settings of a new broker.
+    #[strum(
+        to_string = "/etc/rabbitmq/conf.d/20-rmqtop.conf",
+        serialize = "broker"
+    )]
+    Broker,
+    /// Our kernel settings.
+    #[strum(to_string = "/etc/sysctl.d/90-rmqtop.conf", serialize = "sysctl")]
+    Sysctl,
 }
 
 impl ConfigKind {
@@ -198,12 +211,14 @@ impl ConfigKind {
             Self::Hosts => "hosts",
             Self::Rsyslog => "rsyslog",
             Self::Logrotate => "logrotate",
+            Self::Broker => "broker",
+            Self::Sysctl => "sysctl",
         }
     }
 
     /// Whether a host may lack this file.
     pub fn may_be_missing(self) -> bool {
-        matches!(self, Self::Keepalived | Self::Rsyslog | Self::Logrotate)
+        !matches!(self, Self::Haproxy | Self::Hosts)
     }
 }
 

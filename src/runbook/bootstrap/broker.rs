@@ -122,29 +122,49 @@ impl Broker<'_> {
     /// Until 4.0 a node joins with its app stopped; from 4.1 on it stops the app itself.
     pub(super) fn join(&self, first: &Broker<'_>) -> Vec<Step> {
         let node = self.node;
-        let ctl =
-            |id: &str, title: String, verb: CtlVerb| self.step(id, title, JOIN).ctl(node, verb);
         let blank = Question::blank(node);
         let member = Question::member(node, first.node);
         let runs = Question::peers_see(node, NodeState::Running);
-        let title = format!("wait until {node} accepts clients");
-        let open = Question::accepts_clients(node);
-        let wait = self.step("up", title, JOIN).proved_by([open]);
         let (to, kind) = (first.node.clone(), NodeType::Disc);
         let title = format!("let {node} join {to}");
-        let join = ctl("join", title, CtlVerb::JoinCluster { to, kind });
+        let join = self
+            .step("join", title, JOIN)
+            .ctl(node, CtlVerb::JoinCluster { to, kind });
         if self.release.series() >= (4, 1) {
-            return vec![wait, join.only_if([blank]).proved_by([member, runs])];
+            return vec![self.wait(), join.only_if([blank]).proved_by([member, runs])];
         }
         let stopped = self.seen(NodeState::AppStopped);
-        let title = format!("stop the app of {node}");
-        let stop = ctl("stop-app", title, CtlVerb::StopApp)
-            .only_if([blank])
-            .proved_by([stopped.clone()]);
-        let title = format!("start the app of {node}");
-        let start = ctl("start-app", title, CtlVerb::StartApp).proved_by([runs]);
         let join = join.only_if([stopped]).proved_by([member]);
-        vec![wait, stop, join, start]
+        vec![self.wait(), self.stop_app(), join, self.start_app(runs)]
+    }
+
+    /// Restarts the app of a blank broker, which then reads its files again.
+    pub(super) fn restart(&self) -> [Step; 3] {
+        let open = Question::accepts_clients(self.node);
+        [self.wait(), self.stop_app(), self.start_app(open)]
+    }
+
+    fn wait(&self) -> Step {
+        let title = format!("wait until {} accepts clients", self.node);
+        self.step("up", title, JOIN)
+            .proved_by([Question::accepts_clients(self.node)])
+    }
+
+    fn stop_app(&self) -> Step {
+        let title = format!("stop the app of {}", self.node);
+        let step = self
+            .step("stop-app", title, JOIN)
+            .ctl(self.node, CtlVerb::StopApp);
+        step.only_if([Question::blank(self.node)])
+            .proved_by([self.seen(NodeState::AppStopped)])
+    }
+
+    fn start_app(&self, proof: Question) -> Step {
+        let title = format!("start the app of {}", self.node);
+        let step = self
+            .step("start-app", title, JOIN)
+            .ctl(self.node, CtlVerb::StartApp);
+        step.proved_by([proof])
     }
 
     /// Enables the management API of a member, which knows the users of the cluster.
@@ -164,7 +184,9 @@ impl Broker<'_> {
     /// By default a cluster is named after its first node.
     pub(super) fn cluster_name(&self, asked: Asked<'_>) -> Option<Step> {
         let was = self.status.cluster_name.as_ref()?;
-        let is_usual = self.is_blank() && was.raw().starts_with("rabbit@");
+        // An earlier run may have created its users, and ended before this step.
+        let is_empty = self.status.holdings.is_some_and(|held| held.queues == 0);
+        let is_usual = self.is_alone() && is_empty && was.raw().starts_with("rabbit@");
         let name = ClusterName::parse(&asked.model.inventory.cluster).ok()?;
         let title = format!("name the cluster {name}");
         let verb = CtlVerb::SetClusterName { name: name.clone() };
@@ -173,17 +195,16 @@ impl Broker<'_> {
     }
 }
 
-/// Whether the hosts of all brokers reach each other.
-pub(super) fn met(asked: Asked<'_>, brokers: &[Broker<'_>]) -> Answer {
-    if brokers.len() < 2 {
+/// Whether the hosts of all these brokers reach each other.
+pub(in crate::runbook) fn met(model: &Model, nodes: &[NodeName], now: Moment) -> Answer {
+    if nodes.len() < 2 {
         return moot("there is only one broker");
     }
-    let nodes = || brokers.iter().map(|it| it.node);
-    let pairs = nodes().flat_map(|by| {
-        let others = nodes().filter(move |of| *of != by);
+    let pairs = nodes.iter().flat_map(|by| {
+        let others = nodes.iter().filter(move |of| *of != by);
         others.map(move |of| (by, of))
     });
-    let answer = joining::reached(asked.model, pairs, asked.now);
+    let answer = joining::reached(model, pairs, now);
     if answer.verdict == Verdict::Passed {
         yes("the hosts of all brokers reach each other")
     } else {

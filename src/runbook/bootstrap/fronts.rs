@@ -5,10 +5,12 @@ use crate::runbook::deploy::{Files, Theirs};
 use crate::runbook::prelude::*;
 use crate::runbook::{lb_deploy, vip_deploy};
 
-/// Adds the steps, checks and effects; `all` are the nodes of the future cluster.
+/// Adds the steps, checks and effects; `all` are the nodes of the future cluster, and `evidence` is the
+/// changes to other files.
 pub(super) fn add(
     asked: Asked<'_>,
     all: &[&NodeName],
+    mut evidence: Vec<String>,
     checks: &mut Checks<'_>,
     steps: &mut Vec<Step>,
     effects: &mut Vec<String>,
@@ -17,8 +19,8 @@ pub(super) fn add(
     let balancers: Vec<&HostEntry> = inventory.balancers().map(|(host, _)| host).collect();
     let proxies = lb_deploy::files(asked, &balancers, None, Theirs::Stays, all)?;
     checks.found(&FILE_PLACE, yes("no file prevents it"));
-    let mut evidence = proxies.evidence.clone();
-    let mut changes = !proxies.wanted.is_empty();
+    let (written, before) = (!evidence.is_empty(), steps.len());
+    evidence.extend(proxies.evidence.clone());
     steps.extend(forth(asked, &proxies, Front::Haproxy, steps.len()));
     let candidates: Vec<&HostEntry> = inventory.vrrp_hosts().collect();
     if !inventory.vips.is_empty() && !candidates.is_empty() {
@@ -27,20 +29,40 @@ pub(super) fn add(
         let draft = vip_deploy::files(asked, &candidates, None, Theirs::Stays, held)?;
         checks.found(&VRRP_AGREED, draft.agreed);
         evidence.extend(draft.files.evidence.clone());
-        changes |= !draft.files.wanted.is_empty();
         steps.extend(forth(asked, &draft.files, Front::Keepalived, steps.len()));
         effects.extend(match held {
             None => Some(format!("{} takes the VIP", draft.takes.name)),
             Some(holder) => (!draft.is_steady).then(|| vip_deploy::interruption(holder)),
         });
     }
-    let is_so = if changes {
+    let changes = steps.len() > before;
+    steps.extend(canary(asked).filter(|_| changes));
+    let is_so = if changes || written {
         warning(evidence)
     } else {
         yes(evidence)
     };
     checks.found(&FILE_SO, is_so);
     Ok(())
+}
+
+/// The last proof, if a canary is configured: it connects through each VIP, or else each load balancer.
+fn canary(asked: Asked<'_>) -> Option<Step> {
+    let inventory = &asked.model.inventory;
+    let mut sources = asked.model.sources.values();
+    let direct = sources.find(|it| it.source.kind == SourceKind::DirectCanary)?;
+    let mut paths: Vec<HostName> = inventory
+        .vips
+        .iter()
+        .filter_map(|it| inventory.canary_of(*it))
+        .collect();
+    if paths.is_empty() {
+        paths.extend(inventory.balancers().map(|(host, _)| host.name.clone()));
+    }
+    let proofs: Vec<Question> = paths.iter().map(Question::canary_passes).collect();
+    let title = "connect as a client, and open a channel";
+    let step = Step::new("canary", title, direct.source.host.clone(), super::SHORT);
+    inventory.amqp_port.map(|_| step.done_when(proofs))
 }
 
 /// The steps for the files of a program, after `before` others. The program is enabled at boot first: a

@@ -1,7 +1,8 @@
-//! Owns the first user: the configured one, created on a node that has only `guest`.
+//! Owns the first users, created on a node that has only `guest`.
 
 use super::SHORT;
 use super::broker::Broker;
+use crate::invocation::user::MONITOR;
 use crate::runbook::prelude::*;
 
 /// Creates the configured user on a node whose only user is `guest`. The users of a cluster in use
@@ -36,17 +37,28 @@ pub(super) fn step(asked: Asked<'_>, first: &Broker<'_>) -> Result<Option<Step>,
         let instead = "name another one: `username` in `[clusters.….management]`";
         return Checks::new(asked.action).refuse(reason, instead);
     }
-    let title = if name == "guest" {
-        format!("set the configured password for the user guest on {node}")
+    let has_canary = asked
+        .model
+        .sources
+        .values()
+        .any(|it| it.source.kind == SourceKind::DirectCanary);
+    let users = [
+        Some(format!("the administrator {name}")),
+        Some(format!("the monitoring user {MONITOR}")),
+        has_canary.then(|| "the canary's user".to_owned()),
+    ];
+    let users = and(users.into_iter().flatten());
+    let guest = if name == "guest" {
+        ""
     } else {
-        format!(
-            "create the administrator {name} on {node}, delete guest, and enable the management API"
-        )
+        " delete guest,"
     };
+    let title = format!("create {users} on {node},{guest} and enable the management API");
     let step = first.step("user", title, SHORT);
     let limit = step.limit();
     let proof = Question::self_reports(&node);
-    let blank = Question::blank(&node);
+    // It is no longer blank if an interrupted run has already created the users.
+    let alone = Question::alone(&node);
     let step = step.sends(Change::MakeUser { node, name, limit });
-    Ok(Some(step.only_if([blank]).proved_by([proof])))
+    Ok(Some(step.only_if([alone]).proved_by([proof])))
 }

@@ -229,6 +229,7 @@ impl<'a> Checks<'a> {
             definitions: Vec::new(),
             drill: None,
             undo: None,
+            closing: Vec::new(),
         })
     }
 

@@ -188,6 +188,24 @@ pub(crate) fn sessions_over(model: &Model, rows: &[BalancerServer], now: Moment)
     Answer::weighed(&left, &gaps, "no session is left".to_owned())
 }
 
+/// The sessions to the brokers on these load balancers; `None` if one of them does not answer.
+pub(crate) fn sessions(model: &Model, on: &[HostName], now: Moment) -> Option<u64> {
+    let of =
+        |host| Some(model.sessions_on(model.inventory.host(host)?, model.balancer(host, now)?));
+    on.iter().map(of).sum()
+}
+
+/// Holds if these load balancers have at least this many sessions together.
+pub(crate) fn sessions_back(model: &Model, on: &[HostName], at_least: u64, now: Moment) -> Answer {
+    match sessions(model, on, now) {
+        Some(some) => so(
+            some >= at_least,
+            format!("{some} of {at_least} sessions are on {}", and(on)),
+        ),
+        None => unknown(format!("HAProxy on {} cannot be asked", and(on))),
+    }
+}
+
 /// Whether a server is in the wanted admin state.
 pub(crate) fn fits(server: &ServerRow, wanted: ServerState) -> bool {
     let status = &server.status;

@@ -101,9 +101,10 @@ impl World {
             }
             Change::Cookie { verb } => self.cookie(on, verb),
             Change::Drill { verb } => self.drill(on, verb),
-            Change::EnableApi { .. } | Change::MakeUser { .. } | Change::Install { .. } => {
-                self.takes(Reply::done())
-            }
+            Change::EnableApi { .. }
+            | Change::MakeUser { .. }
+            | Change::Install { .. }
+            | Change::Firewall { .. } => self.takes(Reply::done()),
             Change::ForceStandalone { node, .. } => self.at_node(node, Self::stand_alone),
             Change::SetAside { dir, stamp, .. } => self.set_aside(on, dir, stamp),
         }

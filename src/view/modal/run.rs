@@ -176,7 +176,7 @@ fn facts(scene: &Scene<'_>, record: &RunRecord, room: usize) -> Lines {
         let words = format!("resumed by {} {}", signature.who, at(signature.at));
         lines.push(vec![scene.span(Role::Dim, words)]);
     }
-    for words in record.measured() {
+    for words in [&record.measured(), record.closing()].concat() {
         let wrapped = text::wrap(&words, room);
         lines.extend(
             wrapped

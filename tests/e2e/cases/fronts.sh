@@ -20,7 +20,8 @@ case_a_server_is_drained_while_a_client_publishes() {
     cp "$E2E_DIR/lib/publish.escript" "$(host_root "$PUBLISHER")/root/"
     start client client
     eventually 60 "a client is connected" lists connections 'length == 1'
-    before=$(api rabbit-node1 connections | jq -c 'map(.name)')
+    before=$(api rabbit-node1 connections | jq -r '.[0].name')
+    start knock knock
     rmqtop run lb-server mq-node2 drain --execute
     expect_code 4
     expect "nothing changed" is_on_both mq-node2 UP
@@ -30,7 +31,7 @@ case_a_server_is_drained_while_a_client_publishes() {
     rmqtop run lb-server mq-node2 maint --execute --confirm mq-node2
     expect_code 0
     expect "in maintenance on both" is_on_both mq-node2 MAINT
-    expect_same "the client's connection" "$before" "$(api rabbit-node1 connections | jq -c 'map(.name)')"
+    expect "the client's connection" lists connections "any(.name == \"$before\")"
     rmqtop status
     expect "what puts it back" says 'plan lb-server mq-node2 ready'
     rmqtop run lb-server mq-node2 ready --execute
@@ -41,10 +42,21 @@ case_a_server_is_drained_while_a_client_publishes() {
     expect_code 0
     rmqtop run lb-server mq-node1 weight=1 --execute
     expect_code 0
+    expect "clients were served all the time" more_knocks 0
+    expect_same "refused clients" 0 "$(knocks refused)"
     eventually 10 "check ends with 0" check_ends_with 0
 }
 
 workers_of_haproxy() { inside "$1" pgrep -x haproxy | sort | xargs; }
+
+# The old process still answers for a moment.
+reload_haproxy() { inside "$1" systemctl reload haproxy && eventually 10 "HAProxy answers" page_is_new "$1"; }
+
+page_is_new() { # host
+    local newest
+    newest=$(inside "$1" pgrep -n -x haproxy)
+    in_operator curl -sS -f -m 5 "http://${LAB_ADDRESS[$1]}:8100/stats" | grep "pid = </b> $newest " > /dev/null
+}
 
 case_a_wrong_haproxy_cfg_reaches_no_running_haproxy() {
     local file before
@@ -164,19 +176,25 @@ has_more_sessions() { # server than
 # A node that has left still speaks AMQP, so HAProxy's own checks would let clients in.
 case_no_client_reaches_a_node_that_has_left() {
     local before
+    cp "$(config_of rabbit-node1)" "$CASE_DIR/haproxy.cfg"
     start knock knock
     eventually 10 "clients reach node3" has_more_sessions mq-node3 "$(sessions_of mq-node3)"
     destroy leave "$THIRD"
     expect_code 0
     expect "its server is out" is_on_both mq-node3 MAINT
     expect "it runs" app_runs rabbit-node3
+    reload_haproxy rabbit-node1
+    expect "its server is out after a reload" is_on_both mq-node3 MAINT
     before=$(sessions_of mq-node3)
     eventually 20 "clients are served" more_knocks "$(knocks .)"
     expect_same "sessions of the node that left" "$before" "$(sessions_of mq-node3)"
+    # Another machine has no journal of the run that took it out.
+    rm -r "$CASE_DIR/state"
     destroy join "$THIRD"
     expect_code 0
     eventually 20 "clients reach it again" has_more_sessions mq-node3 "$before"
     expect_same "refused clients" 0 "$(knocks refused)"
+    expect "the file as it was" cmp "$CASE_DIR/haproxy.cfg" "$(config_of rabbit-node1)"
 }
 
 config_of() { printf '%s' "$(host_root "$1")/etc/haproxy/haproxy.cfg"; }
@@ -267,12 +285,21 @@ gap_by_rmqtop() {
         - (map(select(.what == "gave_up" and .host == "rabbit-node1"))[0].at)'
 }
 
+# Heartbeats every second let these clients notice at once that their connection is gone.
+lively_crowd() { inside rabbit-node3 escript /root/crowd.escript "amqp://guest:guest@$LAB_VIP:5671/%2f" 12 1; }
+
 case_a_drill_measures_what_the_wire_shows() {
     start adverts adverts
+    cp "$E2E_DIR/lib/crowd.escript" "$(host_root rabbit-node3)/root/"
+    start crowd lively_crowd
+    eventually 60 "12 clients are connected" lists connections 'length == 12'
     eventually 10 "adverts are heard" grep -q 'prio 1' "$CASE_DIR/adverts.out"
     rmqtop run vip-drill --execute --confirm lab
     expect_code 0
     expect "what clients noticed" says 'no client could connect for'
+    expect "the adverts" says 'rabbit-node1 sent priority 0, and rabbit-node2 priority'
+    expect "the old clients" says 'the old clients were back within'
+    figure "$(grep -h 'on the wire\|old clients' "$out" | paste -sd ';')"
     expect "the same gap within 0.3 s: $(gap_on_the_wire) and $(gap_by_rmqtop)" \
         jq -en "($(gap_on_the_wire)) - ($(gap_by_rmqtop)) | fabs < 0.3"
     # The weight of the article's check script cannot move the VIP.

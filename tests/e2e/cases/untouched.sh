@@ -4,6 +4,7 @@
 # beginning.
 
 only_on 4.3 hosts_with_nothing_but_packages_become_a_cluster
+only_on long a_bootstrap_is_killed_at_random_and_the_cluster_grows
 
 # Takes packages away, and offers them in a repository on the host's own disk: a lab has no internet.
 purge() { # host package...
@@ -24,6 +25,63 @@ purge() { # host package...
     inside "$host" apt-get update -q > "$CASE_DIR/update.log" 2>&1
 }
 
+# Installs packages that this machine downloads for the host.
+install_on() { # host package...
+    local host=$1 url file
+    shift
+    use_apt_proxy
+    inside "$host" apt-get install -y --no-install-recommends --print-uris "$@" |
+        sed -n "s/^'\([^']*\)' \([^ ]*\) .*/\1 \2/p" |
+        while read -r url file; do curl -sS -f -o "$(host_root "$host")/var/cache/apt/archives/$file" "$url"; done
+    inside "$host" env DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends "$@" \
+        > "$CASE_DIR/install.log" 2>&1
+}
+
+# Each host gets another firewall, which lets in only SSH.
+close_firewalls() {
+    install_on rabbit-node1 firewalld
+    inside rabbit-node1 systemctl start firewalld
+    install_on rabbit-node2 ufw
+    inside rabbit-node2 sh -c 'ufw allow 22/tcp && ufw --force enable' > /dev/null
+    cat > "$(host_root rabbit-node3)/etc/nftables.conf" << 'NFT'
+flush ruleset
+table inet filter {
+    chain input {
+        type filter hook input priority 0; policy drop;
+        iif lo accept
+        ct state established,related accept
+        tcp dport 22 accept
+    }
+}
+NFT
+    inside rabbit-node3 systemctl --quiet enable --now nftables
+}
+
+# As after a reboot, each firewall forgets the rules that were not saved.
+reload_firewalls() {
+    inside rabbit-node1 firewall-cmd -q --reload
+    inside rabbit-node2 ufw reload > /dev/null
+    inside rabbit-node3 systemctl reload nftables
+}
+
+accepts() { in_operator timeout 1 bash -c ": < /dev/tcp/$1/$2" 2> /dev/null; } # address port
+
+with_a_canary() {
+    random_word 16 > "$CASE_DIR/canary"
+    chmod 600 "$CASE_DIR/canary"
+    printf '\n[clusters.lab.canary]\nusername = "canary"\nvhost = "probe"\npassword_file = "%s"\n' \
+        "$CASE_DIR/canary" >> "$(config_file)"
+}
+
+# Whether the entry with which the run ended is a configuration that finds the cluster healthy.
+watches_with_the_entry() { # file with the run's output
+    sed -n '/^# To watch this cluster/,$p' "$1" > "$CASE_DIR/watch.toml"
+    cp "$(host_root rabbit-node1)/var/lib/rmqtop/monitor.password" "$CASE_DIR/monitor"
+    sed -i "s|^password_env = .*|password_file = \"$CASE_DIR/monitor\"|" "$CASE_DIR/watch.toml"
+    chmod 600 "$CASE_DIR/monitor"
+    as_operator "$RMQTOP" --config "$CASE_DIR/watch.toml" check > "$CASE_DIR/watch.out" 2>&1
+}
+
 crowd_of_operator() {
     local password
     password=$(< "$LAB_STATE/password")
@@ -42,6 +100,8 @@ case_hosts_with_nothing_but_packages_become_a_cluster() {
     grep -v 'rabbit-node[12]$' "$host" > "$CASE_DIR/hosts"
     cp "$CASE_DIR/hosts" "$host"
     inside rabbit-node1 systemctl --quiet disable rabbitmq-server
+    close_firewalls
+    with_a_canary
     purge rabbit-node1 socat
     purge rabbit-node2 haproxy keepalived
     purge rabbit-node3 rabbitmq-server
@@ -57,10 +117,20 @@ case_hosts_with_nothing_but_packages_become_a_cluster() {
     id=$(newest_run)
     eventually 30 "the host is free again" member_resumed "$id"
     expect_code 0
+    cp "$out" "$CASE_DIR/resumed"
     expect "nothing was sent twice" shows_sent_once "$id"
-    expect_not "the password in the journal" grep -rqF "$(< "$LAB_STATE/password")" "$CASE_DIR/state" "$out" "$err"
-    expect_same "the users" "$LAB_USER" "$(inside rabbit-node2 rabbitmqctl --silent list_users | awk '$1 != "user" { print $1 }')"
-    expect_same "the type of a new queue" quorum "$(inside rabbit-node1 rabbitmqctl -q list_vhosts --no-table-headers default_queue_type)"
+    reload_firewalls
+    eventually 20 "the closing entry watches the cluster" watches_with_the_entry "$CASE_DIR/resumed"
+    for host in "${LAB_HOSTS[@]}"; do
+        expect_not "Erlang of $host is open to strangers" accepts "${LAB_ADDRESS[$host]}" 25672
+    done
+    expect_not "a broker listens on the VIP" accepts "$LAB_VIP" 5672
+    expect_not "the password in the journal" grep -rqF -e "$(< "$LAB_STATE/password")" \
+        -e "$(< "$CASE_DIR/canary")" -e "$(< "$CASE_DIR/monitor")" "$CASE_DIR/state" "$CASE_DIR/resumed"
+    expect_same "the users" "canary [] $LAB_USER [administrator] rmqtop-monitor [monitoring]" \
+        "$(inside rabbit-node2 rabbitmqctl --silent list_users | grep -v '^user' | LC_ALL=C sort | xargs)"
+    expect_same "the type of a new queue" quorum "$(inside rabbit-node1 rabbitmqctl -q list_vhosts --no-table-headers name default_queue_type |
+        awk '$1 == "/" { print $2 }')"
     expect "the broker starts with its host" inside rabbit-node1 systemctl is-enabled rabbitmq-server
     expect "socat, for the socket of HAProxy" inside rabbit-node1 socat -V
     eventually 20 "check ends with 0" check_ends_with 0
@@ -73,4 +143,47 @@ case_hosts_with_nothing_but_packages_become_a_cluster() {
     "$LAB" kill rabbit-node1
     eventually 15 "rabbit-node2 holds the VIP" holds_vip rabbit-node2
     eventually 90 "12 clients are connected again" twelve_clients
+}
+
+# Kills the run after one to eight seconds, and resumes it, until it is done.
+resumed_until_done() {
+    local id kills=0
+    start boot rmqtop_raw run bootstrap --execute --confirm lab --format jsonl
+    eventually 60 "the run is announced" grep -q announced "$CASE_DIR/boot.out"
+    id=$(newest_run)
+    while ((kills < 8)); do
+        sleep "$((RANDOM % 7 + 1)).$((RANDOM % 10))"
+        ! gone "${background[-1]}" || break
+        kill -KILL -- "-${background[-1]}" || break
+        kills=$((kills + 1))
+        eventually 60 "the run is resumed" resumes "$id"
+    done
+    eventually 300 "the run has ended" gone "${background[-1]}"
+    expect "done, and nothing was sent twice" shows_sent_once "$id"
+    figure "killed $kills times"
+}
+
+# Whether a new process has taken the run over; the hosts refuse that for some seconds.
+resumes() { # id
+    start boot rmqtop_raw resume "$1" --execute --confirm lab --format jsonl
+    until gone "${background[-1]}" || [[ -s $CASE_DIR/boot.out ]]; do sleep 0.1; done
+    [[ -s $CASE_DIR/boot.out ]] || grep -q 'cannot be resumed' "$CASE_DIR/boot.err"
+}
+
+case_a_bootstrap_is_killed_at_random_and_the_cluster_grows() {
+    local host
+    "$LAB" up "$RELEASE" --blank > "$CASE_DIR/up.log" 2>&1
+    use_up_lab
+    for host in "${LAB_HOSTS[@]}"; do eventually 90 "the broker of $host runs" app_runs "$host"; done
+    close_firewalls
+    # Without the last host at first.
+    lab_config | tac | sed '1,/^\[\[/d' | tac > "$CASE_DIR/config.toml"
+    resumed_until_done
+    lab_config > "$CASE_DIR/config.toml"
+    RUN_SECONDS=300 rmqtop run bootstrap --execute --confirm lab
+    expect_code 0
+    eventually 30 "check ends with 0" check_ends_with 0
+    expect "three members behind both load balancers" status_shows \
+        '(.nodes | length == 3) and all(.load_balancers[]; .servers | length == 3 and all(.status == "UP"))'
+    sends_nothing rmqtop run bootstrap --execute --confirm lab
 }

@@ -63,10 +63,25 @@ with_new_passwords() {
     rmqtop status --format json
 }
 
+# HAProxy refuses a file that names a certificate which is not there.
+without_the_certificate() {
+    local before pem
+    pem=$(host_root rabbit-node1)/etc/haproxy/mq.pem
+    before=$(cat "$(file_of rabbit-node1 haproxy)"; workers_of_haproxy rabbit-node1)
+    rm "$pem"
+    rmqtop run lb-deploy rabbit-node1 --execute --confirm lab
+    expect_code 1
+    expect "the fault in HAProxy's words" says mq.pem
+    expect_same "the file and the processes" "$before" \
+        "$(cat "$(file_of rabbit-node1 haproxy)"; workers_of_haproxy rabbit-node1)"
+    cp "$CASE_DIR/mq.pem" "$pem"
+}
+
 case_the_files_have_what_the_configuration_asks_for() {
     local host program order
     with_a_blueprint
     without_what_runbooks_write
+    without_the_certificate
     for order in lb-deploy vip-deploy; do
         rmqtop plan "$order" --format sh
         expect_code 0

@@ -12,6 +12,7 @@ ALONE=()
 # release.
 declare -A ON=()
 
+# A case that is `only_on long` runs only with E2E_PASSED.
 only_on() { # releases case...
     local name
     for name in "${@:2}"; do ON[$name]=$1; done

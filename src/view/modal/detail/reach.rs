@@ -19,19 +19,29 @@ const CELL: usize = 10;
 const NAME: usize = 18;
 
 impl Page<'_> {
-    /// Writes nothing if the host has no node, or if there are no other nodes.
+    /// Members need each other, and load balancers need the members. Writes nothing for any other host.
     pub(super) fn reach(&mut self, host: &HostName) {
         let app = self.scene.app;
-        let nodes: Vec<(&HostEntry, &NodeName)> = app.model.inventory.nodes().collect();
-        let Some(own) = nodes.iter().find(|(entry, _)| entry.name == *host).copied() else {
-            return;
-        };
-        if nodes.len() < 2 {
+        let inventory = &app.model.inventory;
+        let callers = inventory
+            .hosts
+            .iter()
+            .filter(|it| it.node.is_some() || it.balancer.is_some());
+        let pairs = callers.flat_map(|by| inventory.nodes().map(move |(of, node)| (by, of, node)));
+        let mut pairs: Vec<_> = pairs
+            .filter(|(by, of, _)| (by.name == *host) != (of.name == *host))
+            .collect();
+        if pairs.is_empty() {
             return;
         }
-        self.heading("Other nodes");
+        let other = |by: &HostEntry, of: &HostEntry| {
+            let name = if by.name == *host { &of.name } else { &by.name };
+            inventory.hosts.iter().position(|it| it.name == *name)
+        };
+        pairs.sort_by_key(|(by, of, _)| (other(by, of), by.name != *host));
+        self.heading("Other hosts");
         let reports = |of: &HostEntry| app.model.names.get(&of.name).and_then(Reading::last);
-        if nodes.iter().all(|(entry, _)| reports(entry).is_none()) {
+        if pairs.iter().all(|(by, ..)| reports(by).is_none()) {
             let reading = app.model.names.get(host);
             let why = reading.map_or_else(
                 || unasked(&self.scene),
@@ -44,17 +54,19 @@ impl Page<'_> {
         let lead = self.scene.span(Role::Dim, format!("{:1$}", "", NAME + 7));
         let line = std::iter::once(lead).chain(titles).collect();
         self.lines.push(line);
-        for other in nodes.iter().filter(|(entry, _)| entry.name != *host) {
-            for (way, by, of) in [("to", own, *other), ("from", *other, own)] {
-                let name = self.scene.short(other.1);
-                let mark = self.scene.theme.sign(Glyph::Ellipsis);
-                let name = text::cut_middle(name, NAME, mark);
-                let lead = self.scene.span(Role::Dim, format!("  {way:<5}"));
-                let name = self.scene.span_raw(Role::Text, format!("{name:<NAME$}"));
-                let cells = self.cells(reports(by.0), of.0, of.1);
-                let line = [lead, name].into_iter().chain(cells).collect();
-                self.lines.push(line);
-            }
+        for (by, of, node) in pairs {
+            let (way, other) = if by.name == *host {
+                ("to", of)
+            } else {
+                ("from", by)
+            };
+            let mark = self.scene.theme.sign(Glyph::Ellipsis);
+            let name = text::cut_middle(other.name.as_str(), NAME, mark);
+            let lead = self.scene.span(Role::Dim, format!("  {way:<5}"));
+            let name = self.scene.span_raw(Role::Text, format!("{name:<NAME$}"));
+            let cells = self.cells(reports(by), by, of, node);
+            self.lines
+                .push([lead, name].into_iter().chain(cells).collect());
         }
         self.age_of(host);
     }
@@ -63,6 +75,7 @@ impl Page<'_> {
     fn cells(
         &self,
         report: Option<&NameReport>,
+        by: &HostEntry,
         host: &HostEntry,
         node: &NodeName,
     ) -> Vec<Span<'static>> {
@@ -81,6 +94,7 @@ impl Page<'_> {
         let port = |door: PortKind| {
             let tried = report.ports_of(node).find(|tried| tried.door == door);
             cell(match tried.map(|tried| (tried.met, tried.port)) {
+                _ if by.node.is_none() && door.joins() => scene.span(Role::Dim, "unused"),
                 None => scene.figure(None),
                 Some((Met::Open, port)) => scene.span(Role::Ok, port.to_string()),
                 Some((Met::Refused, _)) => scene.span(Role::Warn, "refused"),

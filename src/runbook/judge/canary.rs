@@ -1,0 +1,32 @@
+//! Checks with the canary that clients reach a broker through a load balancer or a VIP.
+
+use crate::model::canary::{CanaryPath, Greeting};
+use crate::model::observation::SourceId;
+use crate::runbook::prelude::*;
+
+/// The canary's path of this name: `vip`, or the host of a load balancer.
+fn path(model: &Model, through: &HostName) -> Option<CanaryPath> {
+    let source = SourceId::new(SourceKind::Canary, through.clone());
+    CanaryPath::of(&source, &model.inventory)
+}
+
+/// How the latest handshake on this path ended; `None` without a canary.
+pub(crate) fn last<'m>(model: &'m Model, through: &HostName) -> Option<Greeting<'m>> {
+    Some(model.last_greeting(&path(model, through)?)?.0)
+}
+
+/// The question for a path that serves the canary now, and must still do so after a change.
+pub(crate) fn as_before(model: &Model, through: &HostName) -> Option<Question> {
+    let is_served = matches!(last(model, through)?, Greeting::Served(_));
+    is_served.then(|| Question::canary_passes(through))
+}
+
+/// Holds if a broker answers. A wrong login of the canary says nothing against the path.
+pub(crate) fn passes(model: &Model, through: &HostName) -> Answer {
+    match last(model, through) {
+        Some(Greeting::Served(_)) => yes(format!("the canary opened a channel through {through}")),
+        Some(Greeting::Unfit(why)) => yes(format!("the canary's own settings are wrong: {why}")),
+        Some(Greeting::Failed(why)) => no(format!("the canary fails through {through}: {why}")),
+        None => unknown(format!("the canary did not try {through}")),
+    }
+}
