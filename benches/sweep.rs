@@ -30,26 +30,30 @@ async fn main() -> anyhow::Result<()> {
         "--filter",
         "ready:>990",
     ];
-    let rmqtop = async |count, totals, metrics| {
+    // Sorted, all rows are in memory, as in the console.
+    let sorted = [&queues[..], &["--sort", "ready"]].concat();
+    let rmqtop = async |words: &[&str], count, totals, metrics| {
         let broker = broker(count, totals, metrics).await;
         std::fs::write(&file, config(broker.address().port()))?;
-        measure(&queues)
+        measure(words)
     };
     let mut out = std::io::stdout();
-    let idle = rmqtop(0, totals(0), String::new()).await?;
+    let idle = rmqtop(&sorted, 0, totals(0), String::new()).await?;
     writeln!(out, "no queues, the best of {RUNS}: {idle}")?;
     for count in [1000, 10_000, 100_000] {
         writeln!(out, "{count} queues:")?;
         std::fs::write(&file, totals(count))?;
         let jq = measure(&["jq", ".[] | select(.messages > 990)", &file])?;
         writeln!(out, "  {:26} {jq}", "jq, a sweep alone")?;
-        let list = rmqtop(count, totals(0), String::new()).await?;
+        let list = rmqtop(&sorted, count, totals(0), String::new()).await?;
         writeln!(out, "  {:26} {list}", "the list alone")?;
+        let streamed = rmqtop(&queues, count, totals(0), metrics(count)).await?;
+        writeln!(out, "  {:26} {streamed}", "unsorted, to a pipe")?;
         for (words, totals, metrics) in [
             ("and a sweep by Prometheus", totals(0), metrics(count)),
             ("and a sweep by the API", totals(count), String::new()),
         ] {
-            let both = rmqtop(count, totals, metrics).await?;
+            let both = rmqtop(&sorted, count, totals, metrics).await?;
             let (ms, mb) = (both.ms - list.ms, both.mb - idle.mb);
             writeln!(out, "  {words:26} {both}")?;
             writeln!(

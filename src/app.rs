@@ -38,7 +38,7 @@ use crate::model::Model;
 use crate::model::inventory::Inventory;
 use crate::model::message::Looked;
 use crate::model::moment::Moment;
-use crate::model::observation::Observation;
+use crate::model::observation::{Observation, Payload};
 use crate::model::policy::usage::PolicyUse;
 use crate::model::source::Demand;
 use asked::Polled;
@@ -242,6 +242,10 @@ impl App {
                 self.asked.others.insert(cluster, *line);
             }
             Msg::Runs(news) => return self.heard(news, now),
+            Msg::Gathered(batch) => {
+                self.observed(batch, now);
+                self.turn_pane(now);
+            }
             Msg::Ticked => {
                 self.judge(now);
                 self.turn_pane(now);
@@ -393,6 +397,26 @@ impl App {
             }
             _ => second,
         }
+    }
+
+    /// Whether an observation can wait for the next tick. A healthy cluster answers several times a
+    /// second, and judging it after each answer would be most of the work of an idle console. A failure,
+    /// a recovery, a moved address and anything that the operator is waiting for cannot wait.
+    pub fn can_wait(&self, seen: &Observation) -> bool {
+        let (source, model) = (&seen.source, &self.model);
+        let answered = model
+            .sources
+            .get(&source.key())
+            .is_some_and(|it| it.failure.is_none());
+        let is_routine = match &seen.outcome {
+            Ok(Payload::Vip(report)) => {
+                model.addresses.get(&source.host).and_then(|it| it.last()) == Some(report)
+            }
+            Ok(_) => source.kind.spec().demand == Demand::Always,
+            Err(_) => false,
+        };
+        let is_calm = self.frozen.is_none() && self.resumed.is_none() && self.under_way().is_none();
+        answered && is_routine && is_calm
     }
 
     /// Whether the last batch of observations needs a frame of its own.

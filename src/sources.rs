@@ -20,6 +20,7 @@ pub(crate) mod status;
 mod vip;
 
 pub use fleet::{Fleet, Watch};
+pub use management::QueueExport;
 use poller::{Cadence, PollControl};
 pub(crate) use vip::address_change;
 

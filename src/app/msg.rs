@@ -62,6 +62,8 @@ pub enum Msg {
     Reported(Result<String, String>),
     /// Time passed, and something on screen ages.
     Ticked,
+    /// A tick, with the observations that could wait for it.
+    Gathered(Vec<Observation>),
     /// The answer to `Effect::Glance`.
     Glanced {
         /// Its name in the configuration.

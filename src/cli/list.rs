@@ -1,9 +1,13 @@
 //! Owns `rmqtop queues`, `nodes`, `connections` and similar commands: a pane's rows for scripts,
 //! with the same columns, filter and sorting. Rows are streamed, as there may be 100,000 of them.
 
+mod table;
+
+pub(super) use table::Table;
+
 use super::output::{Out, say};
 use super::status::look;
-use crate::app::list::{Choice, Faults, Loaded, Rows, Value};
+use crate::app::list::{Choice, Faults, Loaded};
 use crate::app::msg::Msg;
 use crate::app::views::sorting;
 use crate::app::{App, Setup};
@@ -11,17 +15,20 @@ use crate::config::Cluster;
 use crate::engine::Engine;
 use crate::guard::{Mode, ReadOnly};
 use crate::model::Model;
+use crate::model::broker::QueuePage;
 use crate::model::moment::Moment;
 use crate::model::observation::{Observation, SourceKind};
 use crate::model::resource::RESOURCES;
 use crate::model::subject::Subject;
+use crate::sources::QueueExport;
 use crate::view::pane::panes;
-use crate::view::text;
 use anyhow::{Context, bail};
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand, ValueEnum};
-use serde_json::{Map, Number};
-use std::io::{self, BufWriter, Write};
+use std::io::{self, BufWriter};
+use table::Printer;
+
+const ONLY_MESSAGES: &str = "rmqtop: with this many queues only messages are counted; --sort consumers asks for every figure";
 
 /// Options of the lists.
 #[derive(Debug, Args)]
@@ -128,9 +135,7 @@ async fn ask(engine: &Engine, app: &App, list: Printed<'_>) -> Vec<Observation> 
         wanted.clear();
     } else if !wanted.contains(&SourceKind::Statistics) {
         wanted.push(SourceKind::Depths);
-        say(
-            "rmqtop: with this many queues only messages are counted; --sort consumers asks for every figure",
-        );
+        say(ONLY_MESSAGES);
     }
     let is_asked = |kind| app.model.sources.values().any(|it| it.source.kind == kind);
     let mut seen = engine
@@ -146,23 +151,21 @@ async fn ask(engine: &Engine, app: &App, list: Printed<'_>) -> Vec<Observation> 
 pub async fn run(cluster: &Cluster, list: &ListCommand, out: &Out) -> anyhow::Result<u8> {
     let (list, args) = list.parts();
     let engine = Engine::open(cluster);
+    if list.from == Some(SourceKind::Queues) && can_stream(cluster, list, args)? {
+        let export = engine.fleet.export_queues().await;
+        let export = export.map_err(|why| anyhow::anyhow!("the queues are not known: {why}"));
+        if let Some(export) = export.inspect_err(|_| engine.close())? {
+            engine.close();
+            return stream(cluster, export, list, args, out).map(|()| 0);
+        }
+    }
     let model = if list.from == Some(SourceKind::Queues) {
         // Queue rows need no other source, and a dead host must not delay them.
         engine.survey(|kind| kind == SourceKind::Queues).await
     } else {
         look(&engine).await
     };
-    let mut app = shown(cluster, model, crate::clock::now());
-    let pane = panes()
-        .all
-        .into_iter()
-        .find(|pane| pane.name() == list.pane);
-    let pane = pane.context("there is no such pane")?;
-    app.update(Msg::TabClicked(pane), crate::clock::now());
-    if app.list().headings().is_empty() {
-        app.next_list();
-    }
-    choose(&mut app, args, crate::clock::now())?;
+    let mut app = shown(cluster, model, list, args)?;
     let seen = ask(&engine, &app, list).await;
     engine.close();
     let now = crate::clock::now();
@@ -180,12 +183,63 @@ pub async fn run(cluster: &Cluster, list: &ListCommand, out: &Out) -> anyhow::Re
         bail!("the messages of the queues could not be counted: {why}");
     }
     let mut to = BufWriter::new(io::stdout().lock());
-    Table::with(&app, now, |table| match args.format {
-        Format::Json => table.json(&mut to),
-        Format::Csv => table.csv(&mut to),
-        Format::Table => table.text(&mut to, out),
+    let mut printer = Printer::new(args.format);
+    Table::with(&app, now, |table| {
+        if args.format == Format::Table {
+            printer.measure(table);
+        }
+        printer.print(table, &mut to, Some(out))
     })?;
+    printer.end(&mut to)?;
     Ok(0)
+}
+
+/// Whether very many queues could be printed as they are read: sorting needs all rows at once, and
+/// a filter may need statistics.
+fn can_stream(cluster: &Cluster, list: Printed<'_>, args: &ListArgs) -> anyhow::Result<bool> {
+    let mut app = shown(cluster, Model::new(cluster.inventory.clone()), list, args)?;
+    app.model.counts_apart = true;
+    Ok(args.sort.is_none() && !app.list().asks(&app).contains(&SourceKind::Statistics))
+}
+
+/// Prints very many queues, with only one page of them in memory at a time.
+fn stream(
+    cluster: &Cluster,
+    mut export: QueueExport,
+    list: Printed<'_>,
+    args: &ListArgs,
+    out: &Out,
+) -> anyhow::Result<()> {
+    if !export.has_statistics {
+        say(ONLY_MESSAGES);
+    }
+    if let Some(gap) = export.extent.gap(list.pane) {
+        say(format_args!("rmqtop: {gap}"));
+    }
+    let now = crate::clock::now();
+    let with = |page: QueuePage| {
+        let mut model = Model::new(cluster.inventory.clone());
+        model.queues.succeed(page, now);
+        shown(cluster, model, list, args)
+    };
+    let (mut printer, mut to) = (
+        Printer::new(args.format),
+        BufWriter::new(io::stdout().lock()),
+    );
+    if args.format == Format::Table {
+        export.pages(|page| {
+            Table::with(&with(page)?, now, |table| {
+                printer.measure(table);
+                Ok(())
+            })
+        })?;
+    }
+    export.pages(|page| {
+        Table::with(&with(page)?, now, |table| {
+            printer.print(table, &mut to, Some(out))
+        })
+    })?;
+    printer.end(&mut to)
 }
 
 /// Fails if no source answered, and reports what is missing from the list.
@@ -227,13 +281,29 @@ fn heard(model: &Model, list: Printed<'_>) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The console as it would look now.
-fn shown(cluster: &Cluster, model: Model, now: Moment) -> App {
+/// The console as it would look now, with this list in focus, filtered and sorted.
+fn shown(
+    cluster: &Cluster,
+    model: Model,
+    list: Printed<'_>,
+    args: &ListArgs,
+) -> anyhow::Result<App> {
+    let now = crate::clock::now();
     let setup = Setup::new(&cluster.name, Mode::Monitor(ReadOnly::Session));
     let mut app = App::new(setup, cluster.inventory.clone(), panes());
     app.model = model;
     app.update(Msg::Observed(Vec::new()), now);
-    app
+    let pane = panes()
+        .all
+        .into_iter()
+        .find(|pane| pane.name() == list.pane);
+    let pane = pane.context("there is no such pane")?;
+    app.update(Msg::TabClicked(pane), now);
+    if app.list().headings().is_empty() {
+        app.next_list();
+    }
+    choose(&mut app, args, now)?;
+    Ok(app)
 }
 
 /// Filters and sorts the list in focus.
@@ -271,108 +341,4 @@ fn choose(app: &mut App, args: &ListArgs, now: Moment) -> anyhow::Result<()> {
         bail!("{fault}");
     }
     Ok(())
-}
-
-/// The filtered and sorted rows of the focused list.
-pub(super) struct Table<'a> {
-    rows: &'a dyn Rows,
-    columns: &'a [&'static str],
-    index: &'a [usize],
-}
-
-impl Table<'_> {
-    /// Calls `write` with the table of the focused list.
-    pub(super) fn with(
-        app: &App,
-        now: Moment,
-        write: impl FnOnce(&Table<'_>) -> anyhow::Result<()>,
-    ) -> anyhow::Result<()> {
-        let headings = app.list().headings();
-        let columns: Vec<&'static str> = headings.iter().map(|it| it.column).collect();
-        write(&Table {
-            rows: &*app.list().open(app, app.shown_at(now)),
-            columns: &columns,
-            index: app.list_state().index(),
-        })
-    }
-
-    /// Writes an array of objects, one row per line.
-    pub(super) fn json(&self, to: &mut impl Write) -> anyhow::Result<()> {
-        to.write_all(b"[")?;
-        for (number, row) in self.index.iter().enumerate() {
-            to.write_all(if number == 0 { b"\n" } else { b",\n" })?;
-            let values = self.rows.cells(*row).into_iter().map(|value| match value {
-                Value::Number(number) => serde_json::Value::Number(Number::from(number)),
-                Value::Signed(number) => serde_json::Value::from(number),
-                Value::Rate(rate) => serde_json::Value::from(rate.0),
-                Value::Text(text) => serde_json::Value::String(text.into_owned()),
-                Value::Ranked(_, word) => serde_json::Value::from(word),
-                Value::Unknown => serde_json::Value::Null,
-            });
-            let names = self.columns.iter().map(ToString::to_string);
-            let object: Map<String, serde_json::Value> = names.zip(values).collect();
-            serde_json::to_writer(&mut *to, &object)?;
-        }
-        to.write_all(b"\n]\n")?;
-        Ok(to.flush()?)
-    }
-
-    /// Writes a header line and the rows.
-    pub(super) fn csv(&self, to: &mut impl Write) -> anyhow::Result<()> {
-        let mut to = csv::Writer::from_writer(to);
-        let fault = |error: csv::Error| {
-            let words = error.to_string();
-            if let csv::ErrorKind::Io(error) = error.into_kind() {
-                anyhow::Error::from(error)
-            } else {
-                anyhow::anyhow!(words)
-            }
-        };
-        to.write_record(self.columns).map_err(fault)?;
-        for row in self.index {
-            let cells = self.rows.cells(*row);
-            let cells = cells.iter().map(|value| word(value, ""));
-            to.write_record(cells).map_err(fault)?;
-        }
-        Ok(to.flush()?)
-    }
-
-    fn text(&self, to: &mut impl Write, out: &Out) -> anyhow::Result<()> {
-        let mut widths: Vec<usize> = self.columns.iter().map(|name| name.len()).collect();
-        for row in self.index {
-            for (width, value) in widths.iter_mut().zip(self.rows.cells(*row)) {
-                *width = text::width(&word(&value, "–")).max(*width);
-            }
-        }
-        let heading = self.columns.iter().zip(&widths);
-        let heading = heading.map(|(name, width)| format!("{:<width$}", name.to_uppercase()));
-        let heading = heading.collect::<Vec<_>>().join("  ");
-        writeln!(to, "{}", out.dim(heading.trim_end()))?;
-        for row in self.index {
-            let cells = self.rows.cells(*row).into_iter().zip(&widths);
-            let cells = cells.map(|(value, width)| {
-                let word = word(&value, "–");
-                let gap = " ".repeat(width.saturating_sub(text::width(&word)));
-                if matches!(value, Value::Number(_) | Value::Signed(_) | Value::Rate(_)) {
-                    format!("{gap}{word}")
-                } else {
-                    format!("{word}{gap}")
-                }
-            });
-            let line = cells.collect::<Vec<_>>().join("  ");
-            writeln!(to, "{}", line.trim_end())?;
-        }
-        Ok(to.flush()?)
-    }
-}
-
-fn word(value: &Value<'_>, unknown: &str) -> String {
-    match value {
-        Value::Number(number) => number.to_string(),
-        Value::Signed(number) => number.to_string(),
-        Value::Rate(rate) => format!("{:.2}", rate.0),
-        Value::Text(text) => text.to_string(),
-        Value::Ranked(_, word) => (*word).to_owned(),
-        Value::Unknown => unknown.to_owned(),
-    }
 }

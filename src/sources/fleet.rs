@@ -23,7 +23,7 @@ use super::poller;
 use super::script::Scripted;
 use super::status::{ContentsOfNode, StatusOfNode};
 use super::vip::Addresses;
-use super::{HostAccess, Source};
+use super::{HostAccess, QueueExport, Source};
 use crate::config::Cluster;
 use crate::invocation::cookie::Salt;
 use crate::invocation::peers::Peer;
@@ -309,6 +309,17 @@ impl Fleet {
         } else {
             Vec::new()
         }
+    }
+
+    /// All queues for reading a page at a time, if there are very many.
+    ///
+    /// # Errors
+    ///
+    /// Fails if no node lists them.
+    pub async fn export_queues(&self) -> Result<Option<QueueExport>, SourceFailure> {
+        ClusterView::new(Arc::clone(&self.api), SourceKind::Queues)
+            .export()
+            .await
     }
 
     /// All definitions of `node`, as JSON with password hashes.

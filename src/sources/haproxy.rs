@@ -128,9 +128,9 @@ pub(crate) struct StatsAdmin {
 }
 
 impl StatsAdmin {
-    /// `None` if no run would use the page: HAProxy has a socket, or its host cannot be locked.
+    /// `None` if HAProxy has a socket, which runs prefer.
     pub(crate) fn of(of: Haproxy) -> Option<Self> {
-        let is_needed = of.entry.socket.is_none() && of.reach.link.is_some();
+        let is_needed = of.entry.socket.is_none();
         let url = of.entry.stats_url.clone().filter(|_| is_needed)?;
         Some(Self { of, url })
     }

@@ -5,6 +5,7 @@ mod api;
 mod checks;
 mod clients;
 mod cluster;
+mod export;
 #[cfg(test)]
 mod fixtures;
 mod inside;
@@ -21,6 +22,7 @@ mod wire;
 pub(crate) use api::Api;
 pub(crate) use checks::{QuorumCheck, VirtualHostCheck};
 pub(crate) use cluster::{ClusterView, ThingView};
+pub use export::QueueExport;
 pub(crate) use inside::InsideNode;
 pub(crate) use policies::PolicyCheck;
 pub(crate) use queue::{OneQueue, SomeQueues};

@@ -78,6 +78,8 @@ pub struct Runtime<T: ratatui::backend::Backend> {
     drawn_at: Option<Instant>,
     drawn: view::Drawn,
     suspends: bool,
+    /// The observations that wait for the next tick.
+    gathered: Vec<Observation>,
 }
 
 impl<T: ratatui::backend::Backend> std::fmt::Debug for Runtime<T> {
@@ -102,6 +104,7 @@ where
             drawn_at: None,
             drawn: view::Drawn::default(),
             suspends: false,
+            gathered: Vec::new(),
         }
     }
 
@@ -204,6 +207,9 @@ where
             }
             let Some(msg) = msg else { continue };
             has_ticked = matches!(msg, Msg::Ticked);
+            let Some(msg) = self.gather(msg) else {
+                continue;
+            };
             let mut quiet = matches!(msg, Msg::Observed(_));
             if let Some(leaving) = self.apply(msg) {
                 return Ok(leaving);
@@ -228,6 +234,22 @@ where
             }
             due = self.draw_when_due(urgency)?;
         }
+    }
+
+    /// Holds back the observations that can wait, and passes them on with the next tick, or with the next
+    /// ones that cannot.
+    fn gather(&mut self, msg: Msg) -> Option<Msg> {
+        if let Msg::Observed(seen) = msg {
+            let can_wait = seen.iter().all(|it| self.app.can_wait(it));
+            self.gathered.extend(seen);
+            return (!can_wait).then(|| Msg::Observed(std::mem::take(&mut self.gathered)));
+        }
+        let is_due = matches!(msg, Msg::Ticked) && !self.gathered.is_empty();
+        Some(if is_due {
+            Msg::Gathered(std::mem::take(&mut self.gathered))
+        } else {
+            msg
+        })
     }
 
     /// Draws now, or returns when the next frame is due.

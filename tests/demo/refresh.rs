@@ -105,3 +105,29 @@ async fn a_new_queue_appears_long_before_the_next_scheduled_listing() {
     timeout(rest + RARELY / 4, is_listed).await.unwrap();
     watch.close().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_export_has_every_queue_but_holds_only_a_page() {
+    let demo = begin_with(Some(5000), Scenario::Healthy, Release::R43).await;
+    let mut export = demo.engine().fleet.export_queues().await.unwrap().unwrap();
+    assert_eq!(export.extent.gap("queues"), None);
+    let mut sizes = Vec::new();
+    let read = export.pages(|page| {
+        assert!(page.rows.iter().all(|row| row.figures().ready.is_some()));
+        sizes.push(page.rows.len());
+        Ok::<(), std::io::Error>(())
+    });
+    read.unwrap();
+    assert_eq!(sizes, [2000, 2000, 1000]);
+
+    // A closed pipe ends it at once.
+    let mut calls = 0;
+    let read = export.pages(|_| {
+        calls += 1;
+        Err(std::io::Error::from(std::io::ErrorKind::BrokenPipe))
+    });
+    assert_eq!(
+        (read.unwrap_err().kind(), calls),
+        (std::io::ErrorKind::BrokenPipe, 1)
+    );
+}

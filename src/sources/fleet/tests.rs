@@ -87,7 +87,9 @@ node = "rabbit@mq1"
 #[test]
 fn every_source_kind_has_a_source() {
     let text = include_str!("../../../tests/config/valid/article.toml");
-    let config = file::parse(Path::new("/etc/rmqtop/config.toml"), text).unwrap();
+    // Only a HAProxy without a socket is asked whether its page takes commands.
+    let text = text.replacen(r#"socket = "/run/haproxy/admin.sock", "#, "", 1);
+    let config = file::parse(Path::new("/etc/rmqtop/config.toml"), &text).unwrap();
     let fleet = Fleet::new(config.choose(None).unwrap(), &BTreeMap::new());
     let queue = Subject::Queue {
         vhost: VhostName::new("/"),

@@ -2,7 +2,7 @@
 //! member that is not standalone, starting with the last one that answered. A node that has left
 //! its cluster answers only for itself.
 
-use super::{Api, POLICIES, clients, expect_ok, lists, rows};
+use super::{Api, POLICIES, QueueExport, clients, expect_ok, export, lists, rows};
 use crate::model::name::HostName;
 use crate::model::observation::{
     FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
@@ -257,6 +257,17 @@ impl ClusterView {
             Ok(count) => clients::connections(api, &host, count).await,
         };
         (host, listed)
+    }
+
+    /// Exports the queues if there are very many; `None` if there are few, or nobody counts them.
+    pub(crate) async fn export(&self) -> Result<Option<QueueExport>, SourceFailure> {
+        let said = self
+            .ask_any(async |host| lists::count(&self.api, &host).await)
+            .await;
+        match said.outcome?.filter(|count| *count > FEW) {
+            Some(count) => export::queues(&self.api, &said.host, count).await.map(Some),
+            None => Ok(None),
+        }
     }
 
     fn nobody<T>(&self) -> Said<T> {

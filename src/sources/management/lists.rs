@@ -28,7 +28,7 @@ pub(super) const ROW: &str = "vhost,name,type,node,leader,members,online,slave_n
     effective_policy_definition,messages,messages_ready,messages_unacknowledged,consumers,\
     consumer_capacity,message_bytes,message_stats.publish_details,message_stats.deliver_get_details";
 /// The columns that are available without statistics.
-const PLAIN: &str = "vhost,name,type,node,leader,members,online,state,durable,exclusive,policy,\
+pub(super) const PLAIN: &str = "vhost,name,type,node,leader,members,online,state,durable,exclusive,policy,\
     operator_policy,effective_policy_definition";
 const DEPTHS: &str = "queues?disable_stats=true&enable_queue_totals=true&columns=vhost,name,\
     messages,messages_ready,messages_unacknowledged";
@@ -146,7 +146,8 @@ async fn list(api: &Api, host: &HostName, count: Count) -> Result<QueuePage, Sou
     Ok(page)
 }
 
-fn is_mirrored(row: &QueueRow) -> bool {
+/// Whether a policy gives the queue mirrors.
+pub(super) fn is_mirrored(row: &QueueRow) -> bool {
     let definition = row.effective.as_ref();
     definition.is_some_and(|definition| definition.raw().contains("\"ha-mode\""))
 }

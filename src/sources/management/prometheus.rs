@@ -10,6 +10,7 @@ use crate::sources::client::arriving;
 use futures_util::future::join_all;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::io::{BufRead, BufReader, Read};
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,16 +28,32 @@ const LIMIT: Duration = Duration::from_secs(15);
 /// The message counts of the queues on all nodes that `host` lists as running. Each row's leader is
 /// the node that reported it. `None` if any node cannot be queried this way.
 pub(super) async fn depths(api: &Api, host: &HostName) -> Option<Vec<QueueRow>> {
-    let nodes = api.get(host, NODES).await.and_then(expect_ok).ok()?;
-    let asked = exporters(&nodes)?.into_iter().map(|it| ask(api, it));
     let mut rows = Vec::new();
-    for of_one in join_all(asked).await {
-        rows.append(&mut of_one?);
+    for mut table in of_all::<Table>(api, host).await? {
+        rows.append(&mut table.rows);
     }
     Some(rows).filter(|rows| !rows.is_empty())
 }
 
-async fn ask(api: &Api, exporter: Exporter) -> Option<Vec<QueueRow>> {
+/// Like `depths`, without the names.
+pub(super) async fn counts(api: &Api, host: &HostName) -> Option<Counts> {
+    let mut nodes = of_all::<Nameless>(api, host).await?;
+    for node in &mut nodes {
+        node.queues.sort_unstable();
+    }
+    nodes
+        .iter()
+        .any(|node| !node.queues.is_empty())
+        .then_some(Counts(nodes))
+}
+
+async fn of_all<S: Sink>(api: &Api, host: &HostName) -> Option<Vec<S>> {
+    let nodes = api.get(host, NODES).await.and_then(expect_ok).ok()?;
+    let asked = exporters(&nodes)?.into_iter().map(|it| ask(api, it));
+    join_all(asked).await.into_iter().collect()
+}
+
+async fn ask<S: Sink>(api: &Api, exporter: Exporter) -> Option<S> {
     let (client, base) = api.beside(&exporter.node, exporter.scheme, exporter.port)?;
     let (into, pieces) = arriving();
     let reading = spawn_blocking(move || read(pieces, &exporter.node));
@@ -47,9 +64,9 @@ async fn ask(api: &Api, exporter: Exporter) -> Option<Vec<QueueRow>> {
 }
 
 /// Parses the metrics as they stream in; `None` if they are malformed or come from another node.
-fn read(from: impl Read, node: &NodeName) -> Option<Vec<QueueRow>> {
+fn read<S: Sink>(from: impl Read, node: &NodeName) -> Option<S> {
     let mut from = BufReader::with_capacity(1 << 16, from);
-    let (mut line, mut table) = (Vec::new(), Table::default());
+    let (mut line, mut table) = (Vec::new(), S::default());
     while from.read_until(b'\n', &mut line).ok()? > 0 {
         if let Some(rest) = line.strip_prefix(READY) {
             table.ready(&sample(&String::from_utf8_lossy(rest))?, node);
@@ -61,10 +78,76 @@ fn read(from: impl Read, node: &NodeName) -> Option<Vec<QueueRow>> {
         }
         line.clear();
     }
-    (table.done == table.rows.len()).then_some(table.rows)
+    table.is_complete().then_some(table)
 }
 
-/// The queues of one node. The plugin reads its table once, and writes each metric in that order.
+/// Receives the metrics of one node. The plugin reads its table once, and writes each metric in that
+/// order.
+trait Sink: Default + Send + 'static {
+    fn ready(&mut self, sample: &Sample<'_>, node: &NodeName);
+    /// `None` if the sample belongs to another queue than the one at its position.
+    fn unacknowledged(&mut self, sample: &Sample<'_>) -> Option<()>;
+    fn is_complete(&self) -> bool;
+}
+
+/// The message counts of all nodes, in 24 bytes for each queue.
+#[derive(Debug)]
+pub(super) struct Counts(Vec<Nameless>);
+
+#[derive(Debug, Default)]
+struct Nameless {
+    node: Option<NodeName>,
+    /// The hash of vhost and name, the ready messages, and the unacknowledged ones.
+    queues: Vec<(u64, u64, u64)>,
+    /// How many queues have both counts.
+    done: usize,
+}
+
+fn hash(vhost: &str, queue: &str) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::new().hash_one((vhost, queue))
+}
+
+impl Counts {
+    /// The counts of a queue. A former leader may report it too, so its leader comes first.
+    pub(super) fn of(&self, row: &QueueRow) -> Option<QueueFigures> {
+        let key = hash(row.vhost.0.raw(), row.name.0.raw());
+        let leader = self.0.iter().filter(|it| it.node == row.leader);
+        let &(_, ready, unacknowledged) = leader.chain(&self.0).find_map(|it| {
+            it.queues
+                .get(it.queues.binary_search_by_key(&key, |queue| queue.0).ok()?)
+        })?;
+        Some(figures(ready, unacknowledged))
+    }
+}
+
+fn figures(ready: u64, unacknowledged: u64) -> QueueFigures {
+    QueueFigures {
+        messages: ready.checked_add(unacknowledged),
+        ready: Some(ready),
+        unacknowledged: Some(unacknowledged),
+        ..QueueFigures::default()
+    }
+}
+
+impl Sink for Nameless {
+    fn ready(&mut self, sample: &Sample<'_>, node: &NodeName) {
+        self.node.get_or_insert_with(|| node.clone());
+        self.queues
+            .push((hash(&sample.vhost, &sample.queue), sample.value, 0));
+    }
+
+    fn unacknowledged(&mut self, sample: &Sample<'_>) -> Option<()> {
+        let (key, _, unacknowledged) = self.queues.get_mut(self.done)?;
+        (*unacknowledged, self.done) = (sample.value, self.done + 1);
+        (*key == hash(&sample.vhost, &sample.queue)).then_some(())
+    }
+
+    fn is_complete(&self) -> bool {
+        self.done == self.queues.len()
+    }
+}
+
+/// The queues of one node.
 #[derive(Default)]
 struct Table {
     rows: Vec<QueueRow>,
@@ -77,7 +160,11 @@ struct Table {
     figures: BTreeMap<(u64, u64), QueueRow>,
 }
 
-impl Table {
+impl Sink for Table {
+    fn is_complete(&self) -> bool {
+        self.done == self.rows.len()
+    }
+
     fn ready(&mut self, sample: &Sample<'_>, node: &NodeName) {
         let facts = self.facts.get(&*sample.vhost).cloned().unwrap_or_else(|| {
             let facts = Arc::new(QueueFacts {
@@ -102,14 +189,7 @@ impl Table {
         let like = self
             .figures
             .entry((ready, sample.value))
-            .or_insert_with(|| {
-                row.clone().counted(QueueFigures {
-                    messages: ready.checked_add(sample.value),
-                    ready: Some(ready),
-                    unacknowledged: Some(sample.value),
-                    ..QueueFigures::default()
-                })
-            });
+            .or_insert_with(|| row.clone().counted(figures(ready, sample.value)));
         row.count_like(like);
         self.done += 1;
         Some(())
@@ -157,6 +237,7 @@ fn label(text: &str) -> Option<(Cow<'_, str>, &str)> {
 
 #[cfg(test)]
 mod tests {
+    use super::{Counts, Nameless, Table};
     use crate::model::name::NodeName;
 
     const TEXT: &str = r#"# TYPE rabbitmq_detailed_queue_messages_ready gauge
@@ -169,8 +250,15 @@ rabbitmq_identity_info{rabbitmq_node="rabbit@mq1",rabbitmq_cluster="prod"} 1
 "#;
 
     fn read(text: &str) -> Option<Vec<String>> {
-        let rows = super::read(text.as_bytes(), &NodeName::parse("rabbit@mq1").unwrap())?;
-        let rows = rows.iter().map(|row| {
+        let node = NodeName::parse("rabbit@mq1").unwrap();
+        let nameless = super::read::<Nameless>(text.as_bytes(), &node);
+        let table = super::read::<Table>(text.as_bytes(), &node);
+        assert_eq!(nameless.is_some(), table.is_some());
+        let (mut nameless, table) = (nameless?, table?);
+        nameless.queues.sort_unstable();
+        let counts = Counts(vec![nameless]);
+        let rows = table.rows.iter().map(|row| {
+            assert_eq!(counts.of(row), Some(row.figures()));
             let (ready, all) = (
                 row.figures().ready.unwrap(),
                 row.figures().messages.unwrap(),

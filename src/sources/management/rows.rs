@@ -85,7 +85,7 @@ mod report;
 
 pub(super) use client::{channels, connections};
 pub(super) use exporter::{Exporter, exporters};
-pub(super) use queue::{Known as KnownQueues, queues, single as queue_row};
+pub(super) use queue::{Known as KnownQueues, each_queue, queues, single as queue_row};
 pub(super) use report::queue;
 
 wire!(Overview {

@@ -11,10 +11,12 @@ case_the_deepest_of_very_many_queues_is_found() {
     put_numbers "$odd" 7
     expect "without Prometheus, the API counts" lists queues \
         '(.[0].queue | startswith("zz")) and (map(.ready) | .[0] == 7 and add == 7 and length == 2011)' --sort ready
+    expect "unsorted, they are streamed" are_all_streamed
     rmqtop plan policy-set short --pattern '^zz' --definition '{"max-length":2}'
     expect "a plan counts what would be lost" says '5 messages'
     each with_prometheus -- "${LAB_HOSTS[@]}"
     eventually 30 "every node names its plugin" all_export
+    eventually 20 "the same with the counts of Prometheus" are_all_streamed
     open_console monitor
     press 3
     eventually 40 "the rows on screen have figures without a sweep" on_screen 'orders\.1001 .* 0 B'
@@ -28,6 +30,10 @@ case_the_deepest_of_very_many_queues_is_found() {
     eventually 60 "one node without the plugin is enough for the API to count" on_screen 'by the API'
     each without_prometheus -- rabbit-node1 rabbit-node2
     remove_many
+}
+
+are_all_streamed() {
+    lists queues 'map(.ready) | length == 2011 and add == 7 and all(. != null)'
 }
 
 all_export() {

@@ -346,9 +346,13 @@ costs_of_queues() {
     open_console monitor
     press 3
     eventually 60 "the rows have figures" on_screen 'orders\..* 0 B'
+    # The brokers collect the garbage of the first list.
+    sleep 20
     costs "the pane of queues is open" 1 sleep "$LOAD_SECONDS"
     ratio "its share of one core of the brokers" "$used" "$wall" 20
     stop_background
+    costs "nobody asks again" 1 sleep "$LOAD_SECONDS"
+    ratio "the drift of the idle brokers, which is the noise" "$used" "$wall" 20
     costs "/api/queues" 2 api rabbit-node1 queues -m 120
     api_used=$used
     costs "rabbitmqctl list_queues" 1 ctl node1 list_queues -p many name messages
@@ -359,6 +363,7 @@ costs_of_queues() {
     costs "rmqtop queues: list, sweep and print" 3 rmqtop queues --sort ready
     ratio "the brokers' time, of that for /api/queues" "$used" "$api_used" 6
     ratio "the wait, of that for rabbitmqctl list_queues" "$wall" "$ctl_wall" 20
+    costs "the bare list that a plan needs" 2 api rabbit-node1 'queues?disable_stats=true' -m 120
     costs "rmqtop plan restart-app" 2 rmqtop plan restart-app "$MEASURED"
 }
 

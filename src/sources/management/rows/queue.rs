@@ -3,6 +3,7 @@
 use super::super::wire::{self, Raw};
 use super::{Flow, definition, rate};
 use crate::model::broker::{QueueFacts, QueueFigures, QueuePage, QueueRow, QueueType};
+use crate::model::list::Page;
 use crate::model::name::{NodeName, QueueName, VhostName};
 use crate::model::observation::{FailureKind, SourceFailure};
 use crate::model::text::Shown;
@@ -52,6 +53,20 @@ pub(in crate::sources::management) fn queues(
     let page = wire::list(from, |row| queue_row(&wire::exactly(row)?, known))?;
     known.names = page.rows.iter().map(|row| row.name.clone()).collect();
     Ok(page)
+}
+
+/// Like `queues`, but passes each row on instead of keeping it.
+pub(in crate::sources::management) fn each_queue(
+    from: impl Read,
+    mut each: impl FnMut(QueueRow),
+) -> serde_json::Result<Page<()>> {
+    let mut known = Known::default();
+    wire::list(from, |row| {
+        if known.facts.len() > FACTS {
+            known.facts.clear();
+        }
+        queue_row(&wire::exactly(row)?, &mut known).map(&mut each)
+    })
 }
 
 impl Known {

@@ -1,0 +1,190 @@
+//! Owns the rows of a list as text, JSON and CSV, for the command line and for saving a view.
+
+use super::Format;
+use crate::app::App;
+use crate::app::list::{Rows, Value};
+use crate::cli::output::Out;
+use crate::model::moment::Moment;
+use crate::view::text;
+use serde_json::{Map, Number};
+use std::io::Write;
+
+/// The filtered and sorted rows of the focused list.
+pub(in crate::cli) struct Table<'a> {
+    rows: &'a dyn Rows,
+    columns: &'a [&'static str],
+    index: &'a [usize],
+}
+
+impl Table<'_> {
+    /// Calls `write` with the table of the focused list.
+    pub(in crate::cli) fn with(
+        app: &App,
+        now: Moment,
+        write: impl FnOnce(&Table<'_>) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
+        let headings = app.list().headings();
+        let columns: Vec<&'static str> = headings.iter().map(|it| it.column).collect();
+        write(&Table {
+            rows: &*app.list().open(app, app.shown_at(now)),
+            columns: &columns,
+            index: app.list_state().index(),
+        })
+    }
+
+    /// Writes an array of objects, one row per line.
+    pub(in crate::cli) fn json(&self, to: &mut impl Write) -> anyhow::Result<()> {
+        let mut printer = Printer::new(Format::Json);
+        printer.print(self, to, None)?;
+        printer.end(to)
+    }
+
+    /// Writes a header line and the rows.
+    pub(in crate::cli) fn csv(&self, to: &mut impl Write) -> anyhow::Result<()> {
+        Printer::new(Format::Csv).print(self, to, None)?;
+        Ok(to.flush()?)
+    }
+
+    /// `before` is the number of rows that earlier parts had.
+    fn json_rows(&self, to: &mut impl Write, before: usize) -> anyhow::Result<()> {
+        for (number, row) in (before..).zip(self.index) {
+            to.write_all(if number == 0 { b"\n" } else { b",\n" })?;
+            let values = self.rows.cells(*row).into_iter().map(|value| match value {
+                Value::Number(number) => serde_json::Value::Number(Number::from(number)),
+                Value::Signed(number) => serde_json::Value::from(number),
+                Value::Rate(rate) => serde_json::Value::from(rate.0),
+                Value::Text(text) => serde_json::Value::String(text.into_owned()),
+                Value::Ranked(_, word) => serde_json::Value::from(word),
+                Value::Unknown => serde_json::Value::Null,
+            });
+            let names = self.columns.iter().map(ToString::to_string);
+            let object: Map<String, serde_json::Value> = names.zip(values).collect();
+            // As an I/O error, a closed pipe is recognised.
+            serde_json::to_writer(&mut *to, &object).map_err(std::io::Error::from)?;
+        }
+        Ok(())
+    }
+
+    fn csv_rows(&self, to: &mut impl Write) -> anyhow::Result<()> {
+        let mut to = csv::Writer::from_writer(to);
+        let fault = |error: csv::Error| {
+            let words = error.to_string();
+            if let csv::ErrorKind::Io(error) = error.into_kind() {
+                anyhow::Error::from(error)
+            } else {
+                anyhow::anyhow!(words)
+            }
+        };
+        for row in self.index {
+            let cells = self.rows.cells(*row);
+            let cells = cells.iter().map(|value| word(value, ""));
+            to.write_record(cells).map_err(fault)?;
+        }
+        Ok(to.flush()?)
+    }
+
+    fn text_rows(&self, to: &mut impl Write, widths: &[usize]) -> anyhow::Result<()> {
+        for row in self.index {
+            let cells = self.rows.cells(*row).into_iter().zip(widths);
+            let cells = cells.map(|(value, width)| {
+                let word = word(&value, "–");
+                let gap = " ".repeat(width.saturating_sub(text::width(&word)));
+                if matches!(value, Value::Number(_) | Value::Signed(_) | Value::Rate(_)) {
+                    format!("{gap}{word}")
+                } else {
+                    format!("{word}{gap}")
+                }
+            });
+            let line = cells.collect::<Vec<_>>().join("  ");
+            writeln!(to, "{}", line.trim_end())?;
+        }
+        Ok(())
+    }
+}
+
+/// Writes a list that may come in several parts.
+pub(super) struct Printer {
+    format: Format,
+    /// The width of each column of text.
+    widths: Vec<usize>,
+    /// How many rows were written; `None` before the first part.
+    written: Option<usize>,
+}
+
+impl Printer {
+    pub(super) fn new(format: Format) -> Self {
+        let (widths, written) = (Vec::new(), None);
+        Self {
+            format,
+            widths,
+            written,
+        }
+    }
+
+    /// Widens the columns for these rows. Text needs this for every part before the first is printed.
+    pub(super) fn measure(&mut self, table: &Table<'_>) {
+        if self.widths.is_empty() {
+            self.widths
+                .extend(table.columns.iter().map(|name| name.len()));
+        }
+        for row in table.index {
+            for (width, value) in self.widths.iter_mut().zip(table.rows.cells(*row)) {
+                *width = text::width(&word(&value, "–")).max(*width);
+            }
+        }
+    }
+
+    /// Writes the next part, with the heading if it is the first. `out` dims the heading of text.
+    pub(super) fn print(
+        &mut self,
+        table: &Table<'_>,
+        to: &mut impl Write,
+        out: Option<&Out>,
+    ) -> anyhow::Result<()> {
+        let before = self
+            .written
+            .replace(self.written.unwrap_or(0) + table.index.len());
+        match self.format {
+            _ if before.is_some() => {}
+            Format::Json => to.write_all(b"[")?,
+            // The ids of columns need no quotes.
+            Format::Csv => writeln!(to, "{}", table.columns.join(","))?,
+            Format::Table => {
+                let heading = table.columns.iter().zip(&self.widths);
+                let heading =
+                    heading.map(|(name, width)| format!("{:<width$}", name.to_uppercase()));
+                let heading = heading.collect::<Vec<_>>().join("  ");
+                let heading = heading.trim_end();
+                writeln!(
+                    to,
+                    "{}",
+                    out.map_or_else(|| heading.to_owned(), |out| out.dim(heading))
+                )?;
+            }
+        }
+        match self.format {
+            Format::Json => table.json_rows(to, before.unwrap_or(0)),
+            Format::Csv => table.csv_rows(to),
+            Format::Table => table.text_rows(to, &self.widths),
+        }
+    }
+
+    /// Ends the list.
+    pub(super) fn end(self, to: &mut impl Write) -> anyhow::Result<()> {
+        if self.format == Format::Json {
+            to.write_all(b"\n]\n")?;
+        }
+        Ok(to.flush()?)
+    }
+}
+
+fn word(value: &Value<'_>, unknown: &str) -> String {
+    match value {
+        Value::Number(number) => number.to_string(),
+        Value::Signed(number) => number.to_string(),
+        Value::Rate(rate) => format!("{:.2}", rate.0),
+        Value::Text(text) => text.to_string(),
+        Value::Ranked(_, word) => (*word).to_owned(),
+        Value::Unknown => unknown.to_owned(),
+    }
+}

@@ -1,0 +1,150 @@
+//! Owns the export of a very long queue list without holding it in memory. The response goes to a
+//! temporary file at the broker's pace, so a slow reader delays nobody and no time limit ends it; the rows
+//! are then parsed from there, a page at a time.
+
+use super::lists::{PLAIN, ROW, is_mirrored};
+use super::prometheus::{self, Counts};
+use super::{Api, expect_ok, rows, wire};
+use crate::model::broker::{QueuePage, QueueRow};
+use crate::model::list::Page;
+use crate::model::name::HostName;
+use crate::model::observation::{FailureKind, SourceFailure, SourceKind};
+use crate::model::queue::depths::FEW;
+use crate::model::text::Shown;
+use crate::sources::client::arriving;
+use std::fs::File;
+use std::io::{self, Read, Seek, Write};
+use tokio::task::spawn_blocking;
+
+/// A complete and valid list of queues, in a file that has no name.
+#[derive(Debug)]
+pub struct QueueExport {
+    file: File,
+    /// The message counts, if the list lacks them.
+    counts: Option<Counts>,
+    /// How many queues were listed, and how many exist.
+    pub extent: Page<()>,
+    /// Whether the rows have all their statistics, and not only message counts.
+    pub has_statistics: bool,
+}
+
+impl QueueExport {
+    /// Calls `each` with every page of the list, in order, until it fails. It is called at least once.
+    ///
+    /// # Errors
+    ///
+    /// Returns the error of `each`, or of reading the file.
+    pub fn pages<E: From<io::Error>>(
+        &mut self,
+        mut each: impl FnMut(QueuePage) -> Result<(), E>,
+    ) -> Result<(), E> {
+        let page = |rows: Vec<QueueRow>| {
+            let total = Some(rows.len() as u64);
+            QueuePage {
+                exist: total,
+                total,
+                rows,
+                ..QueuePage::default()
+            }
+        };
+        let (mut some, mut result) = (Vec::new(), Ok(()));
+        self.file.rewind()?;
+        let read = rows::each_queue(&self.file, |mut row| {
+            if result.is_err() {
+                return;
+            }
+            if let Some(figures) = self.counts.as_ref().and_then(|counts| counts.of(&row)) {
+                row.count(figures);
+            }
+            some.push(row);
+            if some.len() as u64 == FEW {
+                result = each(page(std::mem::take(&mut some)));
+            }
+        });
+        result?;
+        read.map_err(io::Error::from)?;
+        each(page(some))
+    }
+}
+
+/// Lists the queues, of which `count` exist, in the cheapest way that includes their messages.
+pub(super) async fn queues(
+    api: &Api,
+    host: &HostName,
+    count: u64,
+) -> Result<QueueExport, SourceFailure> {
+    let counts = prometheus::counts(api, host).await;
+    let totals = match counts {
+        Some(_) => "",
+        None => ",messages,messages_ready,messages_unacknowledged&enable_queue_totals=true",
+    };
+    let plain = format!("queues?disable_stats=true&columns={PLAIN}{totals}");
+    let (mut export, has_mirrors) = spool(api, host, &plain).await?;
+    if has_mirrors {
+        // Only the statistics show mirrors.
+        (export, _) = spool(api, host, &format!("queues?columns={ROW}")).await?;
+        export.has_statistics = true;
+    } else {
+        export.counts = counts;
+    }
+    export.extent.user = Some(Shown::new(api.user())).filter(|user| !user.is_empty());
+    export.extent.exist = Some(count);
+    if export.extent.total < Some(count) {
+        // Queues that were deleted in the meantime are not missing.
+        export.extent.exist = super::lists::count(api, host).await?.min(Some(count));
+    }
+    Ok(export)
+}
+
+/// Copies whatever is read into a file.
+struct Tee<'a, R>(&'a mut R, &'a File);
+
+impl<R: Read> Read for Tee<'_, R> {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        let length = self.0.read(into)?;
+        self.1.write_all(into.get(..length).unwrap_or_default())?;
+        Ok(length)
+    }
+}
+
+/// Saves a list and checks it; also returns whether it has mirrored queues.
+async fn spool(
+    api: &Api,
+    host: &HostName,
+    path: &str,
+) -> Result<(QueueExport, bool), SourceFailure> {
+    let local = |error: &dyn std::fmt::Display| {
+        let text = format!("the list could not be saved in a temporary file: {error}");
+        SourceFailure::new(FailureKind::Local, text)
+    };
+    let file = tempfile::tempfile().map_err(|error| local(&error))?;
+    let (into, mut pieces) = arriving();
+    let reading = spawn_blocking(move || {
+        let mut has_mirrors = false;
+        let extent = rows::each_queue(Tee(&mut pieces, &file), |row| {
+            has_mirrors |= is_mirrored(&row);
+        });
+        (
+            extent.map_err(|error| (pieces.beginning(), error)),
+            file,
+            has_mirrors,
+        )
+    });
+    let listed = api.get_within(host, path, SourceKind::Statistics.spec().limit, Some(into));
+    let answer = expect_ok(api.unless_held_up(host, listed).await?)?;
+    let (extent, file, has_mirrors) = reading.await.map_err(|error| local(&error))?;
+    let extent = extent.map_err(|(beginning, error)| {
+        if error.is_io() {
+            local(&error)
+        } else {
+            wire::broken(&answer.subject, beginning, &error)
+        }
+    })?;
+    let export = QueueExport {
+        file,
+        counts: None,
+        extent,
+        has_statistics: false,
+    };
+    Ok((export, has_mirrors))
+}
