@@ -84,6 +84,7 @@ const ROOMS: &[Room] = &[
             "model::name",
             "model::text",
             "model::policy",
+            "model::firewall",
             "model::inventory",
             "model::log::Program",
             "model::broker::NodeType",

@@ -7,7 +7,13 @@ use crate::model::name::{DataPath, Stamp};
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 
-const FIREWALLD: &str = r#"firewall-cmd -q --permanent "$@" && exec firewall-cmd -q "$@""#;
+/// firewall-cmd takes many ports, or many rich rules, in one call, but not both.
+const FIREWALLD: &str = concat!(
+    r#"set -e; zone=$1; shift; add() { kind=$1; shift; for rule; do shift; "#,
+    r#"case $rule in "--add-$kind="*) set -- "$@" "$rule" ;; esac; done; [ $# != 0 ] || return 0; "#,
+    r#"firewall-cmd --permanent "$zone" "$@" > /dev/null; firewall-cmd "$zone" "$@" > /dev/null; }; "#,
+    r#"for each in port protocol rich-rule; do add "$each" "$@"; done"#,
+);
 
 /// ufw knows the protocol `vrrp` since 0.36.2; an older one must let in everything from that host.
 const UFW: &str = concat!(

@@ -17,7 +17,6 @@ use crate::invocation::keep::{HostLock, UnitName};
 use crate::invocation::user::Account;
 use crate::invocation::{Argv, Change, Read, user};
 use crate::model::name::DataPath;
-use crate::model::policy::DEFAULT_VHOST;
 use crate::model::text::Shown;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -88,7 +87,7 @@ impl ManagedHost {
         let admin = Account {
             name: admin,
             password: word.expose_secret(),
-            vhost: DEFAULT_VHOST,
+            vhost: "/",
         };
         let Some(canary) = &self.canary else {
             return Ok(Some(user::definitions(admin, None).into()));

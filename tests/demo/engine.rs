@@ -217,7 +217,7 @@ async fn another_machine_can_finish_a_run() {
         .remove(&HostName::parse("rabbit-node3").unwrap());
     let refused = misled.review(&run).await.unwrap_err().reason;
     assert!(
-        refused.starts_with("the plan changes rabbit-node3, but rabbit-node3 keeps no copy"),
+        refused.starts_with("the plan changes rabbit-node3, but rabbit-node3 has no copy"),
         "{refused}"
     );
     misled.links.clear();

@@ -63,10 +63,13 @@ fn a_run(plan: &Plan, events: &[RunEvent]) -> Value {
     let step = |at: usize| &plan.steps[at];
     // The name of a directory that is moved aside contains a timestamp.
     let time = Regex::new("-[0-9]{8}-[0-9]{6}").unwrap();
+    // The two clusters have different files.
+    let edit = Regex::new("sh -c .* rmqtop (/etc/[^ ]*) [0-9a-f]{64} .*").unwrap();
     let (mut sent, mut steps, mut end) = (Vec::new(), Vec::new(), None);
     for event in events {
         if let RunEventKind::Sending { step: at, command } = &event.what {
             let line = format!("{}: {command}", step(*at).host);
+            let line = edit.replace(&line, "edit $1");
             sent.push(time.replace_all(&line, "-TIME").into_owned());
         } else if let RunEventKind::StepEnded { step: at, outcome } = &event.what {
             steps.push(format!("{} {}", step(*at).id, ended(step(*at), outcome)));

@@ -323,7 +323,7 @@ fn the_host_confirms_the_stop_if_no_peer_is_running() {
     let plan = plan(&cluster, 2).unwrap();
     let text = export::plan_text(&plan);
     assert!(
-        text.contains("done when: the host of rabbit@rabbit-node3 shows it app stopped"),
+        text.contains("done when: the host of rabbit@rabbit-node3 reports it as app stopped"),
         "{text}"
     );
     assert!(!text.contains("the other members see"), "{text}");

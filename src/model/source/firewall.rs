@@ -143,8 +143,8 @@ fn of_firewalld(zones: &mut Vec<Zone>, line: &str, default: &str) {
 
 /// A rich rule in the form that rmqtop writes.
 fn of_rich_rule(line: &str) -> Option<Opening> {
-    let parts: Vec<&str> = line.split('"').map(str::trim).collect();
-    let (from, traffic) = match parts.as_slice() {
+    let pieces: Vec<&str> = line.split('"').map(str::trim).collect();
+    let (from, traffic) = match pieces.as_slice() {
         [
             "rule family=",
             _,
@@ -174,8 +174,8 @@ fn of_rich_rule(line: &str) -> Option<Opening> {
 }
 
 /// A line of `ufw show added`, without its first word.
-fn of_ufw(rule: &str) -> BTreeSet<Opening> {
-    let words: Vec<&str> = rule.split_whitespace().skip(1).collect();
+fn of_ufw(line: &str) -> BTreeSet<Opening> {
+    let words: Vec<&str> = line.split_whitespace().skip(1).collect();
     let (from, traffic) = match words.as_slice() {
         [ports] => (
             "any",

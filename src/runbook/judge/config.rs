@@ -31,10 +31,11 @@ pub(crate) fn file<'m>(
 ) -> Result<&'m Content, String> {
     let report = report(model, host, kind, now)?;
     let content = report.content.as_ref();
-    // A program that is about to be installed has no file yet.
+    // HAProxy has no file yet if it is about to be installed, or if a run installed it and then ended.
     let packages = super::packages::report(model, host, now);
-    let comes = kind == ConfigKind::Haproxy
-        && packages.is_some_and(|it| !it.installed.contains_key(&Package::Haproxy));
+    let is_new = packages.is_some_and(|it| !it.installed.contains_key(&Package::Haproxy))
+        || model.haproxy_runs(host, now) == Some(false);
+    let comes = kind == ConfigKind::Haproxy && is_new;
     if content.is_some_and(|it| !it.is_there && !kind.may_be_missing() && !comes) {
         return Err(format!("there is no {kind} on {host}"));
     }

@@ -13,7 +13,9 @@ def a_run: if any(.event == "refused") then {refused: (map(.refusal | select(.))
   {checks: ($plan | checks),
    # What is moved aside is named after the time.
    sent: map(.what | select(.event == "sending") | "\($plan.steps[.step].host): \(.command)" |
-     gsub("-[0-9]{8}-[0-9]{6}"; "-TIME")),
+     gsub("-[0-9]{8}-[0-9]{6}"; "-TIME") |
+     # The two clusters have different files.
+     sub("sh -c .* rmqtop (?<file>/etc/[^ ]*) [0-9a-f]{64} .*"; "edit \(.file)")),
    steps: map(.what | select(.event == "step_ended") | "\($plan.steps[.step].id) \(ended($plan.steps[.step]))"),
    outcome: (map(.what | select(.event == "ended") | .outcome.outcome) | last)} end;
 

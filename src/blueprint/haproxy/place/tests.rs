@@ -265,7 +265,16 @@ fn a_node_that_is_not_a_member_is_disabled() {
     without.members[2].is_out = true;
     let before = edit(&[], &without, None).unwrap().unwrap().text;
     let line = "    server rabbit-node3 192.168.0.13:5672 check";
-    assert!(before.contains(&format!("{line} disabled")), "{before:#?}");
+    let left = format!("{line} disabled # rmqtop: not a member");
+    assert!(before.contains(&left), "{before:#?}");
+    // Without our comment, an operator has disabled it.
+    let kept = before
+        .iter()
+        .map(|it| it.replace(" # rmqtop: not a member", ""));
+    assert_eq!(
+        edit(&kept.collect::<Vec<_>>(), &proxy(), None).unwrap(),
+        None
+    );
     let joined = edit(&before, &proxy(), None).unwrap().unwrap().text;
     assert!(joined.contains(&line.to_owned()), "{joined:#?}");
 }
