@@ -203,6 +203,16 @@ impl Model {
         }
     }
 
+    /// Whether there is an HAProxy process on `host`, whatever it serves. One that refuses our clients may
+    /// still carry other traffic: it needs a reload, not a start, and nothing may stop it by mistake.
+    pub fn haproxy_is_started(&self, host: &HostName, now: Moment) -> Option<bool> {
+        let unit = self.service(host, now).and_then(|it| it.haproxy.as_ref());
+        if unit.is_some_and(UnitState::is_up) {
+            return Some(true);
+        }
+        self.haproxy_runs(host, now)
+    }
+
     /// Why the statistics of the load balancer on `host` cannot be read now.
     pub fn page_failure(&self, host: &HostName, now: Moment) -> Option<&SourceFailure> {
         let status = self.source(SourceKind::Haproxy, host)?;

@@ -397,7 +397,7 @@ pub(super) fn runs(asked: Asked<'_>, host: &HostEntry, program: Front) -> bool {
         return false;
     }
     match program {
-        Front::Haproxy => model.haproxy_runs(&host.name, now) != Some(false),
+        Front::Haproxy => model.haproxy_is_started(&host.name, now) != Some(false),
         Front::Keepalived => {
             let report = model.keepalived(&host.name, now);
             report.is_none_or(|report| !report.daemon.is_down())

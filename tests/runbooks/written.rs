@@ -2,14 +2,16 @@
 
 use crate::cluster::{Cluster, host, node};
 use rmqtop::action::Action;
-use rmqtop::invocation::Change;
 use rmqtop::invocation::files::FileVerb;
+use rmqtop::invocation::{Change, ServiceVerb};
 use rmqtop::model::Model;
 use rmqtop::model::broker::Listener;
 use rmqtop::model::inventory::{AmqpEntry, AmqpTls, BlueprintEntry};
 use rmqtop::model::moment::Moment;
 use rmqtop::model::name::{DataPath, Digest};
-use rmqtop::model::observation::{Observation, Payload, SourceId, SourceKind};
+use rmqtop::model::observation::{
+    FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
+};
 use rmqtop::model::source::config_files::{
     ConfigFile, ConfigKind, Content, OTHER_PASSWORD, PASSWORD,
 };
@@ -146,6 +148,29 @@ fn the_stats_page_requires_the_login_that_rmqtop_uses() {
     let lines = written(&PROXY, &model).unwrap();
     let login = "stats auth mon:<password>";
     assert_eq!(lines.iter().filter(|it| *it == login).count(), 2);
+}
+
+/// It may serve other traffic, which a stop in the rollback would cut off.
+#[test]
+fn an_haproxy_without_our_ports_is_reloaded_and_never_stopped() {
+    let mut model = model(BlueprintEntry::default());
+    model.balancers.clear();
+    for index in 0..2 {
+        model.apply(Observation {
+            source: SourceId::new(SourceKind::Haproxy, host(index)),
+            at: Moment::ORIGIN,
+            took: Duration::from_millis(5),
+            outcome: Err(SourceFailure::new(FailureKind::Refused, "refused")),
+        });
+    }
+    assert_eq!(model.haproxy_runs(&host(0), Moment::ORIGIN), Some(false));
+    let plan = runbook::plan(&PROXY, &model, Moment::ORIGIN).unwrap();
+    let verbs = plan.steps.iter().filter_map(|step| match step.change {
+        Some(Change::Service { verb, .. }) => Some(verb),
+        _ => None,
+    });
+    // Each host once to load the new file, and once in the rollback.
+    assert_eq!(verbs.collect::<Vec<_>>(), [ServiceVerb::Reload; 4]);
 }
 
 #[test]

@@ -34,7 +34,7 @@ pub(crate) fn file<'m>(
     // HAProxy has no file yet if it is about to be installed, or if a run installed it and then ended.
     let packages = super::packages::report(model, host, now);
     let is_new = packages.is_some_and(|it| !it.installed.contains_key(&Package::Haproxy))
-        || model.haproxy_runs(host, now) == Some(false);
+        || model.haproxy_is_started(host, now) == Some(false);
     let comes = kind == ConfigKind::Haproxy && is_new;
     if content.is_some_and(|it| !it.is_there && !kind.may_be_missing() && !comes) {
         return Err(format!("there is no {kind} on {host}"));

@@ -19,7 +19,7 @@ pub(crate) fn needs(program: Front) -> &'static [SourceKind] {
 pub(crate) fn runs(model: &Model, host: &HostName, program: Front, now: Moment) -> Answer {
     let silent = || unknown(format!("whether {program} runs on {host} is not known"));
     match program {
-        Front::Haproxy => match model.haproxy_runs(host, now) {
+        Front::Haproxy => match model.haproxy_is_started(host, now) {
             Some(true) => yes(format!("HAProxy runs on {host}")),
             Some(false) => no(format!("HAProxy is not running on {host}")),
             None => silent(),

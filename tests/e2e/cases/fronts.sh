@@ -7,7 +7,8 @@ only_on 4.3 \
     no_client_is_refused_while_members_stop a_proxy_that_finds_no_broker_is_undone \
     haproxy_and_keepalived_are_stopped_and_started \
     a_wrong_haproxy_cfg_reaches_no_running_haproxy haproxy_and_keepalived_get_log_files
-only_on 4.0 a_drill_measures_what_the_wire_shows no_client_reaches_a_node_that_has_left
+only_on 4.0 a_drill_measures_what_the_wire_shows no_client_reaches_a_node_that_has_left \
+    a_proxy_joins_an_haproxy_that_serves_others
 only_on 3.10 the_proxy_is_written_and_restored the_vip_is_written_and_moves_without_haproxy
 
 is_on_both() { # server status
@@ -238,6 +239,31 @@ case_the_proxy_is_written_and_restored() {
     expect_code 0
     for name in "${LAB_BALANCERS[@]}"; do
         expect "the old file of $name" cmp "$CASE_DIR/$name.cfg" "$(config_of "$name")"
+    done
+    eventually 20 "check ends with 0" check_ends_with 0
+}
+
+# HAProxy serves only somebody else's port: it looks stopped from ours, and must never be stopped.
+case_a_proxy_joins_an_haproxy_that_serves_others() {
+    local name
+    for name in "${LAB_BALANCERS[@]}"; do
+        cp "$(config_of "$name")" "$CASE_DIR/$name.cfg"
+        sed '/^listen /,$d' "$CASE_DIR/$name.cfg" > "$CASE_DIR/others.cfg"
+        printf 'frontend shop\n    bind :8300\n    mode http\n    http-request return status 204\n' \
+            >> "$CASE_DIR/others.cfg"
+        cp "$CASE_DIR/others.cfg" "$(config_of "$name")"
+        inside "$name" systemctl restart haproxy
+    done
+    rmqtop run lb-deploy --execute --confirm lab
+    expect_code 0
+    rmqtop run lb-deploy --undo "$(newest_run)" --execute --confirm lab
+    expect_code 0
+    for name in "${LAB_BALANCERS[@]}"; do
+        expect "the old file of $name" cmp "$CASE_DIR/others.cfg" "$(config_of "$name")"
+        expect_same "the answer of the shop on $name" 204 \
+            "$(as_operator curl -s -o /dev/null -w '%{http_code}' "http://${LAB_ADDRESS[$name]}:8300/")"
+        cp "$CASE_DIR/$name.cfg" "$(config_of "$name")"
+        inside "$name" systemctl restart haproxy
     done
     eventually 20 "check ends with 0" check_ends_with 0
 }
