@@ -48,7 +48,7 @@ macro_rules! edit {
             r#"printf '%s\n' "$text" | awk -v at="$3" -v drop=",$4," '"#,
             r#"function add() { while ((getline line < "/dev/stdin") > 0) print line } "#,
             r#"FNR == at { add() } index(drop, "," FNR ",") == 0 { print; next } "#,
-            r#"at == 0 && (getline line < "/dev/stdin") > 0 { print line } "#,
+            r#"at == 0 && (getline line < "/dev/stdin") > 0 { print line (/\r$/ ? "\r" : "") } "#,
             r#"END { if (FNR < at) add() }' "$old" > "$new"; "#,
             r#"if ! said=$(check "$new") && { [ "$old" = /dev/null ] || (check "$old") > /dev/null; }; "#,
             r#"then rm -f -- "$new"; "#,

@@ -17,9 +17,9 @@ const FIREWALLD: &str = concat!(
 
 /// ufw knows the protocol `vrrp` since 0.36.2; an older one must let in everything from that host.
 const UFW: &str = concat!(
-    r#"set -ef; PATH=$PATH:/usr/sbin; for rule; do ufw allow $rule comment rmqtop > /dev/null || "#,
-    r#"case $rule in "proto vrrp from "[0-9a-f]*[.:]*) ufw allow ${rule#proto vrrp} comment rmqtop ;; "#,
-    r#"*) exit 1 ;; esac; done"#,
+    r#"set -ef; PATH=$PATH:/usr/sbin; for rule; do case $rule in "proto vrrp from "*[.:]*) "#,
+    r#"case $(ufw --dry-run allow $rule 2>&1) in *"Unsupported protocol"*) rule=${rule#proto vrrp} ;; esac ;; "#,
+    r#"esac; ufw allow $rule comment rmqtop > /dev/null; done"#,
 );
 
 /// `$1` is the file that is loaded at boot, if any, and `$2` the name of its backup. A file that names a
@@ -47,6 +47,8 @@ pub enum RuleSet {
     Nftables {
         /// `FAMILY TABLE CHAIN`.
         chain: String,
+        /// Whether the rules go to its top. At its end they leave earlier bans in force.
+        goes_first: bool,
         /// The file that is loaded at boot, and what distinguishes its backup.
         saved: Option<(DataPath, Stamp)>,
     },
@@ -67,7 +69,12 @@ impl RuleSet {
         argv.args.extend(openings.iter().map(|opening| match self {
             Self::Firewalld(_) => for_firewalld(opening),
             Self::Ufw => for_ufw(opening),
-            Self::Nftables { chain, .. } => for_nftables(chain, opening),
+            Self::Nftables {
+                chain, goes_first, ..
+            } => {
+                let verb = if *goes_first { "insert" } else { "add" };
+                format!("{verb} rule {chain} {}", for_nftables(opening))
+            }
         }));
         argv
     }
@@ -102,7 +109,7 @@ fn for_ufw(opening: &Opening) -> String {
 }
 
 /// The comment is how the source recognises the rule.
-fn for_nftables(chain: &str, opening: &Opening) -> String {
+fn for_nftables(opening: &Opening) -> String {
     let from = match opening.from {
         Some(IpAddr::V4(from)) => format!("ip saddr {from} "),
         Some(IpAddr::V6(from)) => format!("ip6 saddr {from} "),
@@ -112,5 +119,5 @@ fn for_nftables(chain: &str, opening: &Opening) -> String {
         ports @ Traffic::Tcp(..) => format!("tcp dport {ports}"),
         Traffic::Vrrp => "meta l4proto 112".to_owned(),
     };
-    format!("insert rule {chain} {from}{what} accept comment \"rmqtop {opening}\"")
+    format!("{from}{what} accept comment \"rmqtop {opening}\"")
 }

@@ -133,6 +133,8 @@ pub struct Zone {
     pub interfaces: Vec<String>,
     /// Whether it applies to every interface that no other zone has.
     pub is_default: bool,
+    /// Whether a rule of this chain blocks everything, so that later rules are never reached.
+    pub has_final_block: bool,
     /// What it lets in, now and after a reboot. Of nftables only the rules of rmqtop are known.
     pub open: BTreeSet<Opening>,
 }

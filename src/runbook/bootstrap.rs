@@ -89,9 +89,7 @@ pub(super) fn plan(asked: Asked<'_>, manner: PackageManner) -> Result<Plan, Refu
             .filter(|_| settings.restarts_first),
     );
     let users = user::step(asked, first)?;
-    let entry = users
-        .as_ref()
-        .map(|_| entry::lines(&asked.model.inventory, &first.host.name));
+    let closing = entry::closing(asked, users.as_ref());
     steps.extend(users);
     steps.extend(new.iter().filter_map(|it| it.cookie(asked, first)));
     steps.extend(new.iter().flat_map(|it| it.join(first)));
@@ -111,6 +109,7 @@ pub(super) fn plan(asked: Asked<'_>, manner: PackageManner) -> Result<Plan, Refu
             "nothing of {names} is lost: they are blank before they join"
         ));
     }
+    let before = steps.len();
     fronts::add(
         asked,
         &all,
@@ -120,11 +119,9 @@ pub(super) fn plan(asked: Asked<'_>, manner: PackageManner) -> Result<Plan, Refu
         &mut effects,
     )?;
     steps.extend(boot::steps(asked, &steps));
+    steps.extend(fronts::canary(asked).filter(|_| steps.len() > before));
     let plan = checks.plan(asked, effects, steps)?;
-    Ok(Plan {
-        closing: entry.unwrap_or_default(),
-        ..plan
-    })
+    Ok(Plan { closing, ..plan })
 }
 
 /// The broker that the others join: the one that knows the most members or, on a tie, is in use.
@@ -157,7 +154,7 @@ fn network(
     brokers: &[Broker<'_>],
     checks: &mut Checks<'_>,
 ) -> Result<Vec<Step>, Refusal> {
-    let (mut steps, opened) = firewall::plan(asked);
+    let (mut steps, opened) = firewall::plan(asked, brokers);
     let nodes: Vec<NodeName> = brokers.iter().map(|it| it.node.clone()).collect();
     let mut met = broker::met(asked.model, &nodes, asked.now);
     // The ports are tested again once the firewalls are open, before anything else changes.

@@ -202,7 +202,7 @@ checks! {
     FLAGS_ENABLED "P76" Warns "every stable feature flag is enabled" => by_runbook;
     KEPT_BY_UPGRADE "P77" Warns "the newer release supports every feature in use" => by_runbook;
     SIDES_MEET "P74" Forbids "the sides of the partition can reach each other again" => by_runbook;
-    FIREWALLS "P86" Warns "the firewalls let the cluster's traffic in" => by_runbook;
+    FIREWALLS "P86" Forbids "the firewalls let the cluster's traffic in" => by_runbook;
     CLOCKS "P85" Warns "the hosts' clocks agree" => by_runbook;
     LIMIT_SAFE "P68" Forbids "the new limit clears the alarm and leaves a reserve" => by_runbook;
 }

@@ -9,9 +9,7 @@ use super::service::returning;
 use crate::blueprint::haproxy::place::{Obstacle, edit};
 use crate::blueprint::haproxy::{Check, Member, Page, Proxy, global};
 use crate::blueprint::keepalived;
-use crate::model::canary::Greeting;
 use crate::model::name::{HaproxyName, RunId, SocketPath};
-use crate::model::observation::FailureKind;
 use crate::model::path::KnownServer;
 use crate::model::source::config_files::{ConfigKind, Content, PASSWORD};
 use crate::model::source::packages::{Package, release};
@@ -100,7 +98,26 @@ pub(super) fn plan(
     let files = files(asked, &hosts, adopt, Theirs::Forbids, &[])?;
     let mut checks = Checks::new(asked.action);
     files.note(&mut checks);
-    checks.plan(asked, effects(asked, &files), files.steps(asked))
+    let canaries = files
+        .wanted
+        .iter()
+        .filter_map(|it| first_canary(asked, &it.host.name));
+    let steps = files.steps(asked).into_iter().chain(canaries).collect();
+    checks.plan(asked, effects(asked, &files), steps)
+}
+
+/// Tries a load balancer that did not serve the canary before. A failure is reported and undoes nothing:
+/// it may have the same cause as before, such as a firewall in front of this machine.
+fn first_canary(asked: Asked<'_>, on: &HostName) -> Option<Step> {
+    canary::last(asked.model, on)?.failure()?;
+    let title = format!("try the canary through {on}");
+    let step = Step::new(
+        format!("canary {on}"),
+        title,
+        on.clone(),
+        Duration::from_secs(5),
+    );
+    Some(step.done_when([Question::canary_served(on)]).going_on())
 }
 
 /// Whether keepalived on a host would give up the VIP without the statistics page that we wrote there.
@@ -380,19 +397,7 @@ fn serves(
     });
     let question =
         |view: NodeView<'_>| Question::proxy_serves(view.name, on, proxy.to_owned(), since);
-    // A new proxy listens at every address of its host.
-    let is_closed = |it: Greeting<'_>| {
-        it.failure()
-            .is_some_and(|why| why.kind == FailureKind::Refused)
-    };
-    let is_new = !file
-        .lines
-        .iter()
-        .any(|line| line.split_whitespace().nth(1) == Some(proxy));
-    let opens = is_new && canary::last(model, on).is_some_and(is_closed);
-    let canary = opens
-        .then(|| Question::canary_passes(on))
-        .or_else(|| canary::as_before(model, on));
+    let canary = canary::as_before(model, on);
     served.map(question).chain(canary).collect()
 }
 

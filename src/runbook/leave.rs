@@ -2,7 +2,7 @@
 
 use super::prelude::*;
 use super::replicas::shrink_off;
-use super::rotation::{Servers, kept_out};
+use super::rotation::{Servers, file};
 use super::spec::is_no_member;
 
 pub(super) static LEAVE: RunbookSpec = RunbookSpec {
@@ -87,7 +87,8 @@ fn going(
     fate: &str,
     steps: Vec<Step>,
 ) -> Result<Plan, Refusal> {
-    let (servers, (files, risks)) = (Servers::of(target), kept_out(target));
+    let servers = Servers::of(target);
+    let (files, risks) = file::out(target.into(), std::slice::from_ref(target.node));
     let (mut before, mut blast) = (vec![target.others_unchanged()], Vec::new());
     if target.is_listed() {
         blast = [

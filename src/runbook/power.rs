@@ -83,7 +83,10 @@ pub(super) static FORGET_OFFLINE: RunbookSpec = RunbookSpec {
     begins: &[NodeState::Down, NodeState::Unreachable],
     forbids: a_member_runs,
     takes_down: Down::Current,
-    asks: &[Ask::Of(SourceKind::NodeFiles)],
+    asks: &[
+        Ask::Of(SourceKind::NodeFiles),
+        Ask::Of(SourceKind::ConfigFiles),
+    ],
     outside: Some(OFFLINE),
     ..USUAL
 };
@@ -101,7 +104,10 @@ pub(super) static RECOVER_LOST_NODE: RunbookSpec = RunbookSpec {
         a_member_runs(asked).filter(|_| !waits_in_vain)
     },
     takes_down: Down::All,
-    asks: &[Ask::Of(SourceKind::NodeFiles)],
+    asks: &[
+        Ask::Of(SourceKind::NodeFiles),
+        Ask::Of(SourceKind::ConfigFiles),
+    ],
     ..USUAL
 };
 

@@ -219,9 +219,9 @@ questions! { model, now;
         ("{host} listens at {at}, and not at all its addresses") from [Subject::Host(host.clone())]
         about [], needs &[SourceKind::Services], settings::listens_only_at(model, host, *at, now);
     /// `through` is the host of a load balancer, or the canary's name for a VIP.
-    CanaryPasses as canary_passes { through: HostName }
-        ("the canary reaches a broker through {through}") from [Subject::Host(through.clone())]
-        about [], needs &[SourceKind::Canary], canary::passes(model, through);
+    CanaryServed as canary_served { through: HostName }
+        ("the canary opens a channel through {through}") from [Subject::Host(through.clone())]
+        about [], needs &[SourceKind::Canary], canary::served(model, through);
     Installed as installed { host: HostName, packages: Vec<Package> }
         ("{host} has {}", and(packages)) from [Subject::Host(host.clone())]
         about [], needs &[SourceKind::Packages], packages::installed(model, host, packages, now);

@@ -7,7 +7,7 @@ pub(super) mod file;
 
 use super::prelude::*;
 use super::question::BalancerServer;
-use crate::blueprint::haproxy::server::Setting;
+use super::steps::for_member;
 use crate::invocation::haproxy::{AdminChannel, ServerState, SetServer};
 use crate::model::balancer::{ServerRow, ServerStatus, Usage};
 use crate::model::inventory::BalancerEntry;
@@ -315,6 +315,7 @@ impl Servers {
                 Seen::Server(server, command) => all.sort_in(target, on, server, command),
             }
         }
+        all.kept.extend(file::back(target).1);
         all
     }
 
@@ -386,40 +387,28 @@ impl Servers {
         let all: Vec<_> = all.collect();
         let runs = [Question::peers_see(node, NodeState::Running)];
         let step = |order| steer("lb-back-", node, order, &all).only_if(&runs[..]);
-        let balancers = target.model.inventory.balancers();
-        let files =
-            balancers.filter_map(|(host, _)| rewrite(target, host, Setting::Joined).ok()?);
+        let files = file::back(target).0.into_iter();
         let files = files.map(|step| step.only_if(&runs[..]));
         all.iter().map(step).chain(files).collect()
     }
 }
 
-fn rewrite(target: Target<'_>, on: &HostEntry, setting: Setting) -> Result<Option<Step>, String> {
-    let names = file::names(target.into(), on, target.node);
-    let rewrite = file::rewrite(target.into(), on, &names, setting)?;
-    Ok(rewrite.map(|it| it.write))
-}
-
-/// The steps that keep a node out after a reload of HAProxy, and a warning for each file that cannot be
-/// edited. They come last in a plan: a file that cannot be written must not keep a dead member in its
-/// cluster. A running HAProxy that accepts no commands is skipped, because no `join` could enable the
-/// server there again.
-pub(super) fn kept_out(target: Target<'_>) -> (Vec<Step>, Vec<String>) {
-    let (mut steps, mut risks) = (Vec::new(), Vec::new());
-    for (host, entry) in target.model.inventory.balancers() {
-        if channel(target.model, host, entry).is_err() {
-            continue;
-        }
-        match rewrite(target, host, Setting::Left) {
-            Ok(step) => steps.extend(step),
-            Err(why) => risks.push(format!(
-                "after a reload, HAProxy on {} sends clients to {} again, unless you disable its \
-                server in haproxy.cfg: {why}",
-                host.name, target.node
-            )),
-        }
+/// Adds the steps that keep clients from members that were given up as lost, in case they come back
+/// blank. They come last, so that no load balancer delays the recovery.
+pub(super) fn give_up(
+    asked: Asked<'_>,
+    lost: &[NodeName],
+    steps: &mut Vec<Step>,
+    blast: &mut Vec<String>,
+) {
+    for target in lost.iter().filter_map(|node| asked.at(node).ok()) {
+        let servers = Servers::of(target);
+        steps.extend(for_member(target.node, servers.take_out(target, &[])));
+        blast.extend(servers.words(target.node));
     }
-    (steps, risks)
+    let (files, risks) = file::out(asked, lost);
+    steps.extend(files);
+    blast.extend(risks);
 }
 
 /// The state that a server should get. A server that gets no clients although its checks succeed,

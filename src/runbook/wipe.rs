@@ -3,7 +3,7 @@
 
 use super::judge::disk;
 use super::prelude::*;
-use super::rotation::{Servers, kept_out};
+use super::rotation::{Servers, file};
 use crate::model::data::DataState;
 use crate::model::name::{DataPath, Stamp};
 
@@ -58,7 +58,8 @@ pub(super) fn plan(target: Target<'_>) -> Result<Plan, Refusal> {
     }
     checks.verdict()?;
     let mut fresh = on_nothing(target)?;
-    let (servers, (files, risks)) = (Servers::of(target), kept_out(target));
+    let servers = Servers::of(target);
+    let (files, risks) = file::out(target.into(), std::slice::from_ref(target.node));
     let mut blast = Vec::new();
     if blankness.holds() {
         // It is already blank, so it keeps running.

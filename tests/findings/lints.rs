@@ -21,6 +21,7 @@ fn usual() -> SettingsReport {
         listens_anywhere: Some(false),
         listens_anywhere_v6: Some(false),
         selinux: None,
+        has_monitor_password: false,
         cookie: Some(CookieFile {
             owner: Shown::new("rabbitmq"),
             mode: 0o400,

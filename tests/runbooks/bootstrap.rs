@@ -266,3 +266,44 @@ fn the_firewall_of_a_working_cluster_is_left_alone() {
     );
     assert_eq!(plan.closing, Vec::<String>::new());
 }
+
+#[test]
+fn a_peer_without_a_known_address_is_not_opened_for_everybody() {
+    let mut model = behind(blank("4.3.6"), Firewall::Ufw);
+    model.inventory.hosts[2].addresses.clear();
+    model.addresses.clear();
+    // The others still resolve its name.
+    let plan_of = |model: &Model| plan(model, PackageManner::Present);
+    let command = plan_of(&model).unwrap().steps[0]
+        .argv()
+        .unwrap()
+        .to_string();
+    assert!(!command.contains("from any to any port 25672"), "{command}");
+    model.names.clear();
+    let refusal = plan_of(&model).unwrap_err();
+    assert!(
+        refusal
+            .reason
+            .ends_with("rabbit-node3 in, whose IP address is not known"),
+        "{refusal}"
+    );
+}
+
+/// Its API may be firewalled on purpose.
+#[test]
+fn a_member_in_use_whose_api_does_not_answer_is_not_opened() {
+    let mute = vec![(SourceKind::Management, 2)].into_iter().collect();
+    let cluster = Cluster {
+        balancers: Vec::new(),
+        holder: None,
+        mute,
+        ..Cluster::healthy()
+    };
+    let model = behind(cluster.model(Moment::ORIGIN), Firewall::Ufw);
+    let plan = plan(&model, PackageManner::Present).unwrap();
+    assert!(
+        !ids(&plan).iter().any(|id| id.starts_with("firewall")),
+        "{:?}",
+        ids(&plan)
+    );
+}

@@ -27,7 +27,8 @@ elif has nft; then
         $1 == "table" { table = $2 " " $3 }
         $1 == "chain" { chain = table " " $2; input = blocks = 0; ours = "" }
         / hook input / { input = chain ~ /^(inet|ip|ip6) / && !(iptables != "" && chain ~ /^ip6? filter INPUT$/) }
-        /policy drop;/ || /^[ \t]*(counter packets [0-9]+ bytes [0-9]+ )?(log .*)?(drop|reject)( |$)/ { blocks = 1 }
+        /policy drop;/ { blocks = 1 }
+        /^[ \t]*(counter packets [0-9]+ bytes [0-9]+ )?(log .*)?(drop|reject)( |$)/ { blocks = 1; ours = ours "\nfinal" }
         match($0, /"rmqtop [^"]*"/) { ours = ours "\nopen " substr($0, RSTART + 8, RLENGTH - 9) }
         /^\t}/ { if (input && blocks) print "firewall nftables\nchain " chain ours; input = 0 }'
     if [ "$(systemctl show -p UnitFileState --value nftables 2> /dev/null)" = enabled ]; then
@@ -66,6 +67,7 @@ fn read(text: &str) -> Option<FirewallReport> {
             ("default", zone) => default = zone,
             ("permanent", _) => running = Some(std::mem::take(&mut report.zones)),
             ("ufw", rule) => report.zones.last_mut()?.open.extend(of_ufw(rule)),
+            ("final", _) => report.zones.last_mut()?.has_final_block = true,
             ("chain", name) => report.zones.push(everywhere(name)),
             ("open", rule) => report
                 .zones

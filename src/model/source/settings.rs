@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 const TEXT: &str = concat!(
     environment!(),
     r#"say() { if [ -r "$2" ]; then echo "$1 $(head -n 1 "$2")"; fi; }
+if [ -s /var/lib/rmqtop/monitor.password ]; then echo 'monitor 1'; fi
 say nonlocal4 /proc/sys/net/ipv4/ip_nonlocal_bind
 say nonlocal6 /proc/sys/net/ipv6/ip_nonlocal_bind
 say enforcing /sys/fs/selinux/enforce
@@ -96,6 +97,9 @@ pub struct SettingsReport {
     pub selinux: Option<Selinux>,
     /// The Erlang cookie file, unless something overrides it.
     pub cookie: Option<CookieFile>,
+    /// Whether `bootstrap` generated the password of the monitoring user here.
+    #[serde(default)]
+    pub has_monitor_password: bool,
 }
 
 /// How `SELinux` is set.
@@ -132,6 +136,7 @@ fn read(text: &str) -> Option<SettingsReport> {
         let (word, rest) = line.split_once(' ').unwrap_or((line, ""));
         let is_on = rest.starts_with('1');
         match word {
+            "monitor" => report.has_monitor_password = is_on,
             "nonlocal4" => report.listens_anywhere = Some(is_on),
             "nonlocal6" => report.listens_anywhere_v6 = Some(is_on),
             "enforcing" => enforcing = Some(is_on),

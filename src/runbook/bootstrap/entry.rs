@@ -10,8 +10,16 @@ fn quoted(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }
 
+/// The entry, if the monitoring user has a password: from the step `users` or from an earlier run.
+pub(super) fn closing(asked: Asked<'_>, users: Option<&Step>) -> Vec<String> {
+    let mut hosts = asked.model.settings.iter();
+    let earlier = hosts.find(|(_, it)| it.last().is_some_and(|it| it.has_monitor_password));
+    let keeper = users.map(|it| &it.host).or(earlier.map(|(host, _)| host));
+    keeper.map_or_else(Vec::new, |host| lines(&asked.model.inventory, host))
+}
+
 /// The lines of the entry. `keeper` is the host that has the password.
-pub(super) fn lines(inventory: &Inventory, keeper: &HostName) -> Vec<String> {
+fn lines(inventory: &Inventory, keeper: &HostName) -> Vec<String> {
     let (table, api) = (
         format!("clusters.{}", quoted(&inventory.cluster)),
         &inventory.api,

@@ -2,13 +2,17 @@
 //! hosts: whoever reaches the distribution port and guesses the cookie can run any command.
 
 use super::SHORT;
+use super::broker::Broker;
 use crate::invocation::firewall::RuleSet;
-use crate::model::firewall::{Firewall, FirewallReport, Opening, Traffic};
+use crate::model::firewall::{Firewall, FirewallReport, Opening, Traffic, Zone};
 use crate::model::inventory::Keepalived;
 use crate::model::name::{DataPath, Stamp};
-use crate::runbook::lb_deploy;
+use crate::model::path::Placed;
 use crate::runbook::prelude::*;
+use crate::runbook::rotation::file;
+use crate::runbook::{deploy, lb_deploy};
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 /// epmd, the distribution port, and the ports of the command line tools (RabbitMQ's networking guide).
 const ERLANG: [Traffic; 3] = [
@@ -18,125 +22,199 @@ const ERLANG: [Traffic; 3] = [
 ];
 
 /// The steps that open the firewalls, and the answer of the check that shows what they open.
-pub(super) fn plan(asked: Asked<'_>) -> (Vec<Step>, Answer) {
+pub(super) fn plan(asked: Asked<'_>, brokers: &[Broker<'_>]) -> (Vec<Step>, Answer) {
     let (mut steps, mut answers) = (Vec::new(), Vec::new());
     for host in &asked.model.inventory.hosts {
-        let (on, wanted) = (&host.name, wanted(asked, host));
-        let report = match report(asked.model, on, asked.now) {
-            _ if wanted.is_empty() => continue,
-            Ok(report) => report,
-            Err(why) => {
-                answers.push(warning(why));
-                continue;
+        let (on, wanted) = (&host.name, wanted(asked, brokers, host));
+        let found = report(asked.model, on, asked.now).map(|it| (it, it.program));
+        match (found, wanted) {
+            (_, Ok(wanted)) if wanted.is_empty() => {}
+            (Err(why), _) => answers.push(warning(why)),
+            (Ok((_, None)), _) => answers.push(yes(format!("rmqtop found no firewall on {on}"))),
+            (_, Err(peer)) => answers.push(
+                no(format!(
+                    "the firewall of {on} must let {peer} in, whose IP address is not known"
+                ))
+                .instead(format!("give {peer} an IP address as its `address`")),
+            ),
+            (Ok((_, Some(Firewall::Iptables))), Ok(wanted)) => {
+                let words = describe(&wanted);
+                answers.push(warning(format!(
+                    "rmqtop does not edit the iptables rules of {on}: open {words}"
+                )));
             }
-        };
-        let Some(program) = report.program else {
-            answers.push(yes(format!("{on} has no firewall")));
-            continue;
-        };
-        if program == Firewall::Iptables {
-            let words = describe(&wanted);
-            answers.push(warning(format!(
-                "rmqtop does not edit the iptables rules of {on}: open {words}"
-            )));
-        }
-        let addresses = asked.model.address(on, asked.now);
-        let own = host.addresses.iter().find_map(|it| addresses?.usable(*it));
-        for zone in report.zones_of(own.map(|it| it.interface.raw())) {
-            let lacks: Vec<Opening> = wanted.iter().copied().filter(|it| zone.lacks(it)).collect();
-            if lacks.is_empty() {
-                answers.push(yes(format!("{program} on {on} is already open")));
-                continue;
+            (Ok((report, Some(program))), Ok(wanted)) => {
+                let addresses = asked.model.address(on, asked.now);
+                let own = address(asked, host).and_then(|it| addresses?.usable(it));
+                for zone in report.zones_of(own.map(|it| it.interface.raw())) {
+                    let lacks = wanted.iter().copied().filter(|it| zone.lacks(it)).collect();
+                    let (step, answer) =
+                        open(on, program, rule_set(asked, report, zone), zone, lacks);
+                    steps.extend(step);
+                    answers.push(answer);
+                }
             }
-            let rules = rule_set(asked, report, &zone.name);
-            let is_saved = !matches!(rules, RuleSet::Nftables { saved: None, .. });
-            let until = if is_saved {
-                ""
-            } else {
-                "; nftables.service is not enabled, so a reboot undoes it"
-            };
-            answers.push(warning(format!(
-                "{program} on {on} will let in {}{until}",
-                describe(&lacks)
-            )));
-            let proof = Question::firewall_open(on, &zone.name, &lacks);
-            let id = format!("firewall {on} {}", zone.name);
-            let step = Step::new(id, format!("open {program} on {on}"), on.clone(), SHORT);
-            let openings = lacks;
-            steps.push(
-                step.sends(Change::Firewall { rules, openings })
-                    .proved_by([proof]),
-            );
         }
     }
     (steps, Answer::gravest(answers))
 }
 
-fn rule_set(asked: Asked<'_>, report: &FirewallReport, zone: &str) -> RuleSet {
+/// The step that adds these openings to one zone, and what the plan says about it.
+fn open(
+    on: &HostName,
+    program: Firewall,
+    rules: RuleSet,
+    zone: &Zone,
+    openings: Vec<Opening>,
+) -> (Option<Step>, Answer) {
+    if openings.is_empty() {
+        return (None, yes(format!("{program} on {on} is already open")));
+    }
+    let mut lines = vec![format!(
+        "{program} on {on} will let in {}",
+        describe(&openings)
+    )];
+    match &rules {
+        RuleSet::Ufw if openings.iter().any(|it| it.traffic == Traffic::Vrrp) => {
+            lines.push(
+                "ufw before 0.36.2 cannot name VRRP, and lets in everything from that host instead"
+                    .to_owned(),
+            );
+        }
+        RuleSet::Nftables {
+            saved, goes_first, ..
+        } => {
+            let first = format!(
+                "{} ends with a rule that blocks, so the new rules come before all others",
+                zone.name
+            );
+            lines.extend(goes_first.then_some(first));
+            let lost = format!("nftables.service is not enabled on {on}, so a reboot undoes it");
+            lines.extend(saved.is_none().then_some(lost));
+        }
+        RuleSet::Ufw | RuleSet::Firewalld(_) => {}
+    }
+    let proof = Question::firewall_open(on, &zone.name, &openings);
+    let (id, title) = (
+        format!("firewall {on} {}", zone.name),
+        format!("open {program} on {on}"),
+    );
+    let step = Step::new(id, title, on.clone(), SHORT).sends(Change::Firewall { rules, openings });
+    (Some(step.proved_by([proof])), warning(lines))
+}
+
+fn rule_set(asked: Asked<'_>, report: &FirewallReport, zone: &Zone) -> RuleSet {
     let file = report
         .saved_in
         .as_deref()
         .and_then(|it| DataPath::parse(it).ok());
     match report.program {
-        Some(Firewall::Firewalld) => RuleSet::Firewalld(zone.to_owned()),
+        Some(Firewall::Firewalld) => RuleSet::Firewalld(zone.name.clone()),
         Some(Firewall::Ufw) => RuleSet::Ufw,
         Some(Firewall::Nftables | Firewall::Iptables) | None => RuleSet::Nftables {
-            chain: zone.to_owned(),
+            chain: zone.name.clone(),
+            goes_first: zone.has_final_block,
             saved: file.map(|path| (path, Stamp::new(asked.now.wall))),
         },
     }
 }
 
-/// What a host must let in. Between programs that already work nothing is opened: their operator may
-/// have restricted the firewall on purpose.
-fn wanted(asked: Asked<'_>, host: &HostEntry) -> BTreeSet<Opening> {
-    let (model, now, inventory) = (asked.model, asked.now, &asked.model.inventory);
-    let new_broker = |it: &HostEntry| it.node.is_some() && model.broker(&it.name, now).is_none();
-    let new_balancer =
-        |it: &HostEntry| it.balancer.is_some() && model.balancer(&it.name, now).is_none();
-    let speaks = |it: &HostEntry| it.keepalived == Keepalived::Expected;
-    let new_speaker = |it: &HostEntry| {
-        model
-            .keepalived(&it.name, now)
-            .is_none_or(|report| report.daemon.is_down())
-            || new_balancer(it)
+/// What a host must let in. Between programs that are in use nothing is opened: their operator may have
+/// restricted the firewall on purpose.
+///
+/// # Errors
+///
+/// Names a peer whose address is not known; its ports are never opened for everybody instead.
+fn wanted(
+    asked: Asked<'_>,
+    brokers: &[Broker<'_>],
+    host: &HostEntry,
+) -> Result<BTreeSet<Opening>, HostName> {
+    let inventory = &asked.model.inventory;
+    let new_broker = |it: &HostEntry| {
+        let is_blank = brokers
+            .iter()
+            .any(|broker| broker.host.name == it.name && broker.is_blank());
+        is_blank && asked.model.broker(&it.name, asked.now).is_none()
     };
+    let new_balancer = |it: &HostEntry| {
+        let has_none = |broker: &Broker<'_>| {
+            let is_unsure = asked.model.balancer(&it.name, asked.now).is_some()
+                && asked.model.placed(broker.node, it, asked.now) == Placed::Unknown;
+            !is_unsure && file::names(asked, it, broker.node).is_ok_and(|names| names.is_empty())
+        };
+        it.balancer.is_some() && brokers.iter().all(has_none)
+    };
+    let speaks = |it: &HostEntry| it.keepalived == Keepalived::Expected;
+    let new_speaker =
+        |it: &HostEntry| !deploy::runs(asked, it, Front::Keepalived) || new_balancer(it);
     let port = |port: u16| Traffic::Tcp(port, port);
     let amqp = inventory.blueprint.broker_port.unwrap_or(5672);
     let of_broker = [amqp, host.port.unwrap_or(inventory.api.port)].map(port);
-    let mut all = BTreeSet::new();
-    let mut open = |traffic: &[Traffic], from: Option<&HostEntry>| {
-        let from = from.and_then(|it| it.addresses.iter().find(|it| !it.is_loopback()).copied());
-        all.extend(traffic.iter().map(|traffic| Opening {
-            traffic: *traffic,
-            from,
-        }));
-    };
+    let mut public = Vec::new();
     if new_broker(host) {
-        open(&of_broker, None);
+        public.extend(of_broker);
     }
     if new_balancer(host) {
         let page = lb_deploy::page(host).map(|page| page.port);
-        let ports = inventory.amqp_port.into_iter().chain(page).map(port);
-        open(&ports.collect::<Vec<_>>(), None);
+        public.extend(inventory.amqp_port.into_iter().chain(page).map(port));
     }
+    let anybody = |traffic| Opening {
+        traffic,
+        from: None,
+    };
+    let mut all: BTreeSet<Opening> = public.into_iter().map(anybody).collect();
     for peer in inventory
         .hosts
         .iter()
         .filter(|it| it.machine != host.machine)
     {
-        let are_brokers = host.node.is_some() && peer.node.is_some();
-        if are_brokers && (new_broker(host) || new_broker(peer)) {
-            open(&ERLANG, Some(peer));
+        let mut own = Vec::new();
+        if host.node.is_some() && peer.node.is_some() && (new_broker(host) || new_broker(peer)) {
+            own.extend(ERLANG);
         }
         if host.node.is_some() && !new_broker(host) && (new_balancer(peer) || new_broker(peer)) {
-            open(&of_broker, Some(peer));
+            own.extend(of_broker);
         }
         if speaks(host) && speaks(peer) && (new_speaker(host) || new_speaker(peer)) {
-            open(&[Traffic::Vrrp], Some(peer));
+            own.push(Traffic::Vrrp);
+        }
+        for traffic in own {
+            let from = Some(address(asked, peer).ok_or_else(|| peer.name.clone())?);
+            all.insert(Opening { traffic, from });
         }
     }
-    all
+    Ok(all)
+}
+
+/// The address of a host: the configured one, else what the others resolve its name to, else its only
+/// IPv4 address.
+fn address(asked: Asked<'_>, host: &HostEntry) -> Option<IpAddr> {
+    let model = asked.model;
+    let name = host
+        .node
+        .as_ref()
+        .map_or(host.address.as_str(), NodeName::host_part);
+    let found = model
+        .names
+        .values()
+        .filter_map(|it| it.last())
+        .flat_map(|it| &it.found);
+    let found = found
+        .filter(|(found, _)| found.raw() == name)
+        .map(|(_, address)| *address);
+    let known = host
+        .addresses
+        .iter()
+        .copied()
+        .chain(found)
+        .find(|it| !it.is_loopback());
+    known.or_else(|| {
+        let listed = model.address(&host.name, asked.now)?.addresses.iter();
+        let own = listed.filter(|it| it.flaw().is_none()).map(|it| it.address);
+        let mut own = own.filter(|it| it.is_ipv4() && !model.inventory.vips.contains(it));
+        own.next().filter(|_| own.next().is_none())
+    })
 }
 
 /// The openings, grouped by who may use them.

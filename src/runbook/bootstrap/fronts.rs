@@ -36,7 +36,6 @@ pub(super) fn add(
         });
     }
     let changes = steps.len() > before;
-    steps.extend(canary(asked).filter(|_| changes));
     let is_so = if changes || written {
         warning(evidence)
     } else {
@@ -47,7 +46,7 @@ pub(super) fn add(
 }
 
 /// The last proof, if a canary is configured: it connects through each VIP, or else each load balancer.
-fn canary(asked: Asked<'_>) -> Option<Step> {
+pub(super) fn canary(asked: Asked<'_>) -> Option<Step> {
     let inventory = &asked.model.inventory;
     let mut sources = asked.model.sources.values();
     let direct = sources.find(|it| it.source.kind == SourceKind::DirectCanary)?;
@@ -59,7 +58,7 @@ fn canary(asked: Asked<'_>) -> Option<Step> {
     if paths.is_empty() {
         paths.extend(inventory.balancers().map(|(host, _)| host.name.clone()));
     }
-    let proofs: Vec<Question> = paths.iter().map(Question::canary_passes).collect();
+    let proofs: Vec<Question> = paths.iter().map(Question::canary_served).collect();
     let title = "connect as a client, and open a channel";
     let step = Step::new("canary", title, direct.source.host.clone(), super::SHORT);
     inventory.amqp_port.map(|_| step.done_when(proofs))

@@ -18,15 +18,14 @@ pub(crate) fn last<'m>(model: &'m Model, through: &HostName) -> Option<Greeting<
 /// The question for a path that serves the canary now, and must still do so after a change.
 pub(crate) fn as_before(model: &Model, through: &HostName) -> Option<Question> {
     let is_served = matches!(last(model, through)?, Greeting::Served(_));
-    is_served.then(|| Question::canary_passes(through))
+    is_served.then(|| Question::canary_served(through))
 }
 
-/// Holds if a broker answers. A wrong login of the canary says nothing against the path.
-pub(crate) fn passes(model: &Model, through: &HostName) -> Answer {
-    match last(model, through) {
-        Some(Greeting::Served(_)) => yes(format!("the canary opened a channel through {through}")),
-        Some(Greeting::Unfit(why)) => yes(format!("the canary's own settings are wrong: {why}")),
-        Some(Greeting::Failed(why)) => no(format!("the canary fails through {through}: {why}")),
+/// Holds if the canary opens a channel.
+pub(crate) fn served(model: &Model, through: &HostName) -> Answer {
+    match last(model, through).as_ref().map(Greeting::failure) {
+        Some(None) => yes(format!("the canary opened a channel through {through}")),
+        Some(Some(why)) => no(format!("the canary fails through {through}: {why}")),
         None => unknown(format!("the canary did not try {through}")),
     }
 }

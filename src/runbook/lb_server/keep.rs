@@ -38,7 +38,7 @@ pub(super) fn plan(
     let (mut rewrites, mut differ) = (Vec::new(), Vec::new());
     for (host, _) in asked.model.inventory.balancers() {
         let names = names(asked, host, servers);
-        let rewrite = |setting| file::rewrite(asked, host, &names, setting);
+        let rewrite = |setting| file::rewrite(asked, host, &names.clone()?, setting);
         if manner == ServerManner::Keep {
             rewrites.extend(rewrite(setting)?);
             continue;
@@ -64,19 +64,24 @@ pub(super) fn plan(
 
 /// The servers on one load balancer. One that is not running has no statistics, so its servers are
 /// found by their members.
-fn names(asked: Asked<'_>, on: &HostEntry, servers: &[KnownServer<'_>]) -> Vec<Names> {
+fn names(
+    asked: Asked<'_>,
+    on: &HostEntry,
+    servers: &[KnownServer<'_>],
+) -> Result<Vec<Names>, String> {
     let model = asked.model;
     if model.balancer(&on.name, asked.now).is_some() {
         let own = servers.iter().filter(|it| *it.on == on.name);
         let names = own.map(|it| (it.backend.name.raw().into(), it.server.name.raw().into()));
-        return names.collect();
+        return Ok(names.collect());
     }
     let members = servers
         .iter()
         .filter_map(|it| model.member_behind(it.on, it.server));
     let members: BTreeSet<&NodeName> = members.map(|(node, _)| node).collect();
-    let names = members
+    let names: Result<Vec<_>, _> = members
         .into_iter()
-        .flat_map(|node| file::names(asked, on, node));
-    names.collect()
+        .map(|node| file::names(asked, on, node))
+        .collect();
+    Ok(names?.concat())
 }

@@ -7,7 +7,7 @@ use super::standing::{self, Roster};
 use super::{OFFLINE, id, run_together, standalone, start};
 use crate::model::shutdown::Patience;
 use crate::runbook::prelude::*;
-use crate::runbook::replicas;
+use crate::runbook::{replicas, rotation};
 
 /// The tool first looks for the missing members: about half a minute for each.
 const FORGET_DEADLINE: Duration = Duration::from_secs(300);
@@ -40,12 +40,16 @@ pub(in crate::runbook) fn forget_offline(
         is_the_newest(&standing, lost, survivor, &mut checks)?;
     }
     let lost = std::slice::from_ref(lost);
-    let blast = if is_done {
+    let mut blast = if is_done {
         Vec::new()
     } else {
         blast(&standing, lost, survivor)
     };
-    checks.plan(survivor, blast, without(survivor, lost))
+    let mut steps = without(survivor, lost);
+    if !is_done {
+        rotation::give_up(asked, lost, &mut steps, &mut blast);
+    }
+    checks.plan(survivor, blast, steps)
 }
 
 /// The lost members are forgotten in the data of the survivor, which starts first and alone,
@@ -275,8 +279,10 @@ fn by_newest(standing: &Roster<'_>, mut checks: Checks<'_>) -> Result<Plan, Refu
         "if {names} can be brought back, do that and run start-cluster: nothing is lost then; if it \
         will return later, use `force_boot` on {node} instead"
     )));
-    let steps = after_the_newest(standing, survivor, &lost);
-    checks.plan(survivor, blast(standing, &lost, survivor), steps)
+    let mut steps = after_the_newest(standing, survivor, &lost);
+    let mut blast = blast(standing, &lost, survivor);
+    rotation::give_up(survivor.into(), &lost, &mut steps, &mut blast);
+    checks.plan(survivor, blast, steps)
 }
 
 /// The survivor starts without the lost ones, then the others.
@@ -319,6 +325,7 @@ fn by_majority(
     steps.extend(tail);
     let mut sentences = blast(standing, &lost, first);
     sentences.pop();
+    rotation::give_up(first.into(), &lost, &mut steps, &mut sentences);
     checks.plan(first, sentences, steps)
 }
 

@@ -7,6 +7,7 @@ use super::standing::Roster;
 use super::{balancers_use, id};
 use crate::model::broker::Version;
 use crate::runbook::prelude::*;
+use crate::runbook::rotation;
 
 /// The time limit from the command until the member serves clients, including its boot.
 const DEADLINE: Duration = Duration::from_secs(300);
@@ -62,7 +63,9 @@ pub(super) fn plan(
     }
     steps.push(force(survivor, &others, down));
     steps.extend(balancers_use(survivor.host(), &[survivor]));
-    let plan = checks.plan(survivor, blast(node, &others), steps)?;
+    let mut blast = blast(node, &others);
+    rotation::give_up(survivor.into(), &others, &mut steps, &mut blast);
+    let plan = checks.plan(survivor, blast, steps)?;
     Ok(plan.copying(Vec::from_iter(runs.then(|| node.clone()))))
 }
 

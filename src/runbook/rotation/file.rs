@@ -27,17 +27,27 @@ fn content<'a>(asked: Asked<'a>, on: &HostEntry) -> Result<&'a Content, String> 
 }
 
 /// The servers of a node on one load balancer: from its statistics, or from its file if it has none.
-pub(in crate::runbook) fn names(asked: Asked<'_>, on: &HostEntry, node: &NodeName) -> Vec<Names> {
+///
+/// # Errors
+///
+/// Says why neither is known.
+pub(in crate::runbook) fn names(
+    asked: Asked<'_>,
+    on: &HostEntry,
+    node: &NodeName,
+) -> Result<Vec<Names>, String> {
     let model = asked.model;
     if let Some(report) = model.balancer(&on.name, asked.now) {
         let servers = model.servers_of(node, on, report).into_iter();
         let names = servers.map(|(proxy, it)| (proxy.name.raw().into(), it.name.raw().into()));
-        return names.collect();
+        return Ok(names.collect());
     }
-    let host = model.inventory.host_of(node);
-    let member = host.and_then(|host| lb_deploy::member(asked, on, host, node).ok());
-    let known = member.zip(content(asked, on).ok());
-    known.map_or_else(Vec::new, |(member, file)| servers_of(&file.lines, &member))
+    let file = content(asked, on)?;
+    let Some(host) = model.inventory.host_of(node) else {
+        return Err(format!("your configuration names no host for {node}"));
+    };
+    let member = lb_deploy::member(asked, on, host, node).map_err(|refusal| refusal.reason)?;
+    Ok(servers_of(&file.lines, &member))
 }
 
 /// Whether the file says that rmqtop disabled this server because its node left.
@@ -73,6 +83,12 @@ pub(in crate::runbook) fn rewrite(
             return Err(format!("{} on {host} has no line for {name}", file.path));
         };
         let new = server::with(old, setting);
+        if new != *old && old.contains(char::REPLACEMENT_CHARACTER) {
+            return Err(format!(
+                "line {number} of {} on {host} is not UTF-8",
+                file.path
+            ));
+        }
         lines.extend((new != *old).then_some((number, new)));
     }
     if lines.is_empty() {
@@ -94,4 +110,64 @@ pub(in crate::runbook) fn rewrite(
         write: deploy::replace_lines(host, file, lines, &stamp, title),
         restore: deploy::restore(host, kind, &file.path, &stamp, &file.digest),
     }))
+}
+
+/// One step for each load balancer among `hosts` whose file must change for these nodes, and the reason
+/// for each file that cannot be edited.
+fn everywhere<'a>(
+    asked: Asked<'_>,
+    hosts: impl Iterator<Item = &'a HostEntry>,
+    nodes: &[NodeName],
+    setting: Setting,
+) -> (Vec<Step>, Vec<(&'a HostName, String)>) {
+    let (mut steps, mut faults) = (Vec::new(), Vec::new());
+    for host in hosts {
+        let names: Result<Vec<_>, _> = nodes.iter().map(|node| names(asked, host, node)).collect();
+        match names.and_then(|names| rewrite(asked, host, &names.concat(), setting)) {
+            Ok(rewrite) => steps.extend(rewrite.map(|it| it.write)),
+            Err(why) => faults.push((&host.name, why)),
+        }
+    }
+    (steps, faults)
+}
+
+/// The steps that keep nodes out after a reload of HAProxy, and a warning for each file that cannot be
+/// edited. They come last in a plan: a file that cannot be written must not keep a dead member in its
+/// cluster. A HAProxy that accepts no commands is skipped, because no `join` could enable the server
+/// there again.
+pub(in crate::runbook) fn out(asked: Asked<'_>, nodes: &[NodeName]) -> (Vec<Step>, Vec<String>) {
+    let hosts = asked.model.inventory.balancers();
+    let hosts = hosts.filter(|(host, entry)| super::channel(asked.model, host, entry).is_ok());
+    let (steps, faults) = everywhere(asked, hosts.map(|(host, _)| host), nodes, Setting::Left);
+    let nodes = and(nodes);
+    let risk = |(on, why)| {
+        format!(
+            "after a reload, HAProxy on {on} sends clients to {nodes} again, unless you disable its \
+            server in haproxy.cfg ({why})"
+        )
+    };
+    (steps, faults.into_iter().map(risk).collect())
+}
+
+/// The steps that undo `out` for a node that has joined, and a warning for each load balancer that is
+/// out of reach.
+pub(super) fn back(target: Target<'_>) -> (Vec<Step>, Vec<String>) {
+    let (model, node) = (target.model, target.node);
+    let hosts = model.inventory.balancers().map(|(host, _)| host);
+    let hosts =
+        hosts.filter(|it| it.access != Access::None && it.services.containers.haproxy.is_none());
+    let (steps, mut faults) = everywhere(
+        target.into(),
+        hosts,
+        std::slice::from_ref(node),
+        Setting::Joined,
+    );
+    // A running HAProxy shows by itself whether the server is disabled.
+    faults.retain(|(on, _)| model.balancer(on, target.now).is_none());
+    let risk = |(on, why)| {
+        format!(
+            "haproxy.cfg of {on} may still disable {node}: run join again when that host answers ({why})"
+        )
+    };
+    (steps, faults.into_iter().map(risk).collect())
 }

@@ -69,7 +69,8 @@ case_a_member_leaves_and_joins_though_its_operator_is_killed() {
 shows_sent_once() { # id
     rmqtop runs "$1" --format json
     shows '.run.outcome.outcome == "done"' || return
-    jq -es 'map(.event.what) | group_by(.step) | all(
+    # A reload leaves no trace and does no harm, so it is repeated.
+    jq -es 'map(.event.what | select(.command != "systemctl reload haproxy")) | group_by(.step) | all(
         (map(select(.event == "sending")) | length) <=
             1 + (map(select(.event == "waiting" and (.words | contains("had no effect")))) | length)
     )' "$CASE_DIR/state/rmqtop/runs/$1.jsonl"
