@@ -130,7 +130,7 @@ impl RunRecord {
             chart.text((at, floor + 15), &format!("step {number}"));
         }
         chart.text((f64::from(NAMES), floor + 35), "0 s");
-        let legend = "bar: holds the VIP   dot: VRRP advert, red with priority 0";
+        let legend = "bar: holds the VIP; dot: VRRP advert, red with priority 0";
         chart.text((f64::from(NAMES) + 150.0, floor + 35), legend);
         chart.text(
             (f64::from(NAMES + TIME) - 50.0, floor + 35),
