@@ -1,7 +1,8 @@
 //! Owns the language of haproxy.cfg (`parse_line` in `src/tools.c` of HAProxy 2.6 to 3.2): the
 //! words of every line with their positions, comments, and the sections that lines belong to. The
-//! meaning of a word is decided elsewhere; environment variables are not expanded.
+//! meaning of a word is decided elsewhere; `live` resolves conditions and variables.
 
+pub mod live;
 pub mod proxy;
 
 use std::ops::Range;
@@ -121,8 +122,12 @@ pub fn lex(text: &str) -> Vec<Line> {
 
 /// The sections of a file. Lines before the first section are left out.
 pub fn sections(text: &str) -> Vec<Section> {
+    grouped(lex(text))
+}
+
+fn grouped(lines: impl IntoIterator<Item = Line>) -> Vec<Section> {
     let mut sections: Vec<Section> = Vec::new();
-    for line in lex(text) {
+    for line in lines {
         if SECTIONS.contains(&line.keyword()) {
             sections.push(Section {
                 head: line,

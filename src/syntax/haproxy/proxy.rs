@@ -88,10 +88,15 @@ impl<'a> Proxy<'a> {
         self.lines_of(server).any(|line| line.has(word))
     }
 
+    /// The value of a server's setting.
+    pub fn value(&self, server: &'a Line, word: &str) -> Option<&'a str> {
+        self.lines_of(server).find_map(|line| line.value_of(word))
+    }
+
     /// The longest time until a server that refuses connections is DOWN (configuration manual 5.2:
     /// `inter`, `fastinter`, `fall`); `None` without a check, or if a setting cannot be read.
     pub fn detection(&self, server: &'a Line) -> Option<Duration> {
-        let value = |word| self.lines_of(server).find_map(|line| line.value_of(word));
+        let value = |word| self.value(server, word);
         let usual = value("inter").unwrap_or("2s");
         let failing = duration(value("fastinter").unwrap_or(usual))?;
         let fall: u32 = value("fall").unwrap_or("3").parse().ok()?;
