@@ -46,6 +46,7 @@ fn content(path: &str, text: &str) -> ConfigFile {
             lines: text.lines().map(str::to_owned).collect(),
             secrets: Vec::new(),
         }),
+        ..ConfigFile::default()
     }
 }
 

@@ -1,10 +1,15 @@
 //! Owns the configuration files on a host that runbooks edit, without their secrets. Line numbers are
 //! those of the files, so that a line can be named even if its text never left the host.
 
+mod related;
+
+pub use related::Related;
+
 use super::unit::of_unit;
 use super::{Payload, Script};
 use crate::model::name::{DataPath, Digest, HostName, Stamp};
 use crate::model::text::Shown;
+use related::related;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -20,8 +25,8 @@ pub const OTHER_PASSWORD: &str = "<other-password>";
 /// `absent` if it does not exist, `unread` if it has changed since its program last read it, and
 /// its lines. Only the lines that the editors need leave the host whole, after a bar. Of the others
 /// only the structure is printed, after a tilde, because they may hold a secret, such as the login
-/// in the request of an HTTP check. For each password in our part it prints the digest of salt and
-/// password as `secret`, in the order of the lines.
+/// in the request of an HTTP check; in haproxy.cfg, `…` stands for the rest. For each password in
+/// our part it prints the digest of salt and password as `secret`, in the order of the lines.
 const TEXT: &str = concat!(
     r#"LC_ALL=C
 export LC_ALL
@@ -29,6 +34,7 @@ set -f
 salt=$3
 "#,
     of_unit!(),
+    related!(),
     r##"now=$(date +%s)
 show() {
     echo "of $1"
@@ -90,7 +96,16 @@ show haproxy "${given:-/etc/haproxy/haproxy.cfg}" "$(youngest haproxy)" '
             $1 ~ /^(listen|log-forward|log-profile|mailers|peers|program|resolvers|ring|traces|userlist)$/)
             print "|" line
         else if ($1 ~ /^#/ || NF == 0) print "~" substr($1, 1, 1)
-        else print "~" indent $1 " " $2 accepted
+        else {
+            $0 = line
+            kept = $2 ~ /["\047]/ && NF > 2 ? 1 : 2
+            if ($1 ~ /^(stats|tcp-request|http-request)$/ && $1 $2 != "statsauth")
+                while ($(kept + 1) ~ /^(if|TRUE|reject|deny|auth|tarpit|silent-drop)$/) kept++
+            if ($1 ~ /^(pre)?setenv$/ && $3 ~ /^"?(tcp|http|1?567[12]|[0-9][0-9]?[0-9]?[0-9]?[0-9]?m?[smhd])"?$/) kept = 3
+            shown = $1
+            for (at = 2; at <= kept; at++) shown = shown " " $at
+            print "~" indent shown (NF > kept && $(kept + 1) !~ /^#/ ? " …" : "") accepted
+        }
     }
     /^[ \t]*# rmqtop: end / { ours = 0 }'
 
@@ -101,6 +116,7 @@ since=$(youngest keepalived)
 renewed=$(systemctl show "$5" --property=ExecReload --value | sed -n 's/.*start_time=\[\([A-Z][^]]*\)\].*/\1/p' | tail -n 1)
 renewed=${renewed:+$((now - $(date -d "$renewed" +%s)))}
 [ -z "$since" ] || [ -z "$renewed" ] || [ "$renewed" -ge "$since" ] || since=$renewed
+path=
 show keepalived "${given:-/etc/keepalived/keepalived.conf}" "$since" '
     /^[ \t]*# rmqtop: begin / { ours = 1 }
     {
@@ -130,6 +146,7 @@ show keepalived "${given:-/etc/keepalived/keepalived.conf}" "$since" '
         goes_on = line ~ /\\[ \t]*$/
     }
     /^[ \t]*# rmqtop: end / { ours = 0 }'
+if [ -f "$path" ] && [ -r "$path" ]; then related "$path" "$5"; fi
 
 root=
 show hosts /etc/hosts '' '{ sub(/\r$/, ""); print "|" $0 }'
@@ -233,6 +250,9 @@ pub struct ConfigFile {
     pub given: Vec<Shown>,
     /// Its content, if it is a single file that can be read, and its program is installed.
     pub content: Option<Content>,
+    /// What lints need beside it.
+    #[serde(default)]
+    pub related: Related,
 }
 
 /// A file.
@@ -312,7 +332,7 @@ fn read(text: &str) -> Option<ConfigFiles> {
             ("secret", digits) => raw.secrets.extend(Digest::parse(digits).ok()),
             ("absent", "") => raw.is_absent = true,
             ("unread", "") => raw.is_unread = true,
-            _ => return None,
+            _ => raw.related.take(line)?,
         }
     }
     None
@@ -327,6 +347,7 @@ struct Raw {
     is_unread: bool,
     lines: Vec<String>,
     secrets: Vec<Digest>,
+    related: Related,
 }
 
 impl Raw {
@@ -340,8 +361,12 @@ impl Raw {
             lines: raw.lines,
             secrets: raw.secrets,
         });
-        let given = raw.given;
-        (kind, ConfigFile { given, content })
+        let file = ConfigFile {
+            given: raw.given,
+            content,
+            related: raw.related,
+        };
+        (kind, file)
     }
 }
 
@@ -386,6 +411,25 @@ mod tests {
         // Our own part comes through unchanged.
         let ours: Vec<&str> = text.lines().skip(9).collect();
         assert_eq!(content.lines[9..], ours);
+    }
+
+    #[test]
+    fn cut_lines_are_marked_and_keep_what_restricts_access() {
+        let rows = [
+            ("stats admin if LOCALHOST", "stats admin if …"),
+            ("stats admin if TRUE # canary", "stats admin if TRUE"),
+            (
+                "tcp-request connection reject unless canary",
+                "tcp-request connection reject …",
+            ),
+            ("log-format \"canary %ci\"", "log-format …"),
+            ("setenv MODE http", "setenv MODE http"),
+            ("setenv KEY canary", "setenv KEY …"),
+        ];
+        let text = rows.map(|row| row.0).join("\n");
+        let (_, files) = on_host("/etc/haproxy/haproxy.cfg", &text);
+        let content = files[&ConfigKind::Haproxy].content.clone().unwrap();
+        assert_eq!(content.lines, rows.map(|row| row.1));
     }
 
     #[test]

@@ -1,0 +1,200 @@
+//! Owns what belongs to keepalived.conf but is never edited: the commands in it, the shell scripts
+//! that they name, and keepalived's options. A script may hold any secret, so only words from a
+//! fixed list leave the host; every other word becomes `…`, and the rest of a line after an open
+//! quote `……`.
+
+use crate::model::text::Shown;
+use serde::{Deserialize, Serialize};
+
+/// `related FILE UNIT` prints `command NUMBER LINE` for each command in the file, and
+/// `related PATH` for each script and file of options, followed by its lines after a plus. `crlf`
+/// follows a first line that ends with a carriage return.
+macro_rules! related {
+    () => {
+        r##"harmless='
+    BEGIN {
+        count = split("if then elif else fi do done while until for in case esac exit return set exec command " \
+            "sudo time test true false echo printf logger mail sleep systemctl service start stop restart status " \
+            "is-active ps aux grep egrep pgrep pidof pkill killall kill wc curl wget nc ncat haproxy keepalived " \
+            "sh bash dash env nginx haproxy.service keepalived.service --no-header --no-headers --quiet /dev/null : ?", list, " ")
+        while (count) known[list[count--]] = 1
+    }
+    function vetted(text,    parts, count, part) {
+        if (text ~ /^[][${}=<>!]+$/ && length(text) > 2) return "…"
+        count = split(text, parts, /[][${}=<>! ]/)
+        for (; count; count--) {
+            part = parts[count]
+            sub(/^(\/usr)?(\/local)?\/s?bin\/|^\/etc\/init\.d\//, "", part)
+            if (part != "" && !(part in known) && part !~ /^-?[0-9][0-9]?$|^-[A-Za-oq-z][A-Za-z]?[A-Za-z]?$/) return "…"
+        }
+        return text
+    }
+    function safe(text,    shown, first, size) {
+        shown = ""
+        while (text != "" && (first = substr(text, 1, 1)) != "#") {
+            if (first == "\"" || first == "\047") {
+                size = index(substr(text, 2), first)
+                if (!size) return shown "……"
+                shown = shown first vetted(substr(text, 2, size - 1)) first
+                size++
+            } else if (match(text, /^[^ \t;&|()`"\047]+/)) {
+                size = RLENGTH
+                shown = shown vetted(substr(text, 1, size))
+            } else {
+                size = 1
+                shown = shown first
+            }
+            text = substr(text, size + 1)
+        }
+        return shown
+    }
+    { crlf = sub(/\r$/, ""); accepted = match($0, /# rmqtop: accept .*/) ? " " substr($0, RSTART) : "" }'
+related() {
+    commands=$(awk "$harmless"'
+        /^[ \t]*# rmqtop: begin / { ours = 1 }
+        /^[ \t]*# rmqtop: end / { ours = 0 }
+        !ours && /^[ \t]*timeout[ \t]+[0-9]+[ \t]*$/ { print "command " NR " " $0 }
+        !ours && !/[{}]/ && match($0, /^[ \t]*(script|notify|notify_(master|backup|fault|stop))[ \t]+/) {
+            key = substr($0, 1, RLENGTH)
+            rest = substr($0, RLENGTH + 1)
+            if (sub(/^"/, "", rest)) sub(/".*/, "", rest); else sub(/[ \t#!].*/, "", rest)
+            program = match(rest, /^\/[A-Za-z0-9_.\/-]+( |$)/) ? substr(rest, 1, RLENGTH) : ""
+            print "command " NR " " key "\"" program safe(substr(rest, length(program) + 1)) "\"" accepted
+        }' "$1")
+    [ -z "$commands" ] || printf '%s\n' "$commands"
+    # The programs of the system are not checks that somebody wrote.
+    printf '%s\n' "$commands" | sed -n 's|^[^"]*"\(/[^ "]*\).*|\1|p' | sort -u |
+        grep -vE '^(/usr)?/s?bin/|/init\.d/' | while read -r file; do
+        { [ -f "$root$file" ] && grep -Iqs . "$root$file"; } || continue
+        awk -v file="$file" "$harmless"'
+            NR == 1 && /^#!/ && !/[\/ ](ba|da)?sh( |$)/ { exit }
+            NR == 1 { print "related " file }
+            { print "+" (NR == 1 && /^#!/ ? "#!" safe(substr($0, 3)) : safe($0) accepted) }
+            NR == 1 && crlf { print "crlf" }' "$root$file"
+    done
+    [ -z "$root" ] || return 0
+    systemctl show "$2" --property=EnvironmentFiles --value 2> /dev/null | sed 's/ (.*//' | while read -r file; do
+        { [ -f "$file" ] && [ -r "$file" ]; } || continue
+        echo "related $file"
+        awk '{
+            name = match($0, /^(KEEPALIVED_OPTIONS|DAEMON_ARGS)=/) ? substr($0, 1, RLENGTH) : ""
+            accepted = match($0, /^# rmqtop: accept .*/) ? $0 : ""
+            sub(/#.*/, "")
+            facility = match($0, /(-S|--log-facility) +[0-7]/) ? substr($0, RSTART, RLENGTH) : ""
+            print "+" (name == "" ? accepted : name "\"… " facility "\"")
+        }' "$file"
+    done
+}
+"##
+    };
+}
+pub(super) use related;
+
+/// What lints need beside a file.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Related {
+    /// Lines of the file, by number, in more detail than its content has them.
+    pub commands: Vec<(usize, String)>,
+    /// The scripts that it names and the options of its program, with their lines.
+    pub files: Vec<(Shown, Vec<String>)>,
+}
+
+impl Related {
+    /// Takes a line of the script's output; `None` if it is not understood.
+    pub(super) fn take(&mut self, line: &str) -> Option<()> {
+        if let Some(content) = line.strip_prefix('+') {
+            self.files.last_mut()?.1.push(content.to_owned());
+        } else if let Some(path) = line.strip_prefix("related ") {
+            self.files.push((Shown::new(path), Vec::new()));
+        } else if line == "crlf" {
+            self.files.last_mut()?.1.last_mut()?.push('\r');
+        } else {
+            let (number, text) = line.strip_prefix("command ")?.split_once(' ')?;
+            self.commands.push((number.parse().ok()?, text.to_owned()));
+        }
+        Some(())
+    }
+
+    /// The lines of the file with its commands.
+    pub fn completed(&self, lines: &[String]) -> Vec<String> {
+        let each = (1..).zip(lines).map(|(number, line)| {
+            let command = self.commands.iter().find(|(at, _)| *at == number);
+            command.map_or(line, |(_, command)| command).clone()
+        });
+        each.collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Related;
+    use std::process::Command;
+
+    /// Runs the function on a host with this check script, and returns the lines of each file.
+    fn on_host(script: &str) -> (Vec<String>, Vec<Vec<String>>) {
+        let folder = tempfile::tempdir().unwrap();
+        let at = folder.path().to_str().unwrap();
+        let conf = format!(
+            "vrrp_script up {{\n  script \"{at}/up --key canary | wc -l\" # canary\n  timeout 3\n}}\n\
+             notify \"/usr/sbin/service haproxy stop\"\n"
+        );
+        let options = "# canary\nKEY=canary\nDAEMON_ARGS=\"-D -i canary -S 0\"\n";
+        for (name, text) in [
+            ("conf", conf.as_str()),
+            ("up", script),
+            ("options", options),
+        ] {
+            std::fs::write(folder.path().join(name), text).unwrap();
+        }
+        let text = format!(
+            "LC_ALL=C; export LC_ALL; root=\nsystemctl() {{ echo '{at}/options (ignore_errors=yes)'; }}\n\
+             {}related {at}/conf unit",
+            related!()
+        );
+        let said = Command::new("sh").args(["-c", &text]).output().unwrap();
+        let said = String::from_utf8(said.stdout).unwrap().replace(at, "");
+        assert!(!said.contains("canary"), "{said}");
+        let mut related = Related::default();
+        for line in said.lines() {
+            assert_eq!(related.take(line), Some(()), "{line}");
+        }
+        let conf = related.completed(&vec![String::new(); 5]);
+        (conf, related.files.into_iter().map(|it| it.1).collect())
+    }
+
+    #[test]
+    fn only_known_words_leave_the_host() {
+        let (conf, files) = on_host(
+            "#!/bin/bash\r\n# canary\nKEY='canary;(1'\ncurl -u a:canary canary||exit 1\n\
+             if [ ${ps -C haproxy --no-header |wc -l} -eq 0 ] ; then\necho \"canary\ncanary\"\n",
+        );
+        let script = [
+            "#!/bin/bash\r",
+            "",
+            "…'…'",
+            "curl -u … …||exit 1",
+            "if [ ${ps -C haproxy --no-header |wc -l} -eq 0 ] ; then",
+            "echo ……",
+            "………",
+        ];
+        assert_eq!(
+            files,
+            [&script[..], &["", "", "DAEMON_ARGS=\"… -S 0\""][..]]
+        );
+        let expected = [
+            "",
+            "  script \"/up … … | wc -l\"",
+            "  timeout 3",
+            "",
+            "notify \"/usr/sbin/service haproxy stop\"",
+        ];
+        assert_eq!(conf, expected);
+    }
+
+    #[test]
+    fn other_programs_than_shell_scripts_are_left_out() {
+        for script in ["#!/usr/bin/python3\nexit(1)\n", "\x7fELF\0\0\n"] {
+            assert_eq!(on_host(script).1.len(), 1);
+        }
+    }
+}
