@@ -18,8 +18,13 @@ mod tests;
 use crate::findings::Severity;
 use crate::model::broker::MetadataStore;
 use crate::syntax;
+use crate::syntax::haproxy::Section;
+use crate::syntax::haproxy::live::certain;
 use rules::Rule;
 use std::ops::Range;
+
+/// The quotes that word processors and web pages put in place of plain ones.
+const CURLY: [char; 5] = ['“', '”', '„', '‘', '’'];
 
 /// A file with its text.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -146,6 +151,17 @@ impl Source {
         self.name.split_once(":/").map(|(host, _)| host)
     }
 
+    /// Whether both files may be on one host.
+    fn is_beside(&self, other: &Self) -> bool {
+        let hosts = self.host().zip(other.host());
+        hosts.is_none_or(|(ours, theirs)| ours == theirs)
+    }
+
+    /// The defect of this haproxy.cfg, if it is there however its conditions turn out.
+    fn in_force(&self, judge: impl Fn(&[Section]) -> Option<Defect>) -> Option<Defect> {
+        certain(&self.text, |all| judge(all).into_iter().collect()).pop()
+    }
+
     /// The line with this 1-based number.
     pub fn line(&self, number: usize) -> &str {
         let line = self.text.lines().nth(number.saturating_sub(1));
@@ -249,7 +265,8 @@ fn judged(sources: &[Source], known: &Known) -> Vec<Defect> {
     for options in of(Kind::Options) {
         let shared = proxies
             .iter()
-            .filter_map(|proxy| logs::lint(options, proxy));
+            .filter(|proxy| proxy.is_beside(options))
+            .filter_map(|proxy| proxy.in_force(|all| logs::lint(options, proxy, all)));
         found.extend(shared);
     }
     for defect in &mut found {

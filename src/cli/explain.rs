@@ -33,6 +33,12 @@ pub fn run(args: &ExplainArgs, out: &Out) -> anyhow::Result<u8> {
         }
         return Ok(0);
     };
+    // A finding covers this lint: it needs the connections, not a file.
+    let id = if id.eq_ignore_ascii_case("L1") {
+        "D14"
+    } else {
+        id
+    };
     if let Some(explained) = explanation(id) {
         out.line(&format!("{}  {}", out.bold(explained.id), explained.title))?;
         for (heading, text) in [
@@ -44,8 +50,7 @@ pub fn run(args: &ExplainArgs, out: &Out) -> anyhow::Result<u8> {
         }
         return Ok(0);
     }
-    let mut lints = rules::ALL.iter();
-    if let Some(rule) = lints.find(|rule| rule.id.eq_ignore_ascii_case(id)) {
+    if let Some(rule) = rules::find(id) {
         out.line(&format!("{}  {}", out.bold(rule.id), rule.title))?;
         section("What it means, and what to do", rule.means, out)?;
         return Ok(0);

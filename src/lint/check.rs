@@ -2,8 +2,9 @@
 //! of those in use start or stop services.
 
 use super::instance::last;
-use super::rules::{BAD_CHECK, NOT_EXECUTABLE};
+use super::rules::{BAD_CHECK, NOT_EXECUTABLE, NOTIFY_CONTROLS};
 use super::{Defect, Kind, Source};
+use crate::syntax::haproxy::live::HIDDEN;
 use crate::syntax::keepalived::{Statement, read_alone};
 
 /// Shell words that can precede a command.
@@ -38,6 +39,7 @@ fn used(source: &Source, configs: &[&Source]) -> Option<Use> {
     let file = source.name.rsplit('/').next()?;
     let bodies: Vec<_> = configs
         .iter()
+        .filter(|config| config.is_beside(source))
         .map(|config| read_alone(&config.name, &config.text).body)
         .collect();
     let names_it = |it: &Statement| it.words.iter().skip(1).any(|word| word.contains(file));
@@ -69,7 +71,11 @@ pub(super) fn is_known(source: &Source, configs: &[&Source]) -> bool {
 pub(super) fn lint(source: &Source, configs: &[&Source]) -> Vec<Defect> {
     let used = used(source, configs);
     if used == Some(Use::Notifies) {
-        return Vec::new();
+        let mut lines = (1..).zip(source.text.lines());
+        let first = lines.find(|(_, line)| controls_haproxy(line));
+        let words = "this starts or stops HAProxy when the VIP moves";
+        let defect = first.map(|(line, _)| source.defect(&NOTIFY_CONTROLS, line, "", words));
+        return defect.into_iter().collect();
     }
     let mut defects = Vec::new();
     let first = source.text.split('\n').next().unwrap_or_default();
@@ -140,7 +146,7 @@ fn taken(word: &mut String) -> Option<String> {
 }
 
 /// The name of a program without its directory.
-fn name(word: &str) -> &str {
+pub(super) fn name(word: &str) -> &str {
     word.rsplit('/').next().unwrap_or(word)
 }
 
@@ -185,6 +191,16 @@ fn command(source: &Source, code: &Code<'_>) -> Option<Defect> {
                      -x haproxy`";
         source.defect(&BAD_CHECK, number, line.trim(), words)
     })
+}
+
+/// Whether a line of shell starts or stops HAProxy.
+pub(super) fn controls_haproxy(line: &str) -> bool {
+    let verbs = ["start", "stop", "restart"];
+    // `pkill` and `killall` often only send the signal for a reload.
+    let signals = |words: &[String]| words.first().is_some_and(|tool| tool.contains("kill"));
+    let all = commands(line);
+    all.iter()
+        .any(|words| !signals(words) && orders(words, &verbs, "haproxy"))
 }
 
 /// Whether a command applies one of these verbs to a service, in any form that scripts use.
@@ -236,7 +252,14 @@ fn finds_itself(source: &Source, commands: &[Vec<String>]) -> bool {
                 .iter()
                 .any(|it| it.starts_with('-') && it.contains('x'))
     });
-    lists && looks && (is_named || !leaves_out) || partly && is_named
+    // A word that stayed on its host may be the option that narrows the search.
+    let searches =
+        |words: &&Vec<String>| greps(words) || ["ps", "pgrep"].contains(&tool(words).as_str());
+    let is_cut = commands
+        .iter()
+        .filter(searches)
+        .any(|words| has(words, HIDDEN));
+    !is_cut && (lists && looks && (is_named || !leaves_out) || partly && is_named)
 }
 
 /// The first `${word …}`, which bash refuses.
@@ -262,12 +285,14 @@ fn result(source: &Source, code: &[Code<'_>]) -> Option<Defect> {
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         match words.as_slice() {
             ["exit" | "return", how @ ..] => how.first() != Some(&"0"),
-            ["set", how, ..] => how.starts_with('-') && how.contains('e'),
+            ["set", how, ..] => *how == HIDDEN || how.starts_with('-') && how.contains('e'),
             [only, ..] => name(only) == "false",
             [] => false,
         }
     };
-    if !source.text.contains("haproxy") || all().any(may_fail) {
+    // After a quote that spans lines, the rest of a line from a host is hidden.
+    let is_cut = source.text.contains(&HIDDEN.repeat(2));
+    if !source.text.contains("haproxy") || is_cut || all().any(may_fail) {
         return None;
     }
     let end = code.last()?;

@@ -2,13 +2,16 @@
 //! what its members report.
 
 use super::rules::NOT_OWN_ADDRESS;
-use super::{Acceptance, Defect, Kind, Known, Place, Source, host, judged, kinds, members};
+use super::{
+    Acceptance, Defect, Kind, Known, Place, Source, host, judged, keepalived, kinds, members, of,
+};
 use crate::findings::accepted::accepts;
 use crate::model::Model;
 use crate::model::inventory::{Access, HostEntry, Keepalived};
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
 use crate::model::source::config_files::ConfigKind;
+use crate::syntax::haproxy::live::readings;
 use crate::syntax::rabbitmq::read;
 use jiff::tz::TimeZone;
 
@@ -127,9 +130,16 @@ impl Linted {
             (host.node.is_some(), ConfigKind::Hosts),
         ];
         for (_, kind) in kinds.into_iter().filter(|(is_wanted, _)| *is_wanted) {
-            let content = files.and_then(|files| files.get(&kind)?.content.as_ref());
-            match content.filter(|content| content.is_there) {
-                Some(content) => self.add(host, content.path.as_str(), &content.lines),
+            let file = files.and_then(|files| files.get(&kind));
+            let found = file.and_then(|file| Some((file.content.as_ref()?, &file.related)));
+            match found.filter(|(content, _)| content.is_there) {
+                Some((content, related)) => {
+                    let lines = related.completed(&content.lines);
+                    self.add(host, content.path.as_str(), &lines);
+                    for (path, lines) in &related.files {
+                        self.add(host, path.as_str(), lines);
+                    }
+                }
                 None => self
                     .unread
                     .push(format!("{kind} of {name} could not be read")),
@@ -157,11 +167,23 @@ impl Linted {
     }
 }
 
+/// What the rules cannot judge in these files.
+fn unknown(sources: &[Source]) -> Vec<String> {
+    let kinds = kinds(sources);
+    let mut unknown = without_rules(sources, &kinds);
+    let proxies = of(sources, &kinds, Kind::Haproxy);
+    let unclear = proxies.iter().filter(|it| readings(&it.text).is_none());
+    let why = "has too many conditions that depend on its host, and was not checked";
+    unknown.extend(unclear.map(|source| format!("{} {why}", source.name)));
+    let configs = of(sources, &kinds, Kind::Keepalived);
+    unknown.extend(keepalived::needs_peer(&configs));
+    unknown
+}
+
 /// The files to which no rule applies. A file from a host may contain only comments or plugin
 /// settings.
-fn unknown(sources: &[Source]) -> Vec<String> {
-    let kinds = sources.iter().zip(kinds(sources));
-    let unknown = kinds.filter(|(source, kind)| {
+fn without_rules(sources: &[Source], kinds: &[Kind]) -> Vec<String> {
+    let unknown = sources.iter().zip(kinds).filter(|(source, kind)| {
         let has_settings = source.host().is_some() && read(&source.text).refused.is_empty();
         matches!(kind, Kind::Template | Kind::Other) && !has_settings
     });

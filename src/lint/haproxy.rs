@@ -1,14 +1,18 @@
 //! Owns the lints for haproxy.cfg. The AMQP rules apply to the proxies whose ports show that they
 //! lead to brokers. A line may come from the `defaults` that a proxy inherits.
 
+mod brokers;
+mod file;
+
 use super::rules::{
     HTTP_MODE, IDLE_LIMIT, KEEPS_SESSIONS, KNOWN_PASSWORD, NO_CHECK, NO_LEGENDS, NO_SOCKET,
     NO_TIMEOUTS, OPEN_STATISTICS, PORT_CHECK, ROUND_ROBIN, Rule, TLS_PORT,
 };
 use super::{Defect, Source};
 use crate::findings::Severity;
+use crate::syntax::haproxy::live::certain;
 use crate::syntax::haproxy::proxy::{Proxy, duration};
-use crate::syntax::haproxy::{Line, Section, sections};
+use crate::syntax::haproxy::{Line, Section, Word};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -36,8 +40,12 @@ const KNOWN: [&str; 6] = [
 /// For each server with a health check, by backend and name: how long it may refuse clients before
 /// HAProxy marks it DOWN.
 pub fn detection(text: &str) -> BTreeMap<(String, String), Duration> {
-    let mut found = BTreeMap::new();
-    for proxy in Proxy::all(&sections(text)) {
+    certain(text, detection_in).into_iter().collect()
+}
+
+fn detection_in(all: &[Section]) -> Vec<((String, String), Duration)> {
+    let mut found = Vec::new();
+    for proxy in Proxy::all(all) {
         found.extend(proxy.servers().filter_map(|server| {
             let key = (proxy.own.name()?.to_owned(), server.word(1)?.to_owned());
             Some((key, proxy.detection(server)?))
@@ -62,10 +70,16 @@ fn ports(line: &Line) -> Vec<u16> {
 }
 
 pub(super) fn lint(source: &Source) -> Vec<Defect> {
-    let all = sections(&source.text);
-    let proxies = Proxy::all(&all);
-    let (mut defects, mut leads_to_brokers) = (Vec::new(), false);
+    let mut defects = file::unreadable(source);
+    defects.extend(certain(&source.text, |all| reading(source, all)));
+    defects
+}
+
+fn reading(source: &Source, all: &[Section]) -> Vec<Defect> {
+    let proxies = Proxy::all(all);
+    let (mut defects, mut leads_to_brokers) = (file::lint(source, all, &proxies), false);
     for back in &proxies {
+        defects.extend(brokers::per_node(source, back));
         let fronts: Vec<&Proxy<'_>> = proxies.iter().filter(|it| leads(it, back)).collect();
         let behind: Vec<u16> = back.servers().flat_map(ports).collect();
         let mut open = fronts
@@ -79,13 +93,14 @@ pub(super) fn lint(source: &Source) -> Vec<Defect> {
         if back.servers().next().is_some() && (is_open || behind.iter().any(is_amqp)) {
             leads_to_brokers = true;
             defects.extend(amqp(source, back, &fronts));
+            defects.extend(brokers::lint(source, all, back, &fronts));
         }
     }
     defects.extend(proxies.iter().flat_map(|proxy| statistics(source, proxy)));
     // A partial configuration file has no `global` section, and that is not a defect.
     let global = all.iter().find(|section| section.kind() == "global");
     if let Some(global) = global.filter(|_| leads_to_brokers) {
-        defects.extend(socket(source, global, &all));
+        defects.extend(socket(source, global, all));
     }
     defects
 }
@@ -192,7 +207,10 @@ fn checks(source: &Source, back: &Proxy<'_>) -> Vec<Defect> {
         let words = ["check", "track", "agent-check"];
         !server.has("no-check") && words.iter().any(|word| back.has(server, word))
     };
-    let (checked, blind): (Vec<&Line>, Vec<&Line>) = back.servers().partition(is_checked);
+    // A variable among the settings may hold any of them.
+    let is_known = |server: &&Line| !server.words.iter().skip(3).any(Word::is_unknown);
+    let servers = back.servers().filter(is_known);
+    let (checked, blind): (Vec<&Line>, Vec<&Line>) = servers.partition(is_checked);
     let more = |count: usize| match count {
         0 | 1 => String::new(),
         count => format!(" (and {} more)", count - 1),
@@ -236,17 +254,20 @@ fn checks(source: &Source, back: &Proxy<'_>) -> Vec<Defect> {
     defects
 }
 
-/// Whether the health check expects an answer. The last type of check set in the nearest section
-/// counts.
-fn asks(back: &Proxy<'_>) -> bool {
+/// The line that sets the type of health check: the last one in the nearest section.
+fn way<'a>(back: &Proxy<'a>) -> Option<&'a Line> {
     let is_way = |line: &&Line| {
         let way = line.word(1).unwrap_or_default();
         line.keyword() == "option"
             && (way.ends_with("-check") || ["httpchk", "smtpchk"].contains(&way))
     };
-    let mut all = std::iter::once(&back.own).chain(&back.defaults);
-    let way = all.find_map(|section| section.lines.iter().rfind(is_way));
-    match way.and_then(|line| line.word(1)) {
+    let mut all = std::iter::once(back.own).chain(back.defaults.iter().copied());
+    all.find_map(|section| section.lines.iter().rfind(is_way))
+}
+
+/// Whether the health check expects an answer.
+fn asks(back: &Proxy<'_>) -> bool {
+    match way(back).and_then(|line| line.word(1)) {
         None => false,
         Some("tcp-check") => back.says(&["tcp-check", "expect"]).is_some(),
         Some(_) => true,
@@ -277,7 +298,8 @@ fn idle(source: &Source, back: &Proxy<'_>, fronts: &[&Proxy<'_>]) -> Option<Defe
                 .filter_map(|line| line.word(2))
                 .any(|it| duration(it).is_none())
     });
-    if fronts.is_empty() {
+    let tunnel = back.says(&["timeout", "tunnel"]);
+    if fronts.is_empty() || tunnel.is_some_and(|line| line.words.iter().any(Word::is_unknown)) {
         return None;
     }
     let clients = fronts.iter().filter_map(|front| of(front, "client"));
@@ -328,7 +350,7 @@ fn statistics(source: &Source, proxy: &Proxy<'_>) -> Vec<Defect> {
     // A condition may restrict admin access to a few people.
     let admin = proxy
         .says(&["stats", "admin"])
-        .filter(|line| line.word(3).is_none_or(|word| word == "TRUE"));
+        .filter(|line| line.words.len() == 4 && line.has("if") && line.has("TRUE"));
     let who = match known {
         Some(_) => "anyone who tries a common password",
         None => "anyone who reaches this port",
@@ -388,10 +410,10 @@ fn socket(source: &Source, global: &Section, all: &[Section]) -> Option<Defect> 
                 .better(better),
         );
     };
-    if sockets
-        .iter()
-        .any(|line| line.value_of("level") == Some("admin"))
-    {
+    let may_be_admin = |line: &&Line| {
+        line.value_of("level") == Some("admin") || line.words.iter().skip(3).any(Word::is_unknown)
+    };
+    if sockets.iter().any(may_be_admin) {
         return None;
     }
     let words = "this socket does not allow the commands that drain a server";

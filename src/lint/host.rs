@@ -7,7 +7,7 @@ use crate::model::Model;
 use crate::model::inventory::{HostEntry, Keepalived};
 use crate::model::source::machine::MachineReport;
 use crate::model::source::settings::{CookieFile, Selinux, SettingsReport};
-use crate::syntax::haproxy::{Line, sections};
+use crate::syntax::haproxy::{Line, Section};
 use std::net::{IpAddr, SocketAddr};
 
 pub(super) fn lint(model: &Model, sources: &[Source]) -> Vec<Defect> {
@@ -30,7 +30,9 @@ fn on(model: &Model, host: &HostEntry, sources: &[Source]) -> Vec<Defect> {
         let proxy = sources.iter().filter(|it| it.host() == Some(name));
         let proxy = proxy.filter(|it| it.kind() == Kind::Haproxy);
         let vips = &model.inventory.vips;
-        defects.extend(proxy.filter_map(|proxy| of_vip(proxy, vips, settings)));
+        defects.extend(
+            proxy.filter_map(|proxy| proxy.in_force(|all| of_vip(proxy, all, vips, settings))),
+        );
     }
     defects
 }
@@ -86,8 +88,12 @@ fn of_selinux(host: &str, selinux: &Selinux) -> Option<Defect> {
 
 /// Unless non-local binding is allowed, HAProxy cannot start with an address that the host does not
 /// have. That applies to the VIP on every host but its holder.
-fn of_vip(proxy: &Source, vips: &[IpAddr], settings: &SettingsReport) -> Option<Defect> {
-    let sections = sections(&proxy.text);
+fn of_vip(
+    proxy: &Source,
+    sections: &[Section],
+    vips: &[IpAddr],
+    settings: &SettingsReport,
+) -> Option<Defect> {
     let mut binds = sections.iter().flat_map(|it| it.all("bind"));
     let of_line = |line: &Line| {
         let addresses = line.word(1)?.split(',');

@@ -4,6 +4,7 @@
 use super::Source;
 use crate::syntax::keepalived::Statement;
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 
 /// A VRRP instance of a host.
 #[derive(Clone, Copy)]
@@ -54,6 +55,16 @@ impl<'a> Instance<'a> {
         let all = self.listed("virtual_ipaddress").into_iter();
         all.map(|address| address.split('/').next().unwrap_or_default())
             .collect()
+    }
+
+    pub(super) fn is_v6(&self) -> bool {
+        self.addresses().iter().any(|it| it.contains(':'))
+    }
+
+    pub(super) fn shares_a_vip_with(&self, other: &Instance<'_>) -> bool {
+        let (ours, theirs) = (self.addresses(), other.addresses());
+        ours.iter()
+            .any(|it| it.parse::<IpAddr>().is_ok() && theirs.contains(it))
     }
 
     pub(super) fn checks(&self) -> Vec<Tracked<'a>> {

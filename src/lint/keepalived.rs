@@ -1,7 +1,9 @@
 //! Owns the lints for a host's keepalived.conf, and for mismatches between hosts. Instances with
-//! the same router id belong together.
+//! the same router id or the same VIP belong together.
 
-use super::instance::{Instance, last};
+mod details;
+
+use super::instance::{Instance, Tracked, last};
 use super::rules::{
     BROKEN_BLOCK, LONG_PASSWORD, NO_SCRIPT, NOT_EXECUTABLE, PEERS_DIFFER, PREEMPTS,
     PREEMPTS_ANYWAY, Rule, TEMPLATE_MAIL, UNCHECKED_VIP, WEIGHT_TOO_SMALL,
@@ -19,7 +21,7 @@ fn is_unsaid(word: &str) -> bool {
     word == UNSAID || word == OTHER_PASSWORD
 }
 
-pub(super) fn lint(sources: &[&Source]) -> Vec<Defect> {
+fn configs<'a>(sources: &[&'a Source]) -> Vec<(&'a Source, Config)> {
     let texts = sources.iter().map(|it| (it.name.clone(), it.text.clone()));
     let texts: BTreeMap<String, String> = texts.collect();
     let configs = sources.iter().map(|source| {
@@ -30,37 +32,81 @@ pub(super) fn lint(sources: &[&Source]) -> Vec<Defect> {
         };
         (*source, read(&files))
     });
-    let configs: Vec<(&Source, Config)> = configs.collect();
-    let mut defects = Vec::new();
-    // The same router id may be used once for IPv4 and once for IPv6.
-    let mut groups: BTreeMap<(&str, bool), Vec<Instance<'_>>> = BTreeMap::new();
-    for (source, config) in &configs {
-        let body = &config.body;
-        defects.extend(mail(source, body));
-        defects.extend(scripts(source, body));
-        defects.extend(blocks(source, config));
-        for own in body.iter().filter(|it| it.keyword() == "vrrp_instance") {
-            let instance = Instance {
-                source,
-                file: body,
-                own,
-            };
-            defects.extend(alone(&instance, config.wanted.is_empty()));
-            let is_v6 = instance
-                .addresses()
+    configs.collect()
+}
+
+fn instances<'a>(source: &'a Source, config: &'a Config) -> impl Iterator<Item = Instance<'a>> {
+    let file = config.body.as_slice();
+    let all = file.iter().filter(|it| it.keyword() == "vrrp_instance");
+    all.map(move |own| Instance { source, file, own })
+}
+
+/// The instances that belong together, each group with the highest priority first.
+fn groups<'a>(configs: &'a [(&'a Source, Config)]) -> Vec<Vec<Instance<'a>>> {
+    let mut groups: Vec<Vec<Instance<'a>>> = Vec::new();
+    for instance in configs
+        .iter()
+        .flat_map(|(source, config)| instances(source, config))
+    {
+        // The same router id may be used once for IPv4 and once for IPv6.
+        let has_id = |it: &Instance<'_>| {
+            it.router_id() == instance.router_id() && it.is_v6() == instance.is_v6()
+        };
+        let has_vip = |hosts: &Vec<Instance<'_>>| {
+            hosts
                 .iter()
-                .any(|address| address.contains(':'));
-            let id = instance.router_id().unwrap_or_default();
-            let hosts = groups.entry((id, is_v6)).or_default();
-            // The highest priority comes first.
+                .all(|it| it.source.name != instance.source.name)
+                && hosts.iter().any(|it| it.shares_a_vip_with(&instance))
+        };
+        let by_id = groups.iter().position(|hosts| hosts.iter().any(has_id));
+        let found = by_id.or_else(|| groups.iter().position(has_vip));
+        if let Some(hosts) = found.and_then(|at| groups.get_mut(at)) {
             let place = hosts.partition_point(|it| it.priority() >= instance.priority());
             hosts.insert(place, instance);
+        } else {
+            groups.push(vec![instance]);
         }
     }
-    for hosts in groups.into_values() {
-        defects.extend(together(&hosts));
+    groups
+}
+
+pub(super) fn lint(sources: &[&Source]) -> Vec<Defect> {
+    let configs = configs(sources);
+    let mut defects = Vec::new();
+    for (source, config) in &configs {
+        defects.extend(mail(source, &config.body));
+        defects.extend(scripts(source, &config.body));
+        defects.extend(blocks(source, config));
+        defects.extend(details::of_file(source, config));
+        for instance in instances(source, config) {
+            defects.extend(alone(&instance, config.wanted.is_empty()));
+            defects.extend(details::of_instance(&instance));
+        }
     }
+    defects.extend(groups(&configs).iter().flat_map(|hosts| together(hosts)));
     defects
+}
+
+/// One sentence for each weight that cannot be judged without another host's file.
+pub(super) fn needs_peer(sources: &[&Source]) -> Vec<String> {
+    let configs = configs(sources);
+    let groups = groups(&configs);
+    let lonely = groups.iter().filter_map(|hosts| {
+        let first = hosts.first()?;
+        let is_alone = hosts.iter().all(|it| it.source.name == first.source.name);
+        let is_grouped = last(first.file, "vrrp_sync_group").is_some();
+        let checks = first.checks();
+        let mut defined = checks.iter().filter(|check| check.script.is_some());
+        let (place, weight) = defined.find_map(Tracked::weight)?;
+        (is_alone && !is_grouped).then(|| {
+            format!(
+                "{}:{}: L15 needs the peer's keepalived.conf to tell whether weight {weight} can \
+                 move the VIP",
+                first.source.name, place.at.line
+            )
+        })
+    });
+    lonely.collect()
 }
 
 /// After a missing brace keepalived keeps parsing, and ignores an instance nested in another block.
@@ -181,6 +227,12 @@ fn together(hosts: &[Instance<'_>]) -> Vec<Defect> {
         .filter(|it| it.source.name != first.source.name);
     let others: Vec<&Instance<'_>> = others.collect();
     let mut defects: Vec<Defect> = others.iter().flat_map(|it| differ(first, it)).collect();
+    defects.extend(others.iter().filter_map(|it| other_id(first, it)));
+    defects.extend(
+        others
+            .iter()
+            .flat_map(|it| details::scripts_differ(first, it)),
+    );
     let preempts = first.is_master() || others.iter().any(|it| it.priority() < first.priority());
     if preempts && first.says("nopreempt").is_none() {
         let words = "when this host returns it takes the VIP back, and every client loses its \
@@ -242,6 +294,17 @@ fn too_light(first: &Instance<'_>, second: &Instance<'_>) -> Vec<Defect> {
         defects.push(at(first.source, &WEIGHT_TOO_SMALL, place, words).better(better));
     }
     defects
+}
+
+fn other_id(first: &Instance<'_>, second: &Instance<'_>) -> Option<Defect> {
+    let id = |instance: &Instance<'_>| instance.router_id()?.parse::<u8>().ok();
+    let (theirs, place) = (id(first)?, second.says("virtual_router_id")?);
+    (theirs != id(second)?).then(|| {
+        let other = &first.source.name;
+        let words =
+            format!("{other} has virtual_router_id {theirs} for this VIP: both hosts take it");
+        at(second.source, &PEERS_DIFFER, place, words)
+    })
 }
 
 /// Mismatched settings that make one host ignore the other.

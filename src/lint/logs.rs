@@ -2,7 +2,7 @@
 
 use super::rules::SHARED_FACILITY;
 use super::{Defect, Source};
-use crate::syntax::haproxy::{Line, sections};
+use crate::syntax::haproxy::{Line, Section};
 
 /// The 1-based number of the line with keepalived's options, and the options themselves.
 pub(super) fn options(text: &str) -> Option<(usize, &str)> {
@@ -15,13 +15,12 @@ pub(super) fn options(text: &str) -> Option<(usize, &str)> {
     })
 }
 
-pub(super) fn lint(options: &Source, proxy: &Source) -> Option<Defect> {
+pub(super) fn lint(options: &Source, proxy: &Source, sections: &[Section]) -> Option<Defect> {
     let (line, words) = self::options(&options.text)?;
     let mut words = words.split_whitespace();
     words.find(|word| ["-S", "--log-facility"].contains(word))?;
     let number = words.next()?;
     let facility = format!("local{number}");
-    let sections = sections(&proxy.text);
     let mut logs = sections.iter().flat_map(|section| section.all("log"));
     let is_here = |log: &&Line| {
         let to = log.word(1).unwrap_or_default();

@@ -8,7 +8,7 @@ use super::rules::{
 use super::{Defect, Known, Source};
 use crate::findings::Severity;
 use crate::model::broker::MetadataStore;
-use crate::syntax::haproxy::{Line, sections};
+use crate::syntax::haproxy::{Line, Section};
 use crate::syntax::rabbitmq::{HIDDEN, Setting, read};
 use std::collections::BTreeMap;
 
@@ -147,7 +147,9 @@ pub(super) fn lint(
     if let Some((first, others)) = members.split_first() {
         let differ = others.iter().flat_map(|other| differ(first, other, known));
         defects.extend(differ);
-        let greets = proxies.iter().filter_map(|proxy| greeting(proxy, &members));
+        let greets = proxies
+            .iter()
+            .filter_map(|proxy| proxy.in_force(|all| greeting(proxy, all, &members)));
         defects.extend(greets);
     }
     defects
@@ -290,7 +292,7 @@ fn differ(first: &Member<'_>, other: &Member<'_>, known: &Known) -> Vec<Defect> 
 
 /// Checks that HAProxy and the brokers agree on the PROXY protocol, provided that all brokers are
 /// set alike.
-fn greeting(proxy: &Source, members: &[Member<'_>]) -> Option<Defect> {
+fn greeting(proxy: &Source, sections: &[Section], members: &[Member<'_>]) -> Option<Defect> {
     let expects = |member: &Member<'_>| {
         let said = member.says("proxy_protocol");
         said.is_some_and(|said| said.value() == Some("true"))
@@ -300,7 +302,6 @@ fn greeting(proxy: &Source, members: &[Member<'_>]) -> Option<Defect> {
     if !members.iter().all(is_clear) {
         return None;
     }
-    let sections = sections(&proxy.text);
     let sends = |line: &Line| {
         let mut words = line.words.iter();
         words.any(|word| word.text.starts_with("send-proxy"))

@@ -32,6 +32,19 @@ macro_rules! rules {
     };
 }
 
+/// The rule with this id, in any case. `N20` also finds `LN20`, and `LN10` is a case of `L12`.
+pub fn find(id: &str) -> Option<&'static Rule> {
+    let id = id.to_ascii_uppercase();
+    let id = match id.as_str() {
+        "N10" | "LN10" => NO_SOCKET.id,
+        other => other,
+    };
+    let is_it = |rule: &&Rule| {
+        rule.id == id || id.starts_with('N') && rule.id.strip_prefix('L') == Some(id)
+    };
+    ALL.iter().find(is_it)
+}
+
 rules! {
     POLICIES "L2" Warning "policies whose effect is random"
         => "A queue has one policy at a time: the one with the highest priority that matches its \
@@ -67,8 +80,9 @@ rules! {
         => "Draining a server before its broker stops needs `stats socket … level admin`. \
             Without it, HAProxy sends clients to a member that is shutting down.";
     PEERS_DIFFER "L13" Warning "the hosts that share a VIP have different settings"
-        => "They must have the same password, interval and addresses, and each must list the other \
-            as a peer. Otherwise one ignores the other, and both take the VIP.";
+        => "They must have the same router id, password, interval and addresses, and each must \
+            list the other as a peer, which `vrrp_strict` forbids. \
+            Otherwise one ignores the other, and both take the VIP.";
     PREEMPTS "L14" Warning "the VIP moves back by itself"
         => "When the host returns it takes the VIP from the active host, and every client loses \
             its connection a second time. Start both as BACKUP, with `nopreempt`. Then remove the \
@@ -102,18 +116,53 @@ rules! {
         => "The default of 50 MB is for tests. A node whose disk is full fails, and may lose \
             messages. Set `disk_free_limit.absolute` to about the amount of memory that the node \
             may use.";
-    REFUSED "LN1" Warning "a line that prevents RabbitMQ from starting"
-        => "Each line must be `key = value` or a comment. A running node notices it only at its next start.";
+    REFUSED "LN1" Warning "a line that prevents RabbitMQ or HAProxy from starting"
+        => "Each line of rabbitmq.conf must be `key = value` or a comment; `haproxy -c -f FILE` tests \
+            haproxy.cfg. A running program notices it only at its next start or reload.";
+    IGNORED "LN2" Info "a line that HAProxy ignores"
+        => "The rules of a check need the option that turns them on, and HTTP features need \
+            `mode http`. Add what is missing, or remove the line.";
+    NEVER_PASSES "LN3" Critical "a health check that cannot pass"
+        => "HAProxy marks every server DOWN and refuses all clients. Send HTTP checks to the \
+            management port, and ask for /api/health/checks/ready-to-serve-clients (RabbitMQ \
+            4.1.1 and later), which needs no login. On the AMQP port, send the protocol header \
+            first.";
+    NOISY_CHECK "LN4" Info "a health check that sends but expects nothing"
+        => "It proves no more than an open port, and may fill the broker's log with failed \
+            connections. Add `tcp-check expect`.";
     NO_TIMEOUTS "LN5" Warning "a proxy for AMQP without timeouts"
         => "Connections stay open forever after their client has vanished, until HAProxy accepts no new ones.";
     OVERRIDDEN "LN6" Info "a setting that a later line overrides"
         => "The last line wins. Remove the others, so that nobody changes the wrong one.";
     NO_CHECK "LN7" Warning "a server without a health check"
         => "HAProxy sends clients to it whether it runs or not.";
+    PER_NODE "LN8" Warning "a balanced port that belongs to one node"
+        => "Whoever uses ports 4369, 25672 or 15692 means one particular node, and gets any of \
+            them. Connect to each node directly.";
     KNOWN_PASSWORD "LN9" Warning "a statistics page that lets anybody disable servers"
         => "With `stats admin` anyone who knows the password can disable every server. Choose one that nobody guesses.";
+    CLEAR_SECRET "LN11" Info "a password in clear text"
+        => "The file ends up in backups and repositories. Use `password` with a hash in a \
+            `userlist`, a check that needs no login, or an environment variable.";
+    NO_LOG "LN12" Info "HAProxy logs nothing"
+        => "`log global` uses the targets of the `global` section. Without one, nobody can tell \
+            afterwards when a server went DOWN. Add `log /dev/log local0` there.";
     HTTP_MODE "LN13" Critical "an AMQP proxy in HTTP mode"
         => "HAProxy waits for a request, and no AMQP client gets through. Use `mode tcp`.";
+    PLACEHOLDER "LN14" Warning "a placeholder left from an example"
+        => "HAProxy does not start with an address that it cannot resolve. Put in the real one.";
+    WRONG_QUOTES "LN15" Warning "typographic quotes or spaces"
+        => "They come with text copied from a web page, and the programs read them as part of a \
+            word. Type them again.";
+    UNEVEN_LIMITS "LN16" Info "different idle limits on the ways to one backend"
+        => "A client that works through one frontend is cut off through another. Give them the \
+            same `timeout client`, or set `timeout tunnel` in the backend.";
+    STANDBY "LN17" Info "backup servers for long-lived connections"
+        => "One broker takes all clients, and after a failover they stay on the backup. Let all \
+            members serve, or add `on-marked-up shutdown-backup-sessions` to the usual server.";
+    FEW_CONNECTIONS "LN18" Info "a low connection limit"
+        => "AMQP connections last for days, so a client beyond the limit waits until it gives \
+            up. Set `maxconn` well above the number of clients.";
     LONG_PASSWORD "LN20" Info "a VRRP password of more than 8 characters"
         => "keepalived uses the first 8. They are sent unencrypted: this protects against mistakes, not against attackers.";
     PREEMPTS_ANYWAY "LN21" Warning "nopreempt without effect"
@@ -123,11 +172,35 @@ rules! {
     BROKEN_BLOCK "LN23" Warning "a block without a closing brace"
         => "keepalived reads everything up to the next closing brace as part of the block, and ignores what does not \
             belong there. Close the block.";
+    ADDRESS_OWNER "LN24" Warning "priority 255"
+        => "It is meant for a host that has the address without keepalived. Such a host always \
+            takes the VIP back, and no weight lowers its priority. Use 254 or less.";
     UNCHECKED_VIP "LN25" Warning "a VIP without a health check"
         => "If HAProxy fails, its host keeps the VIP, and clients are refused. Define a `vrrp_script` above the instance, \
             and name it in its `track_script`.";
+    NOTIFY_CONTROLS "LN26" Info "keepalived starts or stops HAProxy"
+        => "A standby whose HAProxy is stopped cannot be checked, and a restart delays the \
+            failover. Let systemd run HAProxy on every host, all the time.";
+    SCRIPT_USER "LN27" Info "a check without a user to run it"
+        => "With `enable_script_security` keepalived runs checks as keepalived_script, and drops \
+            them if there is no such user. Name one with `script_user`, or with `user` in the \
+            check.";
+    UNKNOWN_STATE "LN28" Info "an initial state that keepalived does not know"
+        => "It logs the mistake and starts as BACKUP. Write MASTER or BACKUP.";
+    WRONG_TARGET "LN29" Warning "a check that looks at the wrong thing"
+        => "Its result says nothing about this host's HAProxy, so the VIP stays when it should \
+            move, or leaves every host. Check the local HAProxy.";
     NOT_EXECUTABLE "LN30" Warning "a check that keepalived cannot run as written"
         => "keepalived runs it without a shell. A check that fails to start counts as successful.";
+    SCRIPTS_DIFFER "LN31" Info "hosts define the same check differently"
+        => "A failover then works differently in each direction. Use the same definition \
+            everywhere.";
+    PASTED "LN32" Warning "an instance that is defined twice"
+        => "keepalived uses only the first. Guides often print the files of both hosts one after \
+            the other: keep only this host's part.";
+    SYNC_GROUP "LN33" Info "a sync group that keeps nothing together"
+        => "It needs a `group` block with two or more instances. keepalived ignores the weights \
+            of the checks that its members track.";
     SELINUX "LN34" Warning "the next reboot will block HAProxy from the brokers"
         => "`setenforce 0` lasts until then. Allow the connections permanently: `setsebool -P \
             haproxy_connect_any 1`.";

@@ -1,5 +1,8 @@
 //! Checks the rules against the files of the article on which rmqtop is based, and against others.
 
+mod haproxy;
+mod keepalived;
+
 use super::{Defect, Kind, Source, all, shown};
 use proptest::prelude::*;
 use rstest::rstest;
@@ -99,7 +102,7 @@ const GOOD: &str = "global\n    stats socket /run/haproxy/admin.sock level admin
 #[case::an_operator_may_not_drain("level admin", "", &[(2, "L12")])]
 #[case::in_a_second_global("level admin", "level user\nglobal\n    stats socket /run/b.sock level admin", &[])]
 #[case::no_timeouts("timeout client 3h\n    timeout server 3h", "retries 3", &[(9, "LN5")])]
-#[case::a_probe_without_an_answer("tcp-check expect string y", "", &[(16, "L6")])]
+#[case::a_probe_without_an_answer("tcp-check expect string y", "", &[(14, "LN4"), (16, "L6")])]
 #[case::a_comment_is_no_setting("balance leastconn", "# balance leastconn\n    server b 10.0.0.2:5672", &[(10, "L5")])]
 #[case::no_limit("timeout client 3h\n    timeout server 3h", "timeout client 0\n    timeout server 0", &[(10, "LN5")])]
 #[case::the_nearest_check("option tcp-check", "option httpchk\n    option tcp-check", &[])]
@@ -181,6 +184,12 @@ fn file_kind_is_detected_from_content() {
 }
 
 #[test]
+fn rules_are_found_by_their_other_ids() {
+    let ids = ["l7", "n20", "LN10", "7", "N19"].map(|id| super::rules::find(id).map(|it| it.id));
+    assert_eq!(ids, [Some("L7"), Some("LN20"), Some("L12"), None, None]);
+}
+
+#[test]
 fn secrets_are_redacted() {
     for line in [
         "  auth_pass canary",
@@ -246,7 +255,8 @@ fn finds_defects_in_a_check_script(#[case] text: &str, #[case] expected: &[usize
         "/etc/mail.sh",
         "#!/bin/sh\nsystemctl stop keepalived haproxy\n",
     );
-    assert_eq!(all(&[source("conf", CHECKED), notify]).len(), 0);
+    let defects = all(&[source("conf", CHECKED), notify]);
+    assert_eq!(found(&defects), [("/etc/mail.sh", 2, "LN26")]);
     let installs = source("/root/install.sh", "#!/bin/sh\nsystemctl restart haproxy\n");
     assert_eq!(all(&[source("conf", CHECKED), installs]).len(), 0);
 }

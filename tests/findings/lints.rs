@@ -2,7 +2,9 @@
 
 use super::cluster::{VIP, host};
 use super::scene::Scene;
+use rmqtop::blueprint::{haproxy, keepalived, rabbitmq};
 use rmqtop::lint::cluster::Linted;
+use rmqtop::lint::{Kind, Source};
 use rmqtop::model::name::{DataPath, Digest};
 use rmqtop::model::observation::Payload;
 use rmqtop::model::source::config_files::{ConfigFile, ConfigFiles, ConfigKind, Content};
@@ -40,8 +42,8 @@ fn file(path: &str, lines: &[&str]) -> ConfigFile {
         secrets: Vec::new(),
     };
     ConfigFile {
-        given: Vec::new(),
         content: Some(content),
+        ..ConfigFile::default()
     }
 }
 
@@ -167,4 +169,111 @@ fn hosts_that_do_not_answer_have_no_defects() {
     let about_third = linted.unread.iter().filter(|it| it.contains("node3"));
     // Its /etc/hosts, and its settings.
     assert_eq!(about_third.count(), 2, "{:?}", linted.unread);
+}
+
+#[test]
+fn the_check_script_of_a_host_is_linted() {
+    let mut conf = file(
+        "/etc/keepalived/keepalived.conf",
+        &["vrrp_script up {", "  script", "}"],
+    );
+    conf.related.commands = vec![(2, "  script \"/etc/up\"".to_owned())];
+    let script = ["#!/bin/sh\r", "systemctl stop keepalived", "exit 1"];
+    conf.related.files = vec![(Shown::new("/etc/up"), script.map(str::to_owned).to_vec())];
+    let mut scene = Scene::healthy("4.3.6");
+    let files = ConfigFiles::from([(ConfigKind::Keepalived, conf)]);
+    scene.sees(0, Payload::ConfigFiles(files));
+    assert_eq!(found(&scene, host(0).as_str()), [("LN30", 1), ("L16", 2)]);
+}
+
+fn written_haproxy(check: haproxy::Check) -> Vec<String> {
+    let member = |at: usize| haproxy::Member {
+        name: format!("node{at}"),
+        address: format!("10.0.0.{at}"),
+        port: 5672,
+        is_out: false,
+        hosts: Vec::new(),
+        known_as: Vec::new(),
+    };
+    let proxy = haproxy::Proxy {
+        cluster: "prod".to_owned(),
+        name: "rabbitmq".to_owned(),
+        port: Some(5670),
+        certificate: None,
+        check,
+        members: (1..=3).map(member).collect(),
+        page: Some(haproxy::Page {
+            host: String::new(),
+            port: 8100,
+            path: "/stats".to_owned(),
+            login: Some("mon:7f3a".to_owned()),
+        }),
+        socket: None,
+    };
+    let placed = haproxy::place::edit(&[], &proxy, None).unwrap();
+    [haproxy::global(None), placed.edit.unwrap().text].concat()
+}
+
+fn written_keepalived(at: u8, check: keepalived::Check) -> Vec<String> {
+    let instance = keepalived::Instance {
+        cluster: "prod".to_owned(),
+        known_as: None,
+        interface: "eth0".to_owned(),
+        router_id: 51,
+        priority: 110 - 10 * at,
+        own: [10, 0, 0, at].into(),
+        peers: vec![[10, 0, 0, 3 - at].into()],
+        addresses: vec![[10, 0, 0, 200].into()],
+        password: Some("7f3a".to_owned()),
+        check: Some(check),
+    };
+    let placed = keepalived::place::edit(&[], &instance, None).unwrap();
+    placed.edit.unwrap().text
+}
+
+#[rstest]
+fn the_files_that_rmqtop_writes_have_no_defects(
+    #[values(
+        haproxy::Check::Amqp,
+        haproxy::Check::Api { port: 15672, path: "/api/".to_owned() }
+    )]
+    check: haproxy::Check,
+    #[values(None, Some(8100))] page: Option<u16>,
+) {
+    let mut sources = Vec::new();
+    for at in [1, 2] {
+        let host = format!("10.0.0.{at}");
+        let settings = rabbitmq::Settings {
+            listener: format!("{host}:5672").parse().ok(),
+            pauses_minority: true,
+            keeps_disk_reserve: true,
+        };
+        let asks = page.map_or(keepalived::Check::Exists, |port| {
+            keepalived::Check::Answers { host, port }
+        });
+        let broker = rabbitmq::edit(&[], settings).unwrap().text;
+        for (path, lines, kind) in [
+            (
+                "haproxy/haproxy.cfg",
+                written_haproxy(check.clone()),
+                Kind::Haproxy,
+            ),
+            (
+                "keepalived/keepalived.conf",
+                written_keepalived(at, asks),
+                Kind::Keepalived,
+            ),
+            ("rabbitmq/conf.d/20-rmqtop.conf", broker, Kind::Rabbitmq),
+        ] {
+            let source = Source {
+                name: format!("node{at}:/etc/{path}"),
+                text: lines.join("\n") + "\n",
+            };
+            assert_eq!(source.kind(), kind);
+            sources.push(source);
+        }
+    }
+    let linted = Linted::of_files(sources);
+    assert_eq!(linted.defects, []);
+    assert_eq!(linted.unread, [""; 0]);
 }

@@ -1,0 +1,100 @@
+//! Checks the rules for keepalived.conf with one change at a time to a good file of 15 lines.
+
+use super::{INSTANCE, all, article, found, source};
+use crate::lint::cluster::Linted;
+use rstest::rstest;
+
+const END: &str = "/24\n  }\n}\n";
+const COMMAND: &str = "/usr/bin/pgrep -x haproxy";
+
+fn of(text: &str) -> Vec<(usize, &'static str)> {
+    let defects = all(&[source("a", text)]);
+    defects.iter().map(|it| (it.line, it.rule.id)).collect()
+}
+
+#[rstest]
+#[case::owner("priority 100", "priority 255", &[(8, "LN24")])]
+#[case::highest("priority 100", "priority 254", &[])]
+#[case::notify("nopreempt", "nopreempt\nnotify_backup \"/bin/systemctl stop haproxy\"", &[(7, "LN26")])]
+#[case::reload("nopreempt", "nopreempt\nnotify_master \"/bin/pkill -USR2 haproxy\"", &[])]
+#[case::state("BACKUP", "SLAVE", &[(5, "LN28")])]
+#[case::unknown_state("BACKUP", "${STATE}", &[])]
+#[case::asks_the_vip(COMMAND, "/usr/bin/curl http://10.0.0.9:8100/", &[(2, "LN29")])]
+#[case::asks_itself(COMMAND, "/usr/bin/curl http://10.0.0.91:8100/", &[])]
+#[case::a_neighbour(COMMAND, "/usr/bin/pgrep nginx", &[])]
+#[case::curly("\"/usr/bin/pgrep -x haproxy\"", "“/usr/bin/pgrep -x haproxy”", &[(2, "LN15")])]
+#[case::strict(END, "/24\n}\nunicast_peer {\n10.0.0.2\n}\n}\nglobal_defs {\nvrrp_strict\n}\n", &[(15, "L13")])]
+#[case::not_strict_here(END, "/24\n}\nstrict_mode off\nunicast_peer {\n10.0.0.2\n}\n}\nglobal_defs {\nvrrp_strict\n}\n", &[])]
+fn changed_lines_are_judged(
+    #[case] old: &str,
+    #[case] new: &str,
+    #[case] expected: &[(usize, &str)],
+) {
+    assert_eq!(of(&INSTANCE.replacen(old, new, 1)), expected);
+}
+
+/// The added lines begin at line 16.
+#[rstest]
+#[case::strict_multicast("global_defs {\nvrrp_strict\n}", &[])]
+#[case::no_user("global_defs {\nenable_script_security\n}", &[(1, "LN27")])]
+#[case::a_user("global_defs {\nenable_script_security\nscript_user root\n}", &[])]
+#[case::a_user_elsewhere("global_defs {\nenable_script_security\n}\ninclude /etc/more.conf", &[])]
+#[case::another_process("vrrp_script chk_haproxy {\nscript \"killall -0 nginx\"\n}", &[(17, "LN29")])]
+#[case::hidden_process("vrrp_script chk_haproxy {\nscript \"killall -0 …\"\n}", &[])]
+#[case::twice("vrrp_instance a {\n}", &[(16, "LN32")])]
+#[case::for_another_host("@^x vrrp_instance a {\n}", &[])]
+#[case::no_list("vrrp_sync_group g {\na\n}", &[(16, "LN33")])]
+#[case::one_member("vrrp_sync_group g {\ngroup {\na\n}\n}", &[(17, "LN33")])]
+#[case::unknown_member("vrrp_sync_group g {\ngroup {\na\nb\n}\n}", &[(17, "LN33")])]
+#[case::two_members("vrrp_instance b {\n}\nvrrp_sync_group g {\ngroup {\na\nb\n}\n}", &[])]
+fn added_blocks_are_judged(#[case] more: &str, #[case] expected: &[(usize, &str)]) {
+    assert_eq!(of(&format!("{INSTANCE}{more}\n")), expected);
+}
+
+#[rstest]
+#[case::another_id(&[("id 5", "id 6")], &[("b", 7, "L13")])]
+#[case::another_vip_and_id(&[("id 5", "id 6"), ("0.9", "0.8")], &[])]
+#[case::unknown_id(&[("id 5", "id $ID")], &[])]
+#[case::slower(&[("haproxy\"", "haproxy\"\nfall 3")], &[("b", 3, "LN31")])]
+#[case::the_default(&[("haproxy\"", "haproxy\"\nfall 1")], &[])]
+#[case::another_program(&[("pgrep -x", "pidof")], &[("b", 2, "LN31")])]
+fn peers_are_compared(#[case] changes: &[(&str, &str)], #[case] expected: &[(&str, usize, &str)]) {
+    let mut text = INSTANCE.to_owned();
+    for (old, new) in changes {
+        text = text.replacen(old, new, 1);
+    }
+    let defects = all(&[source("a", INSTANCE), source("b", &text)]);
+    assert_eq!(found(&defects), expected);
+}
+
+#[test]
+fn a_weight_without_the_peer_is_reported_as_unchecked() {
+    let files = article();
+    let words = "node1.conf:31: L15 needs the peer's keepalived.conf to tell whether weight 10 can \
+                 move the VIP";
+    assert_eq!(Linted::of_files(files[1..2].to_vec()).unread, [words]);
+    assert_eq!(Linted::of_files(files[1..3].to_vec()).unread.len(), 0);
+    assert_eq!(
+        Linted::of_files(vec![source("a", INSTANCE)]).unread.len(),
+        0
+    );
+}
+
+/// The scripts as they come from a host.
+#[rstest]
+#[case::never_fails("pidof haproxy || echo \"…\"", 1)]
+#[case::hidden_status("pidof haproxy || exit …\necho", 0)]
+#[case::hidden_setting("set …\npidof haproxy\necho", 0)]
+#[case::hidden_option("pgrep … haproxy", 0)]
+fn hidden_words_invent_no_defect(#[case] text: &str, #[case] expected: usize) {
+    let script = source("a:/etc/check_haproxy", &format!("#!/bin/sh\n{text}\n"));
+    assert_eq!(all(&[script]).len(), expected);
+}
+
+#[test]
+fn a_facility_is_shared_only_on_one_host() {
+    let proxy = source("a:/haproxy.cfg", "global\nlog /dev/log local0\ndefaults\n");
+    let options = |name: &str| source(name, "DAEMON_ARGS=\"… -S 0\"\n");
+    let defects = all(&[proxy, options("a:/options"), options("b:/options")]);
+    assert_eq!(found(&defects), [("a:/options", 1, "L9")]);
+}
