@@ -14,6 +14,28 @@ pub struct ExplainArgs {
     pub id: Option<String>,
 }
 
+/// Rules that rmqtop reports under another id.
+const COVERED_BY: [(&str, &str); 9] = [
+    // The VIP's holder has no server left, though the standby has.
+    ("D5", "D4"),
+    // A node cannot join because of its cookie.
+    ("D7", "N1"),
+    // A node waits for the member that stopped last.
+    ("D8", "N1"),
+    // Queues are in a minority, and Khepri times out.
+    ("D9", "N5"),
+    // HAProxy's timeout cuts off blocked publishers.
+    ("D11", "L8"),
+    // Classic queues are down with their node.
+    ("D12", "Q1"),
+    // Preemption moves the VIP, which drops all clients.
+    ("D21", "L14"),
+    // Clients use a broker's port on the VIP.
+    ("L1", "D14"),
+    // HAProxy's servers are not the cluster's members.
+    ("L3", "S4"),
+];
+
 /// Prints the explanation, or the list.
 pub fn run(args: &ExplainArgs, out: &Out) -> anyhow::Result<u8> {
     let Some(id) = &args.id else {
@@ -33,12 +55,21 @@ pub fn run(args: &ExplainArgs, out: &Out) -> anyhow::Result<u8> {
         }
         return Ok(0);
     };
-    // A finding covers this lint: it needs the connections, not a file.
-    let id = if id.eq_ignore_ascii_case("L1") {
-        "D14"
-    } else {
-        id
+    let Some((asked, own)) = covering(id) else {
+        return explain(id, out);
     };
+    out.line(&format!("{asked} is covered by {own}."))?;
+    out.line("")?;
+    explain(own, out)
+}
+
+fn covering(id: &str) -> Option<(&'static str, &'static str)> {
+    COVERED_BY
+        .into_iter()
+        .find(|(other, _)| other.eq_ignore_ascii_case(id))
+}
+
+fn explain(id: &str, out: &Out) -> anyhow::Result<u8> {
     if let Some(explained) = explanation(id) {
         out.line(&format!("{}  {}", out.bold(explained.id), explained.title))?;
         for (heading, text) in [
@@ -86,4 +117,20 @@ fn section(heading: &str, text: &str, out: &Out) -> anyhow::Result<()> {
         out.line(&format!("  {line}"))?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{COVERED_BY, covering, explanation, rules};
+
+    #[test]
+    fn a_covered_rule_leads_to_one_that_exists_and_hides_none() {
+        let exists =
+            |id: &str| explanation(id).is_some() || rules::ALL.iter().any(|rule| rule.id == id);
+        for (other, own) in COVERED_BY {
+            assert!(exists(own) && !exists(other), "{other}");
+        }
+        assert_eq!(covering("d5"), Some(("D5", "D4")));
+        assert_eq!(covering("D4"), None);
+    }
 }
