@@ -6,6 +6,7 @@ pub mod balancer;
 pub mod broker;
 pub mod canary;
 pub mod capability;
+pub mod certificate;
 pub mod client;
 pub mod data;
 pub mod firewall;

@@ -13,6 +13,10 @@ mod balancers;
 mod canary;
 #[path = "findings/capacity.rs"]
 mod capacity;
+#[path = "findings/certificates.rs"]
+mod certificates;
+#[path = "findings/chain.rs"]
+mod chain;
 #[path = "findings/clients.rs"]
 mod clients;
 #[path = "support/cluster.rs"]
@@ -53,6 +57,8 @@ mod takeover;
 mod unseen_vip;
 #[path = "findings/vip.rs"]
 mod vip;
+#[path = "findings/waits.rs"]
+mod waits;
 #[path = "findings/watch.rs"]
 mod watch;
 

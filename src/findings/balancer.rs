@@ -3,7 +3,7 @@
 
 mod cause;
 
-use super::{Check, Explanation, Finding, Remedy, Root, Severity};
+use super::{Check, Explanation, Finding, Remedy, Root, Severity, vip};
 use crate::action::Runbook;
 use crate::model::Model;
 use crate::model::balancer::{Backend, BalancerReport, Entrance, Frontend, Left};
@@ -148,7 +148,7 @@ fn gone(model: &Model, host: &HostEntry, now: Moment) -> Option<Finding> {
         format!("{keeper} says {}", unit.word())
     }))
     .evidence(failure.map(ToString::to_string));
-    Some(explained(model, host, finding, unit, now))
+    Some(explained(model, host, finding, unit, now).causes(vip::chain(model, host, now)))
 }
 
 /// Adds the cause to H1, or what to check next.
@@ -362,10 +362,14 @@ fn relieved(
     let held = vips
         .iter()
         .filter(|vip| vip.is_held_on(&host.name, &model.inventory));
+    let has_one = matches!(finding.subject, Subject::Balancer(_));
     let serves = |other: &&HostName| {
-        let report = model.balancer(other, now);
-        report.is_some_and(|report| {
-            let same = report.backend(backend.name.raw());
+        let found = model.inventory.host(other).zip(model.balancer(other, now));
+        found.is_some_and(|(entry, report)| {
+            // Its only backend for the brokers may have another name.
+            let all = model.broker_backends(entry, report);
+            let only = all.first().copied().filter(|_| has_one && all.len() == 1);
+            let same = report.backend(backend.name.raw()).or(only);
             same.is_some_and(|same| report.left(same) == Left::Some)
         })
     };

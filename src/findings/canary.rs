@@ -1,6 +1,8 @@
 //! Owns the findings of the canary, which connects like a client: D19 (connections through the VIP
 //! fail), D20 (connections through a load balancer fail) and S6 (the canary's own login is wrong).
-//! A handshake that is stale or was never tried proves nothing.
+//! `certificate` adds S7 and S8. A handshake that is stale or was never tried proves nothing.
+
+mod certificate;
 
 use super::{Check, Explanation, Finding, Root, Severity, balancer};
 use crate::model::Model;
@@ -8,6 +10,7 @@ use crate::model::balancer::Entrance;
 use crate::model::canary::{CanaryPath, Greeting};
 use crate::model::inventory::HostEntry;
 use crate::model::moment::Moment;
+use crate::model::name::HostName;
 use crate::model::node::Liveness;
 use crate::model::observation::{FailureKind, SourceFailure, SourceId};
 use crate::model::subject::Subject;
@@ -48,6 +51,8 @@ pub(super) const CHECK: Check = Check {
             next: "Compare its user, password and virtual host with the broker's (rabbitmqctl \
                 authenticate_user, list_user_permissions), and `tls_name` with the certificate.",
         },
+        certificate::LAPSED,
+        certificate::EXPIRING,
     ],
 };
 
@@ -59,6 +64,8 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let vips = model.vips(now);
     found.extend(vips.iter().filter_map(|vip| at_vip(model, vip, now)));
     found.extend(unfit(model, now));
+    found.extend(certificate::lapsed(model, now));
+    found.extend(certificate::expiring(model, now));
     found
 }
 
@@ -72,8 +79,31 @@ pub(super) fn tells(model: &Model, source: &SourceId, now: Moment) -> bool {
         None | Some(Greeting::Served(_) | Greeting::Unfit(_)) => true,
         // A firewall may let only the load balancers reach the brokers, and the load balancers may
         // listen only on the VIP.
-        Some(Greeting::Failed(_)) => answering(model, now).iter().any(|(other, _)| *other != way),
+        Some(Greeting::Failed(_)) => {
+            answering(model, now).iter().any(|(other, _)| *other != way)
+                || certificate::lapsed(model, now).is_some()
+        }
     }
+}
+
+/// Why the handshake on this path failed, unless the certificate is the reason.
+fn failure<'m>(model: &'m Model, way: &CanaryPath, now: Moment) -> Option<&'m SourceFailure> {
+    let Greeting::Failed(failure) = model.greeting(way, now)? else {
+        return None;
+    };
+    failure.lapse.is_none().then_some(failure)
+}
+
+/// Whether clients are served without the load balancer on `host`.
+fn is_spared(model: &Model, host: &HostName, now: Moment) -> bool {
+    let others = answering(model, now);
+    let mut others = others.iter().map(|(way, _)| way);
+    let vips = &model.inventory.vips;
+    if vips.is_empty() {
+        return others.any(|way| matches!(way, CanaryPath::Balancer(_)));
+    }
+    let served = others.filter(|way| matches!(way, CanaryPath::Vip(_)));
+    served.count() == vips.len() || model.carries_clients(host, now) == Some(false)
 }
 
 /// Describes the paths on which a broker answers.
@@ -112,9 +142,7 @@ fn elsewhere(others: &[(CanaryPath, String)]) -> String {
 fn at_vip(model: &Model, vip: &VipView, now: Moment) -> Option<Finding> {
     let address = vip.address;
     let own = CanaryPath::Vip(address);
-    let Greeting::Failed(failure) = model.greeting(&own, now)? else {
-        return None;
-    };
+    let failure = failure(model, &own, now)?;
     let mut others = answering(model, now);
     others.retain(|(way, _)| !matches!(way, CanaryPath::Vip(_)));
     if others.is_empty() {
@@ -178,24 +206,12 @@ fn causes_at_vip(vip: &VipView, failure: &SourceFailure) -> Vec<String> {
 fn at_balancer(model: &Model, host: &HostEntry, now: Moment) -> Option<Finding> {
     let name = &host.name;
     let own = CanaryPath::Balancer(name.clone());
-    let Greeting::Failed(failure) = model.greeting(&own, now)? else {
-        return None;
-    };
+    let failure = failure(model, &own, now)?;
     let others = answering(model, now);
     if others.is_empty() || (failure.kind == FailureKind::Refused && is_at_vip(model, host, now)) {
         return None;
     }
-    let serves = |way: &CanaryPath| others.iter().any(|(other, _)| other == way);
-    let vips = &model.inventory.vips;
-    let is_spared = if vips.is_empty() {
-        others
-            .iter()
-            .any(|(way, _)| matches!(way, CanaryPath::Balancer(_)))
-    } else {
-        vips.iter().all(|vip| serves(&CanaryPath::Vip(*vip)))
-            || model.carries_clients(name, now) == Some(false)
-    };
-    let severity = if is_spared || model.was_cut_once(&own) {
+    let severity = if is_spared(model, name, now) || model.was_cut_once(&own) {
         Severity::Warning
     } else {
         Severity::Critical

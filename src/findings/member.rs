@@ -2,6 +2,7 @@
 //! (it is running but is not a member) and N5 (too few are running for a majority). The wording
 //! depends on which row of the state table matched.
 
+mod waits;
 mod words;
 
 use super::{Check, Explanation, Finding, Remedy, Severity};

@@ -3,6 +3,8 @@
 
 mod causes;
 
+pub(super) use causes::chain;
+
 use super::{Check, Explanation, Finding, Root, Severity};
 use crate::action::Runbook;
 use crate::model::Model;
@@ -198,7 +200,7 @@ fn lacks_keepalived(model: &Model, vip: &VipView, now: Moment) -> bool {
 }
 
 /// The finding that explains the verdict: HAProxy fails on the holder, or the only host that could
-/// take over is silent or has no HAProxy.
+/// take over is silent, has no HAProxy, or lost keepalived with it.
 fn reason(model: &Model, vip: &VipView, now: Moment) -> Option<Root> {
     if vip.verdict == VipVerdict::Unknown {
         let is_shut = matches!(through(model, vip, now), Through::Shut);
@@ -225,7 +227,8 @@ fn reason(model: &Model, vip: &VipView, now: Moment) -> Option<Root> {
     let takes_part = model
         .keepalived(name, now)
         .is_some_and(|report| !report.daemon.is_down());
-    (fails && takes_part).then(|| Root::balancer(name))
+    let is_explained = takes_part || chain(model, host, now).is_some();
+    (fails && is_explained).then(|| Root::balancer(name))
 }
 
 fn hangs(model: &Model, now: Moment) -> bool {

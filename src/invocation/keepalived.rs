@@ -161,7 +161,7 @@ echo end"##;
 const STATE: &str = r#"# reads only
 LC_ALL=C
 export LC_ALL
-systemctl show "$1" --property=LoadState --property=ActiveState --property=SubState || exit
+systemctl show "$1" --property=LoadState --property=ActiveState --property=SubState --property=StateChangeTimestampMonotonic || exit
 count=0
 for process in /proc/[0-9]*; do
     { read -r name < "$process/comm"; } 2> /dev/null || continue

@@ -32,7 +32,7 @@ pub enum Greeting<'a> {
     Served(&'a CanaryReport),
     /// The canary's own settings are wrong: its login, its virtual host, or its TLS.
     Unfit(&'a SourceFailure),
-    /// No broker answered, or it could not serve.
+    /// No broker answered, it could not serve, or the certificate is not valid now.
     Failed(&'a SourceFailure),
 }
 
@@ -98,7 +98,8 @@ impl Model {
         };
         let is_own = failure.kind.is_of_login()
             || matches!(failure.kind, FailureKind::Tls | FailureKind::Local);
-        let greeting = if is_own {
+        // A certificate that is out of date locks out every client, not only the canary.
+        let greeting = if is_own && failure.lapse.is_none() {
             Greeting::Unfit(failure)
         } else {
             Greeting::Failed(failure)

@@ -1,6 +1,7 @@
 //! Owns what a host reports over SSH: its addresses and its services; and the result of a canary
 //! connection.
 
+use super::certificate::Validity;
 use super::moment::Moment;
 use super::name::NodeName;
 use super::text::Shown;
@@ -124,6 +125,9 @@ pub struct ServiceReport {
     pub rabbitmq: Option<UnitState>,
     /// systemd's state of HAProxy's service.
     pub haproxy: Option<UnitState>,
+    /// How long after the host's boot HAProxy's service entered that state.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub haproxy_changed: Option<Duration>,
     /// Names registered in epmd (the running Erlang VMs); `None` if epmd could not be asked, empty
     /// if it has no names or is not running.
     pub runtimes: Option<Vec<Shown>>,
@@ -406,4 +410,7 @@ pub struct CanaryReport {
     pub cluster_name: Option<Shown>,
     /// The release that the broker announced.
     pub version: Option<Shown>,
+    /// When the server's certificate is valid; `None` without TLS.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub certificate: Option<Validity>,
 }

@@ -3,6 +3,7 @@
 
 pub use super::source::{Payload, SourceKind};
 
+use super::certificate::Lapse;
 use super::moment::Moment;
 use super::name::HostName;
 use super::subject::Subject;
@@ -190,6 +191,9 @@ pub struct SourceFailure {
     /// can get past the failure.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub vips_open: Option<bool>,
+    /// Set if TLS failed because of the dates of the server's certificate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lapse: Option<Lapse>,
 }
 
 impl SourceFailure {
@@ -199,6 +203,7 @@ impl SourceFailure {
             kind,
             message: Shown::new(message.as_ref()),
             vips_open: None,
+            lapse: None,
         }
     }
 }

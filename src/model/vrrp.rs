@@ -14,6 +14,9 @@ use std::time::Duration;
 pub struct VrrpReport {
     /// Whether it runs.
     pub daemon: Daemon,
+    /// How long after the host's boot its service entered its state.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub changed: Option<Duration>,
     /// The host's network interfaces.
     pub links: BTreeMap<Shown, Link>,
     /// Its configuration, or why that could not be read.

@@ -4,9 +4,10 @@
 use crate::model::observation::FailureKind;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
-use rustls::{ClientConfig, RootCertStore};
+use rustls::{CertificateError, ClientConfig, RootCertStore};
 use rustls_platform_verifier::BuilderVerifierExt;
 use std::fmt;
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -16,6 +17,22 @@ use tokio_rustls::client::TlsStream;
 /// The kind, and the reason as a fragment.
 pub(crate) type Fault = (FailureKind, String);
 
+/// A fault, and what is wrong with the server's certificate if that caused it.
+#[derive(Debug)]
+pub(crate) struct Refusal {
+    pub(crate) fault: Fault,
+    pub(crate) certificate: Option<CertificateError>,
+}
+
+impl From<Fault> for Refusal {
+    fn from(fault: Fault) -> Self {
+        Self {
+            fault,
+            certificate: None,
+        }
+    }
+}
+
 /// Encrypts a connection to a server whose certificate has this name. It trusts the CA in
 /// `ca_file`, or else the system's CAs, and presents the certificate in `client_cert`, if there is
 /// one.
@@ -24,13 +41,24 @@ pub(crate) async fn encrypt<S: AsyncRead + AsyncWrite + Unpin>(
     name: &str,
     ca_file: Option<&Path>,
     client_cert: Option<&Path>,
-) -> Result<TlsStream<S>, Fault> {
+) -> Result<TlsStream<S>, Refusal> {
     let config = config(ca_file, client_cert).await?;
     let server = ServerName::try_from(name.to_owned());
     let server = server.map_err(|error| (FailureKind::Local, format!("`{name}`: {error}")))?;
     let connector = TlsConnector::from(Arc::new(config));
     let stream = connector.connect(server, stream).await;
-    stream.map_err(|error| (FailureKind::Tls, format!("TLS failed: {error}")))
+    stream.map_err(|error| Refusal {
+        fault: (FailureKind::Tls, format!("TLS failed: {error}")),
+        certificate: flaw(&error),
+    })
+}
+
+fn flaw(error: &io::Error) -> Option<CertificateError> {
+    let error = error.get_ref()?.downcast_ref::<rustls::Error>()?;
+    let rustls::Error::InvalidCertificate(why) = error else {
+        return None;
+    };
+    Some(why.clone())
 }
 
 async fn config(ca_file: Option<&Path>, client_cert: Option<&Path>) -> Result<ClientConfig, Fault> {
@@ -78,7 +106,7 @@ fn local(file: &Path, words: impl fmt::Display) -> Fault {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use super::{CertificateDer, FailureKind, PemObject, PrivateKeyDer, encrypt};
     use rustls::ServerConfig;
     use std::path::{Path, PathBuf};
@@ -87,15 +115,15 @@ mod tests {
     use tokio::net::{TcpListener, TcpStream};
     use tokio_rustls::TlsAcceptor;
 
-    fn fixture(name: &str) -> PathBuf {
+    pub(crate) fn fixture(name: &str) -> PathBuf {
         Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("tests/fixtures/tls")
             .join(name)
     }
 
     /// A server with a self-signed certificate for `mq.example.org`.
-    fn acceptor() -> TlsAcceptor {
-        let certificate = CertificateDer::from_pem_file(fixture("certificate.pem")).unwrap();
+    pub(crate) fn acceptor(file: &str) -> TlsAcceptor {
+        let certificate = CertificateDer::from_pem_file(fixture(file)).unwrap();
         let key = PrivateKeyDer::from_pem_file(fixture("key.pem")).unwrap();
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let builder = ServerConfig::builder_with_provider(provider);
@@ -112,7 +140,7 @@ mod tests {
         let at = listener.local_addr().unwrap();
         let serve = async {
             let (stream, _) = listener.accept().await.unwrap();
-            if let Ok(mut stream) = acceptor().accept(stream).await {
+            if let Ok(mut stream) = acceptor("certificate.pem").accept(stream).await {
                 stream.write_all(b"A").await.unwrap();
                 stream.flush().await.unwrap();
             }
@@ -121,7 +149,7 @@ mod tests {
             let stream = TcpStream::connect(at).await.unwrap();
             let file = fixture("certificate.pem");
             let stream = encrypt(stream, name, Some(&file), None).await;
-            let mut stream = stream.map_err(|(kind, _)| kind)?;
+            let mut stream = stream.map_err(|refusal| refusal.fault.0)?;
             Ok(stream.read_u8().await.unwrap())
         };
         let (read, ()) = tokio::join!(read, serve);

@@ -154,7 +154,7 @@ impl Way {
             let kind = http::io_kind(&error).unwrap_or(FailureKind::Unreachable);
             HttpFault::new(kind, error.to_string())
         };
-        let broken = |(kind, words): tls::Fault| HttpFault::new(kind, words);
+        let broken = |refusal: tls::Refusal| HttpFault::new(refusal.fault.0, refusal.fault.1);
         if let Some(socket) = self.socket(to).await? {
             let far = UnixStream::connect(&socket).await.map_err(lost)?;
             let far = tls::encrypt(far, &to.host, ca_file, client_cert).await;

@@ -2,10 +2,12 @@
 //! Declares and publishes nothing. There is at most one connection per target, and it closes when
 //! the poll ends.
 
+mod dates;
 mod greet;
 
 use super::AskOne;
 use crate::config::{Canary, Cluster};
+use crate::model::certificate::Validity;
 use crate::model::host::CanaryReport;
 use crate::model::inventory::HostEntry;
 use crate::model::name::HostName;
@@ -14,7 +16,7 @@ use crate::model::text::Shown;
 use crate::remote::Observe;
 use crate::remote::http::classify_io;
 use crate::remote::password::password;
-use crate::remote::tls::{self, Fault};
+use crate::remote::tls::{self, Refusal};
 use crate::remote::way::{Endpoint, Way};
 use greet::{Ended, Host, Login, greet};
 use secrecy::ExposeSecret;
@@ -26,6 +28,9 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpStream, UnixStream};
 use tokio::time::Instant;
+
+/// What the broker says about itself, and the dates of the certificate.
+type Greeted = (Host, Option<Validity>);
 
 /// A target for clients: a VIP, a load balancer's own address, or a broker.
 #[derive(Debug)]
@@ -122,7 +127,7 @@ impl AskOne for Handshake {
         let socket = self.way.socket(&self.at).await;
         let socket = socket.map_err(|error| self.fault((error.kind, error.to_string())))?;
         let begun = Instant::now();
-        let (connect, host) = match socket {
+        let (connect, (host, certificate)) = match socket {
             None => self.greet_directly(&login).await?,
             Some(socket) => (None, self.greet_through(&socket, &login).await?),
         };
@@ -132,6 +137,7 @@ impl AskOne for Handshake {
             took: begun.elapsed(),
             cluster_name: shown(host.cluster_name),
             version: shown(host.version),
+            certificate,
         };
         Ok(if self.kind == SourceKind::DirectCanary {
             Payload::DirectCanary(report)
@@ -156,7 +162,7 @@ impl Handshake {
     async fn greet_directly(
         &self,
         login: &Login<'_>,
-    ) -> Result<(Option<Duration>, Host), SourceFailure> {
+    ) -> Result<(Option<Duration>, Greeted), SourceFailure> {
         let begun = Instant::now();
         let stream = TcpStream::connect((self.at.host.as_str(), self.at.port)).await;
         let stream = stream.map_err(|error| {
@@ -166,19 +172,24 @@ impl Handshake {
         })?;
         let connect = begun.elapsed();
         let greeted = self.greet_over(stream, login).await;
-        let host = greeted.map_err(|fault| self.fault(fault))?;
-        Ok((Some(connect), host))
+        let greeted = greeted.map_err(|refusal| self.fault(refusal))?;
+        Ok((Some(connect), greeted))
     }
 
     /// Does the handshake through the SSH connection behind `socket`.
-    async fn greet_through(&self, socket: &Path, login: &Login<'_>) -> Result<Host, SourceFailure> {
+    async fn greet_through(
+        &self,
+        socket: &Path,
+        login: &Login<'_>,
+    ) -> Result<Greeted, SourceFailure> {
         let greeted = match UnixStream::connect(socket).await {
             Ok(stream) => self.greet_over(stream, login).await,
-            Err(_gone) => Err((FailureKind::Lost, "the SSH connection ended".to_owned())),
+            Err(_gone) => Err((FailureKind::Lost, "the SSH connection ended".to_owned()).into()),
         };
         let (kind, words) = match greeted {
-            Ok(host) => return Ok(host),
-            Err(fault) => fault,
+            Ok(greeted) => return Ok(greeted),
+            Err(refusal) if dates::lapse(&refusal).is_some() => return Err(self.fault(refusal)),
+            Err(refusal) => refusal.fault,
         };
         // The local socket accepts every connection and merely drops it if the port is closed, so
         // ask the host.
@@ -197,20 +208,27 @@ impl Handshake {
         &self,
         stream: S,
         login: &Login<'_>,
-    ) -> Result<Host, Fault> {
+    ) -> Result<Greeted, Refusal> {
         let name = self.settings.tls_name.as_ref();
-        let greeted = match name.filter(|_| self.is_encrypted) {
+        let (certificate, greeted) = match name.filter(|_| self.is_encrypted) {
             Some(name) => {
                 let ca_file = self.settings.ca_file.as_deref();
-                greet(tls::encrypt(stream, name, ca_file, None).await?, login).await
+                let stream = tls::encrypt(stream, name, ca_file, None).await?;
+                (dates::validity(&stream), greet(stream, login).await)
             }
-            None => greet(stream, login).await,
+            None => (None, greet(stream, login).await),
         };
-        greeted.map_err(|ended| explain(&ended))
+        Ok((greeted.map_err(|ended| explain(&ended))?, certificate))
     }
 
-    fn fault(&self, (kind, words): Fault) -> SourceFailure {
-        SourceFailure::new(kind, format!("{}: {words}", AskOne::place(self)))
+    fn fault(&self, refusal: impl Into<Refusal>) -> SourceFailure {
+        let refusal = refusal.into();
+        let lapse = dates::lapse(&refusal);
+        let (kind, words) = refusal.fault;
+        SourceFailure {
+            lapse,
+            ..SourceFailure::new(kind, format!("{}: {words}", AskOne::place(self)))
+        }
     }
 }
 

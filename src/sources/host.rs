@@ -3,6 +3,8 @@
 
 mod units;
 
+pub(super) use units::since_boot;
+
 use super::{AskOne, HostAccess};
 use crate::invocation::Read;
 use crate::model::host::{ServiceReport, UnitState};

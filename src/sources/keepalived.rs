@@ -5,6 +5,7 @@ mod instances;
 #[cfg(test)]
 mod tests;
 
+use super::host::since_boot;
 use super::{AskOne, HostAccess};
 use crate::invocation::Read;
 use crate::invocation::keepalived::FilePattern;
@@ -187,6 +188,7 @@ fn take(output: &Output, files: &mut Files, gaps: &mut Vec<String>) -> Result<()
 fn parse_state(text: &str) -> Option<VrrpReport> {
     let mut report = VrrpReport {
         daemon: Daemon::NotFound,
+        changed: None,
         links: [].into(),
         config: Ok(VrrpConfig::default()),
         log: Vec::new(),
@@ -196,6 +198,7 @@ fn parse_state(text: &str) -> Option<VrrpReport> {
         match line.split_once('=').unwrap_or((line, "")) {
             ("LoadState", word) => load = Some(word),
             ("ActiveState", word) => active = Some(word),
+            ("StateChangeTimestampMonotonic", micros) => report.changed = since_boot(micros),
             ("processes", count) => processes = count.parse().ok(),
             ("link", words) => {
                 let (name, state) = words.split_once(' ')?;

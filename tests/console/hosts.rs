@@ -175,6 +175,7 @@ fn host_details_show_the_canary_results() {
         took: Duration::from_millis(12),
         cluster_name: Some(Shown::new("mq")),
         version: Some(Shown::new("3.10.8")),
+        certificate: None,
     };
     scene.sees(0, Payload::DirectCanary(report));
     scene.fails(0, SourceKind::Canary, FailureKind::Mute);

@@ -17,6 +17,7 @@ fn tried(cluster: &mut Scene, kind: SourceKind, target: &str, met: Result<(), Fa
         took: HANDSHAKE,
         cluster_name: Some(Shown::new("my_rabbitmq_cluster")),
         version: Some(Shown::new(VERSION)),
+        certificate: None,
     };
     let payload = if kind == SourceKind::DirectCanary {
         Payload::DirectCanary(report)

@@ -55,6 +55,7 @@ impl Pair {
     pub(crate) fn well() -> Self {
         let report = |host| VrrpReport {
             daemon: Daemon::Active,
+            changed: None,
             links: [(Shown::new("eth0"), Link::Up)].into(),
             config: Ok(VrrpConfig {
                 instances: vec![instance(host)],

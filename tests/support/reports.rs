@@ -283,6 +283,7 @@ impl Cluster {
         let up = !matches!(life, Life::Down | Life::HostDead | Life::Restarting);
         let front = self.balancers.contains(&index);
         ServiceReport {
+            haproxy_changed: None,
             rabbitmq: match life {
                 Life::Restarting | Life::Starting => Some(UnitState::Activating),
                 Life::Running | Life::AppStopped | Life::Down | Life::HostDead | Life::Hung => {
@@ -465,6 +466,7 @@ impl Cluster {
             } else {
                 Daemon::Active
             },
+            changed: None,
             links: [(Shown::new("eth0"), Link::Up)].into(),
             config: Ok(VrrpConfig {
                 instances: vec![instance],

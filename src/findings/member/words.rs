@@ -2,6 +2,7 @@
 //! causes supported by evidence, what to check next, and the applicable runbook.
 
 use super::super::{Finding, Root, Severity};
+use super::waits;
 use crate::action::Runbook;
 use crate::findings::Remedy;
 use crate::model::Model;
@@ -25,7 +26,8 @@ const BLANK_START: Duration = Duration::from_secs(20);
 
 /// N1.
 pub(super) fn stopped(model: &Model, node: &NodeView<'_>, now: Moment) -> Finding {
-    let (severity, title) = sentence(node);
+    let why = fault(node).map(|(fault, _)| waits::words(model, node, fault, now));
+    let (severity, title) = sentence(node, why.as_deref());
     let finding = Finding::new("N1", severity, node.subject(), title)
         .evidence(node.evidence.iter().cloned())
         .causes(causes(model, node, now));
@@ -68,7 +70,8 @@ pub(super) fn answered(
     }
 }
 
-fn sentence(node: &NodeView<'_>) -> (Severity, String) {
+/// `why` is the fault in the log of its latest start.
+fn sentence(node: &NodeView<'_>, why: Option<&str>) -> (Severity, String) {
     let name = &node.name;
     let host = node
         .host
@@ -98,7 +101,7 @@ fn sentence(node: &NodeView<'_>) -> (Severity, String) {
                 and(&seen.down)
             ))
         }
-        NodeState::Starting => starting(node),
+        NodeState::Starting => starting(node, why),
         NodeState::Restarting => {
             let times = seen.service.as_ref().map_or(0, |service| service.restarts);
             let times = match times {
@@ -106,9 +109,9 @@ fn sentence(node: &NodeView<'_>) -> (Severity, String) {
                 1 => ", once so far".to_owned(),
                 many => format!(", {many} times so far"),
             };
-            let why = match fault(node) {
+            let why = match why {
                 _ if is_forgotten(node) => ": no other member lists it".to_owned(),
-                Some((fault, _)) => format!(": {}", fault.words()),
+                Some(why) => format!(": {why}"),
                 None if is_first_restart(node) => {
                     return critical(format!("RabbitMQ on {host} ended and is starting again"));
                 }
@@ -125,7 +128,7 @@ fn sentence(node: &NodeView<'_>) -> (Severity, String) {
     }
 }
 
-fn starting(node: &NodeView<'_>) -> (Severity, String) {
+fn starting(node: &NodeView<'_>, why: Option<&str>) -> (Severity, String) {
     let service = node.known.service.as_ref();
     let since = service.and_then(|service| service.since);
     let long = since.is_some_and(|since| since > USUAL_START);
@@ -139,9 +142,9 @@ fn starting(node: &NodeView<'_>) -> (Severity, String) {
         .map_or_else(String::new, |left| {
             format!("; systemd gives up in {} s", left.as_secs())
         });
-    let waits = match fault(node) {
+    let waits = match why {
         _ if is_forgotten(node) => ": no other member lists it".to_owned(),
-        Some((fault, _)) => format!(": {}", fault.words()),
+        Some(why) => format!(": {why}"),
         None => String::new(),
     };
     let severity = if long {

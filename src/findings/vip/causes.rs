@@ -2,6 +2,7 @@
 //! and checks. If none applies, it suggests what to check next.
 
 use crate::model::Model;
+use crate::model::host::UnitState;
 use crate::model::inventory::HostEntry;
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
@@ -11,6 +12,13 @@ use crate::model::vrrp::{Daemon, Preempts, VrrpInstance};
 use crate::model::words::and;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
+use std::time::Duration;
+
+/// One command that stops both services, or a shutdown, leaves less time between them.
+const TOGETHER: Duration = Duration::from_millis(500);
+
+/// How long a check script may try to start HAProxy before it gives up.
+const SCRIPT: Duration = Duration::from_secs(10);
 
 fn not_known(next: &str) -> String {
     format!("cause not known; next: {next}")
@@ -43,11 +51,13 @@ pub(super) fn of_none(model: &Model, address: IpAddr, now: Moment) -> Vec<String
         let names = and(hosts.iter().map(|host| &host.name));
         return vec![format!("there is no keepalived.conf on {names}")];
     }
+    let chains = hosts.iter().filter_map(|host| chain(model, host, now));
+    let mut causes: Vec<String> = chains.collect();
     if hosts.iter().all(|host| has_stopped(model, host, now)) {
         let names = and(hosts.iter().map(|host| &host.name));
-        return vec![format!("keepalived is stopped on {names}")];
+        causes.push(format!("keepalived is stopped on {names}"));
+        return causes;
     }
-    let mut causes = Vec::new();
     let mut open = Vec::new();
     for host in hosts {
         match why_not(model, host, address, now) {
@@ -64,6 +74,34 @@ pub(super) fn of_none(model: &Model, address: IpAddr, now: Moment) -> Vec<String
 fn has_stopped(model: &Model, host: &HostEntry, now: Moment) -> bool {
     let report = model.keepalived(&host.name, now);
     report.is_some_and(|report| matches!(report.daemon, Daemon::Inactive | Daemon::Failed))
+}
+
+/// Tells how keepalived followed HAProxy down, if it stopped about when its check would notice.
+/// Nothing records who stopped it, so the check script is only the likely culprit.
+pub(in crate::findings) fn chain(model: &Model, host: &HostEntry, now: Moment) -> Option<String> {
+    let name = &host.name;
+    let (services, report) = (model.service(name, now)?, model.keepalived(name, now)?);
+    let has_ended = matches!(
+        services.haproxy,
+        Some(UnitState::Inactive | UnitState::Failed)
+    );
+    // Only systemd's own times are exact enough.
+    let names = &host.services;
+    let is_service = !names.is_container(&names.keepalived) && !names.is_container(&names.haproxy);
+    if !(has_ended && is_service && has_stopped(model, host, now)) {
+        return None;
+    }
+    let gap = report.changed?.checked_sub(services.haproxy_changed?)?;
+    let instances = report.config.as_ref().ok()?.instances.iter();
+    let checks = instances.flat_map(|instance| &instance.checks);
+    let slowest = checks.map(|check| check.notices).max()?;
+    (TOGETHER..=slowest + SCRIPT).contains(&gap).then(|| {
+        format!(
+            "HAProxy ended on {name}, and keepalived stopped {:.1} s later: probably its check \
+             script stopped it; start HAProxy first, then keepalived",
+            gap.as_secs_f64()
+        )
+    })
 }
 
 /// Whether keepalived on a host is stopped and has no configuration file to start with.
@@ -185,7 +223,7 @@ pub(super) fn of_no_standby(model: &Model, vip: &VipView, now: Moment) -> Vec<St
     let mut causes = Vec::new();
     for host in others.filter(|host| !vip.holders.contains(&host.name)) {
         if let (Outlook::Unable, why) = model.outlook(host, vip.address, now) {
-            causes.push(why);
+            causes.push(chain(model, host, now).unwrap_or(why));
         }
     }
     if causes.is_empty() {

@@ -55,11 +55,20 @@ pub(super) fn parse(output: &Output) -> Result<ServiceReport, SourceFailure> {
     Ok(ServiceReport {
         rabbitmq: Some(broker.clone()),
         haproxy: Some(haproxy.clone()),
+        haproxy_changed: units
+            .get(1)
+            .and_then(|unit| since_boot(unit.get("StateChangeTimestampMonotonic")?)),
         runtimes: None,
         broker: known.map(|unit| life(unit, uptime)),
         listening: sockets,
         start_log: Vec::new(),
     })
+}
+
+/// Parses one of systemd's monotonic timestamps, in which 0 means never.
+pub(in crate::sources) fn since_boot(micros: &str) -> Option<Duration> {
+    let micros = micros.parse().ok().filter(|micros| *micros > 0)?;
+    Some(Duration::from_micros(micros))
 }
 
 fn is_there(unit: &Unit<'_>) -> bool {
@@ -162,6 +171,17 @@ mod tests {
         InactiveExitTimestampMonotonic=61000000\n\n\
         LoadState=not-found\nActiveState=inactive\nSubState=dead\n\
         uptime=65.5 \nsockets=known\nlistens=0.0.0.0:22\nlistens=*:5672\nlistens=[::]:25672\n";
+
+    #[test]
+    fn reads_when_haproxy_changed_its_state() {
+        for (micros, expected) in [("7000000", Some(Duration::from_secs(7))), ("0", None)] {
+            let text = format!(
+                "ActiveState=active\nStateChangeTimestampMonotonic=5\n\n\
+                 ActiveState=failed\nStateChangeTimestampMonotonic={micros}\n"
+            );
+            assert_eq!(parse(&output(&text)).unwrap().haproxy_changed, expected);
+        }
+    }
 
     fn output(stdout: &str) -> Output {
         Output {

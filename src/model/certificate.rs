@@ -1,0 +1,104 @@
+//! Owns the dates of a server's certificate: when it is valid, and why a handshake found that it is
+//! not.
+
+use jiff::Timestamp;
+use jiff::civil::DateTime;
+use jiff::tz::Offset;
+use serde::{Deserialize, Serialize};
+
+/// The period in which a certificate is valid.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Validity {
+    /// Its `notBefore`.
+    pub from: Timestamp,
+    /// Its `notAfter`.
+    pub until: Timestamp,
+}
+
+/// Why a certificate is not valid now. Not every system's verifier gives the date.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Lapse {
+    /// It expired at this time.
+    Expired(Option<Timestamp>),
+    /// It is not valid before this time.
+    Early(Option<Timestamp>),
+}
+
+/// DER tags (X.690).
+const SEQUENCE: u8 = 0x30;
+const UTC_TIME: u8 = 0x17;
+const GENERALIZED_TIME: u8 = 0x18;
+
+impl Validity {
+    /// Reads it from a certificate in DER (RFC 5280, 4.1); `None` if that is malformed.
+    pub fn of(mut der: &[u8]) -> Option<Self> {
+        let (_, mut certificate) = take(&mut der)?;
+        let (_, mut signed) = take(&mut certificate)?;
+        // The signature algorithm and the issuer are the only sequences before it.
+        let fields = std::iter::from_fn(|| take(&mut signed));
+        let (_, mut dates) = fields.filter(|(tag, _)| *tag == SEQUENCE).nth(2)?;
+        Some(Self {
+            from: time(take(&mut dates)?)?,
+            until: time(take(&mut dates)?)?,
+        })
+    }
+}
+
+/// Takes the first element off `der`, and returns its tag and content.
+fn take<'a>(der: &mut &'a [u8]) -> Option<(u8, &'a [u8])> {
+    let (&[tag, first], rest) = der.split_first_chunk::<2>()?;
+    let (length, rest) = if first < 0x80 {
+        (usize::from(first), rest)
+    } else {
+        let (bytes, rest) = rest.split_at_checked(usize::from(first - 0x80))?;
+        let add = |sum: usize, byte: &u8| Some(sum.checked_mul(256)? + usize::from(*byte));
+        (bytes.iter().try_fold(0, add)?, rest)
+    };
+    let (content, rest) = rest.split_at_checked(length)?;
+    *der = rest;
+    Some((tag, content))
+}
+
+fn time((tag, content): (u8, &[u8])) -> Option<Timestamp> {
+    let text = std::str::from_utf8(content).ok()?;
+    let century = match tag {
+        GENERALIZED_TIME => "",
+        UTC_TIME if text < "50" => "20",
+        UTC_TIME => "19",
+        _ => return None,
+    };
+    let whole = format!("{century}{text}");
+    let (day, hour) = whole.strip_suffix('Z')?.split_at_checked(8)?;
+    let civil: DateTime = format!("{day}T{hour}").parse().ok()?;
+    Offset::UTC.to_timestamp(civil).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{GENERALIZED_TIME, UTC_TIME, Validity, time};
+    use proptest::prelude::*;
+    use rstest::rstest;
+
+    #[rstest]
+    #[case(UTC_TIME, "491231235959Z", Some("2049-12-31T23:59:59Z"))]
+    #[case(UTC_TIME, "500101000000Z", Some("1950-01-01T00:00:00Z"))]
+    #[case(GENERALIZED_TIME, "20500101000000Z", Some("2050-01-01T00:00:00Z"))]
+    #[case(UTC_TIME, "261301000000Z", None)]
+    #[case(UTC_TIME, "", None)]
+    fn reads_both_forms_of_a_date(
+        #[case] tag: u8,
+        #[case] text: &str,
+        #[case] expected: Option<&str>,
+    ) {
+        let read = time((tag, text.as_bytes())).map(|at| at.to_string());
+        assert_eq!(read.as_deref(), expected);
+    }
+
+    proptest! {
+        #[test]
+        fn random_bytes_have_no_dates(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
+            prop_assert_eq!(Validity::of(&bytes), None);
+        }
+    }
+}
