@@ -37,6 +37,7 @@ pub mod start;
 pub mod subject;
 pub mod text;
 pub mod totals;
+pub mod trend;
 pub mod vip;
 pub mod vrrp;
 pub mod words;
@@ -92,6 +93,8 @@ pub struct Model {
     pub presence: BTreeMap<NodeName, (bool, Option<Moment>)>,
     /// The last known holders of each VIP, and when they changed; `None` if they never did.
     pub holders: BTreeMap<IpAddr, (Vec<HostName>, Option<Moment>)>,
+    /// What each member had left of its disk and its file descriptors in the last minutes.
+    pub trends: BTreeMap<NodeName, trend::Trend>,
     /// How many of the listed connections bypass the load balancers.
     pub direct_connections: usize,
 }
@@ -249,6 +252,7 @@ impl Model {
             self.note_shared_address();
             self.note_disagreements(at);
             self.note_presence(at);
+            self.note_trends(at);
         } else if is_answer {
             self.note_changes(kind, &host, at);
         }

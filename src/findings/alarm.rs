@@ -7,7 +7,9 @@ use crate::model::Model;
 use crate::model::alarm::{Alarm, Resource};
 use crate::model::format::bytes;
 use crate::model::moment::Moment;
+use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;
+use crate::model::words::count;
 
 pub(super) const CHECK: Check = Check {
     look: check,
@@ -48,7 +50,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             Resource::Other(_) => ("", None),
         };
         let title = format!("{resource} alarm on {node}{effect}");
-        let finding = Finding::new(
+        let mut finding = Finding::new(
             "D10",
             Severity::Critical,
             Subject::Node(node.clone()),
@@ -56,12 +58,29 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         )
         .evidence(figures(model, alarm, now))
         .causes(odd_limit(model, alarm, now).or_else(|| next.map(str::to_owned)));
+        if resource.has_limit() {
+            finding.impact.extend(blocked(model, now));
+        }
         match model.relief(alarm, now) {
             Some(limit) => finding.answered_with(Runbook::AlarmRelief, format!("{node} {limit}")),
             None => finding,
         }
     };
     model.alarms(now).iter().map(found).collect()
+}
+
+/// How many publishers are blocked; `None` without a current list that shows one.
+fn blocked(model: &Model, now: Moment) -> Option<String> {
+    let fresh = SourceKind::Connections.spec().fresh;
+    let page = model.connections.current(now, fresh)?;
+    let blocked = page.rows.iter().filter(|row| row.is_blocked()).count();
+    let is_exact = page.is_whole() && page.rows.iter().all(|row| row.state.is_some());
+    let least = if is_exact { "" } else { "at least " };
+    let verb = if blocked == 1 { "is" } else { "are" };
+    let publishers = count(blocked, "publisher");
+    (blocked > 0).then(|| {
+        format!("{least}{publishers} {verb} blocked; any other client will be once it publishes")
+    })
 }
 
 /// Detects a limit far from the other members' limits. The cause is then the limit, not memory or

@@ -1,21 +1,36 @@
-//! Owns N7: a member is near an Erlang VM limit, and will refuse clients when it reaches it.
+//! Owns N7: a member is near an Erlang VM limit, and will refuse clients when it reaches it;
+//! and N8: it will soon run out of disk space or file descriptors at its current rate.
 
 use super::{Check, Explanation, Finding, Severity};
 use crate::model::Model;
+use crate::model::format::{age, bytes};
 use crate::model::moment::Moment;
 use crate::model::node::{NodeState, NodeView};
+use crate::model::trend::Supply;
+use std::time::Duration;
 
 pub(super) const CHECK: Check = Check {
     look: check,
-    finds: &[Explanation {
-        id: "N7",
-        title: "a member is near a limit at which it refuses clients",
-        means: "Each connection takes a file descriptor and several Erlang processes. Near the \
+    finds: &[
+        Explanation {
+            id: "N7",
+            title: "a member is near a limit at which it refuses clients",
+            means: "Each connection takes a file descriptor and several Erlang processes. Near the \
                 limit, new clients are refused.",
-        needs: "The management API of any member.",
-        next: "See which clients open so many connections (the Connections pane). Raise the \
+            needs: "The management API of any member.",
+            next: "See which clients open so many connections (the Connections pane). Raise the \
                 limit of the service, and restart the node.",
-    }],
+        },
+        Explanation {
+            id: "N8",
+            title: "a member will soon run out of disk space or file descriptors",
+            means: "If this goes on, a disk alarm will block all publishers, or the member will refuse \
+                new clients. At the current rate that takes an hour at most.",
+            needs: "The management API, and an rmqtop that has watched for ten minutes: `check` sees \
+                only one moment.",
+            next: "Find what grows: queues or logs on the disk, connections for file descriptors.",
+        },
+    ],
 };
 
 /// At this usage, in percent, little time is left. Up to 3.13 a node stops accepting clients once
@@ -23,10 +38,59 @@ pub(super) const CHECK: Check = Check {
 const NEAR: u64 = 75;
 const FULL: u64 = 88;
 
+/// How many minutes ahead a rate is trusted.
+const SOON: u64 = 60;
+
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let nodes = model.nodes(now).into_iter();
     let running = nodes.filter(|view| view.state == NodeState::Running);
-    running.flat_map(|view| near(model, &view, now)).collect()
+    let mut found = Vec::new();
+    for view in running {
+        found.extend(near(model, &view, now));
+        for supply in [Supply::Disk, Supply::Descriptors] {
+            found.extend(runs_out(model, &view, supply, now));
+        }
+    }
+    found
+}
+
+/// N8. Once nothing is left, D10 or N7 reports it.
+fn runs_out(model: &Model, view: &NodeView<'_>, supply: Supply, now: Moment) -> Option<Finding> {
+    let node = &view.name;
+    let rate = model
+        .trends
+        .get(node)?
+        .per_minute(supply, now)
+        .filter(|rate| *rate > 0)?;
+    let left = supply.left(view.stats?).filter(|left| *left > 0)?;
+    let minutes = Some(left.div_ceil(rate)).filter(|minutes| *minutes <= SOON)?;
+    let (what, figures, impact, next) = match supply {
+        Supply::Disk => (
+            "reach its disk limit",
+            format!(
+                "{} left above the limit, {} less every minute",
+                bytes(left),
+                bytes(rate)
+            ),
+            "publishers will then be blocked on every node",
+            "look for growing queues, and at the logs on its disk",
+        ),
+        Supply::Descriptors => (
+            "run out of file descriptors",
+            format!("{left} left, {rate} fewer every minute"),
+            "it will then accept no new clients",
+            "look for a client that opens connections and never closes them",
+        ),
+    };
+    let time = age(Duration::from_secs(minutes * 60));
+    let title = format!("at this rate {node} will {what} in about {time}");
+    let mut finding = Finding::new("N8", Severity::Warning, view.subject(), title);
+    finding.impact.push(impact.to_owned());
+    Some(
+        finding
+            .evidence([figures])
+            .causes([format!("cause not known; next: {next}")]),
+    )
 }
 
 fn near(model: &Model, view: &NodeView<'_>, now: Moment) -> Vec<Finding> {

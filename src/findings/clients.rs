@@ -7,9 +7,11 @@ use crate::model::Model;
 use crate::model::client::{ConnectionRow, Route};
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
+use crate::model::subject::Subject;
 use crate::model::text::Shown;
 use crate::model::words::{and, count, some};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 pub(super) const CHECK: Check = Check {
     look: check,
@@ -42,8 +44,9 @@ pub(super) const CHECK: Check = Check {
 const LEAST: u64 = 100;
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
-    let found = [uneven(model, now), past_the_balancers(model, now)];
-    found.into_iter().flatten().collect()
+    let mut found = past_the_balancers(model, now);
+    found.extend(uneven(model, now));
+    found
 }
 
 /// D13.
@@ -69,24 +72,59 @@ fn uneven(model: &Model, now: Moment) -> Option<Finding> {
     })
 }
 
-/// D14. The list of connections is available only if it was requested.
-fn past_the_balancers(model: &Model, now: Moment) -> Option<Finding> {
+/// D14: once for each VIP at which a broker answers, and once for all other direct clients. The
+/// list of connections is available only if it was requested.
+fn past_the_balancers(model: &Model, now: Moment) -> Vec<Finding> {
     let fresh = SourceKind::Connections.spec().fresh;
-    let page = model.connections.current(now, fresh)?;
-    let is_direct = |row: &&ConnectionRow| row.route == Some(Route::Direct);
-    let mut users: BTreeMap<String, u64> = BTreeMap::new();
-    for row in page.rows.iter().filter(is_direct) {
+    let page = model.connections.current(now, fresh);
+    let rows = page.iter().flat_map(|page| &page.rows);
+    let mut groups: BTreeMap<Option<IpAddr>, Vec<&ConnectionRow>> = BTreeMap::new();
+    for row in rows.filter(|row| row.route == Some(Route::Direct)) {
+        let address = row.ends.map(|ends| ends.broker.ip());
+        let vip = address.filter(|address| model.inventory.vips.contains(address));
+        groups.entry(vip).or_default().push(row);
+    }
+    let found = groups.into_iter().map(|(vip, rows)| {
+        let verb = if rows.len() == 1 { "is" } else { "are" };
+        let clients = format!("{} {verb}", count(rows.len(), "client"));
+        let finding = if let Some(vip) = vip {
+            at_vip(model, vip, &clients, &rows)
+        } else {
+            let title = format!("{clients} bypassing the load balancers");
+            Finding::new("D14", Severity::Info, model.subject(), title)
+        };
+        finding.evidence([by_user(&rows)])
+    });
+    found.collect()
+}
+
+/// Clients of a broker's own port on the VIP. They look protected, but the VIP follows HAProxy and
+/// stays with a broker that has stopped.
+fn at_vip(model: &Model, vip: IpAddr, clients: &str, rows: &[&ConnectionRow]) -> Finding {
+    let ports = rows.iter().filter_map(|row| Some(row.ends?.broker.port()));
+    let ports = and(ports.collect::<BTreeSet<u16>>());
+    let title = format!("{clients} bypassing HAProxy on port {ports} of the VIP {vip}");
+    let right = model.inventory.amqp_port;
+    let right = right.map_or_else(|| "the port".to_owned(), |port| format!("port {port}"));
+    let mut finding = Finding::new("D14", Severity::Warning, Subject::Vip(vip), title).causes([
+        format!("the broker on the VIP's holder listens on all addresses, so it answers on port {ports} itself"),
+        format!(
+            "next: give these clients {right} of HAProxy; or bind each broker to its own address \
+             (`listeners.tcp.1 = ADDRESS:PORT`) and HAProxy to that port on the VIP"
+        ),
+    ]);
+    let impact =
+        "they all use one broker, and cannot reconnect while it is down and its host keeps the VIP";
+    finding.impact.push(impact.to_owned());
+    finding
+}
+
+fn by_user(rows: &[&ConnectionRow]) -> String {
+    let mut users: BTreeMap<&str, u64> = BTreeMap::new();
+    for row in rows {
         let user = row.user.as_ref().map_or("an unknown user", Shown::as_str);
-        *users.entry(user.to_owned()).or_default() += 1;
+        *users.entry(user).or_default() += 1;
     }
-    let direct: u64 = users.values().sum();
-    if direct == 0 {
-        return None;
-    }
-    let verb = if direct == 1 { "is" } else { "are" };
-    let clients = count(direct, "client");
-    let title = format!("{clients} {verb} bypassing the load balancers");
     let users = some(users.iter().map(|(user, count)| format!("{user} {count}")));
-    let finding = Finding::new("D14", Severity::Info, model.subject(), title);
-    Some(finding.evidence([format!("by user: {users}")]))
+    format!("by user: {users}")
 }

@@ -1,10 +1,11 @@
 //! Owns Q1 (queues that no client can use), Q2 (queues that one more fault would stop), Q3 (queues
-//! hidden from this user) and Q4 (queues that have grown since their consumers left). Queues with
-//! the same problem and the same missing nodes share one finding, however many there are.
+//! hidden from this user), Q4 (queues that have grown since their consumers left) and Q5 (queues
+//! that only redeliver). Queues with the same problem and the same missing nodes share one finding,
+//! however many there are.
 
 use super::{Check, Explanation, Finding, Root, Severity};
 use crate::model::broker::{QueuePage, QueueRow};
-use crate::model::format::age;
+use crate::model::format::{age, rate};
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::observation::SourceKind;
@@ -51,11 +52,23 @@ pub(super) const CHECK: Check = Check {
             next: "See why the consumer does not come back: its application, its host, its user. \
                 The connections pane shows who is connected.",
         },
+        Explanation {
+            id: "Q5",
+            title: "a queue delivers the same messages again and again",
+            means: "Its consumers finish nothing, and the messages behind these may wait for ever.",
+            needs: "The statistics of at most 2000 queues, and an rmqtop that keeps watching: \
+                `check` sees only one moment.",
+            next: "Read the consumer's log. Let it reject such messages without requeueing them, \
+                or give a quorum queue a `delivery-limit` and a dead letter exchange.",
+        },
     ],
 };
 
 /// A restarting consumer should be back within this time.
 const RETURNS: Duration = Duration::from_secs(60);
+
+/// Consumers that work through requeued messages acknowledge one within this time.
+const LOOPS: Duration = Duration::from_secs(30);
 
 /// How many queues the evidence names.
 const NAMED: usize = 5;
@@ -84,6 +97,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let gap = gap.filter(|_| page.skipped_rows == 0);
     found.extend(gap.map(|gap| unseen(model, &gap)));
     found.extend(deserted(model, page, now));
+    found.extend(looping(model));
     // A list of very many queues may be minutes old.
     let usual = freshness_limit(SourceKind::Queues);
     let old = model.queues.age(now).filter(|old| *old > usual);
@@ -132,6 +146,28 @@ fn deserted(model: &Model, page: &QueuePage, now: Moment) -> Option<Finding> {
         format!("{name}: {messages} messages, {before} when its last consumer left")
     });
     Some(Finding::new("Q4", Severity::Warning, subject, title).evidence([some(evidence)]))
+}
+
+/// Q5. Only the time between lists counts, so one list never raises it.
+fn looping(model: &Model) -> Option<Finding> {
+    let listed = model.queues.seen_at()?;
+    let all = model.looping.iter();
+    let stuck: Vec<_> = all
+        .filter(|(_, it)| listed.since(it.since) >= LOOPS)
+        .collect();
+    let (subject, which) = match stuck.as_slice() {
+        [] => return None,
+        [((vhost, name), _)] => (Subject::queue(vhost, name), format!("{name} delivers")),
+        several => (model.subject(), format!("{} queues deliver", several.len())),
+    };
+    let title = format!("{which} the same messages again and again, and none is acknowledged");
+    let lines = stuck.iter().map(|((_, name), it)| {
+        let (rate, long) = (rate(it.rate), age(listed.since(it.since)));
+        format!("{name}: {rate} delivered, nearly all of them redeliveries for {long}")
+    });
+    let cause = "a consumer fails on a message and requeues it, or crashes and reconnects";
+    let finding = Finding::new("Q5", Severity::Warning, subject, title);
+    Some(finding.evidence([some(lines)]).causes([cause]))
 }
 
 fn finding(

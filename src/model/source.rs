@@ -31,6 +31,7 @@ use super::log::{LogPage, Logs};
 use super::name::VhostName;
 use super::queue::depths::{Sweep, SweptBy};
 use super::queue::deserted::DesertedQueues;
+use super::queue::looping::LoopingQueues;
 use super::queue::report::QueueReport;
 use super::reading::{ByHost, OfFew, Reading};
 use super::resource::ResourcePage;
@@ -171,6 +172,8 @@ pub struct Readings {
     pub queues_are_well: bool,
     /// Queues whose last consumer left while rmqtop was watching.
     pub deserted: DesertedQueues,
+    /// Queues that only redeliver, as of the last list.
+    pub looping: LoopingQueues,
     /// Whether there are too many queues to keep all their metrics up to date.
     pub counts_apart: bool,
     /// Where the latest on-demand message count of a very long queue list came from.

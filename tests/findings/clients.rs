@@ -241,3 +241,75 @@ fn clients_that_bypass_the_load_balancers_are_counted(
     assert_eq!(found.first().map(|finding| finding.title.clone()), direct);
     assert_eq!(findings::worst(&found), direct.map(|_| Severity::Info));
 }
+
+/// Lists these connections, of `exist` in all.
+fn lists(scene: &mut Scene, rows: Vec<ConnectionRow>, exist: u64) {
+    let page = ConnectionPage {
+        exist: Some(exist),
+        total: Some(rows.len() as u64),
+        rows,
+        ..ConnectionPage::default()
+    };
+    scene.sees(0, Payload::Connections(page));
+}
+
+fn to_vip(port: u16) -> ConnectionRow {
+    let mut row = from("192.168.0.78:40000", "shop");
+    row.ends.as_mut().unwrap().broker = format!("{VIP}:{port}").parse().unwrap();
+    row
+}
+
+#[test]
+fn clients_of_a_broker_port_on_the_vip_are_singled_out() {
+    let mut scene = healthy();
+    lists(
+        &mut scene,
+        vec![to_vip(5672), from("192.168.0.77:40000", "cron")],
+        2,
+    );
+    let expected = [
+        is("D14", Severity::Warning, VIP),
+        is("D14", Severity::Info, "prod"),
+    ];
+    assert_eq!(ids(&scene), expected);
+    let found = found(&scene);
+    assert_eq!(
+        found[0].title,
+        "1 client is bypassing HAProxy on port 5672 of the VIP 192.168.0.200"
+    );
+    assert_eq!(found[0].evidence, ["by user: shop 1"]);
+    assert!(found[0].causes[1].contains("port 5671 of HAProxy"));
+    assert_eq!(found[1].evidence, ["by user: cron 1"]);
+}
+
+/// With the PROXY protocol, a broker reports the VIP and HAProxy's port as its own end.
+#[test]
+fn clients_of_haproxy_on_the_vip_bypass_nothing() {
+    let mut scene = healthy();
+    lists(&mut scene, vec![to_vip(5671)], 1);
+    assert_eq!(ids(&scene), []);
+}
+
+#[rstest]
+#[case::all_listed(&["blocked", "blocked", "blocking"], 3, "2 publishers are blocked;")]
+#[case::some_hidden(&["blocked"], 9, "at least 1 publisher is blocked;")]
+#[case::none_yet(&["blocking"], 1, "Publishers are blocked on every node")]
+fn an_alarm_counts_the_blocked_publishers(
+    #[case] states: &[&str],
+    #[case] exist: u64,
+    #[case] impact: &str,
+) {
+    let mut scene = healthy();
+    for by in 0..3 {
+        let mut report = view(by, VERSION, &[]);
+        report.nodes[1].stats.as_mut().unwrap().memory_alarm = Some(true);
+        scene.sees(by, Payload::Management(report));
+    }
+    let rows = states.iter().map(|state| ConnectionRow {
+        state: Some(Shown::new(state)),
+        ..from("192.168.0.14:40000", "shop")
+    });
+    lists(&mut scene, rows.collect(), exist);
+    let alarm = found(&scene).remove(0);
+    assert!(alarm.impact[0].starts_with(impact), "{alarm:?}");
+}

@@ -248,3 +248,40 @@ fn queue_that_grows_after_its_last_consumer_left_is_reported() {
         assert_eq!(grows(&steps), None, "{why}");
     }
 }
+
+#[test]
+fn a_queue_that_only_redelivers_for_half_a_minute_is_reported() {
+    let truth = Cluster::healthy().with_queue("orders", QueueType::Classic, &[0]);
+    let after = |steps: &[(u64, bool, u64)]| {
+        let mut cluster = healthy();
+        for (seconds, only_redelivers, messages) in steps {
+            let mut page = truth.queue_page();
+            page.rows[0].count(QueueFigures {
+                messages: Some(*messages),
+                delivered: Some(80.0),
+                only_redelivers: *only_redelivers,
+                ..QueueFigures::default()
+            });
+            cluster.passes(Duration::from_secs(*seconds));
+            cluster.sees(0, Payload::Queues(page));
+        }
+        found(&cluster).into_iter().find(|it| it.id == "Q5")
+    };
+    let found = after(&[(0, true, 3), (15, true, 3), (15, true, 9)]).unwrap();
+    assert_eq!(found.severity, Severity::Warning);
+    assert_eq!(
+        found.title,
+        "orders delivers the same messages again and again, and none is acknowledged"
+    );
+    assert_eq!(
+        found.evidence,
+        ["orders: 80.0/s delivered, nearly all of them redeliveries for 30s"]
+    );
+    for (why, steps) in [
+        ("too short", [(0, false, 3), (15, true, 3), (15, true, 3)]),
+        ("interrupted", [(0, true, 3), (15, false, 3), (15, true, 3)]),
+        ("it drains", [(0, true, 9), (15, true, 6), (15, true, 3)]),
+    ] {
+        assert_eq!(after(&steps), None, "{why}");
+    }
+}

@@ -90,6 +90,10 @@ pub struct QueueFigures {
     pub published: Option<f64>,
     /// Messages per second to consumers.
     pub delivered: Option<f64>,
+    /// Whether nearly all deliveries are redeliveries, and nothing is acknowledged. A flag instead of
+    /// two more rates keeps long lists small.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub only_redelivers: bool,
 }
 
 /// The shared metrics of an unused queue, without statistics and with them: in a long list, most queues

@@ -2,7 +2,7 @@
 //! seconds to collect them. A sweep's metrics stay in the list until the next sweep; those of the queues
 //! on screen are newer, and are kept separately so that the row order stays stable.
 
-use super::{deserted, trouble};
+use super::{deserted, looping, trouble};
 use crate::model::broker::{QueueFigures, QueuePage, QueueRow};
 use crate::model::freshness_limit;
 use crate::model::moment::Moment;
@@ -61,6 +61,7 @@ impl Readings {
             if let Some(before) = self.queues.last() {
                 deserted::note(&mut self.deserted, before, page, seen.at);
             }
+            self.looping = looping::note(&self.looping, page, seen.at);
             self.queues_are_well = page.rows.iter().all(|row| trouble(row).is_none());
             self.counts_apart = page.is_long() && !page.rows.is_empty();
             if self.counts_apart && page.is_counted() {

@@ -27,6 +27,8 @@ pub(super) const ROW: &str = "vhost,name,type,node,leader,members,online,slave_n
     synchronised_slave_nodes,state,sync_messages,durable,exclusive,policy,operator_policy,\
     effective_policy_definition,messages,messages_ready,messages_unacknowledged,consumers,\
     consumer_capacity,message_bytes,message_stats.publish_details,message_stats.deliver_get_details";
+/// The columns that show a redelivery loop. Only short lists are polled often enough to need them.
+const LOOP: &str = "message_stats.redeliver_details,message_stats.ack_details";
 /// The columns that are available without statistics.
 pub(super) const PLAIN: &str = "vhost,name,type,node,leader,members,online,state,durable,exclusive,policy,\
     operator_policy,effective_policy_definition";
@@ -123,7 +125,7 @@ async fn list(api: &Api, host: &HostName, count: Count) -> Result<QueuePage, Sou
     let whole = format!("queues?columns={ROW}");
     let few = count.is_some_and(|count| count <= FEW);
     if few {
-        let mut page = read(api, host, &whole, FEW_LIMIT).await?;
+        let mut page = read(api, host, &format!("{whole},{LOOP}"), FEW_LIMIT).await?;
         if page.rows.iter().any(|row| row.figures().messages.is_none()) {
             // No statistics yet, or they are disabled: get the counts from the queues directly.
             fill_in(&mut page, api, host).await;

@@ -122,7 +122,10 @@ wire!(Totals {
     messages_ready,
     messages_unacknowledged
 });
-wire!(Flow { publish as "publish_details", deliver as "deliver_get_details", ack as "ack_details" });
+wire!(Flow {
+    publish as "publish_details", deliver as "deliver_get_details", ack as "ack_details",
+    redeliver as "redeliver_details",
+});
 wire!(ChurnRates {
     connection_created_details,
     connection_closed_details,

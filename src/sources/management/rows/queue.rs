@@ -6,6 +6,7 @@ use crate::model::broker::{QueueFacts, QueueFigures, QueuePage, QueueRow, QueueT
 use crate::model::list::Page;
 use crate::model::name::{NodeName, QueueName, VhostName};
 use crate::model::observation::{FailureKind, SourceFailure};
+use crate::model::queue::looping::only_redelivers;
 use crate::model::text::Shown;
 use crate::sources::client::Answer;
 use serde::Deserialize;
@@ -138,6 +139,7 @@ fn queue_row(row: &Queue<'_>, known: &mut Known) -> Option<QueueRow> {
     };
     let flow: Flow<'_> = wire::object(row.message_stats);
     let consumers = wire::count(row.consumers);
+    let delivered = rate(flow.deliver);
     let figures = QueueFigures {
         synced: wire::count(row.sync_messages),
         messages: wire::count(row.messages),
@@ -147,7 +149,8 @@ fn queue_row(row: &Queue<'_>, known: &mut Known) -> Option<QueueRow> {
         capacity: wire::float(row.consumer_capacity).filter(|_| consumers > Some(0)),
         bytes: wire::count(row.message_bytes),
         published: rate(flow.publish),
-        delivered: rate(flow.deliver),
+        delivered,
+        only_redelivers: only_redelivers(delivered, rate(flow.redeliver), rate(flow.ack)),
     };
     Some(QueueRow::new(name, known.facts(row)?).counted(figures))
 }
@@ -231,6 +234,19 @@ mod tests {
 
     fn queue() -> impl Strategy<Value = (String, bool)> {
         ("[a-c]{1,2}", any::<bool>())
+    }
+
+    #[test]
+    fn a_row_says_whether_its_queue_only_redelivers() {
+        for (acks, expected) in [("0.0", true), ("3.0", false)] {
+            let text = format!(
+                r#"[{{"vhost":"/","name":"q","message_stats":{{"ack_details":{{"rate":{acks}}},
+                "deliver_get_details":{{"rate":80.0}},"redeliver_details":{{"rate":79.8}}}}}}]"#
+            );
+            let page = queues(text.as_bytes(), &mut Known::default()).unwrap();
+            let row = page.rows.first().unwrap();
+            assert_eq!(row.figures().only_redelivers, expected);
+        }
     }
 
     proptest! {

@@ -1,0 +1,81 @@
+//! Owns the record of queues that deliver the same messages again and again. A single list cannot
+//! show that: a consumer that reconnects gets nothing but redeliveries for a moment, too.
+
+use crate::model::broker::QueuePage;
+use crate::model::moment::Moment;
+use crate::model::name::{QueueName, VhostName};
+use std::collections::BTreeMap;
+
+/// The share of redeliveries that counts as nearly all.
+const NEARLY_ALL: f64 = 0.9;
+
+/// A queue that only redelivers.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Looping {
+    /// When it was first seen like that, without losing messages since.
+    pub since: Moment,
+    /// How many messages it has.
+    pub messages: u64,
+    /// Deliveries per second.
+    pub rate: f64,
+}
+
+/// The queues that only redeliver, by virtual host and name.
+pub type LoopingQueues = BTreeMap<(VhostName, QueueName), Looping>;
+
+/// Whether these rates show nearly only redeliveries and no acknowledgement; `false` if one is
+/// unknown.
+pub fn only_redelivers(
+    delivered: Option<f64>,
+    redelivered: Option<f64>,
+    acknowledged: Option<f64>,
+) -> bool {
+    let rates = delivered.zip(redelivered);
+    acknowledged == Some(0.0)
+        && rates.is_some_and(|(all, again)| all > 0.0 && again >= all * NEARLY_ALL)
+}
+
+/// The record after one more list.
+pub(super) fn note(known: &LoopingQueues, seen: &QueuePage, at: Moment) -> LoopingQueues {
+    let rows = seen.rows.iter().filter(|row| row.figures().only_redelivers);
+    let looping = rows.filter_map(|row| {
+        let key = (row.vhost.clone(), row.name.clone());
+        let (messages, rate) = row.figures().messages.zip(row.figures().delivered)?;
+        // A queue that shrinks makes progress: its consumers need not acknowledge, or they reject.
+        let before = known.get(&key).filter(|before| messages >= before.messages);
+        let since = before.map_or(at, |before| before.since);
+        Some((
+            key,
+            Looping {
+                since,
+                messages,
+                rate,
+            },
+        ))
+    });
+    looping.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::only_redelivers;
+    use rstest::rstest;
+
+    #[rstest]
+    #[case(Some(100.0), Some(95.0), Some(0.0), true)]
+    #[case::half_are_new(Some(100.0), Some(50.0), Some(0.0), false)]
+    #[case::some_succeed(Some(100.0), Some(95.0), Some(0.2), false)]
+    #[case::idle(Some(0.0), Some(0.0), Some(0.0), false)]
+    #[case::acknowledgements_unknown(Some(100.0), Some(100.0), None, false)]
+    fn all_three_rates_decide(
+        #[case] delivered: Option<f64>,
+        #[case] redelivered: Option<f64>,
+        #[case] acknowledged: Option<f64>,
+        #[case] expected: bool,
+    ) {
+        assert_eq!(
+            only_redelivers(delivered, redelivered, acknowledged),
+            expected
+        );
+    }
+}
