@@ -208,7 +208,7 @@ fn address_defaults_to_the_host_name_or_to_loopback_if_local() {
     "haproxy = { stats = \"http://192.168.0.12:8100/stats\", socket = \"/run/haproxy/admin.sock\", backend = \"rabbitmq_cluster\" }",
     "haproxy = {}",
     25,
-    "haproxy of host `rabbit-node1` has neither stats nor socket; give stats, or socket with ssh"
+    "haproxy of host `rabbit-node1` has neither stats nor socket; set `stats`, or `socket` and `ssh`"
 )]
 #[case::socket_without_ssh(
     "node = \"rabbit@rabbit-node3\"",

@@ -93,7 +93,7 @@ pub enum Health {
 }
 
 impl Health {
-    /// Converts a healthy flag; `None` means unknown.
+    /// Converts an "is healthy" flag; `None` means unknown.
     pub fn of(well: impl Into<Option<bool>>) -> Self {
         match well.into() {
             Some(true) => Self::Well,

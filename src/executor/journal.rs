@@ -386,7 +386,7 @@ pub fn ids(state: &StateDir) -> Result<Vec<RunId>, JournalError> {
 ///
 /// # Errors
 ///
-/// Fails like `read`, and also if the journal has no announcement.
+/// Fails like `read`, or if the journal does not begin with a plan.
 pub fn record(state: &StateDir, run: &RunId) -> Result<RunRecord, JournalError> {
     let (events, _tail) = read(state, run)?;
     RunRecord::fold(&events).ok_or_else(|| JournalError::Damaged {

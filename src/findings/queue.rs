@@ -229,7 +229,7 @@ fn names(rows: &[&QueueRow]) -> String {
 }
 
 fn unseen(model: &Model, gap: &str) -> Finding {
-    let title = format!("{gap}: whether the others can be used is not known");
+    let title = format!("{gap}: the state of any other queues is not known");
     let hides = model.queues.last().is_some_and(|page| {
         let read = (page.rows.len() + page.skipped_rows) as u64;
         page.exist.is_some_and(|exist| exist > read)

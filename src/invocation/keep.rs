@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn a_unit_runs_the_change_unaltered() {
+    fn a_systemd_unit_runs_the_command_unaltered() {
         let unit = UnitName::new("20261122-140231-7f3a", 0, 2);
         assert_eq!(unit.as_str(), "rmqtop-20261122-140231-7f3a-1-2");
         let argv = unit.start(stop().argv());

@@ -75,7 +75,7 @@ pub struct ResourceSpec {
     pub doc: &'static str,
     /// The path below `/api/`.
     pub path: &'static str,
-    /// What is missing if the broker does not know the path.
+    /// The plugin or release that this API path needs.
     pub needs: &'static str,
     /// The shape of the answer.
     pub holds: Holds,

@@ -35,7 +35,7 @@ impl DefinitionsOf {
                     let line = line.trim();
                     !line.is_empty() && line != "Error:"
                 });
-                let words = words.unwrap_or("they could not be parsed");
+                let words = words.unwrap_or("its output could not be parsed");
                 let text = format!("rabbitmqctl export_definitions of {}: {words}", self.node);
                 Err(SourceFailure::new(FailureKind::Server, text))
             }

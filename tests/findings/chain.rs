@@ -27,7 +27,7 @@ fn both_down(stopped_ms: Option<u64>, checks: usize) -> Scene {
 }
 
 #[test]
-fn keepalived_that_follows_haproxy_down_is_one_story() {
+fn keepalived_stopping_after_haproxy_is_one_fault() {
     let found = found(&both_down(Some(106_000), 1));
     let roots: Vec<&Finding> = found.iter().filter(|it| it.counts()).collect();
     assert_eq!(roots.len(), 1, "{found:#?}");
@@ -42,7 +42,7 @@ fn keepalived_that_follows_haproxy_down_is_one_story() {
 #[case::much_later(Some(400_000), 1)]
 #[case::without_a_check(Some(106_000), 0)]
 #[case::time_not_known(None, 1)]
-fn otherwise_they_are_two_faults(#[case] stopped_ms: Option<u64>, #[case] checks: usize) {
+fn unrelated_stops_are_two_faults(#[case] stopped_ms: Option<u64>, #[case] checks: usize) {
     let found = found(&both_down(stopped_ms, checks));
     let roots = found.iter().filter(|it| it.counts());
     assert_eq!(

@@ -55,7 +55,7 @@ fn names_alone_never_match_two_backends_to_the_brokers() {
 }
 
 #[test]
-fn a_match_by_name_only_is_noted_on_its_findings() {
+fn findings_say_when_servers_match_only_by_name() {
     let (mut cluster, mut report) = named_only();
     row(&mut report, 1).status = ServerStatus::Down(None);
     both(&mut cluster, &report);

@@ -45,7 +45,7 @@ async fn each_name_has_its_own_lock() {
 }
 
 #[tokio::test]
-async fn a_dead_holder_releases_the_lock() {
+async fn the_lock_is_freed_when_its_holder_dies() {
     let (_home, state) = state();
     let mine = holder(&RunId("x".to_owned()));
     drop(ClusterLock::take(&state, "prod", &mine).unwrap());

@@ -135,7 +135,7 @@ pub struct SourceSpec {
     /// The system that a finding names if no answer comes; `None` if only the runbook that asked
     /// reports the failure.
     pub silence: Option<System>,
-    /// The script that answers it, if one is enough; otherwise `sources` asks.
+    /// The script that answers it, if one is enough; otherwise `sources` runs the query.
     pub script: Option<Script>,
     /// Stores the answer in its place.
     pub(in crate::model) keep: fn(&mut Readings, Observation),

@@ -78,7 +78,7 @@ pub(crate) fn copies(target: Target<'_>, via: &NodeName) -> Answer {
             "the definitions of {node} are destroyed, those of {via} stay; {copied}"
         ));
     }
-    let copied = copied(&format!(" of those of {via}"));
+    let copied = copied(&format!(" of the definitions of {via}"));
     warning(format!(
         "the definitions of {node} are destroyed without a backup, because it is not running; \
          {copied}"

@@ -82,7 +82,7 @@ pub(crate) fn runtime_up(model: &Model, node: &NodeName, now: Moment) -> Answer 
         } else {
             let why = view.evidence.join("; ");
             unknown(format!(
-                "whether the Erlang VM of {node} is up is not known: {why}"
+                "cannot tell whether the Erlang VM of {node} is up: {why}"
             ))
         };
     };

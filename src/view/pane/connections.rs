@@ -35,7 +35,7 @@ pub static PANE: PaneSpec = PaneSpec {
             &["4"],
             "Every connection: its user, its load balancer, and its state.",
         ),
-        hint: "<details> shows a connection, and again its channels; <actions> closes it",
+        hint: "<details> shows a connection; twice, its channels; <actions> closes it",
         list: &Connections,
         beside: None,
         runbook: Some("connection-close"),

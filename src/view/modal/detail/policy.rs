@@ -52,8 +52,8 @@ impl Page<'_> {
             for conflict in conflicts {
                 let of = match conflict.queues.len() {
                     0 => "no queue now, but both may match one declared later".to_owned(),
-                    1 => "either may be in force on 1 queue".to_owned(),
-                    count => format!("either may be in force on {count} queues"),
+                    1 => "either may apply to 1 queue".to_owned(),
+                    count => format!("either may apply to {count} queues"),
                 };
                 self.say(Role::Text, &format!("{}: {of}", conflict.other));
             }

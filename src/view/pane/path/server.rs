@@ -62,7 +62,7 @@ pub(super) fn server(
     behind(scene, host, row, widths, spans, is_quiet);
 }
 
-/// Spans of `edge` before the sessions.
+/// How many `edge` spans precede the session count.
 const EDGE_WITHOUT_SESSIONS: usize = 3;
 
 /// The edge to the server with its status and sessions, drawn where it would break.
