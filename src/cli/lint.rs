@@ -42,7 +42,7 @@ pub enum Format {
 
 impl Linted {
     fn say_unread(&self) {
-        for why in &self.unread {
+        for why in self.unread.iter().chain(&self.hints) {
             say(format_args!("rmqtop: {why}"));
         }
     }

@@ -102,12 +102,14 @@ fn past_the_balancers(model: &Model, now: Moment) -> Vec<Finding> {
 /// stays with a broker that has stopped.
 fn at_vip(model: &Model, vip: IpAddr, clients: &str, rows: &[&ConnectionRow]) -> Finding {
     let ports = rows.iter().filter_map(|row| Some(row.ends?.broker.port()));
-    let ports = and(ports.collect::<BTreeSet<u16>>());
-    let title = format!("{clients} bypassing HAProxy on port {ports} of the VIP {vip}");
+    let ports: BTreeSet<u16> = ports.collect();
+    let word = if ports.len() == 1 { "port" } else { "ports" };
+    let ports = format!("{word} {}", and(ports));
+    let title = format!("{clients} bypassing HAProxy on {ports} of the VIP {vip}");
     let right = model.inventory.amqp_port;
     let right = right.map_or_else(|| "the port".to_owned(), |port| format!("port {port}"));
     let mut finding = Finding::new("D14", Severity::Warning, Subject::Vip(vip), title).causes([
-        format!("the broker on the VIP's holder listens on all addresses, so it answers on port {ports} itself"),
+        format!("the broker on the VIP's holder listens on all addresses, so it answers on {ports} itself"),
         format!(
             "next: give these clients {right} of HAProxy; or bind each broker to its own address \
              (`listeners.tcp.1 = ADDRESS:PORT`) and HAProxy to that port on the VIP"

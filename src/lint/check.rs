@@ -13,18 +13,7 @@ const BEFORE: [&str; 13] = [
     "command",
 ];
 /// Commands whose exit status says nothing about HAProxy.
-const QUIET: [&str; 10] = [
-    "echo",
-    "logger",
-    "mail",
-    "printf",
-    "sleep",
-    "systemctl",
-    "service",
-    "haproxy",
-    ":",
-    "true",
-];
+const QUIET: [&str; 7] = ["echo", "logger", "mail", "printf", "sleep", ":", "true"];
 
 /// How a keepalived.conf uses a script.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,6 +22,8 @@ enum Use {
     Checks(Option<u64>),
     /// It runs only when the state changes.
     Notifies,
+    /// A `vrrp_script` names it, but nothing tracks that, so keepalived never runs it.
+    Untracked,
 }
 
 fn used(source: &Source, configs: &[&Source]) -> Option<Use> {
@@ -42,13 +33,19 @@ fn used(source: &Source, configs: &[&Source]) -> Option<Use> {
         .filter(|config| config.is_beside(source))
         .map(|config| read_alone(&config.name, &config.text).body)
         .collect();
-    let names_it = |it: &Statement| it.words.iter().skip(1).any(|word| word.contains(file));
+    let names_it = |it: &Statement| {
+        let mut words = it.words.iter().skip(1).flat_map(|word| word.split(' '));
+        words.any(|word| name(word.trim_matches(['"', '\'', ';'])) == file)
+    };
     let scripts = bodies
         .iter()
         .flatten()
         .filter(|it| it.keyword() == "vrrp_script");
     for script in scripts {
         if last(script.inner(), "script").is_some_and(names_it) {
+            if !may_be_tracked(script, &bodies) {
+                return Some(Use::Untracked);
+            }
             let limit =
                 last(script.inner(), "timeout").or_else(|| last(script.inner(), "interval"));
             return Some(Use::Checks(limit.and_then(|it| it.value()?.parse().ok())));
@@ -58,6 +55,24 @@ fn used(source: &Source, configs: &[&Source]) -> Option<Use> {
     others
         .any(|it| it.keyword().starts_with("notify") && names_it(it))
         .then_some(Use::Notifies)
+}
+
+/// Whether a `track_script` names this `vrrp_script`, or could in a part that was not given.
+fn may_be_tracked(script: &Statement, bodies: &[Vec<Statement>]) -> bool {
+    let top = || bodies.iter().flatten();
+    let inner = || top().flat_map(Statement::inner);
+    let is_partial = !top().any(|it| it.keyword() == "vrrp_instance")
+        || top()
+            .chain(inner())
+            .any(|it| it.keyword().starts_with("include"));
+    let lists = inner().filter(|it| it.keyword() == "track_script");
+    let mut tracked = lists.flat_map(|it| it.inner().iter().chain([it]));
+    is_partial
+        || tracked.any(|it| {
+            it.words
+                .iter()
+                .any(|word| Some(word.as_str()) == script.value())
+        })
 }
 
 /// Whether one of these files runs the script, or its name suggests a check: many scripts only
@@ -70,6 +85,9 @@ pub(super) fn is_known(source: &Source, configs: &[&Source]) -> bool {
 
 pub(super) fn lint(source: &Source, configs: &[&Source]) -> Vec<Defect> {
     let used = used(source, configs);
+    if used == Some(Use::Untracked) {
+        return Vec::new();
+    }
     if used == Some(Use::Notifies) {
         let mut lines = (1..).zip(source.text.lines());
         let first = lines.find(|(_, line)| controls_haproxy(line));
@@ -292,24 +310,34 @@ fn result(source: &Source, code: &[Code<'_>]) -> Option<Defect> {
     };
     // After a quote that spans lines, the rest of a line from a host is hidden.
     let is_cut = source.text.contains(&HIDDEN.repeat(2));
-    if !source.text.contains("haproxy") || is_cut || all().any(may_fail) {
+    let shebang = source.text.lines().next().unwrap_or_default();
+    let mut options = shebang.split(' ').filter(|it| it.starts_with('-'));
+    let stops = options.any(|it| it.contains('e')) || shebang.contains(HIDDEN);
+    if !source.text.contains("haproxy") || is_cut || stops || all().any(may_fail) {
         return None;
     }
     let end = code.last()?;
     let is_end = |code: &&Code<'_>| ["fi", "done", "esac", "}"].contains(&code.text.trim());
     // The exit status of a block is that of its last command.
-    let last = code
-        .iter()
-        .rev()
-        .find(|code| !is_end(code))?
-        .commands
-        .last()?;
-    let word = last.first().map(|word| name(word))?;
-    (QUIET.contains(&word) || word == "exit").then(|| {
+    let line = code.iter().rev().find(|code| !is_end(code))?;
+    // `a && b` fails if `a` does, unless `||` follows.
+    let passes_on = line.text.rfind("&&") > line.text.rfind("||");
+    (!passes_on && is_quiet(line.commands.last()?)).then(|| {
         let words = "the script never exits with an error, so keepalived does not notice that \
                      HAProxy fails";
         source.defect(&BAD_CHECK, end.number, end.text.trim(), words)
     })
+}
+
+/// Whether the exit status of a command says nothing about HAProxy.
+fn is_quiet(words: &[String]) -> bool {
+    let has = |wanted: &[&str]| words.iter().any(|it| wanted.contains(&it.as_str()));
+    match words.first().map(|word| name(word)) {
+        Some("systemctl" | "service") => has(&["start", "stop", "restart", "reload"]),
+        Some("haproxy") => !has(&["-c", HIDDEN]),
+        Some(word) => QUIET.contains(&word) || word == "exit",
+        None => false,
+    }
 }
 
 /// A check that takes longer than its time limit is killed, and counts as failed.

@@ -31,6 +31,8 @@ pub struct Linted {
     pub defects: Vec<Defect>,
     /// What could not be checked, one sentence each.
     pub unread: Vec<String>,
+    /// What another file would let us check, one sentence each. It does not affect the result.
+    pub hints: Vec<String>,
 }
 
 impl Linted {
@@ -38,10 +40,12 @@ impl Linted {
     pub fn of_files(sources: Vec<Source>) -> Self {
         let defects = super::all(&sources);
         let unread = unknown(&sources);
+        let hints = keepalived::needs_peer(&of(&sources, &kinds(&sources), Kind::Keepalived));
         Self {
             sources,
             defects,
             unread,
+            hints,
         }
     }
 
@@ -175,8 +179,6 @@ fn unknown(sources: &[Source]) -> Vec<String> {
     let unclear = proxies.iter().filter(|it| readings(&it.text).is_none());
     let why = "has too many conditions that depend on its host, and was not checked";
     unknown.extend(unclear.map(|source| format!("{} {why}", source.name)));
-    let configs = of(sources, &kinds, Kind::Keepalived);
-    unknown.extend(keepalived::needs_peer(&configs));
     unknown
 }
 

@@ -229,7 +229,26 @@ proptest! {
 }
 
 const CHECKED: &str = "vrrp_script up {\n  script \"/etc/haproxy_up\"\n  interval 4\n}\n\
-    vrrp_instance a {\n  notify \"/etc/mail.sh\"\n}\n";
+    vrrp_instance a {\n  notify \"/etc/mail.sh\"\n  track_script {\n    up\n  }\n}\n";
+
+#[test]
+fn a_script_that_nothing_tracks_has_no_defects() {
+    let script = || source("/etc/haproxy_up", "#!/bin/sh\npidof haproxy || echo down");
+    let on_it = |conf: &str| {
+        let defects = all(&[source("conf", conf), script()]);
+        defects.iter().filter(|it| it.file != "conf").count()
+    };
+    assert_eq!(on_it(CHECKED), 1);
+    assert_eq!(on_it(&CHECKED.replace("    up\n", "")), 0);
+}
+
+#[test]
+fn a_notify_script_is_not_taken_for_a_check_with_a_longer_name() {
+    let conf = CHECKED.replace("/etc/mail.sh", "/etc/up");
+    let notify = source("/etc/up", "#!/bin/sh\nsystemctl start haproxy\n");
+    let defects = all(&[source("conf", &conf), notify]);
+    assert_eq!(found(&defects), [("/etc/up", 2, "LN26")]);
+}
 
 /// keepalived sees only the exit status of the script.
 #[rstest]
@@ -237,6 +256,11 @@ const CHECKED: &str = "vrrp_script up {\n  script \"/etc/haproxy_up\"\n  interva
 #[case::a_branch_that_fails("#!/bin/sh\nif ! pidof haproxy; then\n  exit 1\nfi", &[])]
 #[case::a_test_at_the_end("#!/bin/sh\nif [ -e /run/haproxy ]; then\n  kill -0 5\nfi", &[])]
 #[case::only_words("#!/bin/sh\n# not echo \"systemctl stop keepalived\"\necho \"systemctl stop keepalived\" haproxy\nexit 1", &[])]
+#[case::asks_systemd("#!/bin/sh\nsystemctl is-active --quiet haproxy", &[])]
+#[case::asks_the_service("#!/bin/sh\nservice haproxy status", &[])]
+#[case::says_so_on_success("#!/bin/sh\npgrep -x haproxy && echo ok", &[])]
+#[case::stops_at_a_failure("#!/bin/sh -e\npgrep -x haproxy\necho ok", &[])]
+#[case::says_either("#!/bin/sh\npgrep -x haproxy && echo up || echo down", &[2])]
 #[case::never_fails("#!/bin/sh\nif ! pidof haproxy; then\n  logger down\nfi\nexit 0", &[5])]
 #[case::says_something("#!/bin/sh\npidof haproxy || echo down", &[2])]
 #[case::finds_itself("#!/bin/sh\nps aux | grep haproxy", &[2])]

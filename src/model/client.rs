@@ -231,7 +231,7 @@ impl Model {
         }
         if self.inventory.vips.contains(&broker.ip()) {
             // The broker itself answered at the VIP, unless the load balancers have the same port.
-            let is_direct = self.inventory.amqp_port != Some(broker.port());
+            let is_direct = self.inventory.amqp_port? != broker.port();
             return is_direct.then_some(Route::Direct);
         }
         match self.balancer_at(client.ip(), node) {

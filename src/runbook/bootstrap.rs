@@ -105,9 +105,7 @@ pub(super) fn plan(asked: Asked<'_>, manner: PackageManner) -> Result<Plan, Refu
     }
     if !new.is_empty() {
         let names = and(new.iter().map(|it| it.node));
-        effects.push(format!(
-            "no data is lost on {names}: only blank nodes join"
-        ));
+        effects.push(format!("no data is lost on {names}: only blank nodes join"));
     }
     let before = steps.len();
     fronts::add(

@@ -46,7 +46,8 @@ pub(super) fn validate(
         (Some(_), _, _) | (None, Some(_), Access::Ssh | Access::Local) => None,
     };
     if let Some(lack) = lack {
-        let message = format!("haproxy of host `{host}` {lack}; set `stats`, or `socket` and `ssh`");
+        let message =
+            format!("haproxy of host `{host}` {lack}; set `stats`, or `socket` and `ssh`");
         return Err(fault(message));
     }
     let has_password = haproxy.password_env.is_some()

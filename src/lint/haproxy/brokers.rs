@@ -146,7 +146,7 @@ fn standby(source: &Source, back: &Proxy<'_>) -> Option<Defect> {
     let is_backup = |server: &&Line| back.has(server, "backup") && !server.has("no-backup");
     let first = back.servers().find(is_backup)?;
     let returns = back.servers().any(|it| back.has(it, "on-marked-up"));
-    let words = "after a failover, clients stay on this server while new ones go to the usual one";
+    let words = "once the usual server is back, new clients go there while old ones stay here";
     (!returns).then(|| source.defect(&STANDBY, first.number, "backup", words))
 }
 

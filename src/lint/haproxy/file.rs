@@ -27,7 +27,8 @@ pub(super) fn lint(source: &Source, all: &[Section], proxies: &[Proxy<'_>]) -> V
     let mut defects = Vec::new();
     for section in all {
         for line in &section.lines {
-            defects.extend(removed(source, line));
+            // A host may run a release that still has the keyword; `haproxy -c` decides there.
+            defects.extend(removed(source, line).filter(|_| source.host().is_none()));
             defects.extend(placeholder(source, line));
             defects.extend(typography(source, line));
             defects.extend(secret(source, line));

@@ -68,16 +68,13 @@ fn peers_are_compared(#[case] changes: &[(&str, &str)], #[case] expected: &[(&st
 }
 
 #[test]
-fn a_weight_without_the_peer_is_reported_as_unchecked() {
+fn a_weight_without_the_peer_asks_for_its_file() {
     let files = article();
     let words = "node1.conf:31: L15 needs the peer's keepalived.conf to tell whether weight 10 can \
                  move the VIP";
-    assert_eq!(Linted::of_files(files[1..2].to_vec()).unread, [words]);
-    assert_eq!(Linted::of_files(files[1..3].to_vec()).unread.len(), 0);
-    assert_eq!(
-        Linted::of_files(vec![source("a", INSTANCE)]).unread.len(),
-        0
-    );
+    assert_eq!(Linted::of_files(files[1..2].to_vec()).hints, [words]);
+    assert_eq!(Linted::of_files(files[1..3].to_vec()).hints.len(), 0);
+    assert_eq!(Linted::of_files(vec![source("a", INSTANCE)]).hints.len(), 0);
 }
 
 /// The scripts as they come from a host.

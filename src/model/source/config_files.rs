@@ -98,7 +98,7 @@ show haproxy "${given:-/etc/haproxy/haproxy.cfg}" "$(youngest haproxy)" '
         else if ($1 ~ /^#/ || NF == 0) print "~" substr($1, 1, 1)
         else {
             $0 = line
-            kept = $2 ~ /["\047]/ && NF > 2 ? 1 : 2
+            kept = $2 ~ /["\047]/ && NF > 2 && $2 !~ /^"[^"]*"$/ ? 1 : 2
             if ($1 ~ /^(stats|tcp-request|http-request)$/ && $1 $2 != "statsauth")
                 while ($(kept + 1) ~ /^(if|TRUE|reject|deny|auth|tarpit|silent-drop)$/) kept++
             if ($1 ~ /^(pre)?setenv$/ && $3 ~ /^"?(tcp|http|1?567[12]|[0-9][0-9]?[0-9]?[0-9]?[0-9]?m?[smhd])"?$/) kept = 3

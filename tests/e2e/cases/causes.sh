@@ -54,9 +54,8 @@ case_clients_of_the_broker_on_the_vip_are_named() {
     cp "$E2E_DIR/lib/crowd.escript" "$(host_root rabbit-node3)/root/"
     start crowd crowd_past_haproxy
     eventually 60 "3 clients are connected" lists connections 'length == 3'
-    open_console monitor
-    press : connections Enter
-    eventually 30 "the finding" on_screen "3 clients are bypassing HAProxy on port 5672 of the VIP $LAB_VIP"
+    eventually 30 "check ends with 1" check_ends_with 1
+    expect "the finding" says "3 clients are bypassing HAProxy on port 5672 of the VIP $LAB_VIP"
 }
 
 # No program loads these files, so the cluster is never affected.
