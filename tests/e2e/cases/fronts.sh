@@ -32,6 +32,7 @@ case_a_server_is_drained_while_a_client_publishes() {
     rmqtop run lb-server mq-node2 maint --execute --confirm mq-node2
     expect_code 0
     expect "in maintenance on both" is_on_both mq-node2 MAINT
+    # shellcheck disable=SC2016 # $name is jq's variable.
     expect "the client's connection" jq -e --arg name "$before" 'any(.name == $name)' \
         <<< "$(api rabbit-node1 connections)"
     rmqtop status

@@ -166,9 +166,9 @@ case_messages_are_shown_and_dead_letters_published_again() {
     put_message_again log
     rmqtop run queue-look log --execute --from first --limit 1
     expect_code 0
-    expect "the first message of a stream" says 'message 0, over the default exchange with key log'
+    expect "the first message of a stream" says 'message 0, via the default exchange with key log'
     rmqtop run queue-look log --execute --limit 1
-    expect "the last one" says 'message 1, over'
+    expect "the last one" says 'message 1, via'
     expect_same "warnings of the brokers about rmqtop" "$cut" "$(cut_connections)"
 }
 

@@ -14,9 +14,9 @@ macro_rules! related {
         r##"harmless='
     BEGIN {
         count = split("if then elif else fi do done while until for in case esac exit return set exec command " \
-            "sudo time test true false echo printf logger mail sleep systemctl service start stop restart status " \
+            "sudo time test true false echo printf logger mail sleep service start stop restart status " \
             "is-active ps aux grep egrep pgrep pidof pkill killall wc curl wget nc ncat haproxy keepalived " \
-            "sh bash dash env nginx haproxy.service keepalived.service --no-header --no-headers --quiet /dev/null : ?", list, " ")
+            "sh bash dash env nginx haproxy.service keepalived.service --no-header --no-headers --quiet /dev/null : ? systemctl", list, " ")
         while (count) known[list[count--]] = 1
     }
     function vetted(text,    parts, count, part) {
