@@ -299,48 +299,11 @@ impl App {
     fn judge(&mut self, now: Moment) {
         self.judged += 1;
         if self.frozen.is_none() {
+            self.model.expected = self.expects(now);
             self.findings = findings::all(&self.model, now);
             self.seen.note(&mut self.findings, now.wall);
             self.read_policies(now);
-            self.mark_expected(now);
         }
-    }
-
-    /// Marks what a current run causes, so that it does not raise an alarm.
-    fn mark_expected(&mut self, now: Moment) {
-        let expected = self.expects(now);
-        if expected.is_empty() {
-            return;
-        }
-        let about: Vec<bool> = self
-            .findings
-            .iter()
-            .map(|finding| {
-                let node = self.model.node_of(&finding.subject);
-                node.is_some_and(|node| expected.contains(&node))
-            })
-            .collect();
-        for (finding, is_about) in self.findings.iter_mut().zip(about) {
-            finding.expected |= is_about;
-        }
-        let roots: Vec<findings::Root> = self
-            .findings
-            .iter()
-            .filter(|finding| finding.expected && finding.consequence_of.is_none())
-            .map(|finding| findings::Root {
-                id: finding.id.clone(),
-                subject: finding.subject.clone(),
-            })
-            .collect();
-        for finding in &mut self.findings {
-            if let Some(root) = &finding.consequence_of {
-                finding.expected = roots.contains(root);
-            }
-        }
-        let findings = std::mem::take(&mut self.findings).into_iter();
-        let (expected, news): (Vec<_>, Vec<_>) = findings.partition(|finding| finding.expected);
-        self.findings = news;
-        self.findings.extend(expected);
     }
 
     /// The pane on screen.

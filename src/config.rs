@@ -28,6 +28,9 @@ pub struct Cluster {
     pub name: String,
     /// Whether the cluster is read-only, regardless of the flags.
     pub access: AccessRule,
+    /// Whether adverts may be captured, and the canary may publish. Off until a session that is not
+    /// read-only switches it on.
+    pub may_probe: bool,
     /// The frame's colour, as written.
     pub color: Option<String>,
     /// Passed to `ssh -F`.
@@ -172,6 +175,10 @@ pub struct Canary {
     pub tls_name: Option<String>,
     /// The certificate of a private CA, in PEM format.
     pub ca_file: Option<PathBuf>,
+    /// A client certificate with its key, PEM.
+    pub client_cert: Option<PathBuf>,
+    /// Whether it also sends a message through a queue of its own.
+    pub round_trip: bool,
     /// The port of the brokers themselves.
     pub broker_port: u16,
     /// Whether the brokers themselves speak TLS on it.

@@ -15,8 +15,8 @@ use crate::executor::Links;
 use crate::executor::journal::{self, JournalError};
 use crate::executor::record::{Review, RunRecord};
 use crate::executor::remembered::{drained, last_stop, replaced, taken_out};
-use crate::executor::resume;
 use crate::executor::state::{StateDir, StatePlace};
+use crate::executor::{expected, resume};
 use crate::model::Model;
 use crate::model::name::RunId;
 use crate::model::observation::{Observation, SourceKind};
@@ -81,6 +81,11 @@ impl Engine {
             model.apply(observation);
         }
         model
+    }
+
+    /// The run that a process on this machine is executing on the cluster.
+    pub fn under_way(&self) -> Option<RunRecord> {
+        expected::under_way(&self.state.open().ok()?, &self.cluster.name)
     }
 
     /// Polls these sources once.

@@ -6,6 +6,7 @@ pub mod control;
 pub mod definitions;
 mod delivery;
 pub mod event;
+pub mod expected;
 pub mod hosts;
 pub mod journal;
 pub mod lock;

@@ -3,14 +3,19 @@
 //! Pure functions over the model.
 
 pub mod accepted;
+mod advert;
+mod age;
 mod alarm;
 mod balancer;
 mod canary;
 mod capacity;
+mod cause;
 mod clients;
 pub mod criticals;
+mod expected;
 mod fold;
 mod impact;
+mod logins;
 mod member;
 mod partition;
 mod placed;
@@ -20,11 +25,14 @@ mod remedy;
 pub mod seen;
 mod server;
 mod source;
+mod statistics;
 mod threshold;
 mod unread;
 mod vip;
 pub mod what_if;
 
+pub use age::Age;
+pub use cause::Cause;
 pub use remedy::Remedy;
 
 use crate::action::Runbook;
@@ -34,6 +42,7 @@ use crate::model::inventory::{Access, HostEntry};
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
 use crate::model::node::NodeState;
+use crate::model::observation::SourceKind;
 use crate::model::subject::{self, Subject};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -71,8 +80,13 @@ pub struct Finding {
     pub impact: Vec<String>,
     /// The facts behind it, one per line.
     pub evidence: Vec<String>,
+    /// How old the evidence is, by source.
+    pub evidence_ages: Vec<Age>,
     /// Likely causes, the likeliest first.
     pub causes: Vec<String>,
+    /// The causes that are only suspected, each with what would prove it wrong.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub suspected: Vec<Cause>,
     /// The runbook that fixes it.
     pub runbook: Option<Remedy>,
     /// When it was first seen, according to the history.
@@ -127,6 +141,8 @@ impl Root {
 #[derive(Debug)]
 pub struct Check {
     look: fn(&Model, Moment) -> Vec<Finding>,
+    /// The sources that its evidence comes from.
+    reads: &'static [SourceKind],
     /// What it can find.
     pub finds: &'static [Explanation],
 }
@@ -145,16 +161,31 @@ pub struct Explanation {
     pub needs: &'static str,
     /// What to do or check first.
     pub next: &'static str,
+    /// Where the rule comes from.
+    pub origin: &'static str,
+}
+
+impl Check {
+    fn findings(&self, model: &Model, now: Moment) -> Vec<Finding> {
+        let found = (self.look)(model, now).into_iter();
+        let dated = found.map(|finding| Finding {
+            evidence_ages: age::of(model, self.reads, now),
+            ..finding.says_each_once()
+        });
+        dated.collect()
+    }
 }
 
 /// All checks. Add new ones here.
-pub static CHECKS: [Check; 15] = [
+pub static CHECKS: [Check; 18] = [
     member::CHECK,
     release::CHECK,
+    statistics::CHECK,
     capacity::CHECK,
     alarm::CHECK,
     partition::CHECK,
     vip::CHECK,
+    advert::CHECK,
     balancer::CHECK,
     server::CHECK,
     canary::CHECK,
@@ -162,6 +193,7 @@ pub static CHECKS: [Check; 15] = [
     unread::CHECK,
     queue::CHECK,
     clients::CHECK,
+    logins::CHECK,
     threshold::CHECK,
     source::CHECK,
 ];
@@ -179,10 +211,10 @@ pub fn explanation(id: &str) -> Option<&'static Explanation> {
 /// Every finding of the model at this moment: worst first, each with its consequences directly
 /// below.
 pub fn all(model: &Model, now: Moment) -> Vec<Finding> {
-    let found = CHECKS.iter().flat_map(|check| (check.look)(model, now));
-    let findings = found.map(Finding::says_each_once).collect();
-    let mut findings = fold::fold(model, findings, now);
+    let found = CHECKS.iter().flat_map(|check| check.findings(model, now));
+    let mut findings = fold::fold(model, found.collect(), now);
     impact::add(model, &mut findings, now);
+    expected::mark(model, &mut findings);
     accepted::mark(model, &mut findings, now);
     findings
 }
@@ -210,7 +242,9 @@ impl Finding {
             title: title.into(),
             impact: Vec::new(),
             evidence: Vec::new(),
+            evidence_ages: Vec::new(),
             causes: Vec::new(),
+            suspected: Vec::new(),
             runbook: None,
             first_seen: None,
             accepted: None,
@@ -249,9 +283,20 @@ impl Finding {
         self
     }
 
-    fn causes(mut self, lines: impl IntoIterator<Item = impl Into<String>>) -> Self {
-        self.causes.extend(lines.into_iter().map(Into::into));
+    fn causes(mut self, causes: impl IntoIterator<Item = impl Into<Cause>>) -> Self {
+        for cause in causes.into_iter().map(Into::into) {
+            self.causes.push(cause.words.clone());
+            if cause.wrong_if.is_some() {
+                self.suspected.push(cause);
+            }
+        }
         self
+    }
+
+    /// What would prove one of its causes wrong, if that cause is only suspected.
+    pub fn disproof(&self, cause: &str) -> Option<String> {
+        let suspected = self.suspected.iter().find(|it| it.words == cause)?;
+        Some(format!("ruled out if {}", suspected.wrong_if.as_ref()?))
     }
 
     /// Marks it as a consequence of `root`, provided that `root` is reported.

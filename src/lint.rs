@@ -14,6 +14,7 @@ mod rabbitmq;
 pub mod rules;
 #[cfg(test)]
 mod tests;
+mod vrrp;
 
 use crate::findings::Severity;
 use crate::model::broker::MetadataStore;

@@ -9,6 +9,7 @@ pub mod capability;
 pub mod certificate;
 pub mod client;
 pub mod data;
+pub mod expected;
 pub mod firewall;
 pub mod format;
 pub mod front;
@@ -29,12 +30,15 @@ pub mod policy;
 pub mod queue;
 pub mod reach;
 pub mod reading;
+pub mod redundancy;
+pub mod refusals;
 pub mod resource;
 pub mod series;
 pub mod shutdown;
 pub mod source;
 pub mod start;
 pub mod subject;
+pub mod sudo;
 pub mod text;
 pub mod totals;
 pub mod trend;
@@ -97,6 +101,12 @@ pub struct Model {
     pub trends: BTreeMap<NodeName, trend::Trend>,
     /// How many of the listed connections bypass the load balancers.
     pub direct_connections: usize,
+    /// What a run on this machine disturbs on purpose.
+    pub expected: expected::Expected,
+    /// How many logins each host's node refused in the last minutes.
+    pub refusals: BTreeMap<HostName, refusals::Refusals>,
+    /// While an alarm lasts: each load balancer's count of aborted connections when it began.
+    pub aborted_before_alarm: BTreeMap<HostName, u64>,
 }
 
 impl Deref for Model {
@@ -226,8 +236,8 @@ impl Model {
     pub fn apply(&mut self, mut observation: Observation) {
         let SourceId { kind, host, about } = observation.source.clone();
         let (at, is_answer) = (observation.at, observation.outcome.is_ok());
-        // A failed lookup of a single subject says nothing about the cluster.
-        if about.is_none() {
+        // A failed lookup of a single subject says nothing about the cluster, nor does a rare query.
+        if about.is_none() && kind.spec().demand != source::Demand::Watchers {
             self.sources
                 .entry(observation.source.key())
                 .or_insert_with(|| SourceStatus::new(observation.source.clone(), at))
@@ -266,6 +276,10 @@ impl Model {
             self.note_restarts(host, at);
         } else if kind == SourceKind::Totals {
             self.note_listeners();
+        } else if kind == SourceKind::Haproxy {
+            self.note_aborted(host, at);
+        } else if kind == SourceKind::Logins {
+            self.note_refusals(host, at);
         }
     }
 

@@ -40,6 +40,7 @@ mod queue_replay;
 mod recover_partition;
 mod rename_cluster;
 mod replicas;
+pub mod rights;
 mod rolling_restart;
 mod rotation;
 mod service;

@@ -7,6 +7,8 @@
 )]
 #![expect(dead_code, reason = "not every test uses all of what tests share")]
 
+#[path = "findings/adverts.rs"]
+mod adverts;
 #[path = "findings/balancers.rs"]
 mod balancers;
 #[path = "findings/canary.rs"]
@@ -21,12 +23,18 @@ mod chain;
 mod clients;
 #[path = "support/cluster.rs"]
 mod cluster;
+#[path = "findings/denied.rs"]
+mod denied;
+#[path = "findings/during_runs.rs"]
+mod during_runs;
 #[path = "findings/handshake.rs"]
 mod handshake;
 #[path = "findings/holders.rs"]
 mod holders;
 #[path = "findings/lints.rs"]
 mod lints;
+#[path = "findings/logins.rs"]
+mod logins;
 #[path = "findings/machines.rs"]
 mod machines;
 #[path = "findings/majority.rs"]
@@ -43,6 +51,10 @@ mod pair;
 mod queues;
 #[path = "findings/recorded.rs"]
 mod recorded;
+#[path = "findings/redundancy.rs"]
+mod redundancy;
+#[path = "findings/round_trip.rs"]
+mod round_trip;
 #[path = "support/scene.rs"]
 mod scene;
 #[path = "findings/servers.rs"]

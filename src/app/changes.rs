@@ -27,6 +27,9 @@ const MOMENT: Duration = Duration::from_secs(1);
 /// Two polls of keepalived. Anything seen later does not count as the cause of a move.
 const EXPLAINED_WITHIN: Duration = Duration::from_secs(11);
 
+/// The brokers drop the connections of the old holder after two heartbeats of 60 s.
+const DROPPED_WITHIN: Duration = Duration::from_secs(130);
+
 /// The observed changes.
 #[derive(Debug, Clone, Default)]
 pub struct Changes {
@@ -210,13 +213,21 @@ impl Changes {
             }
             let passed = self.forget_passing(subject, change, now);
             if !(self.is_announced(&found, subject, change) || passed) {
-                let cause = cause(subject, change, findings, run);
+                let cause = self.dropped_by_move(change, now);
+                let cause = cause.or_else(|| self::cause(subject, change, findings, run));
                 let what = Event::Cluster(Box::new(change.clone()));
                 self.add(what, subject.clone(), cause, now);
             }
         }
         self.explain_move(model, run, now);
         news
+    }
+
+    /// D21: many clients left at once right after a VIP moved, which breaks all connections through it.
+    fn dropped_by_move(&self, change: &Change, now: Moment) -> Option<String> {
+        let has_dropped = matches!(change, Change::Connections { from, to } if to < from);
+        let last = self.moves().next().filter(|_| has_dropped)?;
+        (now.since(last.at) < DROPPED_WITHIN).then(|| last.words())
     }
 
     /// Fills in the cause of the latest VIP move. A move shows up at once, but its cause only shows up
@@ -428,45 +439,4 @@ fn cause(
 }
 
 #[cfg(test)]
-mod tests {
-    use super::Changes;
-    use crate::findings::{Finding, Severity};
-    use crate::model::Model;
-    use crate::model::inventory::Inventory;
-    use crate::model::moment::Moment;
-    use crate::model::subject::Subject;
-    use std::time::Duration;
-
-    /// The timeline entries, the latest last, for a finding with these severities at these times.
-    fn listed(seen: &[(u64, Option<Severity>)]) -> Vec<String> {
-        let model = Model::new(Inventory::default());
-        let mut changes = Changes::default();
-        for (millis, severity) in seen {
-            let finding = |severity| Finding::new("N1", severity, Subject::Clients, "it is down");
-            let found: Vec<Finding> = severity.map(finding).into_iter().collect();
-            let now = Moment::ORIGIN.later(Duration::from_millis(*millis));
-            changes.look(&model, &found, None, now);
-        }
-        let mut words: Vec<String> = changes.entries().map(super::Entry::words).collect();
-        words.reverse();
-        words
-    }
-
-    #[test]
-    fn timeline_lists_a_findings_start_escalation_and_end() {
-        let (warning, critical) = (Some(Severity::Warning), Some(Severity::Critical));
-        let slow = [(0, warning), (5000, critical), (10_000, None)];
-        let worse = "critical now, was warning: it is down";
-        assert_eq!(
-            listed(&slow),
-            ["warning: it is down", worse, "cleared: it is down"]
-        );
-        let quick = [(0, warning), (5000, critical), (5500, None)];
-        assert_eq!(
-            listed(&quick),
-            ["warning: it is down", "cleared: it is down"]
-        );
-        let passing = [(0, warning), (500, None)];
-        assert_eq!(listed(&passing), [""; 0]);
-    }
-}
+mod tests;

@@ -76,6 +76,7 @@ impl App {
         let judged = action.as_ref().filter(|_| !is_open);
         let reason = self
             .forbids_any()
+            .or_else(|| judged.and_then(|it| runbook::rights::denied(it, &self.model)))
             .or_else(|| judged.and_then(|it| runbook::forbids(it, &self.model, asking.now)))
             .or(usual.unanswerable);
         Offer {
@@ -97,6 +98,7 @@ impl App {
         let action = form.action()?;
         match self
             .forbids_any()
+            .or_else(|| runbook::rights::denied(&action, &self.model))
             .or_else(|| runbook::forbids(&action, &self.model, now))
         {
             None => Ok(action),

@@ -6,13 +6,11 @@ use super::availability::Availability;
 use super::list::Health;
 use super::run::Run;
 use crate::executor::event::{RunEvent, RunOutcome};
-use crate::executor::record::{Look, RunRecord, StepState, Writer};
+use crate::executor::record::{Look, RunRecord, Writer};
+use crate::model::expected::Expected;
 use crate::model::moment::Moment;
-use crate::model::name::{NodeName, RunId};
-use crate::model::node::NodeState;
-use crate::runbook::question::Question;
-use crate::runbook::spec::Down;
-use std::collections::{BTreeMap, BTreeSet};
+use crate::model::name::RunId;
+use std::collections::BTreeMap;
 
 /// All known runs.
 #[derive(Debug, Clone, Default)]
@@ -165,43 +163,9 @@ impl App {
         reason.map_or(Availability::Enabled, Availability::Disabled)
     }
 
-    /// The members whose state is explained by a current run: the target of its action, or the targets
-    /// of its steps. A state beyond what the run does is not explained.
-    pub fn expects(&self, now: Moment) -> BTreeSet<NodeName> {
-        let Some(run) = self.under_way() else {
-            return BTreeSet::new();
-        };
-        let at = self.shown_at(now);
-        let action = &run.record.plan.action;
-        let stops_runtimes = action.spec().takes_down != Down::Nothing;
-        let touched = match action.node() {
-            Some(node) => vec![node.clone()],
-            None => touched(run),
-        };
-        let is_explained = |node: &NodeName| match self.model.node(node, at).state {
-            NodeState::AppStopped | NodeState::Running | NodeState::Starting => true,
-            NodeState::Down | NodeState::NotRunning => stops_runtimes,
-            NodeState::Unreachable => action.reboots(),
-            NodeState::Restarting | NodeState::Hung | NodeState::Unknown => false,
-        };
-        touched.into_iter().filter(is_explained).collect()
+    /// What the current run explains.
+    pub fn expects(&self, now: Moment) -> Expected {
+        let (run, at) = (self.under_way(), self.shown_at(now));
+        run.map_or_else(Expected::default, |run| run.record.expects(&self.model, at))
     }
-}
-
-/// The members that a multi-member run is changing now: the targets of all steps so far if members are
-/// stopped or started together, otherwise the target of the current step.
-fn touched(run: &Run) -> Vec<NodeName> {
-    let plan = &run.record.plan;
-    let takes_down = plan.action.spec().takes_down;
-    let is_touched = |state: &StepState| match state {
-        StepState::Checking | StepState::Sent | StepState::Waiting => true,
-        StepState::Over { .. } => matches!(takes_down, Down::SoFar | Down::All),
-        StepState::Pending => takes_down == Down::All,
-    };
-    let steps = run.record.steps.iter().zip(&plan.steps);
-    steps
-        .filter(|(record, _)| is_touched(&record.state))
-        .flat_map(|(_, step)| step.after.iter().flat_map(Question::subjects))
-        .cloned()
-        .collect()
 }

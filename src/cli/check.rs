@@ -230,7 +230,12 @@ impl Checked {
         };
         // The first problem with the highest severity.
         let first = all.into_iter().rev().max_by_key(|(severity, _)| *severity);
-        let words = first.map_or_else(|| "nothing is wrong".to_owned(), |(_, words)| words);
+        let calm = if self.findings.iter().any(|it| it.expected) {
+            "nothing is wrong, apart from what a run in progress causes"
+        } else {
+            "nothing is wrong"
+        };
+        let words = first.map_or_else(|| calm.to_owned(), |(_, words)| words);
         format!("{status} {}: {words}{more}", self.cluster)
     }
 
@@ -305,6 +310,10 @@ fn figures(model: &Model, now: Moment) -> Vec<(String, String)> {
     let counts = counts
         .filter_map(|(name, count, most)| Some((name.to_owned(), format!("{};{most};;0", count?))));
     figures.extend(counts);
+    for it in model.redundancy(now) {
+        let name = format!("spare_{}", it.layer);
+        figures.extend(it.spare.map(|spare| (name, format!("{spare};;;0"))));
+    }
     let most = limit(limits.memory_percent.map(u64::from));
     for node in &model.nodes(now) {
         let memory = node

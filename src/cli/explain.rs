@@ -15,7 +15,7 @@ pub struct ExplainArgs {
 }
 
 /// Rules that rmqtop reports under another id.
-const COVERED_BY: [(&str, &str); 9] = [
+const COVERED_BY: [(&str, &str); 8] = [
     // The VIP's holder has no server left, though the standby has.
     ("D5", "D4"),
     // A node cannot join because of its cookie.
@@ -24,8 +24,6 @@ const COVERED_BY: [(&str, &str); 9] = [
     ("D8", "N1"),
     // Queues are in a minority, and Khepri times out.
     ("D9", "N5"),
-    // HAProxy's timeout cuts off blocked publishers.
-    ("D11", "L8"),
     // Classic queues are down with their node.
     ("D12", "Q1"),
     // Preemption moves the VIP, which drops all clients.
@@ -35,6 +33,11 @@ const COVERED_BY: [(&str, &str); 9] = [
     // HAProxy's servers are not the cluster's members.
     ("L3", "S4"),
 ];
+
+/// D22 is no finding of its own.
+const EXPECTED: &str = "While a run on this machine stops a member, a load balancer or keepalived, \
+    the findings about that are marked as expected. They stay visible, but neither change the exit \
+    code of `check` nor call `--on-critical`. Any other fault counts as usual.";
 
 /// Prints the explanation, or the list.
 pub fn run(args: &ExplainArgs, out: &Out) -> anyhow::Result<u8> {
@@ -55,6 +58,14 @@ pub fn run(args: &ExplainArgs, out: &Out) -> anyhow::Result<u8> {
         }
         return Ok(0);
     };
+    if id.eq_ignore_ascii_case("D22") {
+        out.line(&format!(
+            "{}  what a run causes is expected",
+            out.bold("D22")
+        ))?;
+        section("What it means", EXPECTED, out)?;
+        return Ok(0);
+    }
     let Some((asked, own)) = covering(id) else {
         return explain(id, out);
     };
@@ -76,6 +87,7 @@ fn explain(id: &str, out: &Out) -> anyhow::Result<u8> {
             ("What it means", explained.means),
             ("What rmqtop needs to detect it", explained.needs),
             ("What to do", explained.next),
+            ("Where the rule comes from", explained.origin),
         ] {
             section(heading, text, out)?;
         }

@@ -143,6 +143,10 @@ fn asks(kind: SourceKind) -> bool {
         SourceKind::Names,
         SourceKind::User,
         SourceKind::Deprecated,
+        SourceKind::Vip,
+        SourceKind::Keepalived,
+        SourceKind::Firewall,
+        SourceKind::Adverts,
     ];
     cluster::ASKS.contains(&kind) || others.contains(&kind)
 }

@@ -14,6 +14,7 @@ use crate::model::name::{HostName, NodeName};
 use crate::model::node::{NodeState, NodeView};
 use crate::model::observation::SourceKind;
 use crate::model::path::MatchBasis;
+use crate::model::redundancy::Redundancy;
 use crate::model::text::Shown;
 use crate::model::vip::VipVerdict;
 use canary::CanaryPart;
@@ -38,6 +39,8 @@ pub struct Report {
     pub load_balancers: Vec<BalancerPart>,
     /// Virtual addresses.
     pub vips: Vec<VipPart>,
+    /// How many more failures each layer survives.
+    pub redundancy: Vec<Redundancy>,
     /// The state of each source.
     pub sources: Vec<SourcePart>,
     /// The findings, worst first.
@@ -188,6 +191,7 @@ impl Report {
                     evidence: vip.evidence,
                 })
                 .collect(),
+            redundancy: model.redundancy(now),
             sources: sources(model, now),
             findings,
         }

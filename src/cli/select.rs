@@ -41,7 +41,16 @@ pub fn cluster(common: &Common) -> anyhow::Result<Cluster> {
     let cluster = config.choose(common.cluster.as_deref());
     let cluster = cluster.with_context(|| format!("in {}", path.display()))?;
     understood(cluster).with_context(|| format!("in {}", path.display()))?;
-    Ok(cluster.clone())
+    Ok(probing(common, cluster.clone()))
+}
+
+/// Allows probes, unless the session is read-only.
+fn probing(common: &Common, cluster: Cluster) -> Cluster {
+    let may_probe = super::mode(common, &cluster) == Mode::Operate;
+    Cluster {
+        may_probe,
+        ..cluster
+    }
 }
 
 /// Every configured cluster, after prompting for any missing passwords.
@@ -55,7 +64,7 @@ pub fn clusters_to_ask(common: &Common) -> anyhow::Result<Vec<Cluster>> {
     let path = path(common)?;
     let ask = |cluster: Cluster| {
         understood(&cluster).with_context(|| format!("in {}", path.display()))?;
-        with_passwords(cluster)
+        with_passwords(probing(common, cluster))
     };
     config.clusters.into_values().map(ask).collect()
 }
@@ -210,6 +219,7 @@ fn local_broker() -> anyhow::Result<Cluster> {
     Ok(Cluster {
         name: "local".to_owned(),
         access: AccessRule::ReadWrite,
+        may_probe: false,
         color: None,
         ssh_config: None,
         inventory,

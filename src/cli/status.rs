@@ -76,6 +76,17 @@ pub async fn survey(cluster: &Cluster) -> Model {
 
 /// Like `survey`, over the open connections of `engine`.
 pub async fn look(engine: &Engine) -> Model {
+    let before = engine.under_way();
+    let mut model = poll(engine).await;
+    // The answers may be from any step between these two.
+    for run in [before, engine.under_way()].into_iter().flatten() {
+        let expected = run.expects(&model, crate::clock::now());
+        model.expected.add(expected);
+    }
+    model
+}
+
+async fn poll(engine: &Engine) -> Model {
     let thresholds = &engine.cluster.inventory.thresholds;
     let reads_disks = thresholds.disk_free_percent.is_some();
     let asked = |kind: SourceKind| {
@@ -89,9 +100,11 @@ pub async fn look(engine: &Engine) -> Model {
     let now = crate::clock::now();
     let is_bypassed = model.may_be_bypassed(now);
     let is_uncounted = model.needs_sweep() && thresholds.queue_messages.is_some();
+    let is_split = model.vips(now).iter().any(|vip| vip.holders.len() > 1);
     let also = |kind| {
         (kind == SourceKind::Connections && is_bypassed)
             || (kind == SourceKind::Depths && is_uncounted)
+            || (kind == SourceKind::Adverts && is_split)
     };
     for observation in engine.observe(also).await {
         model.apply(observation);
@@ -135,6 +148,9 @@ fn table(model: &Model, found: &[Finding], now: Moment, out: &Out) -> Vec<String
     lines.extend(nodes(model, now, out));
     lines.extend(balancers(model, now, out));
     lines.extend(vips(model, now, out));
+    lines.extend([String::new(), out.bold("Redundancy")]);
+    let layers = model.redundancy(now).into_iter();
+    lines.extend(layers.map(|it| format!("  {:14}  {}", it.layer.words(), it.words)));
     lines.push(String::new());
     if found.is_empty() {
         lines.push("nothing is wrong".to_owned());
@@ -294,6 +310,9 @@ pub fn words(finding: &Finding, out: &Out) -> Vec<String> {
         let line = format!("accepted {}  {}  {reason}", finding.title, finding.id);
         return vec![out.dim(line)];
     }
+    if finding.expected {
+        return vec![out.dim(format!("expected {}  {}", finding.title, finding.id))];
+    }
     let label = out.severity(
         finding.severity,
         format!("{:8}", finding.severity.to_string()),
@@ -310,12 +329,11 @@ pub fn words(finding: &Finding, out: &Out) -> Vec<String> {
             .iter()
             .map(|line| format!("         {}", out.dim(line))),
     );
-    lines.extend(
-        finding
-            .causes
-            .iter()
-            .map(|cause| format!("         {cause}")),
-    );
+    for cause in &finding.causes {
+        lines.push(format!("         {cause}"));
+        let disproof = finding.disproof(cause);
+        lines.extend(disproof.map(|line| format!("           {}", out.dim(line))));
+    }
     if let Some(answer) = finding.command() {
         let plan = out.command(format_args!("plan {answer}"));
         lines.push(format!("         answer: {plan}"));

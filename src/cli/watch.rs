@@ -4,6 +4,7 @@ use super::alarm;
 use super::output::Out;
 use crate::config::Cluster;
 use crate::engine::Engine;
+use crate::executor::record::RunRecord;
 use crate::findings::criticals::Criticals;
 use crate::findings::{self, Finding};
 use crate::model::Model;
@@ -61,6 +62,8 @@ pub struct Watcher {
     model: Model,
     last: Differences,
     findings: Vec<Finding>,
+    /// The run in progress on this machine.
+    run: Option<RunRecord>,
 }
 
 impl Watcher {
@@ -80,6 +83,8 @@ impl Watcher {
 
     /// The changes since the last call, including those caused only by data ageing.
     pub fn changes(&mut self, now: Moment) -> Vec<Line> {
+        let expected = self.run.as_ref().map(|run| run.expects(&self.model, now));
+        self.model.expected = expected.unwrap_or_default();
         self.findings = findings::all(&self.model, now);
         let found = self.last.look(&self.model, &self.findings, now);
         let found = found.into_iter();
@@ -105,16 +110,25 @@ pub async fn run(cluster: &Cluster, args: &WatchArgs, out: &Out) -> anyhow::Resu
     // Data also ages between observations: a silent source must not look fresh.
     let mut ageing = tokio::time::interval(std::time::Duration::from_secs(1));
     let outcome = loop {
-        let changes = tokio::select! {
+        let observation = tokio::select! {
             biased;
             _ = interrupt.recv() => break Ok(0),
             _ = terminate.recv() => break Ok(0),
             _ = hangup.recv() => break Ok(0),
             observation = observations.recv() => match observation {
-                Some(observation) => watcher.fold(observation, crate::clock::now()),
+                Some(observation) => Some(observation),
                 None => break Ok(0),
             },
-            _ = ageing.tick() => watcher.changes(crate::clock::now()),
+            _ = ageing.tick() => None,
+        };
+        let before = std::mem::replace(&mut watcher.run, engine.under_way());
+        // What the run has repaired must not raise an alert while the next poll is pending.
+        if before.is_some() && watcher.run.is_none() {
+            watch.poll_now();
+        }
+        let changes = match observation {
+            Some(observation) => watcher.fold(observation, crate::clock::now()),
+            None => watcher.changes(crate::clock::now()),
         };
         if let Err(error) = changes
             .iter()
@@ -145,6 +159,10 @@ fn print(change: &Line, format: Format, out: &Out) -> anyhow::Result<()> {
                 && finding.consequence_of.is_some()
             {
                 format!("so: {}", finding.title)
+            } else if let Change::FindingOpened { finding } = &change.what
+                && finding.expected
+            {
+                format!("expected: {}", finding.title)
             } else {
                 change.what.words()
             };

@@ -17,7 +17,9 @@ use crate::model::observation::SourceKind;
 use crate::model::resource::Resource;
 use crate::model::source::Demand;
 use crate::model::subject::Subject;
+use crate::model::sudo::Sudoer;
 use crate::remote::outcome::RemoteError;
+use crate::runbook::rights::for_family;
 use crate::runbook::spec::Group;
 use futures_util::future::join_all;
 use openings::{Knocked, Opening};
@@ -25,7 +27,6 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use strum::IntoEnumIterator;
-use sudo::Login;
 
 /// How long a host may take, including the connection to it.
 const HOST_LIMIT: Duration = Duration::from_secs(8);
@@ -91,7 +92,7 @@ struct Known<'a> {
     cluster: &'a Cluster,
     model: &'a Model,
     now: Moment,
-    logins: &'a BTreeMap<HostName, Result<Login, RemoteError>>,
+    logins: &'a BTreeMap<HostName, Result<Sudoer, RemoteError>>,
     doors: &'a [(Opening, Knocked)],
 }
 
@@ -122,7 +123,7 @@ impl Engine {
     }
 
     /// What the login on each host may run.
-    async fn logins(&self) -> BTreeMap<HostName, Result<Login, RemoteError>> {
+    async fn logins(&self) -> BTreeMap<HostName, Result<Sudoer, RemoteError>> {
         let asked = self.links.iter().map(|(name, link)| async move {
             let host = self.cluster.inventory.host(name);
             let of = host.map(sudo::all_programs).unwrap_or_default();
@@ -130,7 +131,7 @@ impl Engine {
             let answer = link.read(&Read::Rights { of }, HOST_LIMIT).await;
             (
                 name.clone(),
-                answer.map(|output| Login::read(&output.stdout)),
+                answer.map(|output| Sudoer::read(&output.stdout)),
             )
         });
         join_all(asked).await.into_iter().collect()
@@ -153,7 +154,7 @@ impl Known<'_> {
     fn family(&self, group: Group) -> Part {
         let more = |host: &HostEntry| {
             let watched = sudo::for_watching(host);
-            let mut programs = sudo::for_family(group, host);
+            let mut programs = for_family(group, host);
             programs.retain(|program| !watched.contains(program));
             programs
         };

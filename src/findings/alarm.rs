@@ -1,7 +1,7 @@
 //! Owns D10: a memory or disk alarm, which blocks publishers on every node, not only on the one
-//! that raised it (RabbitMQ documentation, alarms).
+//! that raised it; and D11: connections through HAProxy break while they are blocked.
 
-use super::{Check, Explanation, Finding, Severity};
+use super::{Cause, Check, Explanation, Finding, Root, Severity};
 use crate::action::Runbook;
 use crate::model::Model;
 use crate::model::alarm::{Alarm, Resource};
@@ -13,16 +13,30 @@ use crate::model::words::count;
 
 pub(super) const CHECK: Check = Check {
     look: check,
-    finds: &[Explanation {
-        id: "D10",
-        title: "a memory or disk alarm blocks publishers everywhere",
-        means: "Publishers are blocked on every node of the cluster, not only on the one with \
+    reads: &[SourceKind::Management, SourceKind::Alarms],
+    finds: &[
+        Explanation {
+            id: "D10",
+            title: "a memory or disk alarm blocks publishers everywhere",
+            means: "Publishers are blocked on every node of the cluster, not only on the one with \
                 the alarm. Consumers continue.",
-        needs: "The management API of any member.",
-        next: "For memory: see what uses it (in the node's details, or rabbitmq-diagnostics \
+            needs: "The management API of any member.",
+            next: "For memory: see what uses it (in the node's details, or rabbitmq-diagnostics \
                 memory_breakdown), and let consumers drain the deepest queues. For disk: free \
                 space in the data directory.",
-    }],
+            origin: "RabbitMQ documentation, Memory and Disk Alarms.",
+        },
+        Explanation {
+            id: "D11",
+            title: "connections through a load balancer break during an alarm",
+            means: "A blocked publisher that loses its connection does not know which of its \
+                messages arrived, and may publish them twice.",
+            needs: "The statistics of HAProxy, and an rmqtop that was watching when the alarm began.",
+            next: "End the alarm. Afterwards compare HAProxy's timeouts with the heartbeat (lint L8).",
+            origin: "HAProxy management guide, 9.1: cli_abrt, srv_abrt; RabbitMQ documentation, \
+                Blocked Connection Notifications.",
+        },
+    ],
 };
 
 /// The hosts of members may differ in size, but not by this factor.
@@ -57,7 +71,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             title,
         )
         .evidence(figures(model, alarm, now))
-        .causes(odd_limit(model, alarm, now).or_else(|| next.map(str::to_owned)));
+        .causes(odd_limit(model, alarm, now).or_else(|| next.map(Cause::from)));
         if resource.has_limit() {
             finding.impact.extend(blocked(model, now));
         }
@@ -66,7 +80,37 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             None => finding,
         }
     };
-    model.alarms(now).iter().map(found).collect()
+    let mut all: Vec<Finding> = model.alarms(now).iter().map(found).collect();
+    let root = all
+        .first()
+        .map(|first| Root::new("D10", first.subject.clone()));
+    all.extend(root.into_iter().flat_map(|root| aborted(model, &root, now)));
+    all
+}
+
+/// D11, for each load balancer.
+fn aborted(model: &Model, alarm: &Root, now: Moment) -> Vec<Finding> {
+    let found = model
+        .aborted_before_alarm
+        .iter()
+        .filter_map(|(host, before)| {
+            let since = model.aborted(host, now)?.checked_sub(*before)?;
+            let connections = count(since, "connection");
+            let title =
+                format!("{connections} through HAProxy on {host} broke since the alarm began");
+            let finding = Finding::new(
+                "D11",
+                Severity::Warning,
+                Subject::Balancer(host.clone()),
+                title,
+            );
+            let cause = Cause::suspected(
+                "HAProxy's timeouts close connections that the broker no longer reads",
+                "HAProxy logs them with CD, not with cD or sD: then the clients gave up",
+            );
+            (since > 0).then(|| finding.causes([cause]).follows(alarm.clone()))
+        });
+    found.collect()
 }
 
 /// How many publishers are blocked; `None` without a current list that shows one.
@@ -85,7 +129,7 @@ fn blocked(model: &Model, now: Moment) -> Option<String> {
 
 /// Detects a limit far from the other members' limits. The cause is then the limit, not memory or
 /// disk usage.
-fn odd_limit(model: &Model, alarm: &Alarm, now: Moment) -> Option<String> {
+fn odd_limit(model: &Model, alarm: &Alarm, now: Moment) -> Option<Cause> {
     let nodes = model.nodes(now);
     let limits = |is_own: bool| {
         let nodes = nodes
@@ -113,8 +157,9 @@ fn odd_limit(model: &Model, alarm: &Alarm, now: Moment) -> Option<String> {
         Resource::Other(_) => return None,
     };
     let (own, other) = (bytes(own), bytes(other));
-    Some(format!(
-        "somebody changed its {word}: it is {own}, but {other} on the other members"
+    Some(Cause::suspected(
+        format!("somebody changed its {word}: it is {own}, but {other} on the other members"),
+        "its host differs that much from the others",
     ))
 }
 

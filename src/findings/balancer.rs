@@ -3,7 +3,7 @@
 
 mod cause;
 
-use super::{Check, Explanation, Finding, Remedy, Root, Severity, vip};
+use super::{Cause, Check, Explanation, Finding, Remedy, Root, Severity, vip};
 use crate::action::Runbook;
 use crate::model::Model;
 use crate::model::balancer::{Backend, BalancerReport, Entrance, Frontend, Left};
@@ -12,13 +12,14 @@ use crate::model::host::UnitState;
 use crate::model::inventory::{Access, HostEntry};
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
-use crate::model::observation::FailureKind;
+use crate::model::observation::{FailureKind, SourceKind};
 use crate::model::subject::Subject;
 use crate::model::vip::VipView;
 use crate::model::words::and;
 
 pub(super) const CHECK: Check = Check {
     look: check,
+    reads: &[SourceKind::Haproxy, SourceKind::Services],
     finds: &[
         Explanation {
             id: "D4",
@@ -29,6 +30,7 @@ pub(super) const CHECK: Check = Check {
             next: "If the brokers run, connect from the host of the load balancer to their AMQP \
                 ports: a firewall, a wrong address or a broken check keeps HAProxy from reaching \
                 them.",
+            origin: "HAProxy management guide, 9.1: status, act and bck of a backend.",
         },
         Explanation {
             id: "H1",
@@ -37,6 +39,7 @@ pub(super) const CHECK: Check = Check {
                 VIP, only the standby is lost.",
             needs: "The statistics of HAProxy or, if they do not answer, SSH to its host.",
             next: "Start it: the finding has the command. If it failed, its log says why.",
+            origin: "HAProxy management guide, 9: statistics; systemctl(1).",
         },
         Explanation {
             id: "H2",
@@ -46,6 +49,7 @@ pub(super) const CHECK: Check = Check {
             needs: "The statistics of HAProxy.",
             next: "Name the backend in your configuration (`backend`), or make its servers match \
                 the addresses of the nodes.",
+            origin: "HAProxy management guide, 9.1: pxname.",
         },
         Explanation {
             id: "H3",
@@ -54,6 +58,7 @@ pub(super) const CHECK: Check = Check {
             needs: "The statistics of HAProxy.",
             next: "Enable the frontend, or raise its maxconn. Leaked connections count too: look \
                 for applications that open too many.",
+            origin: "HAProxy management guide, 9.1: status, scur and slim of a frontend.",
         },
     ],
 };
@@ -148,7 +153,16 @@ fn gone(model: &Model, host: &HostEntry, now: Moment) -> Option<Finding> {
         format!("{keeper} says {}", unit.word())
     }))
     .evidence(failure.map(ToString::to_string));
-    Some(explained(model, host, finding, unit, now).causes(vip::chain(model, host, now)))
+    Some(explained(model, host, finding, unit, now).causes(by_script(model, host, now)))
+}
+
+/// The check script as the reason why keepalived stopped too.
+fn by_script(model: &Model, host: &HostEntry, now: Moment) -> Option<Cause> {
+    let words = vip::chain(model, host, now)?;
+    Some(Cause::suspected(
+        words,
+        "the script does not mention keepalived",
+    ))
 }
 
 /// Adds the cause to H1, or what to check next.
@@ -180,7 +194,10 @@ fn explained(
             finding.offers_start(host, Front::Haproxy)
         }
         _ if model.balancer_hangs(name, now) => {
-            let finding = finding.causes(["its process is stopped or overloaded"]);
+            let finding = finding.causes([Cause::suspected(
+                "its process is stopped or overloaded",
+                "`top` there shows haproxy neither stopped (T) nor busy",
+            )]);
             if host.access == Access::None {
                 let restart = host.services.ordering(service, "restart");
                 return finding.causes([format!("next: {restart} on {name}")]);

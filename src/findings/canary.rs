@@ -1,10 +1,11 @@
 //! Owns the findings of the canary, which connects like a client: D19 (connections through the VIP
 //! fail), D20 (connections through a load balancer fail) and S6 (the canary's own login is wrong).
-//! `certificate` adds S7 and S8. A handshake that is stale or was never tried proves nothing.
+//! `certificate` adds S7 and S8, and `trip` S9. A handshake that is stale or was never tried proves nothing.
 
 mod certificate;
+mod trip;
 
-use super::{Check, Explanation, Finding, Root, Severity, balancer};
+use super::{Cause, Check, Explanation, Finding, Root, Severity, balancer};
 use crate::model::Model;
 use crate::model::balancer::Entrance;
 use crate::model::canary::{CanaryPath, Greeting};
@@ -12,7 +13,7 @@ use crate::model::inventory::HostEntry;
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::node::Liveness;
-use crate::model::observation::{FailureKind, SourceFailure, SourceId};
+use crate::model::observation::{FailureKind, SourceFailure, SourceId, SourceKind};
 use crate::model::subject::Subject;
 use crate::model::vip::{VipVerdict, VipView};
 use crate::model::words::{and, some};
@@ -20,6 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) const CHECK: Check = Check {
     look: check,
+    reads: &[SourceKind::Canary, SourceKind::DirectCanary],
     finds: &[
         Explanation {
             id: "D19",
@@ -31,6 +33,7 @@ pub(super) const CHECK: Check = Check {
             next: "On a client's machine, look up the VIP's MAC address (ip neigh) and compare it \
                 with the holder's. A router or client may have cached the previous holder: \
                 vip-move sends new announcements.",
+            origin: "RFC 5798, 8.1: the VIP depends on ARP; the canary compares the paths.",
         },
         Explanation {
             id: "D20",
@@ -41,6 +44,7 @@ pub(super) const CHECK: Check = Check {
                 balancer and with the brokers.",
             next: "Look at its frontend and servers in the HAProxy pane: maxconn, bind, and \
                 whether a server is left. The finding says how the connection failed.",
+            origin: "HAProxy configuration manual: bind, maxconn; the canary compares the paths.",
         },
         Explanation {
             id: "S6",
@@ -50,9 +54,11 @@ pub(super) const CHECK: Check = Check {
             needs: "The canary (`[clusters.NAME.canary]`).",
             next: "Compare its user, password and virtual host with the broker's (rabbitmqctl \
                 authenticate_user, list_user_permissions), and `tls_name` with the certificate.",
+            origin: "RabbitMQ documentation, Access Control.",
         },
         certificate::LAPSED,
         certificate::EXPIRING,
+        trip::STUCK,
     ],
 };
 
@@ -63,7 +69,8 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         .collect();
     let vips = model.vips(now);
     found.extend(vips.iter().filter_map(|vip| at_vip(model, vip, now)));
-    found.extend(unfit(model, now));
+    found.extend(unfit(model, now).or_else(|| trip::denied(model, now)));
+    found.extend(trip::stuck(model, now));
     found.extend(certificate::lapsed(model, now));
     found.extend(certificate::expiring(model, now));
     found
@@ -179,12 +186,12 @@ fn at_vip(model: &Model, vip: &VipView, now: Moment) -> Option<Finding> {
     })
 }
 
-fn causes_at_vip(vip: &VipView, failure: &SourceFailure) -> Vec<String> {
+fn causes_at_vip(vip: &VipView, failure: &SourceFailure) -> Vec<Cause> {
     let address = vip.address;
     if failure.kind == FailureKind::Refused {
         return vec![format!(
             "HAProxy does not listen there: compare its `bind` lines with {address} and `amqp_port`"
-        )];
+        ).into()];
     }
     let holder = match vip.holders.as_slice() {
         [] => "its holder".to_owned(),
@@ -192,13 +199,23 @@ fn causes_at_vip(vip: &VipView, failure: &SourceFailure) -> Vec<String> {
     };
     if !failure.kind.suggests_host_dead() {
         return vec![
-            format!("HAProxy on {holder} sent this client to a broker that does not answer"),
-            format!("another machine has the address {address}, too"),
+            Cause::suspected(
+                format!("HAProxy on {holder} sent this client to a broker that does not answer"),
+                "the canary reaches every broker directly",
+            ),
+            Cause::suspected(
+                format!("another machine has the address {address}, too"),
+                format!("`arping {address}` gets replies from one MAC address only"),
+            ),
         ];
     }
     vec![
-        format!("packets for {address} do not reach {holder}: an old ARP entry, or a firewall"),
-        format!("next: `ip neigh show {address}` here should name the MAC address of {holder}"),
+        Cause::suspected(
+            format!("packets for {address} do not reach {holder}: an old ARP entry, or a firewall"),
+            format!("HAProxy on {holder} logs this machine's connections to {address}"),
+        ),
+        format!("next: `ip neigh show {address}` here should name the MAC address of {holder}")
+            .into(),
     ]
 }
 
@@ -242,18 +259,31 @@ fn is_at_vip(model: &Model, host: &HostEntry, now: Moment) -> bool {
     is_open && !model.inventory.vips.is_empty()
 }
 
-fn cause_at_balancer(kind: FailureKind) -> Option<&'static str> {
-    if kind == FailureKind::Refused {
-        Some("HAProxy does not listen there: compare its `bind` lines with `amqp_port`")
+fn cause_at_balancer(kind: FailureKind) -> Option<Cause> {
+    let (words, wrong_if) = if kind == FailureKind::Refused {
+        (
+            "HAProxy does not listen there: compare its `bind` lines with `amqp_port`",
+            "`ss -ltn` on its host shows the port: then a firewall rejects clients",
+        )
     } else if kind == FailureKind::Mute {
-        Some("new clients wait: the `maxconn` of HAProxy or of its servers is reached, or it hangs")
+        (
+            "new clients wait: the `maxconn` of HAProxy or of its servers is reached, or it hangs",
+            "its statistics answer, and show no queue and no limit reached",
+        )
     } else if kind == FailureKind::Lost {
-        Some("HAProxy accepts clients and has no server to send them to")
+        (
+            "HAProxy accepts clients and has no server to send them to",
+            "its log names a server for these connections",
+        )
     } else if kind.suggests_host_dead() {
-        Some("the network or a firewall drops packets to its client port")
+        (
+            "the network or a firewall drops packets to its client port",
+            "tcpdump on its host shows that it answers them",
+        )
     } else {
-        None
-    }
+        return None;
+    };
+    Some(Cause::suspected(words, wrong_if))
 }
 
 /// S6: the canary's own settings are wrong, which says nothing about clients.

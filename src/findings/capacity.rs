@@ -6,11 +6,13 @@ use crate::model::Model;
 use crate::model::format::{age, bytes};
 use crate::model::moment::Moment;
 use crate::model::node::{NodeState, NodeView};
+use crate::model::observation::SourceKind;
 use crate::model::trend::Supply;
 use std::time::Duration;
 
 pub(super) const CHECK: Check = Check {
     look: check,
+    reads: &[SourceKind::Management],
     finds: &[
         Explanation {
             id: "N7",
@@ -20,6 +22,7 @@ pub(super) const CHECK: Check = Check {
             needs: "The management API of any member.",
             next: "See which clients open so many connections (the Connections pane). Raise the \
                 limit of the service, and restart the node.",
+            origin: "RabbitMQ documentation, Networking: open file handle limit; Runtime Tuning.",
         },
         Explanation {
             id: "N8",
@@ -29,6 +32,7 @@ pub(super) const CHECK: Check = Check {
             needs: "The management API, and an rmqtop that has watched for ten minutes: `check` sees \
                 only one moment.",
             next: "Find what grows: queues or logs on the disk, connections for file descriptors.",
+            origin: "RabbitMQ documentation, Free Disk Space Alarms; Networking: open file handle limit.",
         },
     ],
 };

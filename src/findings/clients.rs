@@ -15,6 +15,7 @@ use std::net::IpAddr;
 
 pub(super) const CHECK: Check = Check {
     look: check,
+    reads: &[SourceKind::Management, SourceKind::Connections],
     finds: &[
         Explanation {
             id: "D13",
@@ -25,6 +26,7 @@ pub(super) const CHECK: Check = Check {
             next: "clients-rebalance closes some connections, a few at a time, while HAProxy \
                 prefers the member that has few. Or wait: new connections are spread over all \
                 members.",
+            origin: "HAProxy configuration manual: balance applies to new connections only.",
         },
         Explanation {
             id: "D14",
@@ -36,6 +38,7 @@ pub(super) const CHECK: Check = Check {
                 than HAProxy reports; the console fetches it while it shows connections.",
             next: "Give these clients the port of HAProxy. To prevent it, let the brokers listen \
                 on the addresses of their hosts only.",
+            origin: "RabbitMQ documentation, Networking: listeners bind to all addresses by default.",
         },
     ],
 };

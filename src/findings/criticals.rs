@@ -49,11 +49,13 @@ pub enum Edge {
 impl Criticals {
     /// Returns the alerts that are due now.
     pub fn look(&mut self, findings: &[Finding], now: Moment) -> Vec<Alert> {
-        let critical = findings.iter();
-        let critical = critical.filter(|it| it.counts() && it.severity == Severity::Critical);
-        let mut current: BTreeMap<_, _> = critical
-            .map(|finding| ((finding.id.clone(), finding.subject.name()), finding))
-            .collect();
+        let key = |finding: &Finding| (finding.id.clone(), finding.subject.name());
+        // A fault is not over because a run has begun to work on it.
+        let stands = |it: &Finding| self.0.get(&key(it)).is_some_and(|it| it.is_reported);
+        let critical = findings.iter().filter(|it| {
+            it.severity == Severity::Critical && (it.counts() || (it.expected && stands(it)))
+        });
+        let mut current: BTreeMap<_, _> = critical.map(|it| (key(it), it)).collect();
         let mut alerts = Vec::new();
         self.0.retain(|key, standing| {
             let found = current.remove(key);
@@ -101,14 +103,19 @@ mod tests {
     use jiff::Timestamp;
     use std::time::Duration;
 
-    /// Checks once a second; `#` marks a second in which the finding is present.
+    /// Checks once a second; `#` marks a second in which the finding is present, `e` one in which a
+    /// run explains it.
     fn events(seconds: &str) -> Vec<(usize, &'static str)> {
         let mut alerts = Criticals::default();
         let looks = seconds.chars().enumerate();
         let events = looks.flat_map(|(second, there)| {
             let finding = Finding::new("N1", Severity::Critical, Subject::Clients, "down");
-            let found = if there == '#' {
-                vec![finding]
+            let expected = there == 'e';
+            let found = if there == '#' || expected {
+                vec![Finding {
+                    expected,
+                    ..finding
+                }]
             } else {
                 Vec::new()
             };
@@ -118,6 +125,13 @@ mod tests {
             alerts.map(move |Alert { edge, .. }| (second, edge.into()))
         });
         events.collect()
+    }
+
+    #[test]
+    fn a_run_neither_opens_nor_closes_an_alert() {
+        let run = "e".repeat(40);
+        assert_eq!(events(&run), []);
+        assert_eq!(events(&format!("#####{run}")), [(3, "opened")]);
     }
 
     #[test]

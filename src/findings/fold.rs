@@ -69,7 +69,7 @@ fn is_of_queues(finding: &Finding) -> bool {
 
 /// Whether it is a canary finding about a path that clients take.
 fn is_of_ways(finding: &Finding) -> bool {
-    matches!(finding.id.as_str(), "D19" | "D20")
+    matches!(finding.id.as_str(), "D19" | "D20" | "S9")
 }
 
 /// Whether a partition explains the finding. Anything that crosses the partition may fail, but the

@@ -2,6 +2,7 @@
 //! (it is running but is not a member) and N5 (too few are running for a majority). The wording
 //! depends on which row of the state table matched.
 
+mod doubt;
 mod waits;
 mod words;
 
@@ -16,6 +17,11 @@ use crate::model::words::and;
 
 pub(super) const CHECK: Check = Check {
     look: check,
+    reads: &[
+        SourceKind::Management,
+        SourceKind::Services,
+        SourceKind::Haproxy,
+    ],
     finds: &[
         Explanation {
             id: "N1",
@@ -27,6 +33,7 @@ pub(super) const CHECK: Check = Check {
                 stopped, the service is down, it is starting, it keeps restarting, or it hangs.",
             next: "The finding names the runbook to use. If its host is silent, bring the host \
                 back first.",
+            origin: "RabbitMQ documentation, Clustering: node failure handling.",
         },
         Explanation {
             id: "N2",
@@ -37,6 +44,7 @@ pub(super) const CHECK: Check = Check {
             needs: "The management API; before RabbitMQ 3.11.19 and 3.12.1 also SSH, because the \
                 API does not report it there.",
             next: "revive NODE ends maintenance; so does a restart.",
+            origin: "RabbitMQ documentation, Upgrading: maintenance mode.",
         },
         Explanation {
             id: "N4",
@@ -46,6 +54,7 @@ pub(super) const CHECK: Check = Check {
             needs: "The management API of the node itself and of another member.",
             next: "Take it out of the load balancers. Then join NODE if it is blank, or rejoin \
                 NODE if it still counts itself as a member; both delete its data.",
+            origin: "RabbitMQ documentation, Clustering: resetting and removing nodes.",
         },
         Explanation {
             id: "N5",
@@ -55,6 +64,7 @@ pub(super) const CHECK: Check = Check {
             needs: "The management API of a member that runs, or the hosts over SSH if none does.",
             next: "Start what can be started: start-cluster if all are down. If a member is lost \
                 for good, recover-lost-node starts the others without it.",
+            origin: "RabbitMQ documentation, Quorum Queues: availability; Metadata Store.",
         },
     ],
 };

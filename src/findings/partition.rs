@@ -2,17 +2,19 @@
 //! only sign of a partition from 4.3 on). Both name the sides: running members that cannot see each
 //! other.
 
-use super::{Check, Explanation, Finding, Root, Severity};
+use super::{Cause, Check, Explanation, Finding, Root, Severity};
 use crate::action::Runbook;
 use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
+use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;
 use crate::model::words::and;
 use std::collections::BTreeSet;
 
 pub(super) const CHECK: Check = Check {
     look: check,
+    reads: &[SourceKind::Management],
     finds: &[
         Explanation {
             id: "D16",
@@ -23,6 +25,7 @@ pub(super) const CHECK: Check = Check {
             needs: "The management API of at least two members that disagree.",
             next: "Repair the network first. On Khepri the members then recover automatically; on \
                 Mnesia the finding becomes N3.",
+            origin: "RabbitMQ documentation, Clustering and Network Partitions; Net Tick Time.",
         },
         Explanation {
             id: "N3",
@@ -33,6 +36,7 @@ pub(super) const CHECK: Check = Check {
                 is only D16.",
             next: "Choose the side to keep, and run recover-partition: the members of the other \
                 side restart, and take over the data of the side that stays.",
+            origin: "RabbitMQ documentation, Clustering and Network Partitions.",
         },
     ],
 };
@@ -164,7 +168,10 @@ fn apart(model: &Model, pairs: &BTreeSet<(NodeName, NodeName)>, now: Moment) -> 
         .evidence(lines)
         .evidence((age > 0).then(|| format!("for {age} s")));
     if lasting {
-        finding.causes(["the network between the sides was cut for longer than net_ticktime"])
+        finding.causes([Cause::suspected(
+            "the network between the sides was cut for longer than net_ticktime",
+            "each side reaches the other on port 25672: then a member paused, or was overloaded",
+        )])
     } else {
         finding.causes([
             "a member is starting or stopping right now",

@@ -6,11 +6,13 @@ use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::node::{NodeState, NodeView};
+use crate::model::observation::SourceKind;
 use crate::model::path::Placed;
 use crate::model::words::and;
 
 pub(super) const CHECK: Check = Check {
     look: check,
+    reads: &[SourceKind::Haproxy, SourceKind::Management],
     finds: &[Explanation {
         id: "S4",
         title: "a node is not behind a load balancer",
@@ -18,6 +20,7 @@ pub(super) const CHECK: Check = Check {
         needs: "The statistics of HAProxy and the management API.",
         next: "Add a server for it to haproxy.cfg, or correct the address of the server that \
                 was meant for it.",
+        origin: "HAProxy management guide, 9.1: addr of a server.",
     }],
 };
 

@@ -3,7 +3,7 @@
 //! that only redeliver). Queues with the same problem and the same missing nodes share one finding,
 //! however many there are.
 
-use super::{Check, Explanation, Finding, Root, Severity};
+use super::{Cause, Check, Explanation, Finding, Root, Severity};
 use crate::model::broker::{QueuePage, QueueRow};
 use crate::model::format::{age, rate};
 use crate::model::moment::Moment;
@@ -18,6 +18,7 @@ use std::time::Duration;
 
 pub(super) const CHECK: Check = Check {
     look: check,
+    reads: &[SourceKind::Queues],
     finds: &[
         Explanation {
             id: "Q1",
@@ -26,6 +27,7 @@ pub(super) const CHECK: Check = Check {
             needs: "The management API, and a user who may see the queues.",
             next: "Bring back the members that are named. No message is lost as long as one \
                 replica's data survives.",
+            origin: "RabbitMQ documentation, Quorum Queues: availability; Classic Queues.",
         },
         Explanation {
             id: "Q2",
@@ -33,6 +35,7 @@ pub(super) const CHECK: Check = Check {
             means: "The queues work. If one more of their members fails, they stop.",
             needs: "The management API, and a user who may see the queues.",
             next: "Bring back the member that is missing. Until then, do not stop another one.",
+            origin: "RabbitMQ documentation, Quorum Queues: fault tolerance.",
         },
         Explanation {
             id: "Q3",
@@ -41,6 +44,7 @@ pub(super) const CHECK: Check = Check {
             needs: "The management API.",
             next: "Give the user the tag `monitoring`, and permissions in the virtual hosts that \
                 it should watch.",
+            origin: "RabbitMQ documentation, Management Plugin: access and permissions.",
         },
         Explanation {
             id: "Q4",
@@ -51,6 +55,7 @@ pub(super) const CHECK: Check = Check {
                 `check` sees only one moment. With very many queues, the list omits consumers.",
             next: "See why the consumer does not come back: its application, its host, its user. \
                 The connections pane shows who is connected.",
+            origin: "RabbitMQ documentation, Consumers.",
         },
         Explanation {
             id: "Q5",
@@ -60,6 +65,7 @@ pub(super) const CHECK: Check = Check {
                 `check` sees only one moment.",
             next: "Read the consumer's log. Let it reject such messages without requeueing them, \
                 or give a quorum queue a `delivery-limit` and a dead letter exchange.",
+            origin: "RabbitMQ documentation, Quorum Queues: poison message handling.",
         },
     ],
 };
@@ -165,7 +171,10 @@ fn looping(model: &Model) -> Option<Finding> {
         let (rate, long) = (rate(it.rate), age(listed.since(it.since)));
         format!("{name}: {rate} delivered, nearly all of them redeliveries for {long}")
     });
-    let cause = "a consumer fails on a message and requeues it, or crashes and reconnects";
+    let cause = Cause::suspected(
+        "a consumer fails on a message and requeues it, or crashes and reconnects",
+        "the queue has no consumer: then a tool gets messages and puts them back",
+    );
     let finding = Finding::new("Q5", Severity::Warning, subject, title);
     Some(finding.evidence([some(lines)]).causes([cause]))
 }

@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 
 pub(super) const CHECK: Check = Check {
     look: check,
+    reads: &[SourceKind::Management, SourceKind::Machine],
     finds: &[
         Explanation {
             id: "N6",
@@ -22,6 +23,7 @@ pub(super) const CHECK: Check = Check {
             needs: "The management API of every member.",
             next: "Finish the upgrade, one member at a time (drain NODE, new package, restart-node \
                 NODE). Enable the feature flags afterwards: a later upgrade needs them.",
+            origin: "RabbitMQ documentation, Upgrading: rolling upgrades; Feature Flags.",
         },
         Explanation {
             id: "N9",
@@ -30,6 +32,7 @@ pub(super) const CHECK: Check = Check {
                 late when a queue's leader moves.",
             needs: "SSH to two hosts or more. Their clocks are read while the Hosts pane is shown.",
             next: "Look at `timedatectl` on the hosts, and set up NTP.",
+            origin: "An operating rule: logs and expiry times need agreeing clocks.",
         },
     ],
 };

@@ -14,6 +14,7 @@ use crate::model::inventory::Access;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
 use crate::model::node::{NodeState, NodeView};
+use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;
 use crate::model::words::and;
 use std::collections::BTreeMap;
@@ -24,6 +25,7 @@ const UNNOTICED: Duration = Duration::from_secs(15);
 
 pub(super) const CHECK: Check = Check {
     look: check,
+    reads: &[SourceKind::Haproxy, SourceKind::Management],
     finds: &[
         Explanation {
             id: "D1",
@@ -33,6 +35,7 @@ pub(super) const CHECK: Check = Check {
             needs: "The statistics of HAProxy and the management API.",
             next: "Look at the check that fails: it is in the evidence. Perhaps nothing listens on \
                 the AMQP port, or a firewall blocks it.",
+            origin: "HAProxy management guide, 9.1: check_status.",
         },
         Explanation {
             id: "D2",
@@ -41,6 +44,7 @@ pub(super) const CHECK: Check = Check {
                 failover of the VIP the load is spread differently.",
             needs: "The statistics of all load balancers and the management API.",
             next: "Compare the network between the node and the load balancer on which it is DOWN.",
+            origin: "HAProxy management guide, 9.1: check_status.",
         },
         Explanation {
             id: "D3",
@@ -50,6 +54,7 @@ pub(super) const CHECK: Check = Check {
             needs: "The statistics of HAProxy and the management API.",
             next: "If the node has only just stopped, wait for HAProxy's health check to notice. \
                 If the server has no check, put it in maintenance.",
+            origin: "HAProxy configuration manual, 5.2: check, inter, fall.",
         },
         Explanation {
             id: "S2",
@@ -58,6 +63,7 @@ pub(super) const CHECK: Check = Check {
                 gets no clients.",
             needs: "The statistics of HAProxy.",
             next: "See the node's finding: it says what to do.",
+            origin: "HAProxy management guide, 9.1: status of a server.",
         },
         Explanation {
             id: "S3",
@@ -67,6 +73,7 @@ pub(super) const CHECK: Check = Check {
             needs: "The statistics of HAProxy.",
             next: "If nobody is working on the member any more, put the server back into use: the \
                 evidence has the command.",
+            origin: "HAProxy management guide, 9.3: set server.",
         },
     ],
 };

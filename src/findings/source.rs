@@ -15,6 +15,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) const CHECK: Check = Check {
     look: check,
+    reads: &[
+        SourceKind::Management,
+        SourceKind::Haproxy,
+        SourceKind::Services,
+    ],
     finds: &[Explanation {
         id: "S1",
         title: "a source cannot be read",
@@ -22,6 +27,7 @@ pub(super) const CHECK: Check = Check {
                 age, and rmqtop draws no conclusions from it.",
         needs: "Nothing: the failed request is the evidence.",
         next: "The evidence has the error: a password, a permission, a port or a host key.",
+        origin: "A rule of rmqtop: missing data never counts as healthy.",
     }],
 };
 

@@ -14,12 +14,18 @@ use std::time::Duration;
 
 pub(super) const CHECK: Check = Check {
     look: check,
+    reads: &[
+        SourceKind::Management,
+        SourceKind::Totals,
+        SourceKind::Queues,
+    ],
     finds: &[Explanation {
         id: "T1",
         title: "a value has crossed a configured threshold",
         means: "Clients may notice nothing yet. You set this threshold in your configuration.",
         needs: "`thresholds` in your configuration, and the source that reports the value.",
         next: "Find out what drives the value, or change the threshold.",
+        origin: "`thresholds` in your configuration.",
     }],
 };
 

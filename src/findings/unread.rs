@@ -10,6 +10,11 @@ use crate::model::subject::Subject;
 
 pub(super) const CHECK: Check = Check {
     look: check,
+    reads: &[
+        SourceKind::Management,
+        SourceKind::Haproxy,
+        SourceKind::Queues,
+    ],
     finds: &[Explanation {
         id: "S5",
         title: "rows could not be read",
@@ -17,6 +22,7 @@ pub(super) const CHECK: Check = Check {
                 conclusions from the missing rows.",
         needs: "The source that is named.",
         next: "Look at that source with another tool, and report its response as an rmqtop bug.",
+        origin: "A rule of rmqtop: nothing is concluded from a row that is missing.",
     }],
 };
 

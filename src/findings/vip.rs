@@ -21,6 +21,13 @@ use std::time::Duration;
 
 pub(super) const CHECK: Check = Check {
     look: check,
+    reads: &[
+        SourceKind::Vip,
+        SourceKind::Keepalived,
+        SourceKind::Services,
+        SourceKind::Adverts,
+        SourceKind::Canary,
+    ],
     finds: &[
         Explanation {
             id: "D6",
@@ -30,6 +37,7 @@ pub(super) const CHECK: Check = Check {
             needs: "SSH to every host that may hold the VIP.",
             next: "Look at keepalived on the hosts: it may be stopped, or its check script may \
                 fail everywhere. The finding says which.",
+            origin: "VRRP, RFC 5798; keepalived.conf(5).",
         },
         Explanation {
             id: "D18",
@@ -39,6 +47,7 @@ pub(super) const CHECK: Check = Check {
             needs: "SSH to the hosts that hold the VIP.",
             next: "Each host believes that it is alone: find out why VRRP advertisements are lost \
                 between them (firewall, protocol 112, different virtual_router_id or password).",
+            origin: "VRRP, RFC 5798, 6.4: a backup that hears no advert takes over.",
         },
         Explanation {
             id: "V1",
@@ -47,6 +56,7 @@ pub(super) const CHECK: Check = Check {
             needs: "SSH to the hosts with keepalived.",
             next: "Start keepalived, or HAProxy, on the other host; the finding says what is \
                 missing there.",
+            origin: "VRRP, RFC 5798; keepalived.conf(5).",
         },
         Explanation {
             id: "V2",
@@ -56,6 +66,7 @@ pub(super) const CHECK: Check = Check {
             needs: "SSH to the hosts with keepalived, and their keepalived.conf.",
             next: "Look for a finding on either host. With nopreempt the VIP stays where it is \
                 until the holder fails.",
+            origin: "keepalived.conf(5): priority, weight, nopreempt.",
         },
         Explanation {
             id: "V3",
@@ -63,6 +74,7 @@ pub(super) const CHECK: Check = Check {
             means: "Whether a failover would work is not known. Clients may well be served.",
             needs: "SSH to every host with keepalived.",
             next: "Restore the connection to the hosts that are named.",
+            origin: "A rule of rmqtop: a host that cannot be asked may hold the VIP.",
         },
     ],
 };

@@ -4,6 +4,7 @@
 use super::rules::NOT_OWN_ADDRESS;
 use super::{
     Acceptance, Defect, Kind, Known, Place, Source, host, judged, keepalived, kinds, members, of,
+    vrrp,
 };
 use crate::findings::accepted::accepts;
 use crate::model::Model;
@@ -53,6 +54,7 @@ impl Linted {
     pub fn of(model: &Model, now: Moment) -> Self {
         let mut linted = Self::read(model, now);
         linted.defects.extend(members::lint(model, now));
+        linted.defects.extend(vrrp::lint(model, now));
         linted.accepting(model, now)
     }
 
@@ -60,6 +62,7 @@ impl Linted {
     pub fn of_watched(model: &Model, now: Moment) -> Self {
         let mut linted = Self::read(model, now);
         linted.defects.extend(members::lint(model, now));
+        linted.defects.extend(vrrp::lint(model, now));
         linted.defects.extend(members::rights(model));
         linted.accepting(model, now)
     }

@@ -92,8 +92,14 @@ rules! {
             simpler to use no weight: a host whose check fails then gives up the VIP.";
     BAD_CHECK "L16" Warning "a check script that does not work"
         => "It must exit with 0 if HAProxy works, with another code if it does not, and do nothing else.";
+    ODD_PRIORITY "L17" Warning "keepalived runs with another priority than its file gives"
+        => "Its adverts show what it really uses. Usually the file was changed without a reload, \
+            and the next restart may move the VIP.";
     TEMPLATE_MAIL "L18" Info "email addresses left from the template"
         => "Nobody reads these emails. Remove them, or name your own addresses and server.";
+    NO_VRRP "L19" Warning "a firewall without a rule for VRRP"
+        => "A host that hears no adverts takes the VIP although another holds it. Let IP protocol \
+            112 in: `firewall-cmd --permanent --add-protocol=vrrp`, or `ufw allow from PEER`.";
     EVEN_MEMBERS "L20" Info "an even number of members"
         => "Replicated queues and Khepri need a majority. Four members tolerate one failure, the \
             same as three; two members tolerate none. Use three, five or seven.";

@@ -6,7 +6,7 @@
 use super::Model;
 use super::freshness_limit;
 use super::moment::Moment;
-use super::name::NodeName;
+use super::name::{HostName, NodeName};
 use super::observation::SourceKind;
 use super::text::Shown;
 use serde::{Deserialize, Serialize};
@@ -173,6 +173,30 @@ pub struct Alarm {
 }
 
 impl Model {
+    /// How many connections to the brokers HAProxy on `host` counts as aborted.
+    pub fn aborted(&self, host: &HostName, now: Moment) -> Option<u64> {
+        let (entry, report) = (self.inventory.host(host)?, self.balancer(host, now)?);
+        let backends = self.broker_backends(entry, report).into_iter();
+        backends
+            .flat_map(|it| &it.servers)
+            .map(|server| server.aborted)
+            .sum()
+    }
+
+    /// Remembers the count of aborted connections when an alarm begins, and forgets it when it ends.
+    pub(super) fn note_aborted(&mut self, host: &HostName, now: Moment) {
+        if !self.alarms(now).iter().any(|it| it.resource.has_limit()) {
+            self.aborted_before_alarm.clear();
+        } else if let Some(aborted) = self.aborted(host, now) {
+            let before = self
+                .aborted_before_alarm
+                .entry(host.clone())
+                .or_insert(aborted);
+            // A reload resets the count.
+            *before = aborted.min(*before);
+        }
+    }
+
     /// Every alarm known to be in force, in the order of the members' names. An empty list does not
     /// prove that all is well: see `no_alarm`.
     pub fn alarms(&self, now: Moment) -> Vec<Alarm> {

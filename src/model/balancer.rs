@@ -221,6 +221,9 @@ pub struct ServerRow {
     pub errors: Option<u64>,
     /// Connection retries since HAProxy was started or reloaded.
     pub retries: Option<u64>,
+    /// Connections that a client or the server broke off, since HAProxy was started or reloaded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub aborted: Option<u64>,
     /// Effective weight.
     pub weight: Option<u64>,
     /// Last check's result, such as `L4OK`, `L4CON`, `L4TOUT`.

@@ -5,9 +5,11 @@ use super::Model;
 use super::host::CanaryReport;
 use super::inventory::Inventory;
 use super::moment::Moment;
-use super::name::HostName;
+use super::name::{HostName, NodeName};
 use super::observation::{FailureKind, SourceFailure, SourceId, SourceKind};
 use super::reading::ByHost;
+use super::text::Shown;
+use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 use std::time::Duration;
 
@@ -23,6 +25,36 @@ pub enum CanaryPath {
     Balancer(HostName),
     /// To the broker on this host, bypassing the load balancers.
     Broker(HostName),
+}
+
+/// How a message fared that the canary published to a queue of its own.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RoundTrip {
+    /// It was confirmed, and came back.
+    Done {
+        /// The time from publishing it until it was back.
+        took: Duration,
+        /// The member that served the connection, if the management API said so.
+        by: Option<NodeName>,
+    },
+    /// The canary's user lacks a permission, in the broker's words.
+    Denied(Shown),
+    /// The broker blocks publishers, for this reason.
+    Blocked(Shown),
+    /// Anything else.
+    Failed(Shown),
+}
+
+impl RoundTrip {
+    /// Why the message did not come back.
+    pub fn failure(&self) -> Option<String> {
+        match self {
+            Self::Done { .. } => None,
+            Self::Blocked(why) => Some(format!("the broker blocks publishers: {why}")),
+            Self::Denied(why) | Self::Failed(why) => Some(why.to_string()),
+        }
+    }
 }
 
 /// How a handshake ended.

@@ -160,6 +160,9 @@ pub struct FirewallReport {
     pub zones: Vec<Zone>,
     /// The file from which nftables loads its rules at boot, if its service is enabled.
     pub saved_in: Option<String>,
+    /// Whether any rule of the kernel names VRRP, or admits all traffic of an address or interface.
+    #[serde(default)]
+    pub may_admit_vrrp: bool,
 }
 
 impl FirewallReport {

@@ -413,4 +413,7 @@ pub struct CanaryReport {
     /// When the server's certificate is valid; `None` without TLS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<Validity>,
+    /// How a message fared; `None` if none was sent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub round_trip: Option<super::canary::RoundTrip>,
 }

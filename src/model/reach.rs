@@ -271,7 +271,7 @@ impl Model {
         }
     }
 
-    fn at_balancer(&self, host: &HostEntry, without: &Without, now: Moment) -> Reach {
+    pub(super) fn at_balancer(&self, host: &HostEntry, without: &Without, now: Moment) -> Reach {
         let name = &host.name;
         if without.balancers.contains(name) {
             return Reach::Shut(format!("HAProxy on {name} is not running"));

@@ -1,6 +1,7 @@
 //! Owns the table of sources: one row for each kind of query, with the type of its answer and its place
 //! in the model. To add a source, this is the only file of `model` to change.
 
+pub mod adverts;
 pub mod config_check;
 pub mod config_files;
 pub mod cookie;
@@ -34,10 +35,13 @@ use super::queue::deserted::DesertedQueues;
 use super::queue::looping::LoopingQueues;
 use super::queue::report::QueueReport;
 use super::reading::{ByHost, OfFew, Reading};
+use super::refusals::Refused;
 use super::resource::ResourcePage;
 use super::shutdown::NodeFiles;
+use super::sudo::Sudoer;
 use super::text::Shown;
 use super::vrrp::VrrpReport;
+use adverts::Advert;
 use config_check::ConfigCheck;
 use config_files::ConfigFiles;
 use cookie::CookieReport;
@@ -102,6 +106,12 @@ pub enum Payload {
     OperatorPolicies(Vec<Policy>),
     /// What the configured user may do, from `/api/whoami`.
     User(ApiUser),
+    /// The logins that a node has refused, from `/api/auth/attempts/NODE`.
+    Logins(Refused),
+    /// What `sudo` lets our login run, over SSH.
+    Sudo(Sudoer),
+    /// The VRRP adverts that a host sent and received within two seconds, over SSH.
+    Adverts(Vec<Advert>),
     /// Features in use that a later release removes, from `/api/deprecated-features/used` (3.13+).
     Deprecated(Vec<Shown>),
     /// Which policies a node knows, and which of them are in force on its queues.
@@ -198,6 +208,12 @@ pub struct Readings {
     pub operator_policies: Reading<Vec<Policy>>,
     /// The configured user.
     pub user: Reading<ApiUser>,
+    /// The logins that each node has refused since its start.
+    pub logins: ByHost<Refused>,
+    /// The rights of our login on each host that needs `sudo`.
+    pub sudoers: ByHost<Sudoer>,
+    /// The adverts that each host sent and received.
+    pub adverts: ByHost<Vec<Advert>>,
     /// Features in use that a later release removes.
     pub deprecated: Reading<Vec<Shown>>,
     /// What each node reports about policies and queues.
@@ -331,9 +347,24 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         ..CLIENTS
     },
     SourceSpec {
-        kind: SourceKind::User, demand: Demand::Runbooks, silence: None,
+        kind: SourceKind::User, demand: Demand::Watchers, silence: None,
         keep: |known, seen| seen.keep(&mut known.user, Payload::try_as_user),
         ..CLUSTER
+    },
+    SourceSpec {
+        kind: SourceKind::Logins, demand: Demand::Watchers, interval: secs(30), fresh: secs(90),
+        keep: |known, seen| seen.keep(&mut known.logins, Payload::try_as_logins),
+        ..NODE
+    },
+    SourceSpec {
+        kind: SourceKind::Sudo, demand: Demand::Watchers, cost: Cost::Little, interval: secs(300), fresh: secs(900),
+        keep: |known, seen| seen.keep(&mut known.sudoers, Payload::try_as_sudo),
+        ..FILES
+    },
+    SourceSpec {
+        kind: SourceKind::Adverts, scope: Scope::Keepalived, demand: Demand::Looking, script: Some(adverts::SCRIPT),
+        keep: |known, seen| seen.keep(&mut known.adverts, Payload::try_as_adverts),
+        ..FILES
     },
     SourceSpec {
         kind: SourceKind::Deprecated, demand: Demand::Runbooks, silence: None,

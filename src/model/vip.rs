@@ -2,6 +2,7 @@
 //! over. Both no holder and several holders are possible; a host that cannot be asked is never
 //! assumed not to hold it.
 
+mod adverts;
 mod claim;
 mod log;
 pub mod moves;

@@ -189,6 +189,7 @@ fn get(world: &World, at: usize, path: &[&str], query: &str) -> Answer {
             None => Answer::fault(404, "Object Not Found", "Not Found"),
         },
         ["queues", "/", name, "bindings"] => Answer::of(&queues::bindings(name)),
+        ["auth", "attempts", _] => Answer::of(&json::attempts()),
         ["policies"] => Answer::of(&json::policies(world)),
         ["feature-flags"] => Answer::of(&json::flags(release)),
         ["exchanges"] => Answer::of(&listed::exchanges(world).into()),

@@ -67,7 +67,10 @@ pub(super) fn answer(world: &World, at: usize, read: &Read) -> Said {
 type Script = fn(&World, usize, &ScriptCall) -> String;
 
 /// The SSH script sources that the demo supports.
-const SCRIPTS: [(SourceKind, Script); 8] = [
+const SCRIPTS: [(SourceKind, Script); 9] = [
+    (SourceKind::Adverts, |world, _, _| {
+        adverts(world).join("\n") + "\nend\n"
+    }),
     (SourceKind::Firewall, |_, _, _| "end\n".to_owned()),
     (SourceKind::NodeFiles, |world, at, _| disc::files(world, at)),
     (SourceKind::Cookie, |world, at, call| {

@@ -225,6 +225,7 @@ fn cluster(
         management,
         pages,
         canary: None,
+        may_probe: true,
         amqp: Amqp::default(),
         vrrp_password: None,
     }

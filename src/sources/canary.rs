@@ -1,16 +1,20 @@
 //! Owns the AMQP handshake that proves clients can connect: connect, log in, open a channel, close.
-//! Declares and publishes nothing. There is at most one connection per target, and it closes when
+//! With `round_trip` it also sends a message, unless the session is read-only. There is at most one connection per target, and it closes when
 //! the poll ends.
 
 mod dates;
 mod greet;
+mod trip;
 
 use super::AskOne;
+use super::management::Api;
 use crate::config::{Canary, Cluster};
+use crate::invocation::cookie::Salt;
+use crate::model::canary::RoundTrip;
 use crate::model::certificate::Validity;
 use crate::model::host::CanaryReport;
 use crate::model::inventory::HostEntry;
-use crate::model::name::HostName;
+use crate::model::name::{HostName, NodeName};
 use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceId, SourceKind};
 use crate::model::text::Shown;
 use crate::remote::Observe;
@@ -18,19 +22,29 @@ use crate::remote::http::classify_io;
 use crate::remote::password::password;
 use crate::remote::tls::{self, Refusal};
 use crate::remote::way::{Endpoint, Way};
-use greet::{Ended, Host, Login, greet};
+use greet::{Ended, Login, greet};
 use secrecy::ExposeSecret;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpStream, UnixStream};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
-/// What the broker says about itself, and the dates of the certificate.
-type Greeted = (Host, Option<Validity>);
+/// How long the work after a result may take: naming the member, and closing the connection.
+const AFTERWARDS: Duration = Duration::from_millis(400);
+
+/// The means for a round trip.
+#[derive(Debug)]
+struct Trips {
+    /// Says on which member a queue is.
+    api: Arc<Api>,
+    /// Whether the API's user has no access to the canary's virtual host. The broker logs every attempt.
+    is_barred: AtomicBool,
+}
 
 /// A target for clients: a VIP, a load balancer's own address, or a broker.
 #[derive(Debug)]
@@ -46,6 +60,8 @@ pub(crate) struct Handshake {
     /// Whether the target speaks TLS.
     is_encrypted: bool,
     settings: Canary,
+    /// `None` if no message may be sent.
+    trips: Option<Arc<Trips>>,
 }
 
 impl Handshake {
@@ -53,11 +69,13 @@ impl Handshake {
     pub(super) fn all(
         cluster: &Cluster,
         links: &BTreeMap<HostName, Arc<dyn Observe>>,
+        api: &Arc<Api>,
     ) -> Vec<Self> {
         let inventory = &cluster.inventory;
         let Some(settings) = &cluster.canary else {
             return Vec::new();
         };
+        let trips = Trips::of(cluster, settings, api);
         let with = |kind, entry: &HostEntry, port| Self {
             kind,
             target: entry.name.clone(),
@@ -73,6 +91,7 @@ impl Handshake {
                 settings.tls_name.is_some()
             },
             settings: settings.clone(),
+            trips: trips.clone(),
         };
         let mut all = Vec::new();
         if let Some(port) = inventory.amqp_port {
@@ -90,21 +109,48 @@ impl Handshake {
                     is_vip: true,
                     is_encrypted: settings.tls_name.is_some(),
                     settings: settings.clone(),
+                    trips: trips.clone(),
                 })
             };
             all.extend(inventory.vips.iter().filter_map(at_vip));
         }
-        // If two brokers share an address, there is no way to tell which one answered.
-        let is_alone = |host: &HostEntry| {
-            let mut same = inventory
-                .nodes()
-                .filter(|(other, _)| other.machine == host.machine);
-            same.nth(1).is_none()
-        };
-        let brokers = inventory.nodes().filter(|(host, _)| is_alone(host));
+        let brokers = inventory
+            .nodes()
+            .filter(|(host, _)| is_alone(host, cluster));
         let port = settings.broker_port;
         all.extend(brokers.map(|(host, _)| with(SourceKind::DirectCanary, host, port)));
         all
+    }
+}
+
+/// If two brokers share an address, there is no way to tell which one answered.
+fn is_alone(host: &HostEntry, cluster: &Cluster) -> bool {
+    let nodes = cluster.inventory.nodes();
+    nodes
+        .filter(|(other, _)| other.machine == host.machine)
+        .count()
+        < 2
+}
+
+impl Trips {
+    fn of(cluster: &Cluster, settings: &Canary, api: &Arc<Api>) -> Option<Arc<Self>> {
+        let (api, is_barred) = (Arc::clone(api), AtomicBool::new(false));
+        (settings.round_trip && cluster.may_probe).then(|| Arc::new(Self { api, is_barred }))
+    }
+
+    /// The member that serves a connection: AMQP does not say, but an exclusive queue lives there.
+    async fn member(&self, vhost: &str, queue: &str) -> Option<NodeName> {
+        if self.is_barred.load(Ordering::Relaxed) {
+            return None;
+        }
+        let home = timeout(AFTERWARDS, self.api.home_of(vhost, queue))
+            .await
+            .ok()?;
+        let is_barred = home
+            .as_ref()
+            .is_err_and(|it| it.kind == FailureKind::Forbidden);
+        self.is_barred.fetch_or(is_barred, Ordering::Relaxed);
+        home.ok()?
     }
 }
 
@@ -126,18 +172,9 @@ impl AskOne for Handshake {
         };
         let socket = self.way.socket(&self.at).await;
         let socket = socket.map_err(|error| self.fault((error.kind, error.to_string())))?;
-        let begun = Instant::now();
-        let (connect, (host, certificate)) = match socket {
+        let report = match socket {
             None => self.greet_directly(&login).await?,
-            Some(socket) => (None, self.greet_through(&socket, &login).await?),
-        };
-        let shown = |text: Option<String>| text.map(|text| Shown::new(&text));
-        let report = CanaryReport {
-            connect,
-            took: begun.elapsed(),
-            cluster_name: shown(host.cluster_name),
-            version: shown(host.version),
-            certificate,
+            Some(socket) => self.greet_through(&socket, &login).await?,
         };
         Ok(if self.kind == SourceKind::DirectCanary {
             Payload::DirectCanary(report)
@@ -158,11 +195,8 @@ impl AskOne for Handshake {
 }
 
 impl Handshake {
-    /// Does the handshake over TCP, and also returns the connect time.
-    async fn greet_directly(
-        &self,
-        login: &Login<'_>,
-    ) -> Result<(Option<Duration>, Greeted), SourceFailure> {
+    /// Does the handshake over TCP.
+    async fn greet_directly(&self, login: &Login<'_>) -> Result<CanaryReport, SourceFailure> {
         let begun = Instant::now();
         let stream = TcpStream::connect((self.at.host.as_str(), self.at.port)).await;
         let stream = stream.map_err(|error| {
@@ -173,7 +207,11 @@ impl Handshake {
         let connect = begun.elapsed();
         let greeted = self.greet_over(stream, login).await;
         let greeted = greeted.map_err(|refusal| self.fault(refusal))?;
-        Ok((Some(connect), greeted))
+        Ok(CanaryReport {
+            connect: Some(connect),
+            took: connect + greeted.took,
+            ..greeted
+        })
     }
 
     /// Does the handshake through the SSH connection behind `socket`.
@@ -181,7 +219,7 @@ impl Handshake {
         &self,
         socket: &Path,
         login: &Login<'_>,
-    ) -> Result<Greeted, SourceFailure> {
+    ) -> Result<CanaryReport, SourceFailure> {
         let greeted = match UnixStream::connect(socket).await {
             Ok(stream) => self.greet_over(stream, login).await,
             Err(_gone) => Err((FailureKind::Lost, "the SSH connection ended".to_owned()).into()),
@@ -208,17 +246,49 @@ impl Handshake {
         &self,
         stream: S,
         login: &Login<'_>,
-    ) -> Result<Greeted, Refusal> {
-        let name = self.settings.tls_name.as_ref();
-        let (certificate, greeted) = match name.filter(|_| self.is_encrypted) {
-            Some(name) => {
-                let ca_file = self.settings.ca_file.as_deref();
-                let stream = tls::encrypt(stream, name, ca_file, None).await?;
-                (dates::validity(&stream), greet(stream, login).await)
-            }
-            None => (None, greet(stream, login).await),
+    ) -> Result<CanaryReport, Refusal> {
+        let (begun, settings) = (Instant::now(), &self.settings);
+        let Some(name) = settings.tls_name.as_ref().filter(|_| self.is_encrypted) else {
+            return self.visit(stream, login, begun, None).await;
         };
-        Ok((greeted.map_err(|ended| explain(&ended))?, certificate))
+        let (ca_file, own) = (settings.ca_file.as_deref(), settings.client_cert.as_deref());
+        let stream = tls::encrypt(stream, name, ca_file, own).await?;
+        let certificate = dates::validity(&stream);
+        self.visit(stream, login, begun, certificate).await
+    }
+
+    /// Opens a channel, makes the round trip if there is one, and closes the connection.
+    async fn visit<S: AsyncRead + AsyncWrite + Unpin>(
+        &self,
+        stream: S,
+        login: &Login<'_>,
+        begun: Instant,
+        certificate: Option<Validity>,
+    ) -> Result<CanaryReport, Refusal> {
+        let (host, mut talk) = greet(stream, login)
+            .await
+            .map_err(|ended| explain(&ended))?;
+        let took = begun.elapsed();
+        let mut round_trip = None;
+        if let Some(trips) = &self.trips {
+            let queue = format!("rmqtop.canary.{}", Salt::new().as_str());
+            let mut trip = trip::round_trip(&mut talk, &queue).await;
+            if let RoundTrip::Done { by, .. } = &mut trip {
+                *by = trips.member(login.vhost, &queue).await;
+            }
+            round_trip = Some(trip);
+        }
+        // The result is known, and a broker that blocks this connection no longer reads from it.
+        drop(timeout(AFTERWARDS, talk.close()).await);
+        let shown = |text: Option<String>| text.map(|text| Shown::new(&text));
+        Ok(CanaryReport {
+            connect: None,
+            took,
+            cluster_name: shown(host.cluster_name),
+            version: shown(host.version),
+            certificate,
+            round_trip,
+        })
     }
 
     fn fault(&self, refusal: impl Into<Refusal>) -> SourceFailure {
@@ -285,7 +355,10 @@ mod tests {
                 ca_file: None,
                 broker_port: port,
                 broker_tls: false,
+                client_cert: None,
+                round_trip: false,
             },
+            trips: None,
         }
     }
 

@@ -250,6 +250,11 @@ impl Client {
                 let text = format!("{}: 401: {who} lacks a tag: {reason}", answer.subject);
                 Err(SourceFailure::new(FailureKind::Forbidden, text))
             }
+            // The password is right here too.
+            Some(reason) if reason.raw().contains("to access virtual host") => {
+                let text = format!("{}: 401: {reason}", answer.subject);
+                Err(SourceFailure::new(FailureKind::Forbidden, text))
+            }
             reason => Err(self.reject(url, &answer, reason.as_ref())),
         }
     }

@@ -15,13 +15,14 @@ use super::haproxy::{Clients, Haproxy, StatsAdmin};
 use super::host::Services;
 use super::keepalived::Keepalived;
 use super::management::{
-    AllOf, Api, ClusterView, InsideNode, NodeView, OneNode, OneQueue, PolicyCheck, QuorumCheck,
-    SomeQueues, ThingView, VirtualHostCheck,
+    AllOf, Api, ClusterView, InsideNode, Logins, NodeView, OneNode, OneQueue, PolicyCheck,
+    QuorumCheck, SomeQueues, ThingView, VirtualHostCheck,
 };
 use super::names::NamesOnHost;
 use super::poller;
 use super::script::Scripted;
 use super::status::{ContentsOfNode, StatusOfNode};
+use super::sudo::Sudo;
 use super::vip::Addresses;
 use super::{HostAccess, QueueExport, Source};
 use crate::config::Cluster;
@@ -95,6 +96,9 @@ impl Site<'_> {
                 let others = Some(self.peers()).filter(|it| needs_nodes && !it.is_empty())?;
                 Arc::new(NamesOnHost { reach, others })
             }
+            SourceKind::Adverts if !self.cluster.may_probe => return None,
+            SourceKind::Sudo if !self.cluster.sudo.contains(&host.name) => return None,
+            SourceKind::Sudo => Arc::new(Sudo(reach)),
             SourceKind::Vip => Arc::new(Addresses::new(reach)),
             SourceKind::Keepalived => {
                 Arc::new(Keepalived::new(reach, host.services.keepalived.clone()))
@@ -132,6 +136,7 @@ impl Site<'_> {
         };
         Some(match kind {
             SourceKind::Management => Arc::new(NodeView(one())),
+            SourceKind::Logins => Arc::new(Logins(one())),
             SourceKind::QuorumCritical => Arc::new(QuorumCheck(one())),
             SourceKind::VirtualHosts => Arc::new(VirtualHostCheck(one())),
             SourceKind::PolicyView => Arc::new(PolicyCheck(one())),
@@ -224,7 +229,7 @@ impl Fleet {
                 sources.push(Arc::new(ClusterView::new(api, kind)));
             }
         }
-        let canaries = Handshake::all(cluster, links).into_iter();
+        let canaries = Handshake::all(cluster, links, &api).into_iter();
         sources.extend(canaries.map(|canary| Arc::new(canary) as Arc<dyn Source>));
         Self {
             inventory: inventory.clone(),

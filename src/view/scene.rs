@@ -42,7 +42,7 @@ impl<'a> Scene<'a> {
             theme,
             at: app.shown_at(now),
             now,
-            expected: app.expects(now),
+            expected: app.expects(now).nodes,
             rows: RefCell::default(),
         }
     }

@@ -171,6 +171,7 @@ fn host_details_show_name_resolution_and_port_checks() {
 fn host_details_show_the_canary_results() {
     let mut scene = healthy();
     let report = CanaryReport {
+        round_trip: None,
         connect: Some(Duration::from_micros(400)),
         took: Duration::from_millis(12),
         cluster_name: Some(Shown::new("mq")),

@@ -144,7 +144,7 @@ fn run_in_another_process_explains_findings_and_blocks_new_runs() {
     stage.shows(&cluster);
     assert!(!stage.app.findings.is_empty());
     assert!(stage.app.findings.iter().all(|finding| finding.expected));
-    assert!(stage.app.expects(stage.now).contains(&node(2)));
+    assert!(stage.app.expects(stage.now).nodes.contains(&node(2)));
     let effects = stage.press("2 a enter");
     assert!(effects.is_empty(), "{effects:?}");
     assert!(stage.text(120, 40).contains("another run is under way"));
@@ -275,7 +275,7 @@ fn a_rolling_restart_explains_only_the_member_being_restarted() {
     let mut cluster = healthy();
     cluster.service_stopped(2);
     stage.shows(&cluster);
-    assert_eq!(stage.app.expects(stage.now), [node(2)].into());
+    assert_eq!(stage.app.expects(stage.now).nodes, [node(2)].into());
     assert!(stage.text(120, 40).contains("nodes 2/3"));
     let mut other = healthy();
     other.service_stopped(1);

@@ -4,7 +4,7 @@ use crate::begin;
 use futures_util::future::BoxFuture;
 use rmqtop::action::Runbook;
 use rmqtop::cli::demo::Demo;
-use rmqtop::engine::rights::{Kind, State, sudo, user};
+use rmqtop::engine::rights::{Kind, State, sudo};
 use rmqtop::invocation::{Change, Read};
 use rmqtop::model::name::HostName;
 use rmqtop::model::observation::SourceKind;
@@ -27,13 +27,13 @@ pub(crate) fn are_listed(demo: &Demo, plan: &Plan) {
     for step in &plan.steps {
         let Some(change) = &step.change else { continue };
         if let Change::Api { call, .. } = change {
-            let mut listed = user::tags(group).iter();
+            let mut listed = rmqtop::runbook::rights::tags(group).iter();
             let is_listed = listed.any(|(of, tags)| of.contains(&runbook) && *tags == call.tags());
             assert!(call.tags().is_empty() || is_listed, "{call:?}");
         }
         if change.is_command() {
             let host = demo.simulation.cluster.inventory.host(&step.host).unwrap();
-            let listed = sudo::for_family(group, host);
+            let listed = rmqtop::runbook::rights::for_family(group, host);
             let program = change.argv().program;
             assert!(listed.contains(&program), "{program} of {}", plan.action);
         }

@@ -13,6 +13,7 @@ const HANDSHAKE: Duration = Duration::from_millis(12);
 /// Records the result of a handshake with this target.
 fn tried(cluster: &mut Scene, kind: SourceKind, target: &str, met: Result<(), FailureKind>) {
     let report = CanaryReport {
+        round_trip: None,
         connect: Some(Duration::from_micros(400)),
         took: HANDSHAKE,
         cluster_name: Some(Shown::new("my_rabbitmq_cluster")),

@@ -198,6 +198,7 @@ fn behind(mut model: Model, program: Firewall) -> Model {
         vec![zone]
     };
     let report = FirewallReport {
+        may_admit_vrrp: false,
         program: Some(program),
         zones,
         saved_in: None,

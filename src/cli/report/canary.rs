@@ -2,8 +2,9 @@
 
 use super::millis;
 use crate::model::Model;
-use crate::model::canary::{CanaryPath, Greeting};
+use crate::model::canary::{CanaryPath, Greeting, RoundTrip};
 use crate::model::moment::Moment;
+use crate::model::name::NodeName;
 use crate::model::text::Shown;
 use serde::Serialize;
 use std::time::Duration;
@@ -20,6 +21,11 @@ pub(super) struct CanaryPart {
     cluster_name: Option<Shown>,
     version: Option<Shown>,
     error: Option<Shown>,
+    /// With `round_trip`: the time until a message was back, and the member that served it; or why it
+    /// did not come back.
+    round_trip_ms: Option<f64>,
+    node: Option<NodeName>,
+    round_trip_error: Option<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -41,7 +47,15 @@ impl CanaryPart {
             Greeting::Unfit(_) => (Ended::Unfit, None),
             Greeting::Failed(_) => (Ended::Failed, None),
         };
+        let trip = report.and_then(|report| report.round_trip.as_ref());
+        let (took, node) = match trip {
+            Some(RoundTrip::Done { took, by }) => (Some(*took), by.clone()),
+            Some(_) | None => (None, None),
+        };
         Some(Self {
+            round_trip_ms: took.map(fraction),
+            node,
+            round_trip_error: trip.and_then(RoundTrip::failure),
             result,
             age_ms: millis(now.since(at)),
             connect_ms: report.and_then(|report| report.connect).map(fraction),

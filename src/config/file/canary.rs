@@ -18,6 +18,9 @@ pub(super) struct RawCanary {
     vhost: Option<String>,
     tls_name: Option<String>,
     ca_file: Option<PathBuf>,
+    client_cert: Option<PathBuf>,
+    #[serde(default)]
+    round_trip: bool,
     broker_port: Option<u16>,
     broker_tls: Option<bool>,
 }
@@ -26,7 +29,8 @@ impl RawCanary {
     pub(super) fn validate(self, folder: &Path) -> Result<Canary, Fault> {
         let at = self.username.span().start;
         let username = self.username.into_inner();
-        let needs_name = self.broker_tls == Some(true) || self.ca_file.is_some();
+        let needs_name =
+            self.broker_tls == Some(true) || self.ca_file.is_some() || self.client_cert.is_some();
         if needs_name && self.tls_name.is_none() {
             let message = "canary: give `tls_name`, the name in the certificate, to use TLS";
             return Err(Fault {
@@ -43,6 +47,8 @@ impl RawCanary {
             vhost: self.vhost.unwrap_or_else(|| "/".to_owned()),
             tls_name: self.tls_name,
             ca_file: self.ca_file.map(|path| folder.join(path)),
+            client_cert: self.client_cert.map(|path| folder.join(path)),
+            round_trip: self.round_trip,
             broker_port: self
                 .broker_port
                 .unwrap_or(if broker_tls { 5671 } else { 5672 }),

@@ -2,56 +2,16 @@
 //! themselves, and whether `sudo` allows them there.
 
 use super::{Kind, Known, Need, State};
+use crate::invocation::Read;
 use crate::invocation::call::{Place, ScriptCall};
 use crate::invocation::cookie::Salt;
-use crate::invocation::journals::JournalPart;
-use crate::invocation::keep::{HostLock, UnitName};
-use crate::invocation::{Change, CtlVerb, QueuesVerb, Read, ServiceVerb, UpgradeVerb};
 use crate::model::inventory::{HostEntry, Keepalived};
-use crate::model::name::RunId;
 use crate::model::observation::SourceKind;
+use crate::model::sudo::Sudoer;
 use crate::model::text::Shown;
 use crate::model::words::and;
-use crate::runbook::spec::Group;
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use crate::runbook::rights::{Programs, for_family};
 use strum::IntoEnumIterator;
-
-/// Programs by their names.
-pub type Programs = BTreeSet<String>;
-
-/// Who logs in on a host, and which programs that user may run as root.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Login {
-    name: Option<Shown>,
-    is_root: bool,
-    /// Each installed program with its path, and whether `sudo` allows it.
-    programs: BTreeMap<String, (Shown, bool)>,
-    is_whole: bool,
-}
-
-impl Login {
-    /// Parses the answer to `Read::Rights`.
-    pub(super) fn read(text: &str) -> Self {
-        let mut login = Self::default();
-        for line in text.lines() {
-            let words: Vec<&str> = line.splitn(3, ' ').collect();
-            match words.as_slice() {
-                ["login", uid, name] => {
-                    login.name = Some(Shown::new(name));
-                    login.is_root = *uid == "0";
-                }
-                [verdict @ ("allowed" | "refused"), program, path] => {
-                    let found = (Shown::new(path), *verdict == "allowed");
-                    login.programs.insert((*program).to_owned(), found);
-                }
-                ["end"] => login.is_whole = true,
-                _ => {}
-            }
-        }
-        login
-    }
-}
 
 /// The programs that sources and plans run as root on this host.
 pub fn for_watching(host: &HostEntry) -> Programs {
@@ -82,87 +42,11 @@ pub fn for_watching(host: &HostEntry) -> Programs {
     reads.map(|read| containers.read(read).program).collect()
 }
 
-/// The programs that these runbooks run as root on this host.
-pub fn for_family(group: Group, host: &HostEntry) -> Programs {
-    let unit = UnitName::new("", 0, 0);
-    // Every run locks every host, and keeps a copy of its journal there.
-    let part = JournalPart {
-        run: RunId(String::new()),
-        from: 0,
-        opens: true,
-        text: String::new(),
-    };
-    let mut programs = Programs::from([HostLock::new("").argv().program, part.argv().program]);
-    for change in changes(group, host) {
-        let argv = host.services.containers.change(&change);
-        programs.insert(argv.program.clone());
-        if change.needs_unit() {
-            programs.insert(unit.start(argv).program);
-        }
-    }
-    programs
-}
-
 /// Every program that rmqtop runs as root on this host.
 pub(super) fn all_programs(host: &HostEntry) -> Programs {
     let groups = crate::action::Runbook::iter().map(|it| it.spec().group);
     let programs = groups.flat_map(|group| for_family(group, host));
     programs.chain(for_watching(host)).collect()
-}
-
-/// One change for each program that these runbooks call; their scripts need only `sh`.
-/// `tests/demo/rights.rs` compares it with a plan of every runbook.
-fn changes(group: Group, host: &HostEntry) -> Vec<Change> {
-    let limit = Duration::ZERO;
-    let service = || Change::Service {
-        name: host.services.broker.clone(),
-        verb: ServiceVerb::Start,
-    };
-    let Some(node) = &host.node else {
-        return match group {
-            Group::Front | Group::Cluster => vec![service()],
-            Group::Application
-            | Group::Membership
-            | Group::Service
-            | Group::Replicas
-            | Group::Queues
-            | Group::Policies
-            | Group::Clients
-            | Group::Alarms => Vec::new(),
-        };
-    };
-    let node = || node.clone();
-    let (ctl, drain, queues) = (CtlVerb::StopApp, UpgradeVerb::Drain, QueuesVerb::Rebalance);
-    let ctl = || Change::Ctl {
-        node: node(),
-        verb: ctl.clone(),
-        limit,
-    };
-    let upgrade = || Change::Upgrade {
-        node: node(),
-        verb: drain,
-        limit,
-    };
-    let queues = || Change::Queues {
-        node: node(),
-        verb: queues.clone(),
-        limit,
-    };
-    match group {
-        Group::Application | Group::Alarms => vec![ctl()],
-        Group::Membership => vec![ctl(), service(), queues()],
-        Group::Front => vec![ctl(), service()],
-        Group::Service => vec![service(), upgrade()],
-        Group::Replicas => vec![queues()],
-        Group::Queues | Group::Policies | Group::Clients => Vec::new(),
-        Group::Cluster => {
-            let plugins = Change::EnableApi {
-                node: node(),
-                limit,
-            };
-            vec![ctl(), service(), upgrade(), queues(), plugins]
-        }
-    }
 }
 
 impl Known<'_> {
@@ -202,7 +86,7 @@ impl Known<'_> {
 }
 
 /// The sudoers line for a login other than root, and whether it is in effect.
-fn judge(login: &Login, programs: &Programs, uses_sudo: bool) -> (String, State, Option<String>) {
+fn judge(login: &Sudoer, programs: &Programs, uses_sudo: bool) -> (String, State, Option<String>) {
     let name = login.name.as_ref().map_or("", Shown::as_str);
     let (mut paths, mut refused, mut absent) = (Vec::new(), Vec::new(), Vec::new());
     for program in programs {

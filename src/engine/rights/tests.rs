@@ -1,7 +1,7 @@
 //! Checks how each answer is reported, without a cluster.
 
 use super::openings::{Knocked, Opening, doors};
-use super::sudo::{Login, for_family, for_watching};
+use super::sudo::for_watching;
 use super::{Known, Need, State, merged};
 use crate::clock;
 use crate::config::secret::SecretSource;
@@ -12,8 +12,10 @@ use crate::model::name::HostName;
 use crate::model::observation::{
     FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
 };
+use crate::model::sudo::Sudoer;
 use crate::model::text::Shown;
 use crate::remote::outcome::RemoteError;
+use crate::runbook::rights::for_family;
 use crate::runbook::spec::Group;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -44,13 +46,13 @@ fn cluster() -> Cluster {
     config.choose(None).unwrap().clone()
 }
 
-type Logins = BTreeMap<HostName, Result<Login, RemoteError>>;
+type Logins = BTreeMap<HostName, Result<Sudoer, RemoteError>>;
 
 fn name(host: &str) -> HostName {
     HostName::parse(host).unwrap()
 }
 
-fn failed(kind: FailureKind) -> Result<Login, RemoteError> {
+fn failed(kind: FailureKind) -> Result<Sudoer, RemoteError> {
     Err(RemoteError {
         destination: Shown::new("x"),
         kind,
@@ -74,7 +76,7 @@ fn said<T>(
     })
 }
 
-fn sudo_for_watching(answers: [(&str, Result<Login, RemoteError>); 2]) -> Vec<Need> {
+fn sudo_for_watching(answers: [(&str, Result<Sudoer, RemoteError>); 2]) -> Vec<Need> {
     let logins = answers.map(|(host, login)| (name(host), login)).into();
     let model = Model::new(cluster().inventory);
     said(&model, &logins, &[], |known| known.sudo(for_watching, true))
@@ -85,7 +87,7 @@ fn sudoers_line_names_the_login_and_the_hosts_program_paths() {
     let all = "login 1000 ops\nallowed sh /usr/bin/sh\nallowed socat /usr/bin/socat\n\
                allowed rabbitmqctl /usr/sbin/rabbitmqctl\n\
                VERDICT rabbitmq-diagnostics /usr/sbin/rabbitmq-diagnostics\nend\n";
-    let login = |verdict: &str| Ok(Login::read(&all.replace("VERDICT", verdict)));
+    let login = |verdict: &str| Ok(Sudoer::read(&all.replace("VERDICT", verdict)));
     let needs = sudo_for_watching([("a", login("allowed")), ("b", login("allowed"))]);
     assert_eq!(
         needs[0].what,
@@ -105,8 +107,8 @@ fn sudoers_line_names_the_login_and_the_hosts_program_paths() {
 
 #[test]
 fn root_needs_no_sudoers_line_and_silent_hosts_are_unknown() {
-    let root = Login::read("login 0 root\nend\n");
-    let half = Login::read("login 0 root\n");
+    let root = Sudoer::read("login 0 root\nend\n");
+    let half = Sudoer::read("login 0 root\n");
     let needs = sudo_for_watching([("a", Ok(root)), ("b", Ok(half))]);
     let states: Vec<State> = needs.iter().map(|need| need.state).collect();
     assert_eq!(states, [State::There, State::Unknown]);
@@ -209,6 +211,8 @@ fn a_silent_port_is_closed_only_if_its_host_answers_elsewhere() {
 fn a_host_whose_ports_are_reached_through_ssh_needs_no_other_opening() {
     let mut cluster = cluster();
     cluster.canary = Some(Canary {
+        client_cert: None,
+        round_trip: false,
         username: "canary".to_owned(),
         password: SecretSource::Guest,
         vhost: "/".to_owned(),
@@ -230,7 +234,7 @@ fn a_host_whose_ports_are_reached_through_ssh_needs_no_other_opening() {
 
 #[test]
 fn a_need_shared_by_two_hosts_is_listed_once() {
-    let root = || Ok(Login::read("login 0 root\nend\n"));
+    let root = || Ok(Sudoer::read("login 0 root\nend\n"));
     let needs = merged(sudo_for_watching([("a", root()), ("b", root())]));
     assert_eq!(needs.len(), 1);
     assert_eq!(needs[0].of, ["a", "b"]);

@@ -1,8 +1,7 @@
 //! Owns the tags and permissions that the management API user needs, and checks which it has.
 
 use super::{Kind, Known, Need, State};
-use crate::action::Runbook;
-use crate::invocation::api::{ADMINISTRATORS, POLICYMAKERS, WATCHERS};
+use crate::invocation::api::WATCHERS;
 use crate::invocation::quoted;
 use crate::model::freshness_limit;
 use crate::model::observation::SourceKind;
@@ -10,6 +9,7 @@ use crate::model::resource::{Cell, Resource, ResourceRow};
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
 use crate::model::words::and;
+use crate::runbook::rights::tags;
 use crate::runbook::spec::Group;
 
 /// The permission names, in the order of `rabbitmqctl set_permissions`.
@@ -17,34 +17,6 @@ const PERMISSIONS: [&str; 3] = ["configure", "write", "read"];
 
 /// Whether a right is granted, and if not, why.
 type Verdict = (State, Option<String>);
-
-/// The runbooks of this family whose requests need a tag, with those tags. A test compares them
-/// with the plans.
-pub fn tags(group: Group) -> &'static [(&'static [Runbook], &'static [&'static str])] {
-    match group {
-        Group::Policies => &[
-            (
-                &[
-                    Runbook::PolicySet,
-                    Runbook::PolicyClear,
-                    Runbook::MirrorMajority,
-                ],
-                POLICYMAKERS,
-            ),
-            (&[Runbook::MirrorSync], ADMINISTRATORS),
-        ],
-        // Mirrors synchronise before the next member stops.
-        Group::Cluster => &[(&[Runbook::RollingRestart], ADMINISTRATORS)],
-        Group::Clients => &[(&[Runbook::ConnectionClose], ADMINISTRATORS)],
-        Group::Application
-        | Group::Membership
-        | Group::Service
-        | Group::Replicas
-        | Group::Queues
-        | Group::Alarms
-        | Group::Front => &[],
-    }
-}
 
 impl Known<'_> {
     pub(super) fn user_who_watches(&self) -> Vec<Need> {

@@ -19,6 +19,7 @@ pub(super) const LAPSED: Explanation = Explanation {
     needs: "The canary with TLS (`tls_name`), and a correct clock on this machine.",
     next: "Install a valid certificate where TLS ends, in HAProxy or in the brokers, and reload it. \
         Check the intermediate certificates too.",
+    origin: "RFC 5280, 4.1.2.5: validity.",
 };
 
 pub(super) const EXPIRING: Explanation = Explanation {
@@ -28,6 +29,7 @@ pub(super) const EXPIRING: Explanation = Explanation {
         and less than a quarter of its lifetime.",
     needs: "The canary with TLS (`tls_name`), and a handshake that succeeds.",
     next: "Renew it. If it has been renewed, reload the program that still presents the old one.",
+    origin: "RFC 5280, 4.1.2.5: validity.",
 };
 
 /// How long before its end a certificate is reported.

@@ -2,6 +2,7 @@
 //! causes supported by evidence, what to check next, and the applicable runbook.
 
 use super::super::{Finding, Root, Severity};
+use super::doubt::weighed;
 use super::waits;
 use crate::action::Runbook;
 use crate::findings::Remedy;
@@ -30,7 +31,7 @@ pub(super) fn stopped(model: &Model, node: &NodeView<'_>, now: Moment) -> Findin
     let (severity, title) = sentence(node, why.as_deref());
     let finding = Finding::new("N1", severity, node.subject(), title)
         .evidence(node.evidence.iter().cloned())
-        .causes(causes(model, node, now));
+        .causes(weighed(node, causes(model, node, now)));
     let kind = node.known.door_fault.as_ref().map(|failure| failure.kind);
     let is_login = kind.is_some_and(FailureKind::is_of_login);
     // A wrong password affects every member, so it is one fault, not a fault of each member.

@@ -3,6 +3,7 @@
 //! next instead of guessing.
 
 use super::{Finding, NodeView, Sight};
+use crate::findings::Cause;
 use crate::model::Model;
 use crate::model::balancer::ServerStatus;
 use crate::model::node::{NodeState, Response};
@@ -12,7 +13,7 @@ use crate::model::words::and;
 use std::collections::BTreeSet;
 
 /// Adds the causes, or the next check if there are none.
-pub(super) fn explained(finding: Finding, causes: Vec<String>, next: &str) -> Finding {
+pub(super) fn explained(finding: Finding, causes: Vec<impl Into<Cause>>, next: &str) -> Finding {
     if causes.is_empty() {
         finding.evidence([format!("cause not known; next: {next}")])
     } else {
@@ -78,32 +79,46 @@ pub(super) fn of_down(
     node: Option<&NodeView<'_>>,
     down: &[Sight<'_>],
     up: &[Sight<'_>],
-) -> Vec<String> {
+) -> Vec<Cause> {
     if let Some(node) = node {
         if node.state.is_away() {
-            return vec![format!("{} is {}", node.name, node.state.words())];
+            return vec![format!("{} is {}", node.name, node.state.words()).into()];
         }
         if node.draining == Some(true) {
-            return vec!["the node is drained (maintenance mode)".to_owned()];
+            return vec!["the node is drained (maintenance mode)".into()];
         }
     }
-    let mut causes = Vec::new();
+    let mut causes: Vec<Cause> = Vec::new();
     let other = up.iter().find(|seen| {
         let (own, elsewhere) = (down.first().map(place), place(seen));
         seen.server.address.is_some() && own.is_some_and(|own| own != elsewhere)
     });
     if let (Some(other), Some(first)) = (other, down.first().filter(|s| s.server.address.is_some()))
     {
-        causes.push(format!(
-            "the load balancers do not have the same configuration: {} on {}, {} on {}",
-            place(first),
-            first.on,
-            place(other),
-            other.on
-        ));
+        causes.push(
+            format!(
+                "the load balancers do not have the same configuration: {} on {}, {} on {}",
+                place(first),
+                first.on,
+                place(other),
+                other.on
+            )
+            .into(),
+        );
     }
     for sight in down {
-        let cause = of_one(model, node, sight, up);
+        let cause = of_one(model, node, sight, up).map(|words| {
+            // A failed connection shows only that the path is closed, not where.
+            if matches!(code(sight), Some("L4CON" | "L4TOUT")) {
+                let (on, to) = (sight.on, place(sight));
+                Cause::suspected(
+                    words,
+                    format!("a connection from {on} to {to} opens by hand"),
+                )
+            } else {
+                words.into()
+            }
+        });
         causes.extend(cause.filter(|cause| !causes.contains(cause)));
     }
     causes

@@ -1,6 +1,7 @@
 //! Owns the reasons for a VIP's location, derived from each host's keepalived, instance, interface
 //! and checks. If none applies, it suggests what to check next.
 
+use crate::findings::Cause;
 use crate::model::Model;
 use crate::model::host::UnitState;
 use crate::model::inventory::HostEntry;
@@ -153,7 +154,7 @@ fn why_not(model: &Model, host: &HostEntry, address: IpAddr, now: Moment) -> Opt
 }
 
 /// Why several hosts hold the address.
-pub(super) fn of_split(model: &Model, vip: &VipView, now: Moment) -> Vec<String> {
+pub(super) fn of_split(model: &Model, vip: &VipView, now: Moment) -> Vec<Cause> {
     let address = vip.address;
     let mut causes = Vec::new();
     for host in &vip.holders {
@@ -195,13 +196,42 @@ pub(super) fn of_split(model: &Model, vip: &VipView, now: Moment) -> Vec<String>
         causes.extend(missed_peer(model, vip, host, now));
     }
     if causes.is_empty() {
-        let holders = and(&vip.holders);
-        causes.push(not_known(&format!(
-            "check whether VRRP arrives (`tcpdump -ni any ip proto 112` on {holders}): a firewall \
-            drops it, or keepalived hangs on one of them; and compare their authentication"
-        )));
+        return vec![unheard(model, vip, now)];
     }
-    causes
+    causes.into_iter().map(Cause::from).collect()
+}
+
+/// Why the holder that should give way does not hear the other, according to the captures.
+fn unheard(model: &Model, vip: &VipView, now: Moment) -> Cause {
+    let address = vip.address;
+    let mut ranked: Vec<&HostName> = vip.holders.iter().collect();
+    ranked.sort_by_key(|host| model.advertised(host, address, now));
+    let pair = ranked.first().zip(ranked.last());
+    let heard =
+        pair.and_then(|(low, high)| Some((low, high, model.hears(low, high, address, now)?)));
+    match heard {
+        Some((low, high, true)) => Cause::suspected(
+            format!(
+                "the adverts of {high} reach {low}, but not its keepalived: its firewall drops IP protocol 112"
+            ),
+            format!(
+                "keepalived on {low} logs that it rejects them: then their authentication or intervals differ"
+            ),
+        ),
+        Some((low, high, false)) => Cause::suspected(
+            format!(
+                "the adverts of {high} do not reach {low}: the network between them drops IP protocol 112"
+            ),
+            "they run on different interfaces or networks",
+        ),
+        None => {
+            let holders = and(&vip.holders);
+            not_known(&format!(
+                "check whether VRRP arrives (`tcpdump -ni any ip proto 112` on {holders}): a firewall \
+                drops it, or keepalived hangs on one of them; and compare their authentication"
+            )).into()
+        }
+    }
 }
 
 /// A unicast peer list that is missing another holder.

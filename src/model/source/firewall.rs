@@ -35,6 +35,9 @@ elif has nft; then
         systemctl show -p ExecStart --value nftables | sed -n 's/.* -f \([^ ;]*\).*/saved \1/p'
     fi
 fi
+{ nft list ruleset; iptables -S; } 2> /dev/null | grep -vE '"lo"|-i lo ' | grep -qE \
+    'vrrp|(protocol|l4proto|nexthdr|-p) 112|224\.0\.0\.(18|0/)|pkt-?type multicast|(saddr|iif|iifname) (\{[^}]*\}|[^ ]+) (counter packets [0-9]+ bytes [0-9]+ )?accept|saddr [^ ]+ (goto|jump)|-[si] [^ ]+ -j ACCEPT' &&
+    echo vrrp
 echo end
 "#;
 
@@ -67,6 +70,7 @@ fn read(text: &str) -> Option<FirewallReport> {
             ("default", zone) => default = zone,
             ("permanent", _) => running = Some(std::mem::take(&mut report.zones)),
             ("ufw", rule) => report.zones.last_mut()?.open.extend(of_ufw(rule)),
+            ("vrrp", _) => report.may_admit_vrrp = true,
             ("final", _) => report.zones.last_mut()?.has_final_block = true,
             ("chain", name) => report.zones.push(everywhere(name)),
             ("open", rule) => report

@@ -64,6 +64,9 @@ impl SourceKind {
 pub enum Demand {
     /// Everybody: it is polled, and part of `status` and `check`.
     Always,
+    /// The console and `watch`, which poll it rarely, and the runbooks that name it. Its failures are
+    /// not reported.
+    Watchers,
     /// Every plan.
     Plans,
     /// Only the runbooks that name it.

@@ -10,6 +10,11 @@ pub(super) fn whoami() -> Value {
     json!({ "name": USER, "tags": ["administrator"], "is_internal_user": true, "login_session_timeout": 480 })
 }
 
+/// Simulated clients never get their password wrong.
+pub(super) fn attempts() -> Value {
+    json!([{ "protocol": "amqp091", "auth_attempts": 37, "auth_attempts_failed": 0, "auth_attempts_succeeded": 37 }])
+}
+
 /// One node with its memory breakdown, in the proportions of a 4.3 broker with few queues.
 pub(super) fn inside(world: &World, at: usize, name: &str) -> Option<Value> {
     let mut nodes = nodes(world, at).into_iter();

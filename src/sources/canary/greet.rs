@@ -1,5 +1,5 @@
 //! Owns the minimal client handshake: log in, open the virtual host and a channel, and close the
-//! connection. Nothing here can declare or publish.
+//! connection.
 
 use lapin::protocol::{AMQPClass, channel, connection, gen_class, parse_class};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
@@ -10,6 +10,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 const HEADER: &[u8] = b"AMQP\x00\x00\x09\x01";
 /// Frame types (specification, 4.2.3).
 const METHOD: u8 = 1;
+const CONTENT: u8 = 2;
 const HEARTBEAT: u8 = 8;
 /// The last byte of every frame.
 const END: u8 = 0xCE;
@@ -53,12 +54,11 @@ impl From<io::Error> for Ended {
     }
 }
 
-/// Opens a channel on a new connection, and closes both. Safe to cancel: the connection ends with
-/// `stream`.
+/// Opens channel 1 on a new connection. Safe to cancel: the connection ends with `stream`.
 pub(super) async fn greet<S: AsyncRead + AsyncWrite + Unpin>(
     stream: S,
     login: &Login<'_>,
-) -> Result<Host, Ended> {
+) -> Result<(Host, Talk<S>), Ended> {
     use connection::AMQPMethod as Method;
     let mut talk = Talk { stream };
     talk.stream.write_all(HEADER).await?;
@@ -90,13 +90,12 @@ pub(super) async fn greet<S: AsyncRead + AsyncWrite + Unpin>(
     let AMQPClass::Channel(channel::AMQPMethod::OpenOk(_)) = talk.hear().await? else {
         return Err(Ended::Strange);
     };
-    // The result is known; a failure to close does not change it.
-    let _closed = talk.close().await;
     let said = |key| text(start.server_properties.inner().get(key));
-    Ok(Host {
+    let host = Host {
         cluster_name: said("cluster_name"),
         version: said("version"),
-    })
+    };
+    Ok((host, talk))
 }
 
 fn start_ok(login: &Login<'_>) -> Result<connection::StartOk, Ended> {
@@ -107,6 +106,7 @@ fn start_ok(login: &Login<'_>) -> Result<connection::StartOk, Ended> {
         short("authentication_failure_close")?,
         AMQPValue::Boolean(true),
     );
+    can.insert(short("connection.blocked")?, AMQPValue::Boolean(true));
     let mut properties = FieldTable::default();
     properties.insert(short("capabilities")?, AMQPValue::FieldTable(can));
     properties.insert(short("product")?, AMQPValue::LongString("rmqtop".into()));
@@ -123,7 +123,7 @@ fn start_ok(login: &Login<'_>) -> Result<connection::StartOk, Ended> {
 }
 
 /// An AMQP short string, which holds at most 255 bytes.
-fn short(text: &str) -> Result<ShortString, Ended> {
+pub(super) fn short(text: &str) -> Result<ShortString, Ended> {
     ShortString::try_new(text).map_err(|error| Ended::Broken(io::Error::other(error)))
 }
 
@@ -142,8 +142,9 @@ fn is_end(error: &io::Error) -> bool {
     )
 }
 
-struct Talk<S> {
-    stream: S,
+/// A connection to a broker.
+pub(super) struct Talk<S> {
+    pub(super) stream: S,
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Talk<S> {
@@ -151,17 +152,38 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Talk<S> {
         self.send(on, &AMQPClass::Connection(method)).await
     }
 
-    async fn send(&mut self, on: u16, method: &AMQPClass) -> Result<(), Ended> {
-        let frame = frame(on, method).ok_or(Ended::Strange)?;
+    pub(super) async fn send(&mut self, on: u16, method: &AMQPClass) -> Result<(), Ended> {
+        let written = gen_class(method)(Vec::<u8>::new().into()).ok();
+        let (payload, _) = written.ok_or(Ended::Strange)?.into_inner();
+        self.write(METHOD, on, &payload).await
+    }
+
+    /// Sends the content of a message without body or properties (specification, 4.2.6.1).
+    pub(super) async fn send_empty_message(&mut self, on: u16) -> Result<(), Ended> {
+        // The class `basic`; then weight, body size and property flags, all 0.
+        let header = [0, 60, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
+        self.write(CONTENT, on, &header).await
+    }
+
+    async fn write(&mut self, kind: u8, on: u16, payload: &[u8]) -> Result<(), Ended> {
+        let length = u32::try_from(payload.len()).map_err(io::Error::other)?;
+        let frame = [
+            &[kind][..],
+            &on.to_be_bytes(),
+            &length.to_be_bytes(),
+            payload,
+            &[END],
+        ]
+        .concat();
         self.stream.write_all(&frame).await?;
         Ok(self.stream.flush().await?)
     }
 
-    /// The next method. Heartbeats are skipped.
-    async fn hear(&mut self) -> Result<AMQPClass, Ended> {
+    /// The next method. Heartbeats and the content of an empty message are skipped.
+    pub(super) async fn hear(&mut self) -> Result<AMQPClass, Ended> {
         let method = loop {
             let kind = self.stream.read_u8().await?;
-            if !matches!(kind, METHOD | HEARTBEAT) {
+            if !matches!(kind, METHOD | CONTENT | HEARTBEAT) {
                 return Err(Ended::Strange);
             }
             let _channel = self.stream.read_u16().await?;
@@ -191,7 +213,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Talk<S> {
         Ok(method)
     }
 
-    async fn close(&mut self) -> Result<(), Ended> {
+    pub(super) async fn close(&mut self) -> Result<(), Ended> {
         let close = connection::Close {
             reply_code: 200,
             reply_text: short("done")?,
@@ -203,23 +225,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Talk<S> {
     }
 }
 
-/// A frame with one method.
-fn frame(on: u16, method: &AMQPClass) -> Option<Vec<u8>> {
-    let (payload, _) = gen_class(method)(Vec::<u8>::new().into())
-        .ok()?
-        .into_inner();
-    let length = u32::try_from(payload.len()).ok()?;
-    let mut frame = vec![METHOD];
-    frame.extend(on.to_be_bytes());
-    frame.extend(length.to_be_bytes());
-    frame.extend(payload);
-    frame.push(END);
-    Some(frame)
-}
-
 #[cfg(test)]
 mod tests {
-    use super::{AMQPClass, AMQPValue, Ended, FieldTable, Host, Login, Talk, greet, short};
+    use super::{AMQPClass, AMQPValue, Ended, FieldTable, Host, Login, Talk, short};
     use lapin::protocol::{channel, connection};
     use tokio::io::{AsyncReadExt, DuplexStream, duplex};
 
@@ -229,6 +237,12 @@ mod tests {
         vhost: "/",
         name: "rmqtop canary vip",
     };
+
+    async fn greet(stream: DuplexStream, login: &Login<'_>) -> Result<Host, Ended> {
+        let (host, mut talk) = super::greet(stream, login).await?;
+        talk.close().await?;
+        Ok(host)
+    }
 
     fn start() -> connection::AMQPMethod {
         let mut properties = FieldTable::default();

@@ -90,7 +90,15 @@ fn every_source_kind_has_a_source() {
     // Only a HAProxy without a socket is asked whether its page takes commands.
     let text = text.replacen(r#"socket = "/run/haproxy/admin.sock", "#, "", 1);
     let config = file::parse(Path::new("/etc/rmqtop/config.toml"), &text).unwrap();
-    let fleet = Fleet::new(config.choose(None).unwrap(), &BTreeMap::new());
+    let mut cluster = config.choose(None).unwrap().clone();
+    let captures = |fleet: &Fleet| fleet.ids().iter().any(|id| id.kind == SourceKind::Adverts);
+    assert!(
+        !captures(&Fleet::new(&cluster, &BTreeMap::new())),
+        "only if probes are allowed"
+    );
+    cluster.may_probe = true;
+    cluster.sudo.extend(cluster.ssh.keys().cloned());
+    let fleet = Fleet::new(&cluster, &BTreeMap::new());
     let queue = Subject::Queue {
         vhost: VhostName::new("/"),
         name: QueueName::new("orders"),

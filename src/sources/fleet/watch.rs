@@ -85,7 +85,7 @@ impl Fleet {
     pub fn watch(self: &Arc<Self>, out: &mpsc::Sender<Observation>) -> Watch {
         let is_polled = |source: &&Arc<dyn Source>| {
             let demand = source.id().kind.spec().demand;
-            matches!(demand, Demand::Always | Demand::Looking)
+            matches!(demand, Demand::Always | Demand::Watchers | Demand::Looking)
         };
         let polled: Vec<&Arc<dyn Source>> = self.sources.iter().filter(is_polled).collect();
         let end = CancellationToken::new();
@@ -185,7 +185,7 @@ impl Watch {
 
     fn is_wanted(&self, call: &Call) -> bool {
         let is_shown = call.id.about.is_some() || self.shown.contains(&call.id.kind);
-        is_shown || call.is_always_asked()
+        is_shown || call.id.kind.spec().demand != Demand::Looking
     }
 
     fn steer(&self) {

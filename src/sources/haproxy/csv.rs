@@ -246,6 +246,10 @@ fn server(name: Shown, line: &Line<'_>) -> Option<ServerRow> {
             .zip(line.count("eresp"))
             .map(|(failed, broke)| failed.saturating_add(broke)),
         retries: line.count("wretr"),
+        aborted: line
+            .count("cli_abrt")
+            .zip(line.count("srv_abrt"))
+            .map(|(one, other)| one.saturating_add(other)),
         weight: line.count("weight"),
         // `* ` marks a check that is running; the text after it is the last result.
         check_status: line

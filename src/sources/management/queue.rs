@@ -6,7 +6,7 @@ use super::lists::{self, ROW};
 use super::{Api, expect_ok, rows};
 use crate::invocation::api::encoded;
 use crate::model::broker::{QueueFacts, QueuePage};
-use crate::model::name::{HostName, QueueName, VhostName};
+use crate::model::name::{HostName, NodeName, QueueName, VhostName};
 use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceKind};
 use crate::model::queue::report::SAMPLE;
 use crate::model::subject::Subject;
@@ -61,6 +61,19 @@ impl OneThing for OneQueue {
             }
         }
         Ok(Payload::Queue(Box::new(report)))
+    }
+}
+
+impl Api {
+    /// The member on which a queue lives.
+    pub(crate) async fn home_of(
+        &self,
+        vhost: &str,
+        queue: &str,
+    ) -> Result<Option<NodeName>, SourceFailure> {
+        let (vhost, queue) = (encoded(vhost), encoded(queue));
+        let path = format!("queues/{vhost}/{queue}?disable_stats=true&columns=node");
+        rows::identity(&expect_ok(self.get(&self.preferred(), &path).await?)?)
     }
 }
 

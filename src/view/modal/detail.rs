@@ -320,6 +320,15 @@ impl Page<'_> {
             objects.and_then(|o| o.consumers).map(format::count),
         );
         self.figure("queues", queues.map(format::count));
+        self.heading("Redundancy");
+        for it in self.scene.app.model.redundancy(at) {
+            let role = match it.spare {
+                None => Role::Unknown,
+                Some(0) => Role::Warn,
+                Some(_) => Role::Text,
+            };
+            self.say(role, &format!("{}: {}", it.layer.words(), it.words));
+        }
     }
 
     /// The state of every source of a host.

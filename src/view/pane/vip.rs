@@ -129,6 +129,8 @@ struct HostRow<'a> {
     computed: Option<(i32, i32)>,
     /// The priority that keepalived itself last logged.
     logged: Option<u8>,
+    /// The priority in its adverts.
+    advertised: Option<u8>,
     /// The VIPs that it holds, each with its interface; `None` if that is not known.
     held: Option<Vec<&'a HostAddress>>,
     age: Option<Duration>,
@@ -155,6 +157,7 @@ impl<'a> HostRow<'a> {
             entry,
             computed: vip.and_then(|vip| model.current_priorities(host, vip, at)),
             logged: vip.and_then(|vip| model.logged(host, vip, at)?.priority),
+            advertised: vip.and_then(|vip| model.advertised(host, vip, at)),
             services: model.service(host, at),
             addresses: model.address(host, at),
             vrrp: model.keepalived(host, at),
@@ -196,6 +199,7 @@ impl Listing for VipHosts {
     type Row<'a> = HostRow<'a>;
 
     const ID: &'static str = "vip-hosts";
+    const ASKS: &'static [SourceKind] = &[SourceKind::Adverts];
     const COLUMNS: &'static [Column<Self>] = &[
         Column::<Self>::new("host", "HOST", 'H', |it| Value::text(it.entry.name.as_str()), host).names(10, 40),
         Column::<Self>::new("holds", "HOLDS", 'O', |it| it.held.as_ref().map(|held| held.len() as u64).into(), holds).words(10),
@@ -205,6 +209,7 @@ impl Listing for VipHosts {
         Column::<Self>::new("priority", "PRIO", 'P', |it| it.only().and_then(|i| i.priority).map(u64::from).into(), priority).figures(4).drops(2),
         Column::<Self>::new("computed", "COMPUTED", 'C', |it| it.computed.map_or(Value::Unknown, |(_, high)| Value::Signed(high.into())), computed).figures(8).drops(2),
         Column::<Self>::new("logged", "LOGGED", 'L', |it| it.logged.map(u64::from).into(), |it, scene| scene.count(it.logged.map(u64::from))).figures(6).drops(3),
+        Column::<Self>::new("advert", "ADVERT", 'A', |it| it.advertised.map(u64::from).into(), |it, scene| scene.count(it.advertised.map(u64::from))).figures(6).drops(2),
         Column::<Self>::new("watched", "WATCHED", 'W', |it| it.addresses.map(|report| report.via.to_string()).into(), watched).words(7).drops(4),
         Column::<Self>::new("seen", "SEEN", 'S', |it| it.age.into(), seen).figures(5).drops(5),
     ];

@@ -2,7 +2,7 @@
 //! broker answered.
 
 use super::Page;
-use crate::model::canary::{CanaryPath, Greeting};
+use crate::model::canary::{CanaryPath, Greeting, RoundTrip};
 use crate::model::format;
 use crate::model::host::CanaryReport;
 use crate::view::theme::Role;
@@ -18,7 +18,11 @@ impl Page<'_> {
                 let age = format::age(self.scene.at.since(at));
                 let is_current = model.greeting(way, self.scene.at).is_some();
                 let (role, words) = match greeting {
-                    Greeting::Served(report) => (Role::Ok, served(report)),
+                    Greeting::Served(report) => {
+                        let trip = report.round_trip.as_ref();
+                        let fails = trip.and_then(RoundTrip::failure).is_some();
+                        (if fails { Role::Warn } else { Role::Ok }, served(report))
+                    }
                     Greeting::Unfit(failure) | Greeting::Failed(failure) => {
                         (Role::Warn, failure.to_string())
                     }
@@ -50,5 +54,15 @@ fn served(report: &CanaryReport) -> String {
         format!("connected in {}, ", format::millis(connect))
     });
     let took = format::millis(report.took);
-    format!("{connected}channel open after {took}{by}")
+    let trip = match &report.round_trip {
+        None => String::new(),
+        Some(RoundTrip::Done { took, by }) => {
+            let by = by
+                .as_ref()
+                .map_or_else(String::new, |node| format!(" through {node}"));
+            format!("; a message was back after {}{by}", format::millis(*took))
+        }
+        Some(trip) => format!("; {}", trip.failure().unwrap_or_default()),
+    };
+    format!("{connected}channel open after {took}{by}{trip}")
 }

@@ -3,6 +3,7 @@
 use super::Page;
 use crate::findings::{Finding, Severity, explanation};
 use crate::model::subject::Subject;
+use crate::model::words::and;
 use crate::view::theme::Role;
 use crate::view::{text, words};
 use ratatui::text::Span;
@@ -43,10 +44,16 @@ impl Page<'_> {
         for why in &finding.evidence {
             self.say(Role::Text, why);
         }
+        if !finding.evidence_ages.is_empty() {
+            self.say(Role::Dim, &format!("read: {}", and(&finding.evidence_ages)));
+        }
         if !finding.causes.is_empty() {
             self.heading("Cause");
             for cause in &finding.causes {
                 self.say(Role::Text, cause);
+                if let Some(disproof) = finding.disproof(cause) {
+                    self.say(Role::Dim, &disproof);
+                }
             }
         }
         if let Some(explained) = explanation(&finding.id) {

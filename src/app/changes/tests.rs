@@ -1,0 +1,76 @@
+//! What the timeline lists, and with which cause.
+
+use super::Changes;
+use crate::findings::{Finding, Severity};
+use crate::model::Model;
+use crate::model::inventory::Inventory;
+use crate::model::moment::Moment;
+use crate::model::name::HostName;
+use crate::model::subject::Subject;
+use crate::model::vip::VipVerdict;
+use crate::timeline::{Change, VipState};
+use std::time::Duration;
+
+/// The timeline entries, the latest last, for a finding with these severities at these times.
+fn listed(seen: &[(u64, Option<Severity>)]) -> Vec<String> {
+    let model = Model::new(Inventory::default());
+    let mut changes = Changes::default();
+    for (millis, severity) in seen {
+        let finding = |severity| Finding::new("N1", severity, Subject::Clients, "it is down");
+        let found: Vec<Finding> = severity.map(finding).into_iter().collect();
+        let now = Moment::ORIGIN.later(Duration::from_millis(*millis));
+        changes.look(&model, &found, None, now);
+    }
+    let mut words: Vec<String> = changes.entries().map(super::Entry::words).collect();
+    words.reverse();
+    words
+}
+
+#[test]
+fn clients_that_leave_after_a_vip_move_are_explained_by_it() {
+    let host = |name| vec![HostName::parse(name).unwrap()];
+    let moved = Change::Vip {
+        address: "10.0.0.9".parse().unwrap(),
+        from: None,
+        to: VipState {
+            holders: host("b"),
+            verdict: VipVerdict::Ok,
+        },
+        left: Some(host("a")),
+    };
+    let mut changes = Changes::default();
+    changes.add(
+        super::Event::Cluster(Box::new(moved)),
+        Subject::Clients,
+        None,
+        Moment::ORIGIN,
+    );
+    let cause = |from, to, seconds| {
+        let now = Moment::ORIGIN.later(Duration::from_secs(seconds));
+        changes.dropped_by_move(&Change::Connections { from, to }, now)
+    };
+    assert_eq!(
+        cause(300, 20, 10).unwrap(),
+        "VIP 10.0.0.9 moved from a to b"
+    );
+    assert_eq!(cause(20, 300, 10), None, "they came back");
+    assert_eq!(cause(300, 20, 600), None, "long afterwards");
+}
+
+#[test]
+fn timeline_lists_a_findings_start_escalation_and_end() {
+    let (warning, critical) = (Some(Severity::Warning), Some(Severity::Critical));
+    let slow = [(0, warning), (5000, critical), (10_000, None)];
+    let worse = "critical now, was warning: it is down";
+    assert_eq!(
+        listed(&slow),
+        ["warning: it is down", worse, "cleared: it is down"]
+    );
+    let quick = [(0, warning), (5000, critical), (5500, None)];
+    assert_eq!(
+        listed(&quick),
+        ["warning: it is down", "cleared: it is down"]
+    );
+    let passing = [(0, warning), (500, None)];
+    assert_eq!(listed(&passing), [""; 0]);
+}

@@ -1,0 +1,46 @@
+//! Owns D22: a finding that a run in progress causes stays visible, but raises no alert. A fault that
+//! no run causes, such as an alarm or a VIP without a holder, counts even if it concerns the run's
+//! target.
+
+use super::Finding;
+use crate::model::Model;
+use crate::model::subject::Subject;
+
+/// What follows from stopping, starting, draining or removing a member.
+const OF_A_MEMBER: [&str; 14] = [
+    "N1", "N2", "N4", "D1", "D2", "D3", "D15", "D16", "S1", "S2", "S3", "S4", "Q1", "Q2",
+];
+
+/// Marks the expected findings and their consequences, and sorts them after the others.
+pub(super) fn mark(model: &Model, findings: &mut [Finding]) {
+    if model.expected.is_empty() {
+        return;
+    }
+    let mut is_expected = false;
+    for finding in findings.iter_mut() {
+        // A finding's consequences come directly after it.
+        if finding.consequence_of.is_none() {
+            is_expected = is_caused(model, finding);
+        }
+        finding.expected = is_expected;
+    }
+    findings.sort_by_key(|finding| finding.expected);
+}
+
+fn is_caused(model: &Model, finding: &Finding) -> bool {
+    let expected = &model.expected;
+    let is_of_member = || {
+        let node = model.node_of(&finding.subject);
+        node.is_some_and(|node| expected.nodes.contains(&node))
+    };
+    let is_of_front = match (finding.id.as_str(), &finding.subject) {
+        ("S3", Subject::Server { name, .. }) => {
+            let mut servers = expected.servers.iter();
+            servers.any(|server| server.as_str() == name.raw())
+        }
+        ("H1" | "D20", Subject::Balancer(host)) => expected.balancers.contains(host),
+        ("V1" | "V2", _) => expected.moves_vips,
+        _ => false,
+    };
+    is_of_front || (OF_A_MEMBER.contains(&finding.id.as_str()) && is_of_member())
+}

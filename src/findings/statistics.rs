@@ -1,0 +1,59 @@
+//! Owns D15: a member runs, but reports no statistics although other members do.
+
+use super::{Cause, Check, Explanation, Finding, Severity};
+use crate::model::Model;
+use crate::model::broker::ViewScope;
+use crate::model::moment::Moment;
+use crate::model::node::{NodeState, NodeView};
+use crate::model::observation::SourceKind;
+use crate::model::words::and;
+use std::time::Duration;
+
+pub(super) const CHECK: Check = Check {
+    look: check,
+    reads: &[SourceKind::Management],
+    finds: &[Explanation {
+        id: "D15",
+        title: "a member reports no statistics",
+        means: "Clients notice nothing. Its memory, its disk and the figures of its queues and \
+                connections are missing, so totals are too low.",
+        needs: "The management API of another member.",
+        next: "Enable the plugin rabbitmq_management_agent there, and compare \
+                `management_agent.disable_metrics_collector` with the other members.",
+        origin: "RabbitMQ documentation, Management Plugin: clustering.",
+    }],
+};
+
+/// A member sends its first statistics five seconds after its start.
+const SETTLED: Duration = Duration::from_secs(20);
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    // The rows decide first, because judging the members costs far more.
+    let views = model
+        .views(now)
+        .filter(|(_, it)| it.scope == ViewScope::Cluster);
+    let rows = views.flat_map(|(_, report)| &report.nodes);
+    let bare = rows.filter(|row| row.running == Some(true) && row.stats.is_none());
+    let bare: Vec<_> = bare.map(|row| &row.name).collect();
+    if bare.is_empty() {
+        return Vec::new();
+    }
+    let nodes = model.nodes(now).into_iter();
+    let running = nodes.filter(|node| node.state == NodeState::Running);
+    let (with, without): (Vec<_>, Vec<_>) = running.partition(|node| node.stats.is_some());
+    let is_odd = |node: &&NodeView<'_>| {
+        let back = model.is_back_for(&node.name, now);
+        !with.is_empty() && bare.contains(&&node.name) && back.is_none_or(|back| back > SETTLED)
+    };
+    let finding = |node: &NodeView<'_>| {
+        let title = format!("{} runs, but reports no statistics", node.name);
+        let others = and(with.iter().map(|other| &other.name));
+        Finding::new("D15", Severity::Info, node.subject(), title)
+            .evidence([format!("there are statistics of {others}")])
+            .causes([Cause::suspected(
+                "the plugin rabbitmq_management_agent is off there, or collects nothing",
+                "the statistics appear within seconds: then it has just started",
+            )])
+    };
+    without.iter().filter(is_odd).map(finding).collect()
+}

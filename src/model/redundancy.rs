@@ -1,0 +1,160 @@
+//! Owns the redundancy of each layer: how many more failures it takes before clients notice more than a
+//! reconnect.
+
+use super::Model;
+use super::broker::{QueueRow, QueueType};
+use super::moment::Moment;
+use super::node::NodeState;
+use super::reach::{Reach, Without};
+use super::vip::VipVerdict;
+use super::words::count;
+use serde::Serialize;
+use std::collections::BTreeSet;
+
+/// A layer on the path of clients.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, strum::Display)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub enum Layer {
+    /// The hosts that may hold the VIPs.
+    Vip,
+    /// The load balancers.
+    LoadBalancers,
+    /// The majority of members.
+    Members,
+    /// The replicas of durable queues.
+    Queues,
+}
+
+impl Layer {
+    /// Its name in a sentence.
+    pub const fn words(self) -> &'static str {
+        match self {
+            Self::Vip => "VIP",
+            Self::LoadBalancers => "load balancers",
+            Self::Members => "members",
+            Self::Queues => "queues",
+        }
+    }
+}
+
+/// The redundancy of one layer.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Redundancy {
+    /// The layer.
+    pub layer: Layer,
+    /// How many more of its parts may fail; `None` if that is not known.
+    pub spare: Option<usize>,
+    /// The same with its reason, as a sentence.
+    pub words: String,
+}
+
+impl Redundancy {
+    /// `working` parts, of which the layer needs `needed`.
+    fn new(layer: Layer, working: Option<usize>, needed: usize, why: &str) -> Self {
+        let verdict = match working.map(|working| working.checked_sub(needed)) {
+            None => "not known".to_owned(),
+            Some(None) => "lost".to_owned(),
+            Some(Some(0)) => "survives no failure".to_owned(),
+            Some(Some(spare)) => format!("survives {}", count(spare, "failure")),
+        };
+        Self {
+            layer,
+            spare: working.map(|working| working.saturating_sub(needed)),
+            words: format!("{verdict}: {why}"),
+        }
+    }
+}
+
+impl Model {
+    /// The redundancy of each layer that this cluster has, in the order in which clients pass them.
+    pub fn redundancy(&self, now: Moment) -> Vec<Redundancy> {
+        let layers = [
+            self.spare_holders(now),
+            self.spare_balancers(now),
+            self.spare_members(now),
+            self.spare_replicas(now),
+        ];
+        layers.into_iter().flatten().collect()
+    }
+
+    fn spare_holders(&self, now: Moment) -> Option<Redundancy> {
+        let hosts = self.vips(now).into_iter().map(|vip| {
+            let able = (vip.verdict != VipVerdict::Unknown)
+                .then(|| vip.holders.len() + vip.standbys.len());
+            (able, vip.address)
+        });
+        let (able, address) = hosts.min()?;
+        let why = match able {
+            Some(able) => format!("{} can hold {address}", count(able, "host")),
+            None => format!("not every host that may hold {address} can be read"),
+        };
+        Some(Redundancy::new(Layer::Vip, able, 1, &why))
+    }
+
+    fn spare_balancers(&self, now: Moment) -> Option<Redundancy> {
+        let all = self.inventory.balancers();
+        let all: Vec<Reach> = all
+            .map(|(host, _)| self.at_balancer(host, &Without::default(), now))
+            .collect();
+        let open = all.iter().filter(|it| matches!(it, Reach::Open(_))).count();
+        let is_known = !all.iter().any(|it| matches!(it, Reach::Unknown(_)));
+        let why = format!("{open} of {} can serve clients", all.len());
+        let layer = Redundancy::new(Layer::LoadBalancers, is_known.then_some(open), 1, &why);
+        (!all.is_empty()).then_some(layer)
+    }
+
+    fn spare_members(&self, now: Moment) -> Option<Redundancy> {
+        let mut members = self.nodes(now);
+        members.retain(|node| node.member != Some(false));
+        let (running, all) = (
+            self.together(&members, &BTreeSet::new(), now),
+            members.len(),
+        );
+        let is_known = members.iter().all(|node| node.state != NodeState::Unknown);
+        let majority = all / 2 + 1;
+        let why = format!("{running} of {all} running, a majority is {majority}");
+        (all > 0)
+            .then(|| Redundancy::new(Layer::Members, is_known.then_some(running), majority, &why))
+    }
+
+    /// The weakest queue decides. Exclusive and transient queues are meant to be lost.
+    fn spare_replicas(&self, now: Moment) -> Option<Redundancy> {
+        let (page, gap) = match self.listed_queues(now) {
+            Ok(listed) => listed,
+            Err(why) => return Some(Redundancy::new(Layer::Queues, None, 1, &why)),
+        };
+        if let Some(gap) = gap {
+            return Some(Redundancy::new(Layer::Queues, None, 1, &gap));
+        }
+        let lasts = |row: &&QueueRow| row.durable != Some(false) && row.exclusive != Some(true);
+        let lasting = page.rows.iter().filter(lasts);
+        let all: Vec<usize> = lasting.filter_map(failures_to_stop).collect();
+        let least = *all.iter().min()?;
+        let weakest = all.iter().filter(|it| **it == least).count();
+        let state = match least {
+            0 => "cannot be used".to_owned(),
+            least => format!("would stop after {}", count(least, "failure")),
+        };
+        let why = format!("{weakest} of {} {state}", count(all.len(), "durable queue"));
+        Some(Redundancy::new(Layer::Queues, Some(least), 1, &why))
+    }
+}
+
+/// How many members must fail to stop a queue; `None` for a new queue that lists no replicas yet.
+fn failures_to_stop(row: &QueueRow) -> Option<usize> {
+    let is_raft = matches!(row.queue_type, Some(QueueType::Quorum | QueueType::Stream));
+    match super::queue::trouble(row) {
+        Some(trouble) if trouble != super::queue::Trouble::Thin => Some(0),
+        _ if is_raft && row.members.is_empty() => None,
+        _ if is_raft => Some(row.online.len().saturating_sub(row.members.len() / 2)),
+        // The leader, and the mirrors that have all its messages.
+        _ => Some(
+            1 + row
+                .online
+                .iter()
+                .filter(|it| row.leader.as_ref() != Some(it))
+                .count(),
+        ),
+    }
+}

@@ -1,0 +1,68 @@
+//! What a run in progress explains, and what it does not.
+
+use super::*;
+use rmqtop::model::name::HaproxyName;
+
+fn counting(cluster: &Scene) -> Vec<String> {
+    let all = found(cluster).into_iter();
+    all.filter(Finding::counts).map(|it| it.id).collect()
+}
+
+#[test]
+fn a_member_that_a_run_stops_raises_no_alert_but_stays_visible() {
+    let mut cluster = healthy();
+    cluster.app_stopped(2);
+    cluster.model.expected.nodes.insert(node(1));
+    assert_eq!(
+        counting(&cluster),
+        ["N1"],
+        "the run is about another member"
+    );
+    cluster.model.expected.nodes.insert(node(2));
+    let all = found(&cluster);
+    assert!(
+        all.len() == 3 && all.iter().all(|it| it.expected),
+        "{all:#?}"
+    );
+    assert_eq!(findings::worst(&all), None);
+}
+
+#[test]
+fn an_alarm_on_the_target_of_a_run_still_counts() {
+    let mut cluster = healthy();
+    cluster.model.expected.nodes.insert(node(1));
+    for by in 0..3 {
+        let mut report = view(by, VERSION, &[]);
+        report.nodes[1].stats.as_mut().unwrap().memory_alarm = Some(true);
+        cluster.sees(by, Payload::Management(report));
+    }
+    assert_eq!(counting(&cluster), ["D10"]);
+}
+
+#[test]
+fn a_run_explains_a_missing_standby_but_never_a_lost_vip() {
+    let mut cluster = healthy();
+    cluster.model.expected.moves_vips = true;
+    cluster.sees(1, Payload::Keepalived(keepalived(1, Daemon::Inactive)));
+    assert_eq!(
+        (ids(&cluster)[0].0.as_str(), counting(&cluster).len()),
+        ("V1", 0)
+    );
+    cluster.sees(0, Payload::Keepalived(keepalived(0, Daemon::Inactive)));
+    cluster.sees(0, Payload::Vip(addresses(0, Vip::Absent)));
+    cluster.passes(Duration::from_secs(2));
+    assert_eq!(counting(&cluster), ["D6"]);
+}
+
+#[test]
+fn a_run_explains_only_the_server_that_it_took_out() {
+    let mut cluster = healthy();
+    let mut report = balancer(&[]);
+    report.backends[0].servers[1].status = rmqtop::model::balancer::ServerStatus::Maint;
+    cluster.sees(0, Payload::Haproxy(report));
+    let server = |name| HaproxyName::parse(name).unwrap();
+    cluster.model.expected.servers.insert(server("mq-node1"));
+    assert_eq!(counting(&cluster), ["S3"]);
+    cluster.model.expected.servers.insert(server("mq-node2"));
+    assert_eq!(counting(&cluster), [""; 0]);
+}

@@ -1,0 +1,131 @@
+//! How many more failures each layer survives, and what else a finding carries.
+
+use super::*;
+use rmqtop::model::broker::{QueueFacts, QueuePage, QueueRow, QueueType};
+use rmqtop::model::name::QueueName;
+use rstest::rstest;
+
+/// VIP, load balancers, members and queues.
+fn spare(cluster: &Scene) -> Vec<Option<usize>> {
+    let layers = cluster.model.redundancy(cluster.now);
+    layers.iter().map(|it| it.spare).collect()
+}
+
+#[test]
+fn each_fault_costs_its_own_layer() {
+    let mut cluster = healthy();
+    assert_eq!(spare(&cluster), [Some(1), Some(1), Some(1), None]);
+    cluster.app_stopped(2);
+    assert_eq!(spare(&cluster), [Some(1), Some(1), Some(0), None]);
+    cluster.sees(1, Payload::Keepalived(keepalived(1, Daemon::Inactive)));
+    cluster.sees(1, Payload::Haproxy(balancer(&[0, 1, 2])));
+    assert_eq!(spare(&cluster), [Some(0), Some(0), Some(0), None]);
+    cluster.passes(Duration::from_secs(3600));
+    assert_eq!(spare(&cluster), [None; 4], "old data proves nothing");
+}
+
+#[rstest]
+#[case::three_replicas(QueueType::Quorum, 3, 3, "survives 1 failure")]
+#[case::one_replica_is_away(QueueType::Quorum, 3, 2, "survives no failure")]
+#[case::no_majority(QueueType::Quorum, 3, 1, "lost")]
+#[case::two_replicas(QueueType::Quorum, 2, 2, "survives no failure")]
+#[case::a_single_copy(QueueType::Classic, 0, 0, "survives no failure")]
+#[case::two_mirrors(QueueType::Classic, 3, 3, "survives 2 failures")]
+fn the_replicas_of_a_queue_count(
+    #[case] kind: QueueType,
+    #[case] members: usize,
+    #[case] online: usize,
+    #[case] verdict: &str,
+) {
+    let facts = QueueFacts {
+        queue_type: Some(kind),
+        leader: Some(node(0)),
+        members: (0..members).map(node).collect(),
+        online: (0..online).map(node).collect(),
+        durable: Some(true),
+        ..QueueFacts::default()
+    };
+    let page = QueuePage {
+        rows: vec![QueueRow::new(QueueName::new("orders"), facts)],
+        total: Some(1),
+        exist: Some(1),
+        ..QueuePage::default()
+    };
+    let mut cluster = healthy();
+    cluster.sees(0, Payload::Queues(page));
+    let words = &cluster.model.redundancy(cluster.now)[3].words;
+    assert!(
+        words.starts_with(&format!("{verdict}: 1 of 1 durable queue")),
+        "{words}"
+    );
+}
+
+#[test]
+fn a_finding_says_how_old_its_evidence_is_and_what_would_rule_its_cause_out() {
+    let mut cluster = healthy();
+    cluster.sees(0, Payload::Haproxy(balancer(&[1])));
+    cluster.passes(Duration::from_secs(2));
+    let finding = &found(&cluster)[0];
+    let ages: Vec<_> = finding
+        .evidence_ages
+        .iter()
+        .map(|it| (it.source, it.age_ms))
+        .collect();
+    assert_eq!(
+        ages,
+        [(SourceKind::Haproxy, 2000), (SourceKind::Management, 2000)]
+    );
+    let disproof = finding.disproof(&finding.causes[0]).unwrap();
+    assert!(
+        disproof.starts_with("ruled out if a connection from rabbit-node1 to"),
+        "{disproof}"
+    );
+}
+
+#[test]
+fn a_member_without_statistics_is_named_only_if_the_others_have_some() {
+    let without = |members: &[usize]| {
+        let mut cluster = healthy();
+        for by in 0..3 {
+            let mut report = view(by, VERSION, &[]);
+            for member in members {
+                report.nodes[*member].stats = None;
+            }
+            cluster.sees(by, Payload::Management(report));
+        }
+        ids(&cluster)
+    };
+    assert_eq!(
+        without(&[2]),
+        [is("D15", Severity::Info, "rabbit@rabbit-node3")]
+    );
+    assert_eq!(without(&[0, 1, 2]), [], "statistics are off on purpose");
+}
+
+#[test]
+fn only_connections_that_break_during_an_alarm_follow_from_it() {
+    let aborted = |cluster: &mut Scene, count| {
+        let mut report = balancer(&[]);
+        report.backends[0]
+            .servers
+            .iter_mut()
+            .for_each(|it| it.aborted = Some(count));
+        cluster.sees(0, Payload::Haproxy(report));
+    };
+    let mut cluster = healthy();
+    aborted(&mut cluster, 1);
+    for by in 0..3 {
+        let mut report = view(by, VERSION, &[]);
+        report.nodes[1].stats.as_mut().unwrap().memory_alarm = Some(true);
+        cluster.sees(by, Payload::Management(report));
+    }
+    aborted(&mut cluster, 5);
+    assert_eq!(found(&cluster).len(), 1);
+    aborted(&mut cluster, 7);
+    let all = found(&cluster);
+    assert_eq!(all[0].consequences, ["D11"]);
+    assert_eq!(
+        all[1].title,
+        "6 connections through HAProxy on rabbit-node1 broke since the alarm began"
+    );
+}
