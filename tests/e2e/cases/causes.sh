@@ -3,7 +3,9 @@
 # judges what it saw, so that a failure leaves nothing for the next case.
 
 only_on 4.0 a_check_script_that_stops_keepalived_is_named an_expired_certificate_is_critical \
-    clients_of_the_broker_on_the_vip_are_named lint_reads_conditions_scripts_and_both_peers
+    clients_of_the_broker_on_the_vip_are_named lint_reads_conditions_scripts_and_both_peers \
+    a_run_raises_no_alert the_canary_sends_a_message adverts_show_what_keepalived_really_does
+only_on long refused_logins_are_counted a_blocked_canary_leaves_nothing_behind
 
 keep() { cp -p "$(host_root "$1")$2" "$CASE_DIR/$1-${2##*/}"; } # host path
 put_back() { cp -p "$CASE_DIR/$1-${2##*/}" "$(host_root "$1")$2"; } # host path
@@ -73,4 +75,95 @@ case_lint_reads_conditions_scripts_and_both_peers() {
     expect "a script with the line ends of Windows" says ' LN30 '
     expect_not "a timeout in a branch that is never read" says ' L8 '
     eventually 30 "check ends with 0" check_ends_with 0
+}
+
+# The start is held back, so that the run stays in the middle of its work.
+case_a_run_raises_no_alert() {
+    printf '[Service]\nExecStartPre=+/bin/sh -c "until rm /run/e2e-go; do sleep 0.2; done"\n' |
+        inside rabbit-node3 sh -c "mkdir -p $UNIT_CHANGES && cat > $UNIT_CHANGES/e2e.conf && systemctl daemon-reload"
+    config_file > /dev/null
+    start watch rmqtop_raw watch --on-critical "echo \$RMQTOP_TITLE >> $CASE_DIR/paged"
+    start run rmqtop_raw run restart-node "$NODE3" --execute --confirm "$NODE3"
+    eventually 90 "the member is starting, as expected" status_shows \
+        'node("node3").state == "starting" and any(.findings[]; .id == "N1" and .expected)'
+    rmqtop check
+    inside rabbit-node3 touch /run/e2e-go
+    expect_code 0
+    expect "check says why" says 'apart from what a run in progress causes'
+    expect "the run succeeds" wait "${background[-1]}"
+    allow_starts rabbit-node3
+    expect "watch saw it" any_line '.event == "finding_opened" and .finding.expected' < "$CASE_DIR/watch.out"
+    expect_not "somebody was paged" test -e "$CASE_DIR/paged"
+    ctl node3 stop_app
+    eventually 20 "the same without a run pages" test -e "$CASE_DIR/paged"
+    ctl node3 start_app
+}
+
+canary_sends_messages() { # [user]
+    printf '\n[clusters.lab.canary]\nusername = "%s"\npassword_file = "%s"\nround_trip = true\n' \
+        "${1:-$LAB_USER}" "$LAB_STATE/password" >> "$(config_file)"
+}
+
+canary_may() { # configure write read
+    jq -n '{configure: $ARGS.positional[0], write: $ARGS.positional[1], read: $ARGS.positional[2]}' --args "$@" |
+        api rabbit-node1 permissions/%2F/canary -X PUT -H 'content-type: application/json' -d @-
+}
+
+no_queue_is_left() { [[ $(api rabbit-node1 'queues?disable_stats=true') == '[]' ]]; }
+
+case_the_canary_sends_a_message() {
+    jq -n --rawfile word "$LAB_STATE/password" '{password: ($word | rtrimstr("\n")), tags: ""}' |
+        api rabbit-node1 users/canary -X PUT -H 'content-type: application/json' -d @-
+    canary_may '' '' ''
+    canary_sends_messages canary
+    eventually 15 "the missing permission is the canary's own fault" is_first warning 'may not send' set_permissions
+    rmqtop status --read-only --format json
+    expect "nothing is sent in read-only mode" shows \
+        '.findings == [] and (vip.canary | .result == "served" and .round_trip_ms == null)'
+    canary_may '^rmqtop\.canary\.' '^amq\.default$' '^rmqtop\.canary\.'
+    eventually 20 "a message is back on every path, and each broker is named" status_shows \
+        '.findings == [] and all(.vips[], .load_balancers[]; .canary | .round_trip_ms > 0 and .node != null)
+        and all(.nodes[]; .canary.node == .name)'
+    eventually 10 "its queues are gone" no_queue_is_left
+    api rabbit-node1 users/canary -X DELETE
+}
+
+no_connection_is_left() { [[ $(api rabbit-node1 'connections?disable_stats=true') == '[]' ]]; }
+
+# A broker does not read from a blocked connection, so it does not see at once that it was closed.
+case_a_blocked_canary_leaves_nothing_behind() {
+    canary_sends_messages
+    ctl node2 set_vm_memory_high_watermark absolute 1MB
+    eventually 30 "the message is blocked by the alarm" status_shows \
+        '.findings[0] | .id == "D10" and any(.consequences[]?; . == "S9")'
+    eventually 30 "its connections are gone during the alarm" no_connection_is_left
+    eventually 10 "its queues too" no_queue_is_left
+    ctl node2 set_vm_memory_high_watermark 0.4
+}
+
+case_adverts_show_what_keepalived_really_does() {
+    local file=/etc/keepalived/keepalived.conf
+    keep rabbit-node1 "$file"
+    sed -i 's/priority 100/priority 150/' "$(host_root rabbit-node1)$file"
+    rmqtop lint --read-only
+    cp "$out" "$CASE_DIR/read-only"
+    rmqtop lint
+    put_back rabbit-node1 "$file"
+    expect "the file is not what runs" says 'L17 rabbit-node1 advertises priority 1'
+    expect_not "a capture in read-only mode" grep -F ' L17 ' "$CASE_DIR/read-only"
+    deafen node2
+    eventually 20 "two holders, and where the adverts are lost" \
+        is_first critical 'at the same time' 'reach rabbit-node2, but not its keepalived'
+    allow_all rabbit-node2
+}
+
+guess_passwords() {
+    in_operator curl -s -o /dev/null -u nobody:wrong "http://${LAB_ADDRESS[rabbit-node2]}:15672/api/whoami?[1-5]"
+    any_line '.finding.id == "S10" and (.finding.evidence[0] | test("rabbit-node2: [0-9]+ over http"))' \
+        < "$CASE_DIR/watch.out"
+}
+
+case_refused_logins_are_counted() {
+    start watch rmqtop_raw watch
+    eventually 75 "many refused logins are reported" guess_passwords
 }

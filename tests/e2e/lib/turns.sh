@@ -6,6 +6,9 @@
 # The cases that run alone; the case files add to it.
 ALONE=()
 
+# The seconds that a case may take, where that is not CASE_SECONDS.
+declare -A LIMITS=()
+
 # The releases, separated by spaces, that a case runs on; without an entry it runs on all. What it
 # tests differs little between releases, and the releases of all such cases are chosen so that the
 # newest takes about as long as the other two together. With E2E_PASSED every case runs on every
