@@ -14,6 +14,8 @@ pub struct Proxy {
     pub name: String,
     /// The port for clients, if the configuration sets one.
     pub port: Option<u16>,
+    /// Whether the load balancer is reached over IPv6 too.
+    pub has_ipv6: bool,
     /// The certificate file for that port, if HAProxy terminates TLS.
     pub certificate: Option<String>,
     /// How HAProxy checks the health of a member.
@@ -87,16 +89,29 @@ impl Member {
 impl Proxy {
     /// The `bind` line for clients.
     pub(super) fn bind(&self, port: u16) -> String {
+        let place = self.everywhere(port);
         match &self.certificate {
-            Some(certificate) => format!("bind :{port} ssl crt {certificate}"),
-            None => format!("bind :{port}"),
+            Some(certificate) => format!("bind {place} ssl crt {certificate}"),
+            None => format!("bind {place}"),
+        }
+    }
+
+    /// A port on all addresses. `:PORT` is IPv4 only, and `:::PORT` fails on a host without IPv6.
+    fn everywhere(&self, port: u16) -> String {
+        if self.has_ipv6 {
+            format!(":::{port} v4v6")
+        } else {
+            format!(":{port}")
         }
     }
 
     /// The section of the statistics page.
-    fn lines_of(name: &str, page: &Page) -> Vec<String> {
-        let text = PAGE.replace("NAME", name);
-        let text = text.replace("PLACE", &format!("{}:{}", page.host, page.port));
+    fn lines_of(&self, name: &str, page: &Page) -> Vec<String> {
+        let place = match page.host.as_str() {
+            "" => self.everywhere(page.port),
+            host => format!("{host}:{}", page.port),
+        };
+        let text = PAGE.replace("NAME", name).replace("PLACE", &place);
         let text = text.replace("PATH", &page.path);
         let login = page.login.iter();
         let login = login.map(|login| format!("    stats auth {login}"));

@@ -159,6 +159,7 @@ pub(super) fn files<'a>(
         let mut new = placed.edit.iter().flat_map(|edit| &edit.text);
         let taken = new.find_map(|line| {
             let place = line.trim().strip_prefix("bind :")?;
+            let place = place.trim_start_matches(':');
             let port: u16 = place.split(' ').next()?.parse().ok()?;
             own.contains(&port).then_some(port)
         });
@@ -248,6 +249,11 @@ fn proxy(asked: Asked<'_>, on: &HostEntry, coming: &[&NodeName]) -> Result<Proxy
         cluster: inventory.cluster.clone(),
         name: name.unwrap_or("rabbitmq").to_owned(),
         port: inventory.amqp_port,
+        has_ipv6: inventory
+            .vips
+            .iter()
+            .chain(&on.addresses)
+            .any(IpAddr::is_ipv6),
         certificate: inventory.blueprint.certificate.clone(),
         check,
         members: members.collect::<Result<_, _>>()?,

@@ -199,6 +199,7 @@ fn written_haproxy(check: haproxy::Check) -> Vec<String> {
         cluster: "prod".to_owned(),
         name: "rabbitmq".to_owned(),
         port: Some(5670),
+        has_ipv6: true,
         certificate: None,
         check,
         members: (1..=3).map(member).collect(),

@@ -81,7 +81,7 @@ pub fn edit(lines: &[String], proxy: &Proxy, adopt: Option<&str>) -> Result<Plac
         !others.any(|it| takes_commands(it, path))
     });
     let mut part: Vec<String> = socket.into_iter().flat_map(|it| socket_lines(it)).collect();
-    part.extend(page.into_iter().flat_map(|it| Proxy::lines_of(&name, it)));
+    part.extend(page.into_iter().flat_map(|it| proxy.lines_of(&name, it)));
     part.extend(render(&text, lines, &old, proxy, &name, &idle(&all, &old))?);
     let new = Marks::of(&proxy.cluster).around("lb-deploy", part);
     no_double(&all, &old, &new, &name)?;

@@ -42,6 +42,7 @@ fn proxy() -> Proxy {
         cluster: "prod".to_owned(),
         name: "rabbitmq".to_owned(),
         port: Some(5671),
+        has_ipv6: false,
         certificate: None,
         check: Check::Amqp,
         page: None,
@@ -300,6 +301,25 @@ fn two_proxies_on_one_port_are_refused() {
         ..proxy()
     };
     assert_eq!(edit(&[], &portless, None), Err(Obstacle::NoPort));
+}
+
+#[test]
+fn with_ipv6_the_proxy_listens_in_both_families() {
+    let both = Proxy {
+        has_ipv6: true,
+        ..proxy()
+    };
+    let old = edited(&[], &edit(&[], &proxy(), None).unwrap().unwrap());
+    let new = edited(&old, &edit(&old, &both, None).unwrap().unwrap());
+    let binds: Vec<&String> = new.iter().filter(|it| it.contains("bind ")).collect();
+    assert_eq!(binds, ["    bind :::5671 v4v6"]);
+    assert_eq!(client_port(&new, None), Some(5671));
+    assert_eq!(edit(&new, &both, None), Ok(None));
+    let taken = lines("listen web\n  bind 10.0.0.1:5671\n");
+    assert!(matches!(
+        edit(&taken, &both, None),
+        Err(Obstacle::Taken(..))
+    ));
 }
 
 proptest! {
