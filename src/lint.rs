@@ -12,6 +12,7 @@ mod logs;
 mod members;
 mod rabbitmq;
 pub mod rules;
+mod setup;
 #[cfg(test)]
 mod tests;
 mod vrrp;
@@ -22,6 +23,7 @@ use crate::syntax;
 use crate::syntax::haproxy::Section;
 use crate::syntax::haproxy::live::certain;
 use rules::Rule;
+use setup::Setup;
 use std::ops::Range;
 
 /// The quotes that word processors and web pages put in place of plain ones.
@@ -134,6 +136,8 @@ impl Source {
             Kind::Keepalived
         } else if begins(&["listen", "frontend", "backend", "defaults"]) {
             Kind::Haproxy
+        } else if only_includes(text) {
+            Kind::Keepalived
         } else if logs::options(text).is_some() {
             Kind::Options
         } else if rabbitmq::is_terms(text) {
@@ -220,10 +224,25 @@ impl Defect {
     }
 }
 
-/// The kind of each file. A script is included if a keepalived.conf runs it, or if its name
-/// suggests a check.
+/// Whether a file has nothing but keepalived's `include` lines; those of nginx end with a semicolon.
+fn only_includes(text: &str) -> bool {
+    let config = syntax::keepalived::read_alone("", text);
+    let mut wanted = config.wanted.iter();
+    config.body.is_empty() && wanted.any(|it| !it.pattern.ends_with(';'))
+}
+
+/// The kind of each file. Whatever a keepalived.conf includes is a part of it. A script counts if a
+/// keepalived.conf runs it, or if its name suggests a check.
 pub fn kinds(sources: &[Source]) -> Vec<Kind> {
-    let kinds: Vec<Kind> = sources.iter().map(Source::kind).collect();
+    let mut kinds: Vec<Kind> = sources.iter().map(Source::kind).collect();
+    let mains = of(sources, &kinds, Kind::Keepalived);
+    let parts = [mains.clone(), of(sources, &kinds, Kind::Other)].concat();
+    let setups: Vec<Setup<'_>> = mains.iter().map(|it| Setup::of(it, &parts)).collect();
+    for (source, kind) in sources.iter().zip(&mut kinds) {
+        if setups.iter().any(|it| it.includes(source)) {
+            *kind = Kind::Keepalived;
+        }
+    }
     let configs = of(sources, &kinds, Kind::Keepalived);
     let known = sources.iter().zip(&kinds).map(|(source, kind)| match kind {
         Kind::Script | Kind::Other if check::is_known(source, &configs) => Kind::Script,

@@ -1,6 +1,8 @@
 //! Owns the lints for keepalived's HAProxy check script. The script is only read, never run: half
 //! of those in use start or stop services.
 
+mod grammar;
+
 use super::instance::last;
 use super::rules::{BAD_CHECK, NOT_EXECUTABLE, NOTIFY_CONTROLS};
 use super::{Defect, Kind, Source};
@@ -18,8 +20,13 @@ const QUIET: [&str; 7] = ["echo", "logger", "mail", "printf", "sleep", ":", "tru
 /// How a keepalived.conf uses a script.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Use {
-    /// A `vrrp_script` runs it, and kills it after this many seconds.
-    Checks(Option<u64>),
+    /// A `vrrp_script` runs it.
+    Checks {
+        /// After how many seconds it is killed.
+        limit: Option<u64>,
+        /// Whether another program starts it, such as `sh`, which needs no `#!`.
+        is_argument: bool,
+    },
     /// It runs only when the state changes.
     Notifies,
     /// A `vrrp_script` names it, but nothing tracks that, so keepalived never runs it.
@@ -33,27 +40,29 @@ fn used(source: &Source, configs: &[&Source]) -> Option<Use> {
         .filter(|config| config.is_beside(source))
         .map(|config| read_alone(&config.name, &config.text).body)
         .collect();
-    let names_it = |it: &Statement| {
-        let mut words = it.words.iter().skip(1).flat_map(|word| word.split(' '));
-        words.any(|word| name(word.trim_matches(['"', '\'', ';'])) == file)
+    let position = |it: &Statement| {
+        let mut words = it.words.iter().skip(1).flat_map(|it| it.split_whitespace());
+        words.position(|word| name(word.trim_matches(['"', '\'', ';'])) == file)
     };
     let scripts = bodies
         .iter()
         .flatten()
         .filter(|it| it.keyword() == "vrrp_script");
     for script in scripts {
-        if last(script.inner(), "script").is_some_and(names_it) {
+        if let Some(at) = last(script.inner(), "script").and_then(position) {
             if !may_be_tracked(script, &bodies) {
                 return Some(Use::Untracked);
             }
             let limit =
                 last(script.inner(), "timeout").or_else(|| last(script.inner(), "interval"));
-            return Some(Use::Checks(limit.and_then(|it| it.value()?.parse().ok())));
+            let limit = limit.and_then(|it| it.value()?.parse().ok());
+            let is_argument = at > 0;
+            return Some(Use::Checks { limit, is_argument });
         }
     }
     let mut others = bodies.iter().flatten().flat_map(Statement::inner);
     others
-        .any(|it| it.keyword().starts_with("notify") && names_it(it))
+        .any(|it| it.keyword().starts_with("notify") && position(it).is_some())
         .then_some(Use::Notifies)
 }
 
@@ -96,15 +105,8 @@ pub(super) fn lint(source: &Source, configs: &[&Source]) -> Vec<Defect> {
         return defect.into_iter().collect();
     }
     let mut defects = Vec::new();
-    let first = source.text.split('\n').next().unwrap_or_default();
-    if !first.starts_with("#!") {
-        let words = "without `#!` in its first line the script does not start, and keepalived \
-                     counts that as success";
-        defects.push(source.defect(&NOT_EXECUTABLE, 1, "", words));
-    } else if first.ends_with('\r') {
-        let words = "the file has Windows line endings: the script does not start, and keepalived \
-                     counts that as success";
-        defects.push(source.defect(&NOT_EXECUTABLE, 1, "", words));
+    if !matches!(used, Some(Use::Checks { is_argument, .. }) if is_argument) {
+        defects.extend(start(source));
     }
     let code: Vec<Code<'_>> = (1..)
         .zip(source.text.lines())
@@ -116,11 +118,27 @@ pub(super) fn lint(source: &Source, configs: &[&Source]) -> Vec<Defect> {
         .filter(|code| !code.commands.is_empty())
         .collect();
     defects.extend(code.iter().filter_map(|code| command(source, code)));
-    defects.extend(result(source, &code));
-    if let Some(Use::Checks(Some(limit))) = used {
-        defects.extend(time(source, &code, limit));
+    defects.extend(grammar::joined_brackets(source));
+    // A syntax error decides the exit status.
+    defects.extend(grammar::open_if(source).or_else(|| result(source, &code)));
+    if let Some(Use::Checks { limit, .. }) = used {
+        defects.extend(limit.and_then(|limit| time(source, &code, limit)));
     }
     defects
+}
+
+/// What keeps the kernel from starting the script.
+fn start(source: &Source) -> Option<Defect> {
+    let first = source.text.split('\n').next().unwrap_or_default();
+    let why = if !first.starts_with("#!") {
+        "without `#!` in its first line"
+    } else if first.ends_with('\r') {
+        "the file has Windows line endings:"
+    } else {
+        return None;
+    };
+    let words = format!("{why} the script does not start, and keepalived counts that as success");
+    Some(source.defect(&NOT_EXECUTABLE, 1, "", words))
 }
 
 /// A line with its commands, each as its words.
@@ -130,8 +148,9 @@ struct Code<'a> {
     commands: Vec<Vec<String>>,
 }
 
-/// Splits a line into commands. A quoted string is one word; comments are dropped.
-fn commands(line: &str) -> Vec<Vec<String>> {
+/// Splits a line into commands, and says whether a quote stays open. A quoted string is one word;
+/// comments are dropped.
+fn split(line: &str) -> (Vec<Vec<String>>, bool) {
     let (mut all, mut words, mut word) = (Vec::new(), Vec::new(), String::new());
     let mut quote = None;
     for c in line.chars() {
@@ -149,7 +168,12 @@ fn commands(line: &str) -> Vec<Vec<String>> {
     }
     words.extend(taken(&mut word));
     all.push(words);
-    let bare = all.into_iter().map(|words: Vec<String>| {
+    (all, quote.is_some())
+}
+
+/// The commands of a line, without the shell's words before them.
+fn commands(line: &str) -> Vec<Vec<String>> {
+    let bare = split(line).0.into_iter().map(|words: Vec<String>| {
         let words = words
             .into_iter()
             .skip_while(|word| BEFORE.contains(&word.as_str()));
@@ -314,6 +338,10 @@ fn result(source: &Source, code: &[Code<'_>]) -> Option<Defect> {
     let mut options = shebang.split(' ').filter(|it| it.starts_with('-'));
     let stops = options.any(|it| it.contains('e')) || shebang.contains(HIDDEN);
     if !source.text.contains("haproxy") || is_cut || stops || all().any(may_fail) {
+        return None;
+    }
+    // That moves the VIP too, and has a lint of its own.
+    if all().any(|words| orders(words, &["stop"], "keepalived")) {
         return None;
     }
     let end = code.last()?;

@@ -12,6 +12,7 @@ use crate::model::inventory::{Access, HostEntry, Keepalived};
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
 use crate::model::source::config_files::ConfigKind;
+use crate::model::words::some;
 use crate::syntax::haproxy::live::readings;
 use crate::syntax::rabbitmq::read;
 use jiff::tz::TimeZone;
@@ -147,9 +148,14 @@ impl Linted {
                         self.add(host, path.as_str(), lines);
                     }
                 }
-                None => self
-                    .unread
-                    .push(format!("{kind} of {name} could not be read")),
+                None => self.unread.push(match file.map(|it| it.given.as_slice()) {
+                    Some(several @ [_, _, ..]) => format!(
+                        "{kind} of {name} was not checked: rmqtop fetches only a single file, and \
+                         there it consists of {}",
+                        some(several)
+                    ),
+                    _ => format!("{kind} of {name} could not be read"),
+                }),
             }
         }
         let settings = model.settings.get(name).and_then(|it| it.last());
@@ -178,6 +184,7 @@ impl Linted {
 fn unknown(sources: &[Source]) -> Vec<String> {
     let kinds = kinds(sources);
     let mut unknown = without_rules(sources, &kinds);
+    unknown.extend(keepalived::unread(&of(sources, &kinds, Kind::Keepalived)));
     let proxies = of(sources, &kinds, Kind::Haproxy);
     let unclear = proxies.iter().filter(|it| readings(&it.text).is_none());
     let why = "has too many conditions that depend on its host, and was not checked";

@@ -279,24 +279,16 @@ fn asks(back: &Proxy<'_>) -> bool {
 fn idle(source: &Source, back: &Proxy<'_>, fronts: &[&Proxy<'_>]) -> Option<Defect> {
     let sides = ["tunnel", "client", "server"];
     let of = |proxy: &Proxy<'_>, side: &str| -> Option<(Duration, usize)> {
-        let line = proxy.says(&["timeout", side])?;
-        let limit = line.word(2).and_then(duration)?;
+        let (line, value) = proxy.timeout(side)?;
+        let limit = duration(value)?;
         // 0 means no limit.
         (limit > Duration::ZERO).then_some((limit, line.number))
     };
     let all = || fronts.iter().copied().chain([back]);
     let is_unclear = all().any(|proxy| {
-        let old = ["clitimeout", "srvtimeout"]
-            .iter()
-            .any(|old| proxy.says(&[old]).is_some());
-        let said = sides
-            .iter()
-            .filter_map(|side| proxy.says(&["timeout", side]));
+        let mut said = sides.iter().filter_map(|side| proxy.timeout(side));
         // A file with only part of a configuration may inherit `defaults` from the file before it.
-        old || proxy.defaults.is_empty()
-            || said
-                .filter_map(|line| line.word(2))
-                .any(|it| duration(it).is_none())
+        proxy.defaults.is_empty() || said.any(|(_, value)| duration(value).is_none())
     });
     let tunnel = back.says(&["timeout", "tunnel"]);
     if fronts.is_empty() || tunnel.is_some_and(|line| line.words.iter().any(Word::is_unknown)) {

@@ -1,7 +1,7 @@
 //! Owns the VRRP instances of a keepalived.conf as keepalived reads them: which of several repeated
 //! lines counts, and which checks an instance really tracks.
 
-use super::Source;
+use super::setup::Setup;
 use crate::syntax::keepalived::Statement;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -9,23 +9,50 @@ use std::net::IpAddr;
 /// A VRRP instance of a host.
 #[derive(Clone, Copy)]
 pub(super) struct Instance<'a> {
-    pub(super) source: &'a Source,
-    /// The whole file.
+    pub(super) setup: &'a Setup<'a>,
+    /// The whole configuration.
     pub(super) file: &'a [Statement],
     /// The instance.
     pub(super) own: &'a Statement,
 }
 
-/// A check that an instance names in its `track_script`.
+/// The kinds of things that an instance can track.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Tracks {
+    Script,
+    File,
+    Process,
+    Interface,
+}
+
+/// Each kind with the keyword of its list, and those of its definition.
+const TRACKS: [(Tracks, &str, &[&str]); 4] = [
+    (Tracks::Script, "track_script", &["vrrp_script"]),
+    (
+        Tracks::File,
+        "track_file",
+        &["track_file", "vrrp_track_file"],
+    ),
+    (Tracks::Process, "track_process", &["vrrp_track_process"]),
+    (Tracks::Interface, "track_interface", &[]),
+];
+
+/// Something that an instance or a sync group tracks.
 pub(super) struct Tracked<'a> {
+    pub(super) tracks: Tracks,
     pub(super) name: &'a str,
     /// The statement that names it.
     pub(super) at: &'a Statement,
-    /// Its definition above the instance.
-    pub(super) script: Option<&'a Statement>,
+    /// Its definition above that.
+    pub(super) definition: Option<&'a Statement>,
 }
 
 impl<'a> Instance<'a> {
+    /// The name of its host's main file.
+    pub(super) fn place(&self) -> &'a str {
+        &self.setup.main.name
+    }
+
     /// The last statement with this keyword.
     pub(super) fn says(&self, keyword: &str) -> Option<&'a Statement> {
         last(self.own.inner(), keyword)
@@ -67,36 +94,86 @@ impl<'a> Instance<'a> {
             .any(|it| it.parse::<IpAddr>().is_ok() && theirs.contains(it))
     }
 
+    /// The scripts that it tracks.
     pub(super) fn checks(&self) -> Vec<Tracked<'a>> {
-        let above = self.file.iter().take_while(|it| *it != self.own);
-        let scripts: Vec<&Statement> = above.filter(|it| it.keyword() == "vrrp_script").collect();
-        let lines = self
-            .says("track_script")
-            .into_iter()
-            .flat_map(Statement::inner);
-        lines
-            .map(|at| {
-                let name = at.keyword();
-                let script = scripts.iter().rfind(|it| it.value() == Some(name));
-                let script = script.copied();
-                Tracked { name, at, script }
-            })
-            .collect()
+        let mut all = self.tracked();
+        all.retain(|it| it.tracks == Tracks::Script);
+        all
+    }
+
+    /// Everything that it tracks itself.
+    pub(super) fn tracked(&self) -> Vec<Tracked<'a>> {
+        tracked(self.file, self.own)
+    }
+
+    /// The sync group that lists it.
+    pub(super) fn group(&self) -> Option<&'a Statement> {
+        let mut groups = self.file.iter();
+        groups.find(|it| it.keyword() == "vrrp_sync_group" && lists(it, self.own))
+    }
+
+    /// Everything that decides whether it holds the VIP: a sync group moves as a whole.
+    pub(super) fn tracked_in_group(&self) -> Vec<Tracked<'a>> {
+        let Some(group) = self.group() else {
+            return self.tracked();
+        };
+        let all = self.file.iter();
+        let members = all.filter(|it| it.keyword() == "vrrp_instance" && lists(group, it));
+        let owners = members.chain([group]);
+        owners.flat_map(|it| tracked(self.file, it)).collect()
     }
 }
 
+fn lists(group: &Statement, instance: &Statement) -> bool {
+    let lines = last(group.inner(), "group").into_iter();
+    let mut names = lines.flat_map(Statement::inner).flat_map(|it| &it.words);
+    names.any(|name| Some(name.as_str()) == instance.value())
+}
+
+fn tracked<'a>(file: &'a [Statement], owner: &'a Statement) -> Vec<Tracked<'a>> {
+    let above: Vec<&Statement> = file.iter().take_while(|it| *it != owner).collect();
+    let mut all = Vec::new();
+    for (tracks, list, keywords) in TRACKS {
+        let lines = last(owner.inner(), list).into_iter();
+        for at in lines.flat_map(Statement::inner) {
+            let name = at.keyword();
+            let defines =
+                |it: &&Statement| keywords.contains(&it.keyword()) && it.value() == Some(name);
+            let definition = above.iter().copied().rfind(defines);
+            all.push(Tracked {
+                tracks,
+                name,
+                at,
+                definition,
+            });
+        }
+    }
+    all
+}
+
 impl<'a> Tracked<'a> {
-    /// The weight and its statement; `None` if there is no weight, in which case a failure puts the
-    /// instance into FAULT.
-    pub(super) fn weight(&self) -> Option<(&'a Statement, i64)> {
+    /// The weight that is written, and its statement.
+    fn written(&self) -> Option<(&'a Statement, i16)> {
         let after = self.at.words.iter().skip_while(|word| *word != "weight");
         let here = after.take(2).last().and_then(|word| word.parse().ok());
         let usual = || {
-            let weight = last(self.script?.inner(), "weight")?;
+            let weight = last(self.definition?.inner(), "weight")?;
             Some((weight, weight.value()?.parse().ok()?))
         };
-        let weight = here.map(|weight| (self.at, weight)).or_else(usual);
-        weight.filter(|(_, weight)| *weight != 0)
+        here.map(|weight| (self.at, weight)).or_else(usual)
+    }
+
+    /// The written weight and its statement; `None` if a failure puts the instance into FAULT
+    /// instead, as it does with 0 and below -253.
+    pub(super) fn weight(&self) -> Option<(&'a Statement, i64)> {
+        let (place, weight) = self.written()?;
+        (weight != 0 && weight > -254).then_some((place, weight.into()))
+    }
+
+    /// Whether its weight is not 0. That of a file is 1 unless another is written.
+    pub(super) fn has_weight(&self) -> bool {
+        let written = self.written();
+        written.map_or(self.tracks == Tracks::File, |(_, weight)| weight != 0)
     }
 }
 

@@ -205,8 +205,8 @@ rules! {
         => "keepalived uses only the first. Guides often print the files of both hosts one after \
             the other: keep only this host's part.";
     SYNC_GROUP "LN33" Info "a sync group that keeps nothing together"
-        => "It needs a `group` block with two or more instances. keepalived ignores the weights \
-            of the checks that its members track.";
+        => "It needs a `group` block with two or more instances. keepalived ignores the checks \
+            of its members that have a weight.";
     SELINUX "LN34" Warning "the next reboot will block HAProxy from the brokers"
         => "`setenforce 0` lasts until then. Allow the connections permanently: `setsebool -P \
             haproxy_connect_any 1`.";
@@ -248,4 +248,7 @@ rules! {
         => "It binds to the VIP, and the kernel refuses an address that the host does not have. \
             Set `net.ipv4.ip_nonlocal_bind` (for IPv6 `net.ipv6.ip_nonlocal_bind`) to 1 in \
             /etc/sysctl.d, or let it listen on all addresses.";
+    BLANK "LN46" Warning "a setting of a VRRP instance that was left blank"
+        => "keepalived 2.3 does not start with a keyword that lacks its value, and an instance \
+            without an address gives clients nothing to connect to. Fill it in.";
 }

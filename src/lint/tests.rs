@@ -57,7 +57,6 @@ fn article_files_have_exactly_the_expected_defects() {
         ("/etc/keepalived/haproxy_check.sh", 6, "L16"),
         ("/etc/keepalived/haproxy_check.sh", 13, "L16"),
         ("/etc/keepalived/haproxy_check.sh", 14, "L16"),
-        ("/etc/keepalived/haproxy_check.sh", 15, "L16"),
         ("keepalived", 14, "L9"),
     ];
     let defects = all(&article());
@@ -96,6 +95,8 @@ const GOOD: &str = "global\n    stats socket /run/haproxy/admin.sock level admin
 #[case::good("", "", &[])]
 #[case::closed_between_heartbeats("timeout client 3h", "timeout client 30s", &[(6, "L8")])]
 #[case::closed_soon("timeout client 3h", "timeout client 60000", &[(6, "L8")])]
+#[case::an_old_keyword("timeout client 3h", "clitimeout 60s", &[(6, "L8"), (6, "LN1")])]
+#[case::an_old_keyword_overrides("timeout server 3h", "timeout server 5s\n    srvtimeout 3h", &[(8, "LN1")])]
 #[case::a_tunnel_counts("timeout client 3h", "timeout client 30s\n    timeout tunnel 3h", &[])]
 #[case::http("mode tcp", "mode http", &[(10, "LN13")])]
 #[case::no_check("10.0.0.1:5672", "10.0.0.1:5672 no-check", &[(16, "LN7")])]
@@ -138,6 +139,11 @@ const INSTANCE: &str = "vrrp_script up {\n  script \"/usr/bin/pgrep -x haproxy\"
 #[rstest]
 #[case::good("", "", &[])]
 #[case::pipe("haproxy\"", "haproxy | wc -l\"", &[(2, "LN30")])]
+#[case::needs_bash("/usr/bin/pgrep -x haproxy", "</dev/tcp/127.0.0.1/80", &[(2, "L16")])]
+#[case::has_bash("/usr/bin/pgrep -x haproxy", "bash -c '</dev/tcp/127.0.0.1/80'", &[])]
+#[case::no_interface("nopreempt", "nopreempt\n  interface # yours", &[(7, "LN46")])]
+#[case::no_address("10.0.0.9/24", "# yours", &[(12, "LN46")])]
+#[case::an_address_for_one_host("10.0.0.9/24", "@a 10.0.0.9/24", &[])]
 #[case::unknown_script("    up", "    down", &[(10, "LN22")])]
 #[case::a_brace("haproxy\"\n}", "haproxy\"", &[(3, "LN23")])]
 #[case::an_include("    up", "    down\n  }\n}\ninclude /etc/more.conf\nx {\n  y {", &[])]
@@ -243,6 +249,13 @@ fn a_script_that_nothing_tracks_has_no_defects() {
 }
 
 #[test]
+fn a_script_that_a_shell_runs_needs_no_first_line() {
+    let conf = CHECKED.replace("/etc/haproxy_up", "/bin/sh /etc/haproxy_up");
+    let script = source("/etc/haproxy_up", "pidof haproxy\n");
+    assert_eq!(found(&all(&[source("conf", &conf), script])), []);
+}
+
+#[test]
 fn a_notify_script_is_not_taken_for_a_check_with_a_longer_name() {
     let conf = CHECKED.replace("/etc/mail.sh", "/etc/up");
     let notify = source("/etc/up", "#!/bin/sh\nsystemctl start haproxy\n");
@@ -267,6 +280,12 @@ fn a_notify_script_is_not_taken_for_a_check_with_a_longer_name() {
 #[case::finds_the_script("#!/bin/sh\nps aux | grep -v grep | grep haproxy", &[2])]
 #[case::finds_a_part("#!/bin/sh\npgrep haproxy", &[2])]
 #[case::ends_keepalived("#!/bin/sh\npidof haproxy || /etc/init.d/keepalived stop\nfalse", &[2])]
+#[case::fails_by_ending_keepalived("#!/bin/sh\nif ! pidof haproxy; then\n  systemctl stop keepalived\nfi", &[3])]
+#[case::open_if("#!/bin/sh\nif ! pidof haproxy; then\nif true; then\n  echo\nfi", &[2])]
+#[case::if_in_a_text("#!/bin/sh\ncat <<E\nif so; then\nE\necho '\nif so; then\n'\npidof haproxy", &[])]
+#[case::another_language("#!/usr/bin/lua\nif [a then\n  os.exit(1)\nend", &[])]
+#[case::joined_bracket("#!/bin/sh\nif [pidof haproxy]; then\n  exit 0\nfi\nexit 1", &[2])]
+#[case::brackets("#!/bin/bash\nif [[ -e a ]]; then\ncase $1 in\n[ab]) exit 1 ;;\nesac\nfi", &[])]
 #[case::too_slow("#!/bin/sh\nsleep 5\npgrep -x haproxy", &[2])]
 #[case::does_not_start("pgrep -x haproxy", &[1])]
 fn finds_defects_in_a_check_script(#[case] text: &str, #[case] expected: &[usize]) {

@@ -172,6 +172,21 @@ fn hosts_that_do_not_answer_have_no_defects() {
 }
 
 #[test]
+fn several_files_of_haproxy_are_named_as_the_reason() {
+    let given = ["/etc/haproxy/haproxy.cfg", "/etc/haproxy/services.d/mq.cfg"];
+    let several = ConfigFile {
+        given: given.map(Shown::new).to_vec(),
+        ..ConfigFile::default()
+    };
+    let mut scene = Scene::healthy("4.3.6");
+    let files = ConfigFiles::from([(ConfigKind::Haproxy, several)]);
+    scene.sees(0, Payload::ConfigFiles(files));
+    let unread = Linted::of(&scene.model, scene.now).unread;
+    let words = format!("consists of {}", given.join(", "));
+    assert!(unread.iter().any(|it| it.ends_with(&words)), "{unread:?}");
+}
+
+#[test]
 fn the_check_script_of_a_host_is_linted() {
     let mut conf = file(
         "/etc/keepalived/keepalived.conf",

@@ -123,9 +123,7 @@ fn idle(all: &[Section], old: &Old<'_>) -> Vec<&'static str> {
     };
     // Once our part sets a timeout, only a line below it can override that.
     let is_longer = |side| {
-        let set = proxy
-            .says(&["timeout", side])
-            .and_then(|line| duration(line.word(2)?));
+        let set = proxy.timeout(side).and_then(|(_, value)| duration(value));
         set.is_some_and(|set| set.is_zero() || set.as_secs() > IDLE_MINUTES * 60)
     };
     let mut sides = vec!["client", "server"];

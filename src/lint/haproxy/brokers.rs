@@ -124,8 +124,8 @@ fn uneven(source: &Source, back: &Proxy<'_>, fronts: &[&Proxy<'_>]) -> Option<De
         return None;
     }
     let of = |proxy: &Proxy<'_>, side: &str| {
-        let line = proxy.says(&["timeout", side])?;
-        let limit = duration(line.word(2)?).filter(|it| *it > Duration::ZERO)?;
+        let (line, value) = proxy.timeout(side)?;
+        let limit = duration(value).filter(|it| *it > Duration::ZERO)?;
         Some((limit, line.number))
     };
     let (server, _) = of(back, "server")?;

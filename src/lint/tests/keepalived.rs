@@ -95,3 +95,101 @@ fn a_facility_is_shared_only_on_one_host() {
     let defects = all(&[proxy, options("a:/options"), options("b:/options")]);
     assert_eq!(found(&defects), [("a:/options", 1, "L9")]);
 }
+
+/// The files are named as in a copy of the host's folder, or as on the host itself.
+#[rstest]
+#[case::copied("x/", "/etc/keepalived/conf.d/*.conf")]
+#[case::in_place("/etc/keepalived/", "/etc/keepalived/conf.d/*.conf")]
+#[case::relative("", "conf.d/[a-c].con?")]
+fn included_files_are_parts_of_their_main_file(#[case] folder: &str, #[case] pattern: &str) {
+    let (script, instance) = INSTANCE.split_at(INSTANCE.find("vrrp_instance").unwrap());
+    let file = |name: &str, text: &str| source(&format!("{folder}{name}"), text);
+    let main = file("keepalived.conf", &format!("include {pattern}\n"));
+    let linted = Linted::of_files(vec![
+        file("conf.d/b.conf", &instance.replace("BACKUP", "SLAVE")),
+        main.clone(),
+        file("conf.d/a.conf", script),
+        file("conf.d/c.conf", "static_routes {\n}\n"),
+    ]);
+    let part = format!("{folder}conf.d/b.conf");
+    assert_eq!(found(&linted.defects), [(part.as_str(), 2, "LN28")]);
+    assert_eq!(linted.unread, [""; 0]);
+    let alone = Linted::of_files(vec![main]).unread;
+    assert!(alone[0].ends_with("only includes other files, which were not checked"));
+}
+
+#[test]
+fn the_file_of_a_peer_is_not_taken_for_an_included_one() {
+    let main = format!("{INSTANCE}include /etc/keepalived/conf.d/*.conf\n");
+    let peer = source("b.conf", &INSTANCE.replace("id 5", "id 6"));
+    let defects = all(&[source("a.conf", &main), peer]);
+    assert_eq!(found(&defects), [("b.conf", 7, "L13")]);
+}
+
+const FILE: &str = "track_file up {\n  file /run/up\n}\n";
+
+#[rstest]
+#[case::helps("", "", true)]
+#[case::owner("priority 100", "priority 255", false)]
+#[case::weighted_file("track_script {\n    up", "track_file {\n    up weight -100", false)]
+#[case::files_weigh_one("track_script", "track_file", false)]
+#[case::file_without_weight("track_script {\n    up", "track_file {\n    up weight 0", true)]
+fn nopreempt_is_offered_only_where_it_helps(
+    #[case] old: &str,
+    #[case] new: &str,
+    #[case] is_offered: bool,
+) {
+    let text = INSTANCE.replace("BACKUP\n  nopreempt", "MASTER");
+    let defects = all(&[source(
+        "a",
+        &format!("{FILE}{}", text.replacen(old, new, 1)),
+    )]);
+    assert_eq!((defects.len(), defects[0].rule.id), (1, "L14"));
+    assert_eq!(defects[0].better.is_some(), is_offered);
+    let asks = defects[0].words.contains("lower the priority");
+    assert_eq!(asks, new.contains("255"));
+}
+
+#[rstest]
+#[case::waits("-100", &[("a", 13, "L15")])]
+#[case::gives_up("-254", &[])]
+fn the_weight_of_a_file_counts(#[case] weight: &str, #[case] expected: &[(&str, usize, &str)]) {
+    let tracks = format!("track_file {{\n    up weight {weight}");
+    let text = FILE.to_owned() + &INSTANCE.replace("track_script {\n    up", &tracks);
+    let peer = text.replace("priority 100", "priority 90");
+    let defects = all(&[source("a", &text), source("b", &peer)]);
+    assert_eq!(found(&defects), expected);
+}
+
+#[test]
+fn every_host_must_be_able_to_hand_the_vip_on() {
+    let host = |name, priority, check| {
+        let text = INSTANCE.replace("100", priority).replace("    up", check);
+        source(name, &text)
+    };
+    let (first, second) = (host("a", "100", "up"), host("b", "80", "up weight -30"));
+    let mut hosts = [first, second, host("c", "60", "up")];
+    assert_eq!(found(&all(&hosts)), [("b", 10, "L15")]);
+    hosts[2].text = hosts[2].text.replace("nopreempt", "");
+    assert_eq!(found(&all(&hosts)), []);
+}
+
+/// The group begins at line 18.
+#[rstest]
+#[case::good("up", "", &[])]
+#[case::dropped("up weight -50", "", &[(10, "L15")])]
+#[case::allowed("up weight -50", "sync_group_tracking_weight", &[])]
+#[case::unchecked("", "", &[(18, "LN25")])]
+#[case::checked_as_a_whole("", "track_script {\nup\n}", &[])]
+fn the_checks_of_a_sync_group_are_judged(
+    #[case] check: &str,
+    #[case] more: &str,
+    #[case] expected: &[(usize, &str)],
+) {
+    let first = INSTANCE.replace("    up", check);
+    let group = format!("vrrp_sync_group g {{\ngroup {{\na\nb\n}}\n{more}\n}}\n");
+    assert_eq!(
+        of(&format!("{first}vrrp_instance b {{\n}}\n{group}")),
+        expected
+    );
+}

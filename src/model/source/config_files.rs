@@ -134,6 +134,7 @@ show keepalived "${given:-/etc/keepalived/keepalived.conf}" "$since" '
             key ~ /^(state|interface|virtual_router_id|priority|advert_int|nopreempt|preempt|preempt_delay)$/ ||
             key ~ /^(unicast_src_ip|unicast_peer|virtual_ipaddress|virtual_ipaddress_excluded)$/ ||
             key ~ /^(track_script|track_interface|track_process|track_file|interval|weight|fall|rise|include)$/ ||
+            bare ~ /^[ \t]*[A-Za-z0-9_.-]+[ \t]+weight[ \t]+-?[0-9]+([ \t]+(no)?reverse)?$/ ||
             bare ~ /^[ \t{}]*$/ || bare ~ /^[ \t]*[0-9a-fA-F]*[.:][0-9a-fA-F.:]+(\/[0-9]+)?([ \t]|$)/
         accepted = match(line, /# rmqtop: accept .*/) ? " " substr(line, RSTART) : ""
         braces = bare
@@ -437,13 +438,13 @@ mod tests {
         let text = "$SECRET=canary\n$LONG= \\\n  canary\n! canary\nglobal_defs {\n  smtp_server canary\n}\n\
                     vrrp_script chk {\n  script \"/bin/haproxy-check canary {\"\n}\nvrrp_instance VI_1 {\n\
                     \x20 priority 100 # canary\n  authentication {\n    auth_pass canary\n  }\n\
-                    \x20 virtual_ipaddress {\n    10.0.0.9/24 dev eth0\n  }\n  track_script {\n    chk\n  }\n}\n";
+                    \x20 virtual_ipaddress {\n    10.0.0.9/24 dev eth0\n  }\n  track_script {\n    chk\n    up weight -5\n  }\n}\n";
         let (said, files) = on_host("/etc/keepalived/keepalived.conf", text);
         assert!(!said.contains("canary"), "{said}");
         let content = files[&ConfigKind::Keepalived].content.clone().unwrap();
         let expected = "$\n$\n\n\nglobal_defs {\n  smtp_server\n}\nvrrp_script chk {\n  script haproxy\n}\n\
                         vrrp_instance VI_1 {\n  priority 100\n  authentication {\n    auth_pass\n  }\n\
-                        \x20 virtual_ipaddress {\n    10.0.0.9/24 dev eth0\n  }\n  track_script {\n    chk\n  }\n}\n";
+                        \x20 virtual_ipaddress {\n    10.0.0.9/24 dev eth0\n  }\n  track_script {\n    chk\n    up weight -5\n  }\n}\n";
         assert_eq!(content.lines.join("\n") + "\n", expected);
     }
 

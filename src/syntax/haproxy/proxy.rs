@@ -58,6 +58,21 @@ impl<'a> Proxy<'a> {
         found.next()
     }
 
+    /// The line that sets the timeout of a side, such as `client`, and its value. Before 2.1,
+    /// `clitimeout` and `srvtimeout` do so too.
+    pub fn timeout(&self, side: &str) -> Option<(&'a Line, &'a str)> {
+        let sets = |line: &'a Line| {
+            let at = match (line.keyword(), side) {
+                ("clitimeout", "client") | ("srvtimeout", "server") => 1,
+                ("timeout", _) if line.word(1) == Some(side) => 2,
+                _ => return None,
+            };
+            Some((line, line.word(at)?))
+        };
+        let mut all = std::iter::once(&self.own).chain(&self.defaults);
+        all.find_map(|section| section.lines.iter().rev().find_map(sets))
+    }
+
     /// The lines of its servers.
     pub fn servers(&self) -> impl Iterator<Item = &'a Line> {
         let servers = self.own.lines.iter();
