@@ -232,7 +232,7 @@ fn seat_of(read: &Read) -> Seat {
 
 #[cfg(test)]
 mod tests {
-    use super::{Argv, Change, Containers, Read};
+    use super::{Argv, Change, Containers, FUNCTIONS, Read, script};
     use crate::invocation::{CtlVerb, ServiceVerb};
     use crate::model::inventory::ServiceNames;
     use crate::model::name::{NodeName, ServiceName};
@@ -276,6 +276,7 @@ mod tests {
             'container exists mq') ;;
             'container inspect '*mq) echo 'mq|{state}|1|packages|137|2|"2026-01-01T00:00:00Z"|"2026-01-01T00:00:00Z"|always|A=b ' ;;
             'container inspect '*) echo 'no such container' >&2; exit 125 ;;
+            logs*) printf '\033[38;5;87mstarted\033[0m\n' ;;
             *) echo "podman $*" ;;
             esac"#
         );
@@ -370,5 +371,15 @@ mod tests {
             (code, said.as_str()),
             (Some(0), "podman exec -i mq epmd -names\n")
         );
+    }
+
+    #[test]
+    fn a_broker_without_a_log_file_is_read_through_its_engine() {
+        let text = format!("{FUNCTIONS}container_logs '' 1 haproxy keepalived \"$1\"");
+        let said = |file, state| run(&script(&text, ["mq", "-", "-", file]), state).1;
+        for state in ["running", "exited"] {
+            assert_eq!(said("/no/such.log", state), "file broker started\n");
+        }
+        assert_eq!(said("/bin/sh", "running"), "");
     }
 }

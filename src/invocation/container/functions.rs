@@ -168,7 +168,8 @@ container_logs() {
     printed_by() { [ "$1" != - ] && find_engine "$1" 2> /dev/null && "$engine" logs $2 ${since:+--since "$since"} --until "$until" "$1" 2>&1 | tail -n "$most"; }
     most=2000
     [ -n "$since" ] || most=200
-    [ -n "$file" ] || printed_by "$in_broker" | sed 's/^/file broker /'
+    # The official image logs only to its console, in colours; a stopped container's files are out of reach.
+    [ -f "$file" ] || printed_by "$in_broker" | sed "s/$(printf '\033')\[[0-9;]*m//g; s/^/file broker /"
     for pair in "$in_haproxy $haproxy" "$in_keepalived $keepalived"; do
         printed_by "${pair% *}" --timestamps | sed 's/[\\"]/\\&/g' | awk -v unit="${pair#* }" '
             split($1, at, /[-T:.Z+]/) >= 6 {
