@@ -79,6 +79,18 @@ pub(super) fn script<const N: usize>(text: &str, words: [&str; N]) -> Argv {
     argv
 }
 
+/// For a script: sets `$long` to the option that [`bounded`] adds for the node in this parameter.
+macro_rules! long_names {
+    ($node:literal) => {
+        concat!(
+            "case ",
+            $node,
+            " in *@*.*) long=--longnames ;; *) long= ;; esac; "
+        )
+    };
+}
+pub(super) use long_names;
+
 /// A command line tool of RabbitMQ, with the node it acts on and its own timeout.
 pub(super) fn bounded(
     program: &str,
@@ -88,6 +100,10 @@ pub(super) fn bounded(
 ) -> Argv {
     let seconds = limit.as_secs().max(1).to_string();
     let mut argv = Argv::new(program, ["-n", node.as_str(), "-t", &seconds, "--silent"]);
+    // The tools do not see a `USE_LONGNAME` that is set only in the service.
+    if node.host_part().contains('.') {
+        argv.args.push("--longnames".to_owned());
+    }
     argv.args
         .extend(words.iter().map(|word| word.as_ref().to_owned()));
     argv
@@ -95,9 +111,10 @@ pub(super) fn bounded(
 
 #[cfg(test)]
 mod tests {
-    use super::{brief, quoted, script};
+    use super::{bounded, brief, quoted, script};
     use crate::invocation::{Change, CtlVerb};
     use crate::model::name::NodeName;
+    use std::process::Command;
     use std::time::Duration;
 
     #[test]
@@ -130,5 +147,17 @@ mod tests {
         assert_eq!(quoted("a b"), "'a b'");
         assert_eq!(quoted("it's; $(id)"), r"'it'\''s; $(id)'");
         assert_eq!(quoted(""), "''");
+    }
+
+    #[test]
+    fn tools_and_scripts_are_told_about_long_names() {
+        for (name, is_long) in [("a@b.example", true), ("a@10.0.0.1", true), ("a@b", false)] {
+            let node = NodeName::parse(name).unwrap();
+            let tool = bounded("rabbitmqctl", &node, Duration::ZERO, &["ping"]).to_string();
+            assert_eq!(tool.ends_with(" --longnames ping"), is_long, "{tool}");
+            let argv = script(concat!(long_names!("$1"), "echo $long"), [name]);
+            let said = Command::new("sh").args(argv.args).output().unwrap();
+            assert_eq!(said.stdout == b"--longnames\n", is_long, "{name}");
+        }
     }
 }

@@ -4,6 +4,7 @@
 //!
 //! The scripts are constants. Each is one line, for the plans and journals that show it.
 
+use super::argv::long_names;
 use super::{Argv, script};
 use crate::model::name::{HostName, NodeName, ServiceName};
 use serde::{Deserialize, Serialize};
@@ -38,13 +39,14 @@ const OPEN: &str = concat!(
     "set -eu; umask 077; ",
     cookie_file!(),
     r#"new="$f.rmqtop"; "#,
+    long_names!("${3:-}"),
     r#"if [ -z "${3:-}" ] && { systemctl is-active --quiet "$2" || pgrep -u rabbitmq beam > /dev/null; }; then echo "$2 or another Erlang VM of the user rabbitmq runs" >&2; exit 70; fi; "#,
     r#"if [ -n "${3:-}" ] && [ "$(pgrep -c -u rabbitmq -f 'beam.* -s rabbit ')" -gt 1 ]; then echo 'another node on this host has the same cookie' >&2; exit 70; fi; "#,
     r#"if [ -L "$f" ]; then echo 'the cookie is a symbolic link' >&2; exit 70; fi; "#,
     r#"printf %s "$1" | base64 -d | openssl pkeyutl -decrypt -inkey /run/rmqtop/cookie.key -pkeyopt rsa_padding_mode:oaep -out "$new"; "#,
     r#"rm -f /run/rmqtop/cookie.key; [ -s "$new" ]; "#,
     r#"chown rabbitmq:rabbitmq "$new"; chmod 400 "$new"; sync "$new"; "#,
-    r#"if [ -n "${3:-}" ]; then rabbitmqctl -n "$3" -t 30 --silent eval '{ok, C} = file:read_file("'"$new"'"), erlang:set_cookie(binary_to_atom(string:trim(C), utf8)).' < /dev/null > /dev/null; fi; "#,
+    r#"if [ -n "${3:-}" ]; then rabbitmqctl -n "$3" -t 30 --silent $long eval '{ok, C} = file:read_file("'"$new"'"), erlang:set_cookie(binary_to_atom(string:trim(C), utf8)).' < /dev/null > /dev/null; fi; "#,
     r#"if [ -e "$f" ]; then ln -f "$f" "$f.old"; fi; mv -f "$new" "$f""#,
 );
 

@@ -1,6 +1,7 @@
 //! Owns the subcommands of `rabbitmqctl`, `rabbitmq-queues` and `rabbitmq-upgrade`. Every argument is a constant or a validated name.
 
 use super::Argv;
+use super::argv::long_names;
 use crate::model::broker::NodeType;
 use crate::model::name::{ClusterName, NodeName};
 use serde::{Deserialize, Serialize};
@@ -10,8 +11,9 @@ use std::time::Duration;
 /// The command fails with `noproc`, and does nothing, for a second or two between the registration
 /// of the Erlang VM and the start of the store (seen on 4.0.5), so it is repeated.
 const FORCE_STANDALONE: &str = concat!(
+    long_names!("$1"),
     r#"for i in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20; do "#,
-    r#"a=$(rabbitmqctl -n "$1" -t "$2" --silent force_standalone_khepri_boot 2>&1); c=$?; "#,
+    r#"a=$(rabbitmqctl -n "$1" -t "$2" --silent $long force_standalone_khepri_boot 2>&1); c=$?; "#,
     r#"case "$c$a" in 0*) break ;; *noproc*) sleep 2 ;; *) break ;; esac; done; "#,
     r#"if [ -n "$a" ]; then echo "$a"; fi; exit "$c""#,
 );

@@ -4,10 +4,17 @@
 
 only_on 4.0 a_cluster_with_long_names_is_found_and_changed
 
+# The command line tools then do not know about it.
+long_names_only_in_the_unit() { # host
+    inside "$1" sh -c "rm /etc/rabbitmq/rabbitmq-env.conf && mkdir -p $UNIT_CHANGES &&
+        printf '[Service]\nEnvironment=RABBITMQ_USE_LONGNAME=true\n' > $UNIT_CHANGES/long.conf && systemctl daemon-reload"
+}
+
 case_a_cluster_with_long_names_is_found_and_changed() {
     local THIRD=rabbit@rabbit-node3.$LAB_DOMAIN
     "$LAB" up "$RELEASE" --long-names
     use_up_lab
+    long_names_only_in_the_unit rabbit-node3
     RMQTOP_PASSWORD=$(< "$LAB_STATE/password")
     export RMQTOP_PASSWORD
     : > "$CASE_DIR/config.toml"
