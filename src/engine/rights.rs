@@ -57,6 +57,14 @@ pub struct Need {
     pub reason: Option<String>,
 }
 
+impl Need {
+    /// Adds a note to its reason.
+    fn note(&mut self, note: &str) {
+        let before = self.reason.iter().map(String::as_str);
+        self.reason = Some(before.chain([note]).collect::<Vec<_>>().join("; "));
+    }
+}
+
 /// The systems that grant rights.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -141,8 +149,13 @@ impl Engine {
 impl Known<'_> {
     fn watching(&self) -> Part {
         let mut needs = self.sudo(sudo::for_watching, true);
+        let has_shell = |it: &&mut Need| it.what.split(',').any(|path| path.ends_with("/sh"));
+        for need in needs.iter_mut().filter(has_shell) {
+            need.note("`sh` runs any command, so this line gives full root rights");
+        }
         needs.extend(self.user_who_watches());
         needs.extend(self.openings_from_here(None));
+        needs.extend(self.forwarding());
         needs.extend(self.between_hosts());
         Part {
             purpose: "watching",

@@ -24,6 +24,8 @@ const LIMIT: Duration = Duration::from_secs(3);
 const AMQP: u16 = 5672;
 /// The default Erlang distribution port: the AMQP port plus 20000.
 const CLUSTERING: u16 = 25672;
+/// These ports listen only while a tool runs (RabbitMQ's networking guide).
+const TOOLS: &str = "the command line tools also use TCP 35672-35682, which cannot be checked";
 
 /// A port to which this machine connects.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -177,6 +179,43 @@ impl Known<'_> {
         ssh.chain(doors).collect()
     }
 
+    /// What `via_ssh` needs from sshd.
+    pub(super) fn forwarding(&self) -> Vec<Need> {
+        let hosts = self.cluster.via_ssh.iter();
+        let needs = hosts.map(|host| {
+            let (state, reason) = self.forwards(host);
+            Need {
+                kind: Kind::FromHere,
+                of: vec![host.to_string()],
+                what: "`AllowTcpForwarding local` or `yes` in sshd_config, for via_ssh".to_owned(),
+                state,
+                reason,
+            }
+        });
+        needs.collect()
+    }
+
+    fn forwards(&self, host: &HostName) -> Verdict {
+        let asked = self.model.sources.values();
+        let mut asked = asked.filter(|it| it.source.host == *host);
+        let refusal = asked.find_map(|it| {
+            let failure = it.failure.as_ref();
+            failure.filter(|failure| failure.kind == FailureKind::Forward)
+        });
+        let has_page = |it: &HostEntry| {
+            let page = it.balancer.as_ref().filter(|it| it.socket.is_none());
+            page.is_some() && self.model.balancer(host, self.now).is_some()
+        };
+        let answers = self.model.broker(host, self.now).is_some()
+            || self.cluster.inventory.host(host).is_some_and(has_page);
+        match (self.logins.get(host), refusal) {
+            // Without a login nothing is forwarded either.
+            (Some(Ok(_)), Some(refusal)) => (State::Missing, Some(refusal.message.to_string())),
+            _ if answers => (State::There, None),
+            _ => unknown("nothing has answered through a forwarded port"),
+        }
+    }
+
     /// The port in the SSH destination; the ssh configuration may override it.
     fn ssh_port(&self, host: &HostName) -> u16 {
         let url = self.cluster.ssh.get(host);
@@ -261,11 +300,10 @@ impl Known<'_> {
                 format!("TCP 4369 {between} (epmd)"),
                 self.members_meet(),
             );
-            add(
-                &members,
-                format!("TCP {ports} {between} (Erlang)"),
-                self.members_meet(),
-            );
+            let (state, reason) = self.members_meet();
+            let reason = reason.map_or_else(|| TOOLS.to_owned(), |it| format!("{it}; {TOOLS}"));
+            let what = format!("TCP {ports} {between} (Erlang)");
+            add(&members, what, (state, Some(reason)));
         }
         if !balancers.is_empty() {
             let nodes = inventory.nodes().map(|(_, node)| node);

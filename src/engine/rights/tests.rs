@@ -239,3 +239,40 @@ fn a_need_shared_by_two_hosts_is_listed_once() {
     assert_eq!(needs.len(), 1);
     assert_eq!(needs[0].of, ["a", "b"]);
 }
+
+#[test]
+fn watching_names_what_a_shell_allows_and_the_ports_of_the_tools() {
+    let login = Login::read("login 1000 ops\nallowed sh /usr/bin/sh\nend\n");
+    let logins = [(name("a"), Ok(login))].into();
+    let model = Model::new(cluster().inventory);
+    let needs = said(&model, &logins, &[], |known| known.watching().needs);
+    for words in ["full root rights", "35672-35682"] {
+        let reasons = needs.iter().filter_map(|it| it.reason.as_ref());
+        assert_eq!(
+            reasons.filter(|it| it.contains(words)).count(),
+            1,
+            "{words}"
+        );
+    }
+}
+
+#[test]
+fn via_ssh_needs_an_sshd_that_forwards() {
+    let mut cluster = cluster();
+    let logins = [(name("a"), Ok(Login::default()))].into();
+    let states = |cluster: &Cluster, failure| {
+        let known = Known {
+            cluster,
+            model: &with_user(Err(failure)),
+            now: clock::now(),
+            logins: &logins,
+            doors: &[],
+        };
+        let needs = known.forwarding().into_iter();
+        needs.map(|it| it.state).collect::<Vec<_>>()
+    };
+    assert_eq!(states(&cluster, FailureKind::Forward), []);
+    cluster.via_ssh.insert(name("a"));
+    assert_eq!(states(&cluster, FailureKind::Forward), [State::Missing]);
+    assert_eq!(states(&cluster, FailureKind::Timeout), [State::Unknown]);
+}

@@ -36,6 +36,9 @@ case_an_operator_who_reaches_only_ssh_sees_and_changes_everything() {
     expect "three running nodes" shows '[.nodes[] | select(.state == "running")] | length == 3'
     expect "both load balancers" shows '[.load_balancers[] | select(.state == "up")] | length == 2'
 
+    rmqtop rights --format json
+    expect "sshd forwards" shows 'any(.rights[0].needs[]; (.what | test("AllowTcpForwarding")) and .state == "there" and (.of | length) == 3)'
+
     # A write to the management API, and a command.
     rmqtop run policy-set short --pattern '^short' --definition '{"max-length":1}' --execute
     expect_code 0
