@@ -240,6 +240,39 @@ figures_of_moves() {
     "$E2E_DIR/run" a_vip_move_is_reported_within_150_ms | sed -n 's/^ *VIP move/  VIP move/p'
 }
 
+# ---- twenty clusters in one list ----------------------------------------------
+
+# Processor time of a process without its children, in milliseconds.
+process_ms() { # pid
+    local fields
+    read -r -a fields < "/proc/$1/stat"
+    printf '%s' $(((fields[13] + fields[14]) * 1000 / $(getconf CLK_TCK)))
+}
+
+fleet_lists() { # clusters
+    terminal capture-pane -p > "$out" && (($(grep -c 'lab[0-9].* 3/3 ' "$out") == $1))
+}
+
+figures_of_fleet() {
+    local clusters=20 i pid before begun
+    for ((i = 1; i <= clusters; i++)); do
+        lab_config | sed "/^default_cluster/d; s/clusters\.lab/&$i/"
+    done > "$CASE_DIR/config.toml"
+    open_terminal fleet
+    eventually 120 "all clusters are listed" fleet_lists "$clusters"
+    pid=$(terminal display-message -p '#{pane_pid}')
+    before=$(process_ms "$pid") begun=$(now_us)
+    sleep "$IDLE_SECONDS"
+    echo "rmqtop fleet with $clusters clusters of three hosts, for $IDLE_SECONDS s, without its ssh processes:"
+    awk -v ms=$(($(process_ms "$pid") - before)) -v us=$(($(now_us) - begun)) '$1 == "VmHWM:" {
+        printf "  %-46s %6.1f MB (limit 30)\n", "peak resident memory", $2 / 1024
+        printf "  %-46s %6.2f %%  (limit 1)\n", "share of a core", ms * 100000 / us
+    }' "/proc/$pid/status"
+    expect "all clusters are still listed" fleet_lists "$clusters"
+    stop_background
+    rm "$CASE_DIR/config.toml"
+}
+
 # ---- a plan among 20,000 queues -----------------------------------------------
 
 figures_of_plan20k() {
