@@ -7,6 +7,7 @@ use super::moment::Moment;
 use super::node::NodeState;
 use super::reach::{Reach, Without};
 use super::vip::VipVerdict;
+use super::vip::takeover::{Failing, Takeover};
 use super::words::count;
 use serde::Serialize;
 use std::collections::BTreeSet;
@@ -100,8 +101,22 @@ impl Model {
         let open = all.iter().filter(|it| matches!(it, Reach::Open(_))).count();
         let is_known = !all.iter().any(|it| matches!(it, Reach::Unknown(_)));
         let why = format!("{open} of {} can serve clients", all.len());
+        let (open, why) = match self.stuck_vip(now).filter(|_| open > 1) {
+            Some(stuck) => (1, format!("{why}, but {stuck}")),
+            None => (open, why),
+        };
         let layer = Redundancy::new(Layer::LoadBalancers, is_known.then_some(open), 1, &why);
         (!all.is_empty()).then_some(layer)
+    }
+
+    /// A second load balancer is of no use if the VIP does not follow.
+    fn stuck_vip(&self, now: Moment) -> Option<String> {
+        self.vips(now).into_iter().find_map(|vip| {
+            let (holder, address) = (vip.holders.first()?, vip.address);
+            let takeover = self.takeover(holder, address, Failing::Haproxy, now);
+            matches!(takeover, Takeover::Never(_))
+                .then(|| format!("{address} would stay on {holder} if its HAProxy failed"))
+        })
     }
 
     fn spare_members(&self, now: Moment) -> Option<Redundancy> {

@@ -3,6 +3,7 @@
 use super::*;
 use rmqtop::model::broker::{QueueFacts, QueuePage, QueueRow, QueueType};
 use rmqtop::model::name::QueueName;
+use rmqtop::model::vrrp::Check;
 use rstest::rstest;
 
 /// VIP, load balancers, members and queues.
@@ -14,7 +15,24 @@ fn spare(cluster: &Scene) -> Vec<Option<usize>> {
 #[test]
 fn each_fault_costs_its_own_layer() {
     let mut cluster = healthy();
-    assert_eq!(spare(&cluster), [Some(1), Some(1), Some(1), None]);
+    let check = |weight| Check {
+        name: Shown::new("haproxy"),
+        weight,
+        notices: Duration::from_secs(2),
+    };
+    for (weight, balancers) in [(10, 0), (0, 1)] {
+        for member in 0..2 {
+            let mut report = keepalived(member, Daemon::Active);
+            report.config.as_mut().unwrap().instances[0].checks = vec![check(weight)];
+            cluster.sees(member, Payload::Keepalived(report));
+        }
+        let expected = [Some(1), Some(balancers), Some(1), None];
+        assert_eq!(
+            spare(&cluster),
+            expected,
+            "the article's weight cannot move the VIP"
+        );
+    }
     cluster.app_stopped(2);
     assert_eq!(spare(&cluster), [Some(1), Some(1), Some(0), None]);
     cluster.sees(1, Payload::Keepalived(keepalived(1, Daemon::Inactive)));

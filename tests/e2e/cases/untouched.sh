@@ -186,4 +186,6 @@ case_a_bootstrap_is_killed_at_random_and_the_cluster_grows() {
     expect "three members behind both load balancers" status_shows \
         '(.nodes | length == 3) and all(.load_balancers[]; .servers | length == 3 and all(.status == "UP"))'
     sends_nothing rmqtop run bootstrap --execute --confirm lab
+    rmqtop lint --format json
+    expect "no lint in the files that it wrote" shows '[.lints[] | select(.line != null)] == []'
 }
