@@ -47,6 +47,7 @@ mod service;
 pub mod spec;
 mod steps;
 pub mod target;
+mod unmanaged;
 mod upgrade_advice;
 mod vip_deploy;
 mod vip_drill;

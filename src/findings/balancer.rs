@@ -198,6 +198,9 @@ fn explained(
                 "its process is stopped or overloaded",
                 "`top` there shows haproxy neither stopped (T) nor busy",
             )]);
+            if unit.is_some_and(UnitState::is_missing) {
+                return finding.causes([format!("next: restart it by hand on {name}")]);
+            }
             if host.access == Access::None {
                 let restart = host.services.ordering(service, "restart");
                 return finding.causes([format!("next: {restart} on {name}")]);

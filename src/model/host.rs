@@ -379,6 +379,16 @@ impl UnitState {
         matches!(self, Self::Active | Self::Reloading)
     }
 
+    /// The state of a unit that systemd does not have.
+    pub fn missing() -> Self {
+        Self::Other(Shown::new("not found"))
+    }
+
+    /// Whether systemd does not have the unit.
+    pub fn is_missing(&self) -> bool {
+        *self == Self::missing()
+    }
+
     /// Whether systemd knows the unit, and reports a state that we know.
     pub fn is_known(&self) -> bool {
         !matches!(self, Self::Other(_))

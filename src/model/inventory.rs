@@ -202,6 +202,15 @@ impl ServiceNames {
         }
     }
 
+    /// What to call this service.
+    pub fn noun_of(&self, service: &ServiceName) -> &'static str {
+        if self.is_container(service) {
+            "container"
+        } else {
+            "service"
+        }
+    }
+
     /// The command that applies a verb such as `start` to this service, in backticks.
     pub fn ordering(&self, service: &ServiceName, order: &str) -> String {
         if self.is_container(service) {

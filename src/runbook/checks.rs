@@ -185,6 +185,8 @@ checks! {
     SERVERS_SETTABLE "P65" Forbids "every running load balancer accepts commands" => by_runbook;
     NO_STRANGER "P66" Forbids "the server is a member of this cluster" => by_runbook;
     TAKEN_OVER "P81" Warns "the VRRP settings let another host take the VIP" => by_runbook;
+    /// Shown only if it fails.
+    MANAGED "P90" Forbids "HAProxy and keepalived run as their services" => by_runbook;
     /// Tested, because no observation shows it.
     CLIENTS_ARRIVE "P82" Forbids "this machine can reach a broker through the VIP" => by_runbook;
     /// Otherwise the host comes back without them.

@@ -39,11 +39,7 @@ impl Model {
             }
             Daemon::NotFound => {
                 let service = &host.services.keepalived;
-                let noun = if host.services.is_container(service) {
-                    "container"
-                } else {
-                    "service"
-                };
+                let noun = host.services.noun_of(service);
                 let why = format!(
                     "keepalived is not found on {name}: no {noun} `{service}`, no process of that name"
                 );

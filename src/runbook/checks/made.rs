@@ -2,13 +2,13 @@
 //! follows from them.
 
 use super::{
-    BACKUP, CAPABILITY, COMPANY, Check, DISC, DRAINABLE, FRESH, LOSSES, MAJORITY, PARTITION,
-    STOPPING, Severity,
+    BACKUP, CAPABILITY, COMPANY, Check, DISC, DRAINABLE, FRESH, LOSSES, MAJORITY, MANAGED,
+    PARTITION, STOPPING, Severity,
 };
 use crate::runbook::answer::gravity;
 use crate::runbook::plan::Preflight;
 use crate::runbook::prelude::*;
-use crate::runbook::{contained, fingerprint};
+use crate::runbook::{contained, fingerprint, unmanaged};
 
 /// The checks of one plan, with their results.
 #[derive(Debug)]
@@ -214,8 +214,12 @@ impl<'a> Checks<'a> {
         blast_radius: Vec<String>,
         steps: Vec<Step>,
     ) -> Result<Plan, Refusal> {
-        self.verdict()?;
         let Asked { model, now, .. } = asked.into();
+        // First, because following the advice of another check would not help.
+        if let Some(answer) = unmanaged::forbids(model, &steps, now) {
+            self.made.insert(0, (MANAGED, answer));
+        }
+        self.verdict()?;
         let basis = fingerprint::basis(model, now);
         Ok(Plan {
             action: self.action.clone(),

@@ -5,6 +5,7 @@ use crate::model::vip::VipView;
 use crate::runbook::judge::{boot, front};
 use crate::runbook::prelude::*;
 use crate::runbook::service::{has, returning};
+use crate::runbook::unmanaged;
 use crate::runbook::vip_move::{After, afterwards, gives_up, moves, ready};
 
 /// The time limit from the command until the host reports a new boot: a server may test its memory
@@ -133,6 +134,10 @@ fn starts_again(target: Target<'_>) -> Answer {
         }
         let word: &str = program.into();
         let answer = boot::starts_front(model, on, program, now);
+        let by_hand = unmanaged::of(model, entry, program, now);
+        if let Some(by_hand) = by_hand.filter(|_| !answer.holds()) {
+            return by_hand;
+        }
         unless_so(
             answer,
             format!("let it start with {on}: service {on} {word} enable"),

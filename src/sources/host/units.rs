@@ -80,7 +80,7 @@ fn state(unit: &Unit<'_>) -> Option<UnitState> {
     if is_there(unit) {
         unit.get("ActiveState").map(|word| UnitState::parse(word))
     } else {
-        Some(UnitState::Other(Shown::new("not found")))
+        Some(UnitState::missing())
     }
 }
 

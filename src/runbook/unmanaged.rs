@@ -1,0 +1,121 @@
+//! Owns the refusal of commands for a service that does not control its program: HAProxy or keepalived
+//! was started by hand, or has no service. `systemctl stop` would do nothing, `restart` would start a
+//! second process, and `reload` would fail after a file has been changed.
+
+use super::prelude::*;
+use super::service::has;
+use crate::invocation::drill::{DrillFault, DrillVerb};
+use crate::model::host::UnitState;
+use crate::model::name::ServiceName;
+use crate::model::observation::FailureKind;
+use crate::model::vrrp::Daemon;
+
+const OTHER_NAME: &str = "if another service or a container runs it, name that in `services` or \
+                          `container` in your configuration";
+
+/// Why the service of a program is of no use.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Unmanaged {
+    /// The program runs, but its service does not.
+    ByHand,
+    /// The host has no such service.
+    NoService,
+}
+
+/// The answer that forbids `steps`, if one of them commands such a service.
+pub(super) fn forbids(model: &Model, steps: &[Step], now: Moment) -> Option<Answer> {
+    steps.iter().find_map(|step| {
+        let host = model.inventory.host(&step.host)?;
+        let names = commanded(step.change.as_ref()?);
+        let programs = [Front::Haproxy, Front::Keepalived].into_iter();
+        let mut programs =
+            programs.filter(|it| has(host, *it) && names.contains(&host.services.of(*it)));
+        programs.find_map(|program| {
+            let state = state(model, &host.name, program, now)?;
+            // A package brings its service along.
+            let comes = state == Unmanaged::NoService && installs(steps, &host.name);
+            (!comes).then(|| state.answer(host, program))
+        })
+    })
+}
+
+/// The answer that forbids relying on the service of this program, if it is of no use.
+pub(super) fn of(model: &Model, host: &HostEntry, program: Front, now: Moment) -> Option<Answer> {
+    Some(state(model, &host.name, program, now)?.answer(host, program))
+}
+
+/// The services to which a change sends commands.
+fn commanded(change: &Change) -> Vec<&ServiceName> {
+    if let Change::Service { name, .. } = change {
+        return vec![name];
+    }
+    let Change::Drill {
+        verb: DrillVerb::Begin {
+            fault, services, ..
+        },
+    } = change
+    else {
+        return Vec::new();
+    };
+    match fault {
+        DrillFault::Stops(_) | DrillFault::Hangs(_) => services.iter().collect(),
+        DrillFault::CutOff => Vec::new(),
+    }
+}
+
+fn installs(steps: &[Step], host: &HostName) -> bool {
+    let mut own = steps.iter().filter(|step| step.host == *host);
+    own.any(|step| matches!(step.change, Some(Change::Install { .. })))
+}
+
+fn state(model: &Model, host: &HostName, program: Front, now: Moment) -> Option<Unmanaged> {
+    let (is_by_hand, is_missing) = match program {
+        Front::Keepalived => {
+            let daemon = &model.keepalived(host, now)?.daemon;
+            (*daemon == Daemon::ByHand, *daemon == Daemon::NotFound)
+        }
+        Front::Haproxy => {
+            let unit = model.service(host, now)?.haproxy.as_ref()?;
+            let is_off =
+                unit.is_missing() || matches!(unit, UnitState::Inactive | UnitState::Failed);
+            (
+                is_off && haproxy_is_there(model, host, now),
+                unit.is_missing(),
+            )
+        }
+    };
+    let missing = is_missing.then_some(Unmanaged::NoService);
+    is_by_hand.then_some(Unmanaged::ByHand).or(missing)
+}
+
+/// Whether the last query met a process. Statistics stay current for a while after it has ended.
+fn haproxy_is_there(model: &Model, host: &HostName, now: Moment) -> bool {
+    match model.page_failure(host, now) {
+        None => model.balancer(host, now).is_some(),
+        Some(failure) => {
+            failure.kind == FailureKind::Unauthorized || model.balancer_hangs(host, now)
+        }
+    }
+}
+
+impl Unmanaged {
+    fn answer(self, host: &HostEntry, program: Front) -> Answer {
+        let (on, service) = (&host.name, host.services.of(program));
+        let noun = host.services.noun_of(service);
+        match self {
+            Self::ByHand => no(format!(
+                "{program} runs on {on} outside its {noun}, so rmqtop cannot start, stop or reload it"
+            ))
+            .instead(format!(
+                "do it by hand, or end the process and let the {noun} `{service}` run it; \
+                 {OTHER_NAME}"
+            )),
+            Self::NoService => no(format!(
+                "{on} has no {noun} `{service}`, so rmqtop cannot start, stop or reload {program}"
+            ))
+            .instead(format!(
+                "do it by hand, or install {program} with its {noun}; {OTHER_NAME}"
+            )),
+        }
+    }
+}
