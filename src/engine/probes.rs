@@ -98,13 +98,24 @@ impl Engine {
     ///
     /// # Errors
     ///
-    /// Returns a refusal if the VIP does not answer.
+    /// Returns a refusal if the VIP does not answer, or is reached through SSH.
     pub(super) async fn check_clients(&self, plan: &mut Plan) -> Result<(), Refusal> {
         let Some(at) = plan.drill.as_ref().map(|drill| drill.at) else {
             return Ok(());
         };
-        let knock = |answered| timeout(CLIENT_LIMIT, self.knock.knock(at, answered));
         let mut probed = Probed::default();
+        // Whatever answers at that address from here may be another machine, and a way through SSH
+        // leads through a host that the drill disturbs.
+        if self.cluster.has_vips_via_ssh() {
+            probed.refused.push(format!(
+                "{at} is reached only through SSH (`via_ssh`), so what clients notice cannot be \
+                 measured from here"
+            ));
+            let instead = "run it without `via_ssh` on a machine that reaches the VIP as clients do; \
+                           `vip-move` works from here";
+            return probed.note(plan, &CLIENTS_ARRIVE, instead);
+        }
+        let knock = |answered| timeout(CLIENT_LIMIT, self.knock.knock(at, answered));
         if knock(Answered::ByBroker).await == Ok(true) {
             probed.allowed.push(format!("a broker answers at {at}"));
         } else if plan.action

@@ -63,6 +63,10 @@ fn concerns(asked: Asked<'_>, host: &HostEntry) -> bool {
     if let Action::ForgetOffline { on, .. } = asked.action {
         return host.node.as_ref() == Some(on);
     }
+    if let Action::VipDrill { .. } = asked.action {
+        let vips = asked.model.vips(asked.now);
+        return vips.iter().any(|vip| vip.holders.contains(&host.name));
+    }
     let node = asked.action.node();
     node.is_none() || host.node.as_ref() == node
 }

@@ -38,7 +38,7 @@ pub(super) static VIP_DRILL: RunbookSpec = RunbookSpec {
     forbids: VIP_MOVE.forbids,
     asks: &[Ask::Of(SourceKind::ConfigFiles)],
     outside: Some(Outside {
-        programs: &[Program::Broker, Program::Haproxy, Program::Keepalived],
+        programs: &[Program::Haproxy, Program::Keepalived],
         why: "which systemd would not start again if the drill were interrupted",
         instead: "stop and start the program yourself: service HOST keepalived stop",
     }),
@@ -57,11 +57,15 @@ const SETTLED: Duration = Duration::from_secs(6);
 /// heartbeat, which may take longer.
 const RECONNECTS: Duration = Duration::from_secs(15);
 
+const OTHER_MODE: &str = "try another mode: vip-drill --mode keepalived";
+
 /// The hosts and the fault of a drill.
 struct Scene<'a> {
     from: &'a HostEntry,
     held: Vec<VipView>,
     mode: Failing,
+    /// The node that is cut off with the host.
+    node: Option<&'a NodeName>,
     /// Whether the VIP comes back afterwards.
     after: After,
     /// How long another host may take to acquire the VIP.
@@ -87,7 +91,8 @@ pub(super) fn plan(asked: Asked<'_>, mode: Failing) -> Result<Plan, Refusal> {
     let standbys = standbys.filter_map(|host| model.inventory.host(host));
     let serving = standbys.map(|host| front::awaits(model, host, now));
     checks.found(&FRONT_SERVES, Answer::gravest(serving));
-    if let (Failing::Host, Some(node)) = (mode, &from.node) {
+    let node = cut_off(asked, from, mode)?;
+    if let Some(node) = node {
         checks.of_stop(asked.at(node)?, NOT_RUNNING);
     }
     let Some((vip, port)) = held.first().zip(port(asked, from)) else {
@@ -109,6 +114,7 @@ pub(super) fn plan(asked: Asked<'_>, mode: Failing) -> Result<Plan, Refusal> {
         from,
         held,
         mode,
+        node,
     };
     let hosts = model.inventory.vrrp_hosts();
     let drill = Drill {
@@ -130,13 +136,33 @@ fn possible(asked: Asked<'_>, from: &HostEntry, mode: Failing) -> Result<(), Ref
     let mut checks = Checks::new(asked.action);
     if matches!(mode, Failing::Haproxy | Failing::Hang) && from.balancer.is_none() {
         let reason = format!("{on} holds the VIP, and your configuration names no HAProxy there");
-        return checks.refuse(reason, "try another mode: vip-drill --mode keepalived");
+        return checks.refuse(reason, OTHER_MODE);
     }
     if mode == Failing::Host && from.access == Access::Local {
         let reason = format!("rmqtop runs on {on}, and would cut itself off");
         return checks.refuse(reason, "run it on another machine");
     }
     Ok(())
+}
+
+/// The node that the fault cuts off. It may be declared in another entry for the same machine.
+fn cut_off<'a>(
+    asked: Asked<'a>,
+    from: &HostEntry,
+    mode: Failing,
+) -> Result<Option<&'a NodeName>, Refusal> {
+    let nodes = asked.model.inventory.nodes();
+    let nodes = nodes.filter(|(host, _)| mode == Failing::Host && host.machine == from.machine);
+    let nodes: Vec<&NodeName> = nodes.map(|(_, node)| node).collect();
+    // A member only reports whether the quorums survive without itself.
+    if nodes.len() > 1 {
+        let reason = format!(
+            "{} run on one host: the drill would cut them off at once",
+            and(&nodes)
+        );
+        return Checks::new(asked.action).refuse(reason, OTHER_MODE);
+    }
+    Ok(nodes.first().copied())
 }
 
 /// The client port, from rmqtop's configuration or else from HAProxy's.
@@ -245,12 +271,10 @@ impl Scene<'_> {
         let seconds = lasts.as_secs();
         let title =
             format!("{title}, for at most {seconds} s, and wait for another host to take the VIP");
-        let node = self.from.node.iter().filter(|_| self.mode == Failing::Host);
-        let quorum = node.map(Question::not_quorum_critical);
-        let quorum: Vec<Question> = quorum.collect();
+        let quorum = self.node.map(Question::not_quorum_critical);
         Step::new("drill", title, self.from.name.clone(), self.patience)
             .sends(Change::Drill { verb })
-            .only_if(quorum)
+            .only_if(Vec::from_iter(quorum))
             .done_when(self.taken())
             .steady_for(Duration::from_secs(1))
     }
@@ -332,8 +356,7 @@ impl Scene<'_> {
             "{addresses} comes back to {on} afterwards, which breaks the connections again"
         );
         let back = (self.after == After::Stopped).then_some(back);
-        let node = self.from.node.iter().filter(|_| self.mode == Failing::Host);
-        let node = node.map(|node| {
+        let node = self.node.map(|node| {
             let seconds = self.lasts().as_secs();
             format!(
                 "{node} is cut off for {seconds} s too, and the queues it leads elect new leaders"

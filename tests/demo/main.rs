@@ -20,6 +20,7 @@ mod runs;
 mod scenarios;
 mod shapes;
 mod story;
+mod via_ssh;
 
 use rmqtop::cli::demo::{Demo, DemoArgs};
 use rmqtop::clock;

@@ -73,4 +73,8 @@ mod rolling;
 #[cfg(test)]
 mod rotation;
 #[cfg(test)]
+mod unmanaged;
+#[cfg(test)]
+mod vip_drill;
+#[cfg(test)]
 mod written;
