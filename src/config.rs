@@ -122,6 +122,14 @@ impl Management {
     }
 }
 
+/// A path prefix as it stands in a URL. RabbitMQ too accepts one without its leading slash.
+pub fn path_prefix(written: &str) -> String {
+    match written.trim_matches('/') {
+        "" => String::new(),
+        path => format!("/{path}"),
+    }
+}
+
 /// URL schemes of the management API.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Deserialize, strum::Display)]
 #[serde(rename_all = "lowercase")]

@@ -401,7 +401,7 @@ fn validate_management(raw: Spanned<RawManagement>, folder: &Path) -> Result<Man
             Scheme::Https => 15671,
         }),
         scheme: raw.scheme,
-        path_prefix: raw.path_prefix.trim_end_matches('/').to_owned(),
+        path_prefix: super::path_prefix(&raw.path_prefix),
         username,
         ca_file: raw.ca_file.map(|path| folder.join(path)),
         client_cert: raw.client_cert.map(|path| folder.join(path)),

@@ -5,6 +5,7 @@ mod answers;
 mod clients;
 mod company;
 mod pages;
+mod prefix;
 
 use super::{Api, ClusterView, NodeView, OneNode, QuorumCheck, VirtualHostCheck};
 use crate::config::secret::SecretSource;
