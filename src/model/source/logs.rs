@@ -58,11 +58,22 @@ quiet() { grep -v -e '/<STATS> ' -e "> User '.*' authenticated successfully$"; }
 twice='^$'
 if command -v container_logs > /dev/null; then twice='"SYSLOG_IDENTIFIER":"\(docker\|podman\)"'; fi
 entries() { journalctl --quiet --no-pager --output=json $fields "$@" 2> /dev/null | grep -v -e "$twice" | quiet; }
+# The matches for the entries of the unit $1. While that is not active, the program may have been started by
+# hand, and is known by the names that it gives to syslog.
+matches() {
+    printf '%s' "_SYSTEMD_UNIT=${1%.service}.service + UNIT=${1%.service}.service"
+    [ $# -gt 1 ] && [ "$(systemctl show --property=ActiveState --value "$1" 2> /dev/null)" != active ] || return 0
+    shift
+    printf ' + SYSLOG_IDENTIFIER=%s' "$@"
+}
+of_broker=$(matches "$2")
+of_haproxy=$(matches "$4" haproxy)
+of_keepalived=$(matches "$5" Keepalived Keepalived_vrrp Keepalived_healthcheckers)
 date '+clock %s %z'
 if [ -n "$1" ] && [ -n "$log" ]; then added broker "$log" "$broker"; broker=$place; fi
 for file in /var/log/haproxy.log /var/log/haproxy/haproxy.log /var/log/keepalived.log; do
     if [ ! -f "$file" ]; then continue; fi
-    last=$(journalctl --quiet --no-pager --output=short-unix --lines=1 --unit="$4" _TRANSPORT=syslog 2> /dev/null | cut -d . -f 1)
+    last=$(journalctl --quiet --no-pager --output=short-unix --lines=1 $(echo "$of_haproxy" | sed 's/[^ +][^ ]*/& _TRANSPORT=syslog/g') 2> /dev/null | cut -d . -f 1)
     if [ "$(stat -L -c %Y "$file")" -gt $((${last:-0} + 60)) ]; then
         added haproxy "$file" "$proxy"
         proxy=$place
@@ -80,7 +91,7 @@ fi
 now=$(journalctl --quiet --no-pager --output=cat --lines=1 --show-cursor 2> /dev/null | sed -n 's/^-- cursor: //p')
 echo "until $now"
 if [ -n "$cursor" ] && [ "$now" != "$cursor" ]; then
-    new=$(entries --after-cursor="$cursor" --unit="$2" --unit="$4" --unit="$5" | head -n 2001)
+    new=$(entries --after-cursor="$cursor" $of_broker + $of_haproxy + $of_keepalived | head -n 2001)
     if [ "$(printf '%s\n' "$new" | wc -l)" -gt 2000 ]; then
         cursor=
         printf 'gap %s\n' broker haproxy keepalived
@@ -89,7 +100,7 @@ if [ -n "$cursor" ] && [ "$now" != "$cursor" ]; then
     fi
 fi
 if [ -z "$cursor" ]; then
-    for unit in "$2" "$4" "$5"; do entries --lines=5000 --unit="$unit" | tail -n 200 | sed 's/^/entry /'; done
+    for of in "$of_broker" "$of_haproxy" "$of_keepalived"; do entries --lines=5000 $of | tail -n 200 | sed 's/^/entry /'; done
 fi
 until=$(date +%s)
 if command -v container_logs > /dev/null; then container_logs "$since" "$until" "${4%.service}" "${5%.service}" "$log" | quiet; fi
@@ -120,6 +131,24 @@ mod tests {
             .args(services)
             .output();
         String::from_utf8(output.unwrap().stdout).unwrap()
+    }
+
+    #[test]
+    fn syslog_names_are_asked_for_only_while_the_service_is_not_active() {
+        let shell = format!(
+            "systemctl() {{ case $* in *lb) echo active ;; *) echo inactive ;; esac; }}\n\
+             journalctl() {{ echo \"$*\"; }}\n{TEXT}"
+        );
+        let arguments = ["-c", &shell, "sh", "", "mq", "", "lb", "vrrp.service", ""];
+        let output = Command::new("sh").args(arguments).output().unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        for asked in [
+            " _SYSTEMD_UNIT=mq.service + UNIT=mq.service\n",
+            " _SYSTEMD_UNIT=lb.service + UNIT=lb.service\n",
+            " UNIT=vrrp.service + SYSLOG_IDENTIFIER=Keepalived + SYSLOG_IDENTIFIER=Keepalived_vrrp ",
+        ] {
+            assert!(text.contains(asked), "{asked} in {text}");
+        }
     }
 
     #[test]

@@ -201,21 +201,31 @@ impl Reader {
         let at = entry.time.parse().ok();
         let at = at.and_then(|at| Timestamp::from_microsecond(at).ok());
         let unit = entry.about.as_ref().or(entry.unit.as_ref());
-        let mut units = self.units.iter();
-        let Some((program, _)) = units.find(|(_, known)| Some(known) == unit) else {
+        let own = self.units.iter().find(|(_, known)| Some(known) == unit);
+        // keepalived's check script may have started HAProxy, which then logs in keepalived's unit.
+        let named = entry.name.as_deref().and_then(program_named);
+        let Some(program) = named.or(own.map(|(program, _)| *program)) else {
             return;
         };
         if at.zip(self.until).is_some_and(|(at, until)| at > until) {
             return;
         }
         let priority = entry.priority.and_then(|it| it.parse().ok()).unwrap_or(6);
-        let (program, level) = (*program, Level::of_priority(priority));
+        let level = Level::of_priority(priority);
         let text = entry.message.text();
         match program {
             Program::Haproxy => self.haproxy(at, level, &text),
             Program::Broker | Program::Keepalived => self.push(at, program, level, &text),
         }
     }
+}
+
+/// The program that gives this name to syslog.
+fn program_named(name: &str) -> Option<Program> {
+    let keepalived = name
+        .starts_with("Keepalived")
+        .then_some(Program::Keepalived);
+    keepalived.or((name == "haproxy").then_some(Program::Haproxy))
 }
 
 /// An entry of the broker's log, where it writes JSON.
@@ -243,6 +253,8 @@ struct JournalEntry {
     message: Message,
     #[serde(rename = "PRIORITY")]
     priority: Option<String>,
+    #[serde(rename = "SYSLOG_IDENTIFIER")]
+    name: Option<String>,
     /// The unit whose process wrote it.
     #[serde(rename = "_SYSTEMD_UNIT")]
     unit: Option<String>,
@@ -321,6 +333,25 @@ mod tests {
         found
             .filter(|it| it.text.as_str().starts_with(text))
             .collect()
+    }
+
+    #[test]
+    fn programs_started_by_hand_are_known_by_their_syslog_names() {
+        let entry = |name: &str, unit: &str| {
+            format!(
+                r#"entry {{"__REALTIME_TIMESTAMP":"1","MESSAGE":"a","SYSLOG_IDENTIFIER":"{name}","_SYSTEMD_UNIT":"{unit}"}}"#
+            )
+        };
+        let lines = [
+            "units broker=mq haproxy=haproxy keepalived=keepalived".to_owned(),
+            entry("Keepalived_vrrp", "session-1.scope"),
+            entry("haproxy", "keepalived.service"),
+            entry("CRON", "cron.service"),
+            "next ,,,".to_owned(),
+        ];
+        let entries = read(&lines.join("\n")).unwrap().entries;
+        let programs: Vec<Program> = entries.iter().map(|it| it.program).collect();
+        assert_eq!(programs, [Program::Keepalived, Program::Haproxy]);
     }
 
     #[test]
