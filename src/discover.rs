@@ -6,12 +6,13 @@ mod api;
 pub mod balancer;
 pub mod cluster;
 pub mod entry;
+mod forwarded;
 pub mod found;
 mod host;
 mod surroundings;
 pub mod target;
 
-pub use api::node_at;
+pub use api::{ApiAccess, node_at};
 pub use cluster::find;
 pub use found::Discovered;
 pub use target::Target;

@@ -1,6 +1,7 @@
 //! Owns `rmqtop init`: prompts for what discovery could not determine (if interactive) and writes
 //! the entry to the configuration atomically. Changes nothing else.
 
+mod advice;
 mod place;
 
 use super::output::{progress, say};
@@ -8,11 +9,12 @@ use super::{Common, outcome, select};
 use crate::config::file;
 use crate::discover::cluster::Start;
 use crate::discover::entry::{self, Choices, PASSWORD_ENV};
-use crate::discover::found::LeadsTo;
+use crate::discover::found::{LeadsTo, Reached};
 use crate::discover::target::TargetError;
-use crate::discover::{Discovered, Target, find};
+use crate::discover::{ApiAccess, Discovered, Target, find};
 use crate::invocation::api::WATCHERS;
 use crate::invocation::quoted;
+use advice::advise;
 use anyhow::{Context, bail};
 use clap::Args;
 use place::{Place, write_whole};
@@ -36,6 +38,15 @@ pub struct InitArgs {
     /// User of the management API [default: the one of the URL, else guest]
     #[arg(long, value_name = "NAME")]
     pub username: Option<String>,
+    /// Instead of a user: a command whose first line of output is an OAuth 2 token
+    #[arg(long, value_name = "COMMAND", conflicts_with = "username")]
+    pub token_command: Option<String>,
+    /// The certificate of the private authority that signed the API's certificate, PEM
+    #[arg(long, value_name = "FILE")]
+    pub ca_file: Option<PathBuf>,
+    /// A client certificate for the API together with its key, PEM
+    #[arg(long, value_name = "FILE")]
+    pub client_cert: Option<PathBuf>,
     /// Where to write it; `-` for standard output [default: the configuration file]
     #[arg(long, value_name = "FILE")]
     pub output: Option<PathBuf>,
@@ -62,33 +73,33 @@ pub async fn run(args: &InitArgs, common: &Common) -> anyhow::Result<u8> {
     };
     let place = Place::of(args.output.as_ref(), common)?;
     let before = place.text()?;
-    let ssh_config = args
-        .ssh_config
-        .as_deref()
-        .map(std::path::absolute)
-        .transpose()?;
-    if let Some(path) = &ssh_config
-        && !path.is_file()
-    {
-        bail!("there is no file {} for ssh -F", path.display());
-    }
     let start = Start {
+        ssh_config: existing(args.ssh_config.as_deref(), "ssh -F")?,
+        access: ApiAccess {
+            ca_file: existing(args.ca_file.as_deref(), "--ca-file")?,
+            client_cert: existing(args.client_cert.as_deref(), "--client-cert")?,
+            token_command: args.token_command.clone(),
+        },
         password: password(args, &targets)?,
         targets,
-        ssh_config: ssh_config.clone(),
         user: args.username.clone(),
     };
     progress("looking for the cluster (read only)…");
     let found = find(&start).await?;
     report(&found);
-    let (choices, is_new) = choose(&place, &before, &found, args, common, ssh_config)?;
+    let (choices, is_new) = choose(&place, &before, &found, args, common, start)?;
     let (text, changes) = entry::into_text(&before, &found, &choices)
         .with_context(|| format!("cannot change {place}"))?;
     // Never write an entry that cannot be parsed back.
     let checked = file::parse(place.path(), &text);
     checked.context("the discovered entry is not a valid configuration; nothing was written")?;
     finish(&place, &before, &text, &changes, args)?;
-    if is_new {
+    if !found.is_https && (args.ca_file.is_some() || args.client_cert.is_some()) {
+        say(
+            "\nthe API was found without TLS, which uses no certificate: name its https URL as well",
+        );
+    }
+    if is_new && args.token_command.is_none() {
         advise(&found, &choices);
     }
     if let Place::File(path) = &place {
@@ -100,6 +111,17 @@ pub async fn run(args: &InitArgs, common: &Common) -> anyhow::Result<u8> {
     Ok(0)
 }
 
+/// The absolute path of a file that an option names, because the entry is read from elsewhere.
+fn existing(path: Option<&Path>, purpose: &str) -> anyhow::Result<Option<PathBuf>> {
+    let path = path.map(std::path::absolute).transpose()?;
+    if let Some(path) = &path
+        && !path.is_file()
+    {
+        bail!("there is no file {} for {purpose}", path.display());
+    }
+    Ok(path)
+}
+
 /// The name and user of the entry, and whether it is new.
 fn choose(
     place: &Place,
@@ -107,7 +129,7 @@ fn choose(
     found: &Discovered,
     args: &InitArgs,
     common: &Common,
-    ssh_config: Option<PathBuf>,
+    start: Start,
 ) -> anyhow::Result<(Choices, bool)> {
     let standing = entry::standing(place.path(), before, found)
         .context("fix the existing configuration first")?;
@@ -129,7 +151,8 @@ fn choose(
     let choices = Choices {
         name,
         username,
-        ssh_config,
+        ssh_config: start.ssh_config,
+        access: start.access,
     };
     Ok((choices, is_new))
 }
@@ -143,7 +166,8 @@ fn password(args: &InitArgs, targets: &[Target]) -> anyhow::Result<Option<Secret
         Target::Api(api) if api.password.is_none() => Some(api),
         Target::Api(_) | Target::Ssh(_) => None,
     });
-    let Some(api) = wants.filter(|_| !args.yes && is_attended()) else {
+    let Some(api) = wants.filter(|_| args.token_command.is_none() && !args.yes && is_attended())
+    else {
         return Ok(None);
     };
     let user = args.username.as_ref().or(api.user.as_ref());
@@ -183,7 +207,15 @@ fn report(found: &Discovered) {
             (Some(ssh), false) => format!("ssh {ssh}"),
             (None, _) => "no SSH".to_owned(),
         };
-        say(format!("  {}  {}  ({way})", host.name, parts.join(", ")));
+        let tunnel = match host.ports {
+            Reached::Directly => "",
+            Reached::ViaSsh => "; its ports only through SSH",
+        };
+        say(format!(
+            "  {}  {}  ({way}{tunnel})",
+            host.name,
+            parts.join(", ")
+        ));
     }
     for vip in &found.vips {
         say(format!("  VIP {vip}"));
@@ -228,6 +260,7 @@ fn username(args: &InitArgs, found: &Discovered) -> anyhow::Result<String> {
     let chosen = args.username.clone().or_else(|| found.user.clone());
     match chosen {
         Some(name) => Ok(name),
+        None if args.token_command.is_some() => Ok(String::new()),
         None if args.yes || !is_attended() => {
             say(
                 "no API user was given, so the entry uses guest, which a broker accepts only from \
@@ -305,61 +338,6 @@ fn finish(
 fn print_changes(changes: &[String]) {
     for change in changes {
         say(format!("  {change}"));
-    }
-}
-
-/// Explains how to create the user and supply its password.
-fn advise(found: &Discovered, choices: &Choices) {
-    let user = quoted(&choices.username);
-    let known = found
-        .users
-        .as_ref()
-        .and_then(|users| users.iter().find(|(name, _)| *name == choices.username));
-    match known {
-        Some((_, tags)) if tags.iter().any(|tag| is_enough(tag)) => {}
-        Some((_, tags)) => {
-            // The command replaces all tags.
-            let mut tags: Vec<String> = tags.iter().map(|tag| quoted(tag)).collect();
-            tags.push("monitoring".to_owned());
-            let tags = tags.join(" ");
-            say(format!(
-                "\nthe user {user} lacks the tag monitoring; on a broker's host:"
-            ));
-            say(format!("  rabbitmqctl set_user_tags {user} {tags}"));
-        }
-        None if found.users.is_some() => {
-            say(format!(
-                "\nthere is no user {user} yet; on a broker's host:"
-            ));
-            say(format!(
-                "  rabbitmqctl add_user {user}        # it asks for the password"
-            ));
-            say(format!("  rabbitmqctl set_user_tags {user} monitoring"));
-            for vhost in found.vhosts.iter().flatten() {
-                let vhost = quoted(vhost);
-                say(format!(
-                    "  rabbitmqctl set_permissions -p {vhost} {user} '^$' '^$' '^$'"
-                ));
-            }
-        }
-        None => say(format!(
-            "\nthe user {user} needs the tag monitoring, and permissions to see the queues of each virtual host"
-        )),
-    }
-    say("\nthe password is not in the file; supply it in one of three ways:");
-    let ways = [
-        (format!("export {PASSWORD_ENV}=…"), "as in the entry"),
-        (
-            "password_file = \"FILE\"".to_owned(),
-            "instead of password_env; mode 0600",
-        ),
-        (
-            "password_command = \"pass show mq\"".to_owned(),
-            "instead of password_env; the first line counts",
-        ),
-    ];
-    for (way, words) in ways {
-        say(format!("  {way:36} {words}"));
     }
 }
 

@@ -4,18 +4,43 @@
 use super::found::LeadsTo;
 use super::target::{ApiTarget, short};
 use crate::config::Scheme;
+use crate::config::secret::SecretSource;
 use crate::model::name::{HostName, NodeName};
 use crate::model::words::and;
 use crate::remote::http::{self, Trust};
+use crate::remote::password;
 use futures_util::future::join_all;
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::Value;
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::time::Duration;
 
 const LIMIT: Duration = Duration::from_secs(10);
 /// How long to wait for a local node to report its name.
 const SOON: Duration = Duration::from_secs(1);
+
+/// What a management API may need besides a user, as the keys of the same names.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ApiAccess {
+    /// The certificate of a private CA, in PEM format.
+    pub ca_file: Option<PathBuf>,
+    /// A client certificate with its key, PEM.
+    pub client_cert: Option<PathBuf>,
+    /// The command that prints a token, which takes the place of user and password.
+    pub token_command: Option<String>,
+}
+
+impl ApiAccess {
+    async fn token(&self) -> Result<Option<SecretString>, String> {
+        let Some(command) = &self.token_command else {
+            return Ok(None);
+        };
+        let words = command.split_whitespace().map(str::to_owned).collect();
+        let token = password::password(SecretSource::Token(words)).await;
+        token.map(Some).map_err(|fault| fault.words)
+    }
+}
 
 /// What the API reports.
 #[derive(Debug, Clone, Default)]
@@ -45,37 +70,50 @@ pub(super) struct ApiMember {
 struct ApiSession<'a> {
     client: reqwest::Client,
     base: String,
-    user: &'a str,
-    password: &'a SecretString,
+    /// `None` if the secret is a token.
+    user: Option<&'a str>,
+    secret: &'a SecretString,
 }
 
 impl<'a> ApiSession<'a> {
     /// Sends nothing yet.
-    fn new(target: &ApiTarget, user: &'a str, password: &'a SecretString) -> Result<Self, String> {
+    fn new(
+        target: &ApiTarget,
+        access: &ApiAccess,
+        user: Option<&'a str>,
+        secret: &'a SecretString,
+    ) -> Result<Self, String> {
         let base = base(target);
         let trust = Trust {
             scheme: target.scheme(),
-            ca_file: None,
-            client_cert: None,
+            ca_file: access.ca_file.clone(),
+            client_cert: access.client_cert.clone(),
         };
         let client = http::client(&trust, None);
         Ok(Self {
             client: client.map_err(|fault| format!("{base}: {}", fault.words))?,
             base,
             user,
-            password,
+            secret,
         })
+    }
+
+    fn who(&self) -> &str {
+        self.user.unwrap_or("the token's user")
     }
 
     async fn get(&self, path: &str) -> Result<Value, String> {
         let url = format!("{}/{path}", self.base);
         let request = self.client.get(&url).timeout(LIMIT);
-        let request = request.basic_auth(self.user, Some(self.password.expose_secret()));
+        let request = match self.user {
+            Some(user) => request.basic_auth(user, Some(self.secret.expose_secret())),
+            None => request.bearer_auth(self.secret.expose_secret()),
+        };
         let explained = |error| format!("{url}: {}", http::explain(&error, LIMIT).1);
         let answer = request.send().await.map_err(explained)?;
         let status = answer.status().as_u16();
         let text = answer.text().await.map_err(explained)?;
-        let (base, user) = (&self.base, self.user);
+        let (base, user) = (&self.base, self.who());
         match status {
             200 => serde_json::from_str(&text)
                 .map_err(|_error| format!("{url}: this is not the management API of RabbitMQ")),
@@ -99,13 +137,13 @@ fn base(target: &ApiTarget) -> String {
 
 /// The name of the node at `target`, if it answers in time.
 pub async fn node_at(target: &ApiTarget, user: &str, password: &SecretString) -> Option<NodeName> {
-    let door = ApiSession::new(target, user, password).ok()?;
+    let door = ApiSession::new(target, &ApiAccess::default(), Some(user), password).ok()?;
     let asked = door.get("overview?columns=node");
     let answer = tokio::time::timeout(SOON, asked).await.ok()?.ok()?;
     NodeName::parse(&word(&answer, "node")?).ok()
 }
 
-/// Queries the API as `user`.
+/// Queries the API as `user`, or with the token of `access`.
 ///
 /// # Errors
 ///
@@ -114,15 +152,18 @@ pub(super) async fn ask(
     target: &ApiTarget,
     user: &str,
     password: Option<&SecretString>,
+    access: &ApiAccess,
 ) -> Result<ApiFacts, String> {
-    let Some(password) = password else {
+    let token = access.token().await?;
+    let user = token.is_none().then_some(user);
+    let Some(secret) = token.as_ref().or(password) else {
         let base = base(target);
         return Err(format!(
             "{base} asks for a password: set RMQTOP_PASSWORD, or name one in the URL (it is used \
              and never saved)"
         ));
     };
-    let door = ApiSession::new(target, user, password)?;
+    let door = ApiSession::new(target, access, user, secret)?;
     let whoami = door.get("whoami").await?;
     let overview = door
         .get("overview?columns=node,cluster_name,rabbitmq_version,listeners")
@@ -133,13 +174,15 @@ pub(super) async fn ask(
         version: word(&overview, "rabbitmq_version"),
         is_https: target.is_https,
         prefix: target.prefix.clone(),
-        user: Some(user.to_owned()),
-        users: tags(&whoami).map(|tags| vec![(user.to_owned(), tags)]),
+        user: user.map(str::to_owned),
+        users: user
+            .zip(tags(&whoami))
+            .map(|(user, tags)| vec![(user.to_owned(), tags)]),
         ..ApiFacts::default()
     };
     facts.take_members(target, &overview, members(&nodes).await);
     if facts.members.is_empty() {
-        let base = door.base;
+        let (base, user) = (&door.base, door.who());
         return Err(format!(
             "{base}: {user} cannot see any node; it needs the tag monitoring"
         ));
@@ -251,10 +294,12 @@ async fn members(nodes: &Value) -> BTreeMap<NodeName, bool> {
 
 #[cfg(test)]
 mod tests {
-    use super::{ApiFacts, LeadsTo};
+    use super::{ApiAccess, ApiFacts, LeadsTo, ask};
     use crate::discover::Target;
     use crate::model::name::NodeName;
     use serde_json::json;
+    use wiremock::matchers::{header, path_regex};
+    use wiremock::{Mock, MockServer, ResponseTemplate};
 
     fn found(is_resolved: [bool; 2]) -> ApiFacts {
         let Ok(Target::Api(target)) = Target::parse("https://b-12.mq.example.com:443") else {
@@ -271,6 +316,36 @@ mod tests {
             names.into_iter().zip(is_resolved).collect(),
         );
         facts
+    }
+
+    #[tokio::test]
+    async fn the_token_the_prefix_and_the_files_are_used() {
+        let server = MockServer::start().await;
+        let nodes = json!([{"name": "rabbit@localhost"}]);
+        Mock::given(header("authorization", "Bearer t0ken"))
+            .and(path_regex("^/mq/api/"))
+            .respond_with(ResponseTemplate::new(200).set_body_json(nodes))
+            .mount(&server)
+            .await;
+        let Ok(Target::Api(target)) = Target::parse(&format!("{}/mq", server.uri())) else {
+            panic!("this is a URL");
+        };
+        let token = ApiAccess {
+            token_command: Some("echo t0ken".to_owned()),
+            ..ApiAccess::default()
+        };
+        let facts = ask(&target, "guest", None, &token).await.unwrap();
+        assert_eq!((facts.members.len(), facts.user), (1, None));
+        let file = || Some("/none/x.pem".into());
+        for (ca_file, client_cert) in [(file(), None), (None, file())] {
+            let access = ApiAccess {
+                ca_file,
+                client_cert,
+                ..token.clone()
+            };
+            let words = ask(&target, "guest", None, &access).await.unwrap_err();
+            assert!(words.contains("/none/x.pem"), "{words}");
+        }
     }
 
     #[test]

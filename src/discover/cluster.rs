@@ -1,17 +1,20 @@
 //! Owns how hosts are combined into a cluster: the members that a broker lists, their hosts, the
 //! load balancers in front of them, and those balancers' keepalived peers.
 
+mod members;
 #[cfg(test)]
 mod tests;
 
-use super::api::{self, ApiFacts};
+use super::api::{self, ApiAccess, ApiFacts};
 use super::balancer::{Backend, Page};
+use super::forwarded;
 use super::found::{Discovered, FoundBalancer, FoundHost};
 use super::host::{self, BrokerFacts, HostFacts};
 use super::target::{ApiTarget, Destination, Target, short};
 use crate::model::name::NodeName;
 use crate::remote::outcome::RemoteError;
 use futures_util::future::join_all;
+use members::{ask_members, machines};
 use secrecy::SecretString;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -52,6 +55,8 @@ pub struct Start {
     pub user: Option<String>,
     /// Its password, if known.
     pub password: Option<SecretString>,
+    /// What else the management API needs.
+    pub access: ApiAccess,
 }
 
 /// Finds the cluster of these targets. Changes nothing.
@@ -88,6 +93,7 @@ pub async fn find(start: &Start) -> Result<Discovered, FindError> {
         Some(Err(words)) => found.gaps.push(words),
         None => {}
     }
+    forwarded::mark(&mut found, start.ssh_config.as_ref()).await;
     Ok(found)
 }
 
@@ -98,6 +104,7 @@ async fn ask_api(start: &Start, target: &ApiTarget) -> Result<ApiFacts, String> 
         target,
         user.as_deref().unwrap_or("guest"),
         password.as_ref(),
+        &start.access,
     )
     .await
 }
@@ -140,7 +147,12 @@ async fn by_hosts(
     named: Vec<Destination>,
     ssh_config: Option<&PathBuf>,
 ) -> Result<Discovered, FindError> {
-    let asked = join_all(named.iter().map(|it| host::ask(it.clone(), ssh_config))).await;
+    let asked = join_all(
+        named
+            .iter()
+            .map(|it| host::ask(it.clone(), None, ssh_config)),
+    )
+    .await;
     let (mut hosts, mut gaps, mut failure) = (Vec::new(), Vec::new(), None);
     for answer in asked {
         match answer {
@@ -151,7 +163,7 @@ async fn by_hosts(
             }
         }
     }
-    let by_broker = |it: &HostFacts| Some((it.broker.clone()?, it.destination.clone()));
+    let by_broker = |it: &HostFacts| Some((it.brokers.first()?.clone(), it.destination.clone()));
     let Some((mut broker, template)) = hosts.iter().find_map(by_broker) else {
         if let (Some(error), true) = (failure, hosts.is_empty()) {
             return Err(error.into());
@@ -160,30 +172,9 @@ async fn by_hosts(
         let hosts = named.iter().map(ToString::to_string).collect();
         return Err(FindError::NoBroker { hosts, gaps });
     };
-    let mut away = BTreeMap::new();
-    let missing: Vec<&NodeName> = broker
-        .members
-        .iter()
-        .filter(|node| !hosts.iter().any(|it| is_on(node, it)))
-        .collect();
-    let asked = missing.iter().map(|node| {
-        let host = node.host_part();
-        let address = broker.addresses.get(host).copied();
-        host::ask_any(template.siblings(host, address), ssh_config)
-    });
-    for (node, answer) in missing.iter().zip(join_all(asked).await) {
-        match answer {
-            Ok(facts) => hosts.push(facts),
-            Err(error) => {
-                let address = broker.addresses.get(node.host_part()).copied();
-                let tried = template.siblings(node.host_part(), address);
-                let tried = tried.first().map(ToString::to_string).unwrap_or_default();
-                away.insert((*node).clone(), (tried, error.to_string()));
-            }
-        }
-    }
+    let away = ask_members(&mut hosts, &broker, &template, ssh_config).await;
     // Members may use different ports.
-    let others = hosts.iter().filter_map(|it| it.broker.as_ref());
+    let others = hosts.iter().flat_map(|it| &it.brokers);
     let others = others.filter(|other| broker.members.contains(&other.node));
     broker.amqp = others.flat_map(|it| it.amqp.clone()).collect();
     let peers = ask_peers(&hosts, &broker, &template, ssh_config, &mut gaps).await;
@@ -219,7 +210,7 @@ async fn ask_peers(
     let peers: BTreeSet<IpAddr> = peers.copied().filter(|peer| !known(peer)).collect();
     let asked = peers
         .iter()
-        .map(|peer| host::ask(template.at(&peer.to_string()), ssh_config));
+        .map(|peer| host::ask(template.at(&peer.to_string()), None, ssh_config));
     let mut found: Vec<HostFacts> = Vec::new();
     for answer in join_all(asked).await {
         match answer {
@@ -233,11 +224,6 @@ async fn ask_peers(
         }
     }
     found
-}
-
-fn is_on(node: &NodeName, host: &HostFacts) -> bool {
-    let name = node.host_part();
-    short(name) == host.who.name || Some(name) == host.who.fqdn.as_deref()
 }
 
 /// The most frequent value; the smallest wins a tie.
@@ -259,7 +245,9 @@ fn join(
     gaps.extend(hosts.iter().flat_map(|it| it.gaps.clone()));
     let apis: Vec<(bool, u16)> = hosts
         .iter()
-        .filter_map(|it| it.broker.as_ref()?.api)
+        .flat_map(|it| &it.brokers)
+        .filter(|it| broker.members.contains(&it.node))
+        .filter_map(|it| it.api)
         .collect();
     let port = most(apis.iter().map(|(_, port)| *port));
     let instances = hosts
@@ -289,43 +277,10 @@ fn join(
     with_gaps(found, hosts, broker)
 }
 
-/// One host for each member, then the hosts without a broker.
-fn machines(
-    hosts: &[HostFacts],
-    broker: &BrokerFacts,
-    away: &Away,
-    port: Option<u16>,
-    gaps: &mut Vec<String>,
-) -> Vec<FoundHost> {
-    let mut all: Vec<FoundHost> = Vec::new();
-    for node in &broker.members {
-        let host = member(node, hosts, broker, away, port);
-        if all.iter().any(|known| known.name == host.name) {
-            gaps.push(format!(
-                "{node} is another broker on the machine {}: add it by hand, as a host with the \
-                 same address and its own name, port and services (rmqtop init --example)",
-                host.name
-            ));
-        } else {
-            all.push(host);
-        }
-    }
-    let is_free = |it: &&HostFacts| !broker.members.iter().any(|node| is_on(node, it));
-    for facts in hosts.iter().filter(is_free) {
-        let host = with_programs(facts, broker, own_address(facts));
-        if host.balancer.is_some() || host.keepalived {
-            all.push(host);
-        } else {
-            gaps.push(stranger(facts));
-        }
-    }
-    all
-}
-
 /// Why a named host is left out.
 fn stranger(facts: &HostFacts) -> String {
     let name = &facts.who.name;
-    match &facts.broker {
+    match facts.brokers.first() {
         Some(other) => format!(
             "{name}: {} belongs to another cluster, {}: run init for that one separately",
             other.node, other.name
@@ -377,35 +332,6 @@ fn balancer_gap(host: &HostFacts, broker: &BrokerFacts) -> Option<String> {
              enable`, `stats uri`) nor a runtime socket (`stats socket`)"
         )
     })
-}
-
-fn member(
-    node: &NodeName,
-    hosts: &[HostFacts],
-    broker: &BrokerFacts,
-    away: &Away,
-    port: Option<u16>,
-) -> FoundHost {
-    let name = node.host_part();
-    let address = broker.addresses.get(name).map(ToString::to_string);
-    let facts = hosts.iter().find(|it| is_on(node, it));
-    let mut found = match facts {
-        Some(facts) => {
-            let fallback = || own_address(facts);
-            with_programs(facts, broker, address.unwrap_or_else(fallback))
-        }
-        None => FoundHost {
-            name: short(name).to_owned(),
-            address: address.unwrap_or_else(|| name.to_owned()),
-            unreached: away.get(node).cloned(),
-            ..FoundHost::default()
-        },
-    };
-    found.node = Some(node.clone());
-    let broker = facts.and_then(|facts| facts.broker.as_ref());
-    let own = broker.filter(|it| it.node == *node).and_then(|it| it.api);
-    found.port = own.map(|(_, own)| own).filter(|own| Some(*own) != port);
-    found
 }
 
 /// The fallback address for a host that has no known address.

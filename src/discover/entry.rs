@@ -5,7 +5,8 @@
 mod tests;
 mod update;
 
-use super::found::{Discovered, FoundBalancer, FoundHost, LeadsTo};
+use super::ApiAccess;
+use super::found::{Discovered, FoundBalancer, FoundHost, LeadsTo, Reached};
 use crate::config::Cluster;
 use crate::config::file::{self, ConfigError};
 use crate::model::inventory::HostEntry;
@@ -21,6 +22,22 @@ pub struct Choices {
     pub username: String,
     /// Passed to `ssh -F`.
     pub ssh_config: Option<PathBuf>,
+    /// What else the management API needs.
+    pub access: ApiAccess,
+}
+
+/// The keys of `management` that the operator gave, with their values.
+fn given(access: &ApiAccess) -> Vec<(&'static str, String)> {
+    let text = |path: &PathBuf| path.to_string_lossy().into_owned();
+    let keys = [
+        ("token_command", access.token_command.clone()),
+        ("ca_file", access.ca_file.as_ref().map(text)),
+        ("client_cert", access.client_cert.as_ref().map(text)),
+    ];
+    let given = keys
+        .into_iter()
+        .filter_map(|(key, value)| Some((key, value?)));
+    given.collect()
 }
 
 /// The environment variables that an entry names for its secrets.
@@ -153,12 +170,20 @@ fn render(found: &Discovered, choices: &Choices) -> String {
 
 fn management(found: &Discovered, choices: &Choices) -> Vec<String> {
     let others = "or password_file = \"…\" (mode 0600), or password_command = \"…\"";
-    let mut lines = vec![
-        format!("username = {}", quoted(&choices.username)),
-        format!("password_env = {}  # {others}", quoted(PASSWORD_ENV)),
-    ];
+    let mut lines = Vec::new();
+    if choices.access.token_command.is_none() {
+        lines.push(format!("username = {}", quoted(&choices.username)));
+        lines.push(format!(
+            "password_env = {}  # {others}",
+            quoted(PASSWORD_ENV)
+        ));
+    }
+    let keys = given(&choices.access).into_iter();
+    lines.extend(keys.map(|(key, value)| format!("{key} = {}", quoted(&value))));
     if found.is_https {
         lines.push("scheme = \"https\"".to_owned());
+    }
+    if found.is_https && choices.access.ca_file.is_none() {
         let words = "if a private authority signed the certificate";
         lines.push(format!("# ca_file = \"…\"  # {words}"));
     }
@@ -199,6 +224,7 @@ fn host_lines(host: &FoundHost) -> Vec<String> {
         .map(|node| format!("node = {}", quoted(node.as_str())));
     let port = host.port.map(|port| format!("port = {port}"));
     let sudo = host.sudo.then(|| "sudo = true".to_owned());
+    let via_ssh = (host.ports == Reached::ViaSsh).then(|| "via_ssh = true".to_owned());
     let inline = |key: &str, table: InlineTable| format!("{key} = {}", table.to_string().trim());
     let balancer = host
         .balancer
@@ -211,7 +237,7 @@ fn host_lines(host: &FoundHost) -> Vec<String> {
     ];
     let named = named.into_iter().filter(|(_, names)| !names.is_empty());
     let named = named.map(|(key, names)| inline(key, names_of(names)));
-    let known = [node, port, sudo, balancer, keepalived];
+    let known = [node, port, sudo, via_ssh, balancer, keepalived];
     lines.extend(known.into_iter().flatten().chain(named));
     lines
 }

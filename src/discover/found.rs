@@ -44,6 +44,16 @@ pub enum LeadsTo {
     Cluster,
 }
 
+/// How this machine reaches the ports of a host.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Reached {
+    /// Over the network, as far as is known.
+    #[default]
+    Directly,
+    /// Only through SSH.
+    ViaSsh,
+}
+
 /// A host of the cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct FoundHost {
@@ -63,6 +73,8 @@ pub struct FoundHost {
     pub port: Option<u16>,
     /// Whether the login needs `sudo`.
     pub sudo: bool,
+    /// How this machine reaches its ports.
+    pub ports: Reached,
     /// The HAProxy on it.
     pub balancer: Option<FoundBalancer>,
     /// Whether keepalived is configured there.

@@ -4,6 +4,7 @@
 use super::balancer::{self, BalancerFacts};
 use super::surroundings::{BROKER, HAPROXY, KEEPALIVED, Surroundings};
 use super::target::Destination;
+use crate::config::path_prefix;
 use crate::invocation::Read;
 use crate::invocation::keep::Rights;
 use crate::model::inventory::Containers;
@@ -34,7 +35,8 @@ pub(super) struct HostFacts {
     pub(super) who: Surroundings,
     pub(super) balancer: Option<BalancerFacts>,
     pub(super) vrrp: Option<VrrpConfig>,
-    pub(super) broker: Option<BrokerFacts>,
+    /// The brokers that answered.
+    pub(super) brokers: Vec<BrokerFacts>,
     /// What could not be discovered, and why.
     pub(super) gaps: Vec<String>,
 }
@@ -43,6 +45,8 @@ pub(super) struct HostFacts {
 #[derive(Debug, Clone)]
 pub(super) struct BrokerFacts {
     pub(super) node: NodeName,
+    /// The process id of its Erlang VM.
+    pub(super) pid: u32,
     pub(super) name: String,
     pub(super) version: String,
     pub(super) members: Vec<NodeName>,
@@ -59,14 +63,16 @@ pub(super) struct BrokerFacts {
     pub(super) addresses: BTreeMap<String, IpAddr>,
 }
 
-/// Probes the first destination that accepts our login, or returns the first error.
+/// Probes the first destination that accepts our login, or returns the first error. `alias` is the
+/// host's name in the names of its nodes.
 pub(super) async fn ask_any(
     destinations: Vec<Destination>,
+    alias: &str,
     ssh_config: Option<&PathBuf>,
 ) -> Result<HostFacts, RemoteError> {
     let mut first = None;
     for destination in destinations {
-        match ask(destination, ssh_config).await {
+        match ask(destination, Some(alias), ssh_config).await {
             Ok(facts) => return Ok(facts),
             Err(error) => first = first.or(Some(error)),
         }
@@ -81,6 +87,7 @@ pub(super) async fn ask_any(
 /// Runs all probes on one host.
 pub(super) async fn ask(
     destination: Destination,
+    alias: Option<&str>,
     ssh_config: Option<&PathBuf>,
 ) -> Result<HostFacts, RemoteError> {
     let link = |rights, containers| -> Arc<dyn Observe> {
@@ -98,7 +105,8 @@ pub(super) async fn ask(
     };
     let plain = link(Rights::Login, Containers::default());
     let output = plain.read(&Read::Surroundings, LIMIT).await?;
-    let who = Surroundings::read(&output.stdout);
+    let mut who = Surroundings::read(&output.stdout);
+    who.aliases.extend(alias.map(str::to_owned));
     if !output.stdout.ends_with("end\n") || who.name.is_empty() {
         return Err(RemoteError {
             destination: Shown::new(destination.as_str()),
@@ -118,12 +126,17 @@ pub(super) async fn ask(
         who,
         balancer: None,
         vrrp: None,
-        broker: None,
+        brokers: Vec::new(),
         gaps: Vec::new(),
     };
     if !facts.who.is_root && !facts.who.may_sudo {
         let words = "the login is not root, and sudo asks for a password or refuses: runbooks and some reads need root";
         facts.gap(words);
+    }
+    for key in facts.who.by_hand() {
+        facts.gap(&format!(
+            "no service runs its {key}: it is watched, but runbooks cannot start or stop it"
+        ));
     }
     facts.ask_balancer(link.as_ref()).await;
     facts.ask_keepalived(&link).await;
@@ -190,27 +203,41 @@ impl HostFacts {
         if !self.who.has(BROKER) {
             return;
         }
-        let who = &self.who;
-        let hosts = [who.inside.clone(), Some(who.name.clone()), who.fqdn.clone()];
+        let hosts = self.who.host_parts();
         let is_broker = |name: &&String| !name.starts_with("rabbitmqcli");
         let names: Vec<&String> = self.who.runtimes.iter().filter(is_broker).collect();
         let mut said = None;
-        for host in hosts.into_iter().flatten() {
-            for name in &names {
-                let Ok(node) = NodeName::parse(&format!("{name}@{host}")) else {
-                    continue;
-                };
+        for name in names {
+            let nodes = hosts.iter().map(|host| format!("{name}@{host}"));
+            let nodes: Vec<NodeName> = nodes.filter_map(|it| NodeName::parse(&it).ok()).collect();
+            for node in nodes {
                 match facts_of(link, node).await {
                     Ok(facts) => {
-                        self.broker = Some(facts);
-                        return;
+                        self.brokers.push(facts);
+                        break;
                     }
                     Err(words) => said = said.or(Some(words)),
                 }
             }
+            // The other names are those of other Erlang programs.
+            if self.brokers.len() >= self.who.brokers.len().max(1) {
+                return;
+            }
         }
-        let words = said.unwrap_or_else(|| "no broker is registered with epmd".to_owned());
-        self.gap(&format!("its broker cannot be asked: {words}"));
+        if self.brokers.is_empty() {
+            let words = said.unwrap_or_else(|| "no broker is registered with epmd".to_owned());
+            self.gap(&format!("its broker cannot be asked: {words}"));
+        }
+    }
+
+    /// What this node said, if it runs here.
+    pub(super) fn broker(&self, node: &NodeName) -> Option<&BrokerFacts> {
+        self.brokers.iter().find(|it| it.node == *node)
+    }
+
+    /// The unit in which this node runs here.
+    pub(super) fn unit_of(&self, node: &NodeName) -> Option<&str> {
+        self.who.brokers.get(&self.broker(node)?.pid)?.as_deref()
     }
 }
 
@@ -234,12 +261,13 @@ async fn facts_of(link: &dyn Observe, node: NodeName) -> Result<BrokerFacts, Str
     let (users, names) = tokio::join!(link.read(&read_users, LIMIT), link.read(&read_names, LIMIT));
     Ok(BrokerFacts {
         node,
+        pid: said.pid,
         api: said.api(),
         amqp: said.amqp(),
         name: said.name,
         version: said.version,
         members,
-        prefix: said.prefix.trim_end_matches('/').to_owned(),
+        prefix: path_prefix(&said.prefix),
         is_khepri: said.khepri,
         vhosts: said.vhosts,
         users: users.ok().and_then(|output| self::users(&output.stdout)),
@@ -253,6 +281,7 @@ struct Said {
     name: String,
     version: String,
     prefix: String,
+    pid: u32,
     khepri: bool,
     vhosts: Vec<String>,
     members: Vec<String>,
@@ -366,7 +395,7 @@ mod tests {
     fn the_plain_port_is_preferred() {
         let api = |listeners: &str| {
             let text = format!(
-                r#"{{"khepri":false,"listeners":[{listeners}],"members":["rabbit@a"],"name":"mq","prefix":"","version":"3.10.8","vhosts":["/"]}}
+                r#"{{"khepri":false,"listeners":[{listeners}],"members":["rabbit@a"],"name":"mq","pid":7,"prefix":"","version":"3.10.8","vhosts":["/"]}}
 ok
 "#
             );

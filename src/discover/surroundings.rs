@@ -27,6 +27,12 @@ pub(super) struct Surroundings {
     pub(super) fqdn: Option<String>,
     /// The host name in the broker's container.
     pub(super) inside: Option<String>,
+    /// The host parts of the node names that are set for its brokers, or by which it was reached.
+    pub(super) aliases: BTreeSet<String>,
+    /// The process id of each broker outside containers, with its unit.
+    pub(super) brokers: BTreeMap<u32, Option<String>>,
+    /// Programs with a process that has neither a unit nor a container of its own.
+    pub(super) loose: BTreeSet<String>,
     /// Erlang nodes registered in epmd.
     pub(super) runtimes: Vec<String>,
     /// The unit of each program, and whether it runs.
@@ -54,6 +60,19 @@ impl Surroundings {
                 ["fqdn", name] if name.contains('.') => found.fqdn = Some((*name).to_owned()),
                 ["inside", name] => found.inside = Some((*name).to_owned()),
                 ["runtime", name] => found.runtimes.push((*name).to_owned()),
+                ["node", name] => {
+                    let host = name.split_once('@').map(|(_, host)| host.to_owned());
+                    found.aliases.extend(host);
+                }
+                ["broker", pid, unit @ ..] => {
+                    let unit = unit.first().map(|unit| (*unit).to_owned());
+                    found
+                        .brokers
+                        .extend(pid.parse().ok().map(|pid| (pid, unit)));
+                }
+                ["process", program] => {
+                    found.loose.insert((*program).to_owned());
+                }
                 ["container", program, name] => {
                     let known = found.containers.entry((*program).to_owned());
                     if known.or_insert_with(|| (*name).to_owned()) != name {
@@ -78,12 +97,35 @@ impl Surroundings {
 
     /// Whether a program is installed there.
     pub(super) fn has(&self, program: &str) -> bool {
-        self.units.contains_key(program) || self.containers.contains_key(program)
+        self.units.contains_key(program) || self.runs(program)
     }
 
     /// Whether the program is running. One that is only installed belongs to the cluster only if
     /// its configuration says so.
     pub(super) fn runs(&self, program: &str) -> bool {
+        self.is_managed(program) || self.loose.contains(program)
+    }
+
+    /// The configuration keys of the programs that were started by hand.
+    pub(super) fn by_hand(&self) -> Vec<&'static str> {
+        let is_by_hand = |program: &str| self.loose.contains(program) && !self.is_managed(program);
+        let programs = PROGRAMS
+            .into_iter()
+            .filter(|(_, program, _)| is_by_hand(program));
+        programs.map(|(key, ..)| key).collect()
+    }
+
+    /// What may follow the `@` in the name of a node on this host, the likeliest first.
+    pub(super) fn host_parts(&self) -> Vec<String> {
+        let own = self.inside.iter().chain([&self.name]).chain(&self.fqdn);
+        let own = own.filter(|name| !self.aliases.contains(*name));
+        let mut names: Vec<String> = self.aliases.iter().chain(own).cloned().collect();
+        names.dedup();
+        names
+    }
+
+    /// Whether the program runs in a unit or a container.
+    fn is_managed(&self, program: &str) -> bool {
         let in_unit = self.units.get(program).is_some_and(|(_, runs)| *runs);
         in_unit || self.containers.contains_key(program)
     }
@@ -163,6 +205,23 @@ mod tests {
             ("rabbitmq-server".to_owned(), true)
         );
         assert_eq!(found.runtimes, ["rabbit"]);
+    }
+
+    #[test]
+    fn a_program_started_by_hand_runs_and_names_no_unit() {
+        let found = Surroundings::read(
+            "name mq1\nprocess haproxy\nprocess keepalived\nunit keepalived keepalived installed\nend\n",
+        );
+        assert!(found.has("haproxy") && found.runs("keepalived"));
+        assert_eq!(found.by_hand(), ["haproxy", "keepalived"]);
+        assert_eq!(found.odd_units(), []);
+    }
+
+    #[test]
+    fn a_node_name_that_was_set_is_tried_first() {
+        let found = Surroundings::read("name vm7\nnode rabbit@mq1\nnode other\nbroker 9 mq\nend\n");
+        assert_eq!(found.host_parts(), ["mq1", "vm7"]);
+        assert_eq!(found.brokers, [(9, Some("mq".to_owned()))].into());
     }
 
     #[test]

@@ -6,7 +6,9 @@ use super::Argv;
 
 /// Prints `uid N`, `sudo` if root needs no password, `name NAME` and `fqdn NAME`, `runtime NAME`
 /// for each registered Erlang node, and for each of the three programs `unit PROGRAM UNIT STATE`,
-/// where the state is `runs` or `installed`. `end` proves that the output is complete.
+/// where the state is `runs` or `installed`, or `process PROGRAM` if it runs without a unit of its
+/// own. `node NAME` is a name that was set for a broker, and `broker PID [UNIT]` a broker outside
+/// containers. `end` proves that the output is complete.
 const SURROUNDINGS: &str = r#"# reads only
 LC_ALL=C
 export LC_ALL
@@ -39,6 +41,20 @@ box_of() {
         pid=$(sed -n 's/^PPid:[^0-9]*//p' "/proc/$pid/status" 2> /dev/null)
     done
 }
+# The unit of the process $1, if it is made for the program $2. What cron, rc.local, sshd or a check script
+# starts is in their unit.
+unit_of() {
+    unit=$(sed -n -e '/\/user@/d' -e 's#.*/\([^/]*\)\.service$#\1#p' "$1/cgroup" 2> /dev/null | head -n 1)
+    [ -n "$unit" ] || return 0
+    word=$2
+    [ "$2" != beam.smp ] || word=rabbit
+    main=$(systemctl show -p MainPID --value "$unit.service" 2> /dev/null)
+    if [ "$(cat "/proc/$main/comm" 2> /dev/null)" = "$2" ] ||
+        { echo "$unit"; systemctl show -p ExecStart --value "$unit.service" 2> /dev/null; } | grep -qi "$word"; then
+        echo "$unit"
+    fi
+}
+nodes() { tr '\0' '\n' | tr -d "\"'" | sed -n 's/^\(export \)\{0,1\}\(RABBITMQ_\)\{0,1\}NODENAME=\([^ ]*\).*/node \3/p'; }
 for process in /proc/[0-9]*; do
     { read -r name < "$process/comm"; } 2> /dev/null || continue
     case $name in
@@ -48,6 +64,7 @@ for process in /proc/[0-9]*; do
         haproxy | keepalived) ! grep -qs /neutron/ "$process/cmdline" || continue ;;
         *) continue ;;
     esac
+    [ "$name" != beam.smp ] || $as cat "$process/environ" "$process/root/etc/rabbitmq/rabbitmq-env.conf" 2> /dev/null | nodes
     box=$(box_of "${process#/proc/}")
     if [ -n "$box" ]; then
         echo "container $name ${box#* }"
@@ -58,8 +75,16 @@ for process in /proc/[0-9]*; do
             sed -n -e '/^inside /p' -e 's/^name \([^ ]*\) at port .*/runtime \1/p'
         continue
     fi
-    unit=$(sed -n 's#.*/\([^/]*\)\.service$#\1#p' "$process/cgroup" 2> /dev/null | head -n 1)
-    [ -z "$unit" ] || echo "unit $name $unit runs"
+    unit=$(unit_of "$process" "$name")
+    if [ -n "$unit" ]; then
+        echo "unit $name $unit runs"
+    elif grep -qs '^NSpid:.*[0-9][[:space:]][[:space:]]*[0-9]' "$process/status"; then
+        # It belongs to a guest of this machine.
+        continue
+    else
+        echo "process $name"
+    fi
+    [ "$name" != beam.smp ] || echo "broker ${process#/proc/}${unit:+ $unit}"
 done | sort -u
 for unit in rabbitmq-server haproxy keepalived; do
     [ "$(systemctl show -p LoadState --value "$unit.service" 2> /dev/null)" = loaded ] || continue
@@ -140,6 +165,7 @@ pub(super) const BROKER_FACTS: &str = "io:format(\"~ts~n\", [rabbit_json:encode(
     name => rabbit_nodes:cluster_name(), \
     version => unicode:characters_to_binary(rabbit_misc:version()), \
     prefix => unicode:characters_to_binary(application:get_env(rabbitmq_management, path_prefix, \"\")), \
+    pid => list_to_integer(os:getpid()), \
     khepri => true =:= (catch rabbit_khepri:is_enabled()), \
     vhosts => rabbit_vhost:list_names(), \
     members => case erlang:function_exported(rabbit_nodes, list_members, 0) of \
@@ -182,6 +208,38 @@ mod tests {
         assert!(text.starts_with("uid "), "{text}");
         assert!(text.ends_with("end\n"), "{text}");
         assert!(shell(HAPROXY).ends_with("end\n"));
+    }
+
+    /// Runs the script on a made-up /proc, in which every unit has the main process 1.
+    #[test]
+    fn a_unit_counts_only_if_it_is_made_for_the_program() {
+        let root = tempfile::tempdir().unwrap();
+        for (pid, name, cgroup) in [
+            ("1", "cron", "cron.service"),
+            ("2", "keepalived", "cron.service"),
+            ("3", "haproxy", "keepalived.service"),
+            ("4", "haproxy", "lb.service"),
+            ("5", "beam.smp", "session-1.scope"),
+        ] {
+            let process = root.path().join(pid);
+            std::fs::create_dir(&process).unwrap();
+            for (file, text) in [
+                ("comm", format!("{name}\n")),
+                ("cgroup", format!("0::/system.slice/{cgroup}\n")),
+                ("cmdline", "beam\0-s\0rabbit\0boot\0".to_owned()),
+                ("environ", "A=secret\0RABBITMQ_NODENAME=a@mq1\0".to_owned()),
+            ] {
+                std::fs::write(process.join(file), text).unwrap();
+            }
+        }
+        let systemd = "systemctl() { case $* in *MainPID*) echo 1 ;; \
+                       *ExecStart*lb.service) echo path=/usr/sbin/haproxy ;; esac; }; \
+                       sudo() { false; }\n";
+        let script = SURROUNDINGS.replace("/proc/", &format!("{}/", root.path().display()));
+        let text = shell(&format!("{systemd}{script}"));
+        let found = "broker 5\nnode a@mq1\nprocess beam.smp\nprocess haproxy\nprocess keepalived\n\
+                     unit haproxy lb runs\nend\n";
+        assert!(text.ends_with(found), "{text}");
     }
 
     /// Runs the script on a temporary file.

@@ -33,7 +33,7 @@ fn host(number: u8) -> HostFacts {
         },
         balancer: None,
         vrrp: None,
-        broker: None,
+        brokers: Vec::new(),
         gaps: Vec::new(),
     }
 }
@@ -42,6 +42,7 @@ fn broker(own: &str) -> BrokerFacts {
     let addresses = (1..=3).map(|it| (format!("mq{it}"), format!("10.0.0.{it}").parse().unwrap()));
     BrokerFacts {
         node: node(own),
+        pid: 1,
         name: "our_cluster".to_owned(),
         version: "4.3.6".to_owned(),
         members: (1..=3).map(|it| node(&format!("rabbit@mq{it}"))).collect(),
@@ -57,7 +58,7 @@ fn broker(own: &str) -> BrokerFacts {
 
 fn member(number: u8) -> HostFacts {
     HostFacts {
-        broker: Some(broker(&format!("rabbit@mq{number}"))),
+        brokers: vec![broker(&format!("rabbit@mq{number}"))],
         ..host(number)
     }
 }
@@ -165,7 +166,7 @@ fn an_unreachable_member_is_still_in_the_entry() {
 #[test]
 fn records_differing_ports_and_logins_that_need_sudo() {
     let mut odd = member(2);
-    odd.broker.as_mut().unwrap().api = Some((false, 15673));
+    odd.brokers[0].api = Some((false, 15673));
     (odd.who.is_root, odd.who.may_sudo) = (false, true);
     let found = joined(&[member(1), odd, member(3)], &Away::new());
     let ports: Vec<Option<u16>> = found.hosts.iter().map(|it| it.port).collect();
@@ -180,7 +181,7 @@ fn records_differing_ports_and_logins_that_need_sudo() {
 #[test]
 fn hosts_of_other_clusters_are_left_out_with_a_reason() {
     let mut other = host(7);
-    other.broker = Some(BrokerFacts {
+    other.brokers.push(BrokerFacts {
         name: "theirs".to_owned(),
         ..broker("rabbit@mq7")
     });
@@ -208,4 +209,51 @@ fn second_broker_on_a_machine_is_reported_as_a_gap() {
     let found = join(&hosts, &two, &Away::new(), Vec::new());
     assert_eq!(found.hosts.len(), 3);
     assert!(found.gaps[0].starts_with("second@mq1 is another broker on the machine mq1"));
+}
+
+#[test]
+fn second_broker_with_its_own_unit_and_port_gets_an_entry() {
+    let mut two = broker("rabbit@mq1");
+    two.members.push(node("second@mq1"));
+    let mut both = in_front(1, PROXY);
+    let second = BrokerFacts {
+        pid: 2,
+        api: Some((false, 15673)),
+        ..broker("second@mq1")
+    };
+    both.brokers = vec![two.clone(), second];
+    both.who.brokers = [(1, "rabbitmq-server"), (2, "mq2")]
+        .map(|(pid, unit)| (pid, Some(unit.to_owned())))
+        .into();
+    let found = join(
+        &[both, member(2), member(3)],
+        &two,
+        &Away::new(),
+        Vec::new(),
+    );
+    let last = &found.hosts[3];
+    assert_eq!((last.name.as_str(), last.port), ("mq1-second", Some(15673)));
+    assert_eq!(last.services, [("broker", "mq2".to_owned())]);
+    assert!(last.balancer.is_none() && found.hosts[0].balancer.is_some());
+    assert_eq!(last.address, found.hosts[0].address);
+}
+
+#[test]
+fn a_node_is_on_the_host_where_it_answers_whatever_that_is_called() {
+    let mut renamed = member(1);
+    (renamed.who.name, renamed.who.inside) = ("vm7".to_owned(), Some("mq1".to_owned()));
+    let mut stopped = host(2);
+    stopped.who.name = "vm8".to_owned();
+    stopped.who.aliases.insert("mq2".to_owned());
+    let mut asked = broker("rabbit@mq1");
+    let inner = "172.17.0.2".parse().unwrap();
+    asked.addresses.insert("mq1".to_owned(), inner);
+    let hosts = [renamed, stopped, member(3)];
+    let found = join(&hosts, &asked, &Away::new(), Vec::new());
+    let seen = found.hosts.iter();
+    let seen: Vec<_> = seen
+        .map(|it| format!("{} {}", it.name, it.address))
+        .collect();
+    assert_eq!(seen, ["vm7 10.0.0.1", "vm8 10.0.0.2", "mq3 10.0.0.3"]);
+    assert!(found.hosts.iter().all(|it| it.ssh.is_some()));
 }

@@ -2,7 +2,8 @@
 
 use super::{Choices, into_text, is_taken, standing};
 use crate::config::file;
-use crate::discover::found::{Discovered, FoundBalancer, FoundHost};
+use crate::discover::ApiAccess;
+use crate::discover::found::{Discovered, FoundBalancer, FoundHost, Reached};
 use crate::model::name::NodeName;
 use std::path::Path;
 
@@ -11,6 +12,7 @@ fn choices(name: &str) -> Choices {
         name: name.to_owned(),
         username: "monitor".to_owned(),
         ssh_config: None,
+        access: ApiAccess::default(),
     }
 }
 
@@ -183,4 +185,26 @@ fn tls_entry_is_not_downgraded_to_http() {
     let (text, _) = into_text("", &secure, &choices("prod")).unwrap();
     let (after, changes) = into_text(&text, &found(), &choices("prod")).unwrap();
     assert_eq!((after, changes), (text, Vec::new()));
+}
+
+#[test]
+fn token_certificates_and_via_ssh_get_into_new_and_existing_entries() {
+    let (existing, _) = into_text("", &found(), &choices("prod")).unwrap();
+    let (mut found, mut choices) = (found(), choices("prod"));
+    found.hosts[1].ports = Reached::ViaSsh;
+    choices.access = ApiAccess {
+        ca_file: Some("/etc/ca.pem".into()),
+        client_cert: Some("/etc/me.pem".into()),
+        token_command: Some("get-token mq".to_owned()),
+    };
+    for before in ["", &existing] {
+        let (text, _) = into_text(before, &found, &choices).unwrap();
+        let config = file::parse(Path::new("/etc/x.toml"), &text).unwrap();
+        let (cluster, access) = (&config.clusters["prod"], &choices.access);
+        assert!(cluster.management.password.is_token(), "{text}");
+        assert_eq!(cluster.management.ca_file, access.ca_file);
+        assert_eq!(cluster.management.client_cert, access.client_cert);
+        assert_eq!(cluster.via_ssh.len(), 1);
+        assert_eq!(into_text(&text, &found, &choices).unwrap().0, text);
+    }
 }

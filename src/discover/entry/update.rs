@@ -2,8 +2,8 @@
 //! discovered is kept, as are the operator's own choices: how to reach hosts and which user logs
 //! in.
 
-use super::{Choices, EntryError, haproxy, host_lines, names_of};
-use crate::discover::found::{Discovered, FoundHost};
+use super::{Choices, EntryError, given, haproxy, host_lines, names_of};
+use crate::discover::found::{Discovered, FoundHost, Reached};
 use std::net::IpAddr;
 use toml_edit::{ArrayOfTables, DocumentMut, InlineTable, Item, Table, Value};
 
@@ -22,7 +22,9 @@ pub(super) fn cluster(
     let mut changes = Vec::new();
     front(cluster, found, &mut changes);
     let api = cluster.get_mut("management").and_then(Item::as_table_mut);
-    management(api.ok_or_else(fault)?, found, &mut changes);
+    let api = api.ok_or_else(fault)?;
+    management(api, found, &mut changes);
+    access(api, choices, &mut changes);
     let rows = cluster
         .get_mut("hosts")
         .and_then(Item::as_array_of_tables_mut);
@@ -79,6 +81,24 @@ fn management(table: &mut Table, found: &Discovered, changes: &mut Vec<String>) 
     }
 }
 
+/// Sets what the operator gave on the command line.
+fn access(table: &mut Table, choices: &Choices, changes: &mut Vec<String>) {
+    for (key, value) in given(&choices.access) {
+        set(table, key, value.into(), "management", changes);
+    }
+    if choices.access.token_command.is_some() {
+        for key in [
+            "username",
+            "password_env",
+            "password_file",
+            "password_command",
+        ] {
+            let removed = table.remove(key);
+            changes.extend(removed.map(|_| format!("management: token_command replaces {key}")));
+        }
+    }
+}
+
 fn hosts(
     rows: &mut ArrayOfTables,
     found: &Discovered,
@@ -129,7 +149,7 @@ fn as_table(host: &FoundHost) -> Result<Table, EntryError> {
     Ok(table)
 }
 
-/// Sets `ssh` and `sudo` only where they are missing.
+/// Sets `ssh`, `sudo` and `via_ssh` only where they are missing.
 fn update_host(table: &mut Table, host: &FoundHost, changes: &mut Vec<String>) {
     let name = host.name.as_str();
     if let Some(ssh) = &host.ssh
@@ -139,6 +159,10 @@ fn update_host(table: &mut Table, host: &FoundHost, changes: &mut Vec<String>) {
         if host.sudo {
             set(table, "sudo", true.into(), name, changes);
         }
+    }
+    let is_local = table.get("ssh").and_then(Item::as_str) == Some("local");
+    if host.ports == Reached::ViaSsh && !is_local && !table.contains_key("via_ssh") {
+        set(table, "via_ssh", true.into(), name, changes);
     }
     if table.contains_key("address") && host.address.parse::<IpAddr>().is_ok() {
         set(
