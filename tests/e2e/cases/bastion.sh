@@ -2,6 +2,8 @@
 # An operator who reaches nothing but the SSH ports of the hosts.
 
 only_on 4.3 an_operator_who_reaches_only_ssh_sees_and_changes_everything
+only_on 4.0 init_finds_that_only_ssh_is_open
+only_on long members_leave_join_and_restart_through_ssh_alone
 
 # The operator's packets to any other port are lost, those between the hosts are not.
 only_ssh() { # host
@@ -53,4 +55,41 @@ case_an_operator_who_reaches_only_ssh_sees_and_changes_everything() {
     inside rabbit-node3 rabbitmqctl -q start_app
     eventually 30 "check ends with 0" check_ends_with 0
     for host in "${LAB_HOSTS[@]}"; do allow_all "$host"; done
+}
+
+find_through_ssh() {
+    each only_ssh -- "${LAB_HOSTS[@]}"
+    RMQTOP_PASSWORD=$(< "$LAB_STATE/password")
+    export RMQTOP_PASSWORD
+    : > "$CASE_DIR/config.toml"
+    find_cluster --cluster lab "root@${LAB_ADDRESS[rabbit-node1]}"
+    expect_code 0
+    expect_same "hosts with via_ssh" 3 "$(grep -c '^via_ssh = true' "$(config_file)")"
+}
+
+case_init_finds_that_only_ssh_is_open() {
+    find_through_ssh
+    printf '\n[clusters.lab.canary]\nusername = "%s"\npassword_env = "RMQTOP_PASSWORD"\n' "$LAB_USER" >> "$(config_file)"
+    eventually 30 "check ends with 0" check_ends_with 0
+    expect "the canary is served by three brokers, two load balancers and the VIP" status_shows \
+        '[.. | objects | select(has("open_ms")) | .result] | length == 6 and all(. == "served")'
+    rmqtop run vip-drill --execute --confirm lab
+    expect "the drill is refused" says 'reached only through SSH'
+    expect "the VIP has not moved" holder_is node1
+    each allow_all -- "${LAB_HOSTS[@]}"
+}
+
+case_members_leave_join_and_restart_through_ssh_alone() {
+    find_through_ssh
+    destroy leave "$THIRD"
+    expect_code 0
+    expect_same "members" "$((${#LAB_HOSTS[@]} - 1))" \
+        "$(ctl node1 cluster_status --formatter json | jq '.disk_nodes | length')"
+    destroy join "$THIRD"
+    expect_code 0
+    RUN_SECONDS=240 rmqtop run rolling-restart --execute --confirm lab
+    expect_code 0
+    each allow_all -- "${LAB_HOSTS[@]}"
+    expect "three running members" all_nodes_run rabbit-node1
+    eventually 20 "check ends with 0" check_ends_with 0
 }
