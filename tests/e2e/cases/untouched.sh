@@ -187,5 +187,7 @@ case_a_bootstrap_is_killed_at_random_and_the_cluster_grows() {
         '(.nodes | length == 3) and all(.load_balancers[]; .servers | length == 3 and all(.status == "UP"))'
     sends_nothing rmqtop run bootstrap --execute --confirm lab
     rmqtop lint --format json
-    expect "no lint in the files that it wrote" shows '[.lints[] | select(.line != null)] == []'
+    # The lab's configuration asks for port 5671 without TLS (L4), and for no statistics login (L10).
+    expect "no other lint in the files that it wrote" shows \
+        '[.lints[] | select(.line != null) | .id] | unique == ["L10", "L4"]'
 }
