@@ -64,8 +64,10 @@ for process in /proc/[0-9]*; do
         haproxy | keepalived) ! grep -qs /neutron/ "$process/cmdline" || continue ;;
         *) continue ;;
     esac
-    [ "$name" != beam.smp ] || $as cat "$process/environ" "$process/root/etc/rabbitmq/rabbitmq-env.conf" 2> /dev/null | nodes
     box=$(box_of "${process#/proc/}")
+    # It belongs to a guest of this machine.
+    [ -z "$box" ] && grep -qs '^NSpid:.*[0-9][[:space:]][[:space:]]*[0-9]' "$process/status" && continue
+    [ "$name" != beam.smp ] || $as cat "$process/environ" "$process/root/etc/rabbitmq/rabbitmq-env.conf" 2> /dev/null | nodes
     if [ -n "$box" ]; then
         echo "container $name ${box#* }"
         unit=$(printf '%s\n' "$keepers" | sed -n "s/^${box#* } //p" | head -n 1)
@@ -78,9 +80,6 @@ for process in /proc/[0-9]*; do
     unit=$(unit_of "$process" "$name")
     if [ -n "$unit" ]; then
         echo "unit $name $unit runs"
-    elif grep -qs '^NSpid:.*[0-9][[:space:]][[:space:]]*[0-9]' "$process/status"; then
-        # It belongs to a guest of this machine.
-        continue
     else
         echo "process $name"
     fi

@@ -165,8 +165,10 @@ systemctl show "$1" --property=LoadState --property=ActiveState --property=SubSt
 count=0
 for process in /proc/[0-9]*; do
     { read -r name < "$process/comm"; } 2> /dev/null || continue
-    root=$(readlink "$process/root" 2> /dev/null || echo /)
-    [ "$name" = keepalived ] && [ "$root" = / ] && ! grep -qs /neutron/ "$process/cmdline" && count=$((count + 1))
+    [ "$name" = keepalived ] || continue
+    # Those of Neutron, of containers and of guests are not the host's own.
+    grep -qs -e /neutron/ -e '^NSpid:.*[0-9][[:space:]][[:space:]]*[0-9]' "$process/cmdline" "$process/status" && continue
+    [ "$(readlink "$process/root" 2> /dev/null || echo /)" = / ] && count=$((count + 1))
 done
 echo "processes=$count"
 for link in /sys/class/net/*; do

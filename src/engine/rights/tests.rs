@@ -242,7 +242,7 @@ fn a_need_shared_by_two_hosts_is_listed_once() {
 
 #[test]
 fn watching_names_what_a_shell_allows_and_the_ports_of_the_tools() {
-    let login = Login::read("login 1000 ops\nallowed sh /usr/bin/sh\nend\n");
+    let login = Sudoer::read("login 1000 ops\nallowed sh /usr/bin/sh\nend\n");
     let logins = [(name("a"), Ok(login))].into();
     let model = Model::new(cluster().inventory);
     let needs = said(&model, &logins, &[], |known| known.watching().needs);
@@ -259,7 +259,7 @@ fn watching_names_what_a_shell_allows_and_the_ports_of_the_tools() {
 #[test]
 fn via_ssh_needs_an_sshd_that_forwards() {
     let mut cluster = cluster();
-    let logins = [(name("a"), Ok(Login::default()))].into();
+    let logins = [(name("a"), Ok(Sudoer::default()))].into();
     let states = |cluster: &Cluster, failure| {
         let known = Known {
             cluster,

@@ -62,6 +62,7 @@ entries() { journalctl --quiet --no-pager --output=json $fields "$@" 2> /dev/nul
 # hand, and is known by the names that it gives to syslog.
 matches() {
     printf '%s' "_SYSTEMD_UNIT=${1%.service}.service + UNIT=${1%.service}.service"
+    if command -v is_box > /dev/null && is_box "$1"; then return 0; fi
     [ $# -gt 1 ] && [ "$(systemctl show --property=ActiveState --value "$1" 2> /dev/null)" != active ] || return 0
     shift
     printf ' + SYSLOG_IDENTIFIER=%s' "$@"
