@@ -214,7 +214,7 @@ pub fn all(model: &Model, now: Moment) -> Vec<Finding> {
     let found = CHECKS.iter().flat_map(|check| check.findings(model, now));
     let mut findings = fold::fold(model, found.collect(), now);
     impact::add(model, &mut findings, now);
-    expected::mark(model, &mut findings);
+    expected::mark(model, &mut findings, now);
     accepted::mark(model, &mut findings, now);
     findings
 }

@@ -54,9 +54,12 @@ fn tables() -> [(&'static str, String); 3] {
         let usage = spec.usage().replace('|', "\\|");
         [format!("`{usage}`"), spec.about()]
     });
-    let findings = CHECKS.iter().map(|check| {
-        let found = check
-            .finds
+    // The checks with a single finding share the last row.
+    let all = CHECKS.iter().map(|check| check.finds.to_vec());
+    let (single, mut rows): (Vec<_>, Vec<_>) = all.partition(|finds| finds.len() == 1);
+    rows.push(single.concat());
+    let findings = rows.iter().map(|finds| {
+        let found = finds
             .iter()
             .map(|it| (it.id, format!("{} ({})", it.title, it.id)));
         let (ids, words): (Vec<&str>, Vec<String>) = found.unzip();

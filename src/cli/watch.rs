@@ -121,10 +121,13 @@ pub async fn run(cluster: &Cluster, args: &WatchArgs, out: &Out) -> anyhow::Resu
             },
             _ = ageing.tick() => None,
         };
-        let before = std::mem::replace(&mut watcher.run, engine.under_way());
-        // What the run has repaired must not raise an alert while the next poll is pending.
-        if before.is_some() && watcher.run.is_none() {
-            watch.poll_now();
+        // Looking for a run is cheap; the journal of one is read again only once a second.
+        if observation.is_none() || watcher.run.is_none() {
+            let before = std::mem::replace(&mut watcher.run, engine.under_way());
+            // What the run has repaired must not raise an alert while the next poll is pending.
+            if before.is_some() && watcher.run.is_none() {
+                watch.poll_now();
+            }
         }
         let changes = match observation {
             Some(observation) => watcher.fold(observation, crate::clock::now()),

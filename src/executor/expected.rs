@@ -27,8 +27,11 @@ impl RunRecord {
     pub fn expects(&self, model: &Model, now: Moment) -> Expected {
         let mut expected = Expected::default();
         let steps = self.steps.iter().zip(&self.plan.steps);
-        for (_, step) in steps.filter(|(record, _)| record.sendings > 0) {
+        for (record, step) in steps.filter(|(record, _)| record.sendings > 0) {
             note(step, model, &mut expected);
+            if record.outcome().is_some() && restores_haproxy(step, model) {
+                expected.balancers.remove(&step.host);
+            }
         }
         let action = &self.plan.action;
         let spec = action.spec();
@@ -93,6 +96,26 @@ fn note(step: &Step, model: &Model, expected: &mut Expected) {
         expected.balancers.insert(host.name.clone());
     }
     expected.moves_vips |= stops(&host.services.haproxy) || stops(&host.services.keepalived);
+}
+
+/// Whether the HAProxy of the step's host must work again once the step is over.
+fn restores_haproxy(step: &Step, model: &Model) -> bool {
+    let haproxy = model
+        .inventory
+        .host(&step.host)
+        .map(|it| &it.services.haproxy);
+    let starts = |verb| {
+        matches!(
+            verb,
+            ServiceVerb::Start | ServiceVerb::StartAnew | ServiceVerb::Restart
+        )
+    };
+    matches!(
+        &step.change,
+        Some(Change::Drill {
+            verb: DrillVerb::End
+        })
+    ) || matches!(&step.change, Some(Change::Service { name, verb }) if Some(name) == haproxy && starts(*verb))
 }
 
 /// The service that a change stops, at least for a moment.

@@ -2,8 +2,9 @@
 //! no run causes, such as an alarm or a VIP without a holder, counts even if it concerns the run's
 //! target.
 
-use super::Finding;
+use super::{Finding, Severity};
 use crate::model::Model;
+use crate::model::moment::Moment;
 use crate::model::subject::Subject;
 
 /// What follows from stopping, starting, draining or removing a member.
@@ -12,7 +13,7 @@ const OF_A_MEMBER: [&str; 14] = [
 ];
 
 /// Marks the expected findings and their consequences, and sorts them after the others.
-pub(super) fn mark(model: &Model, findings: &mut [Finding]) {
+pub(super) fn mark(model: &Model, findings: &mut [Finding], now: Moment) {
     if model.expected.is_empty() {
         return;
     }
@@ -20,27 +21,36 @@ pub(super) fn mark(model: &Model, findings: &mut [Finding]) {
     for finding in findings.iter_mut() {
         // A finding's consequences come directly after it.
         if finding.consequence_of.is_none() {
-            is_expected = is_caused(model, finding);
+            is_expected = is_caused(model, finding, now);
         }
-        finding.expected = is_expected;
+        // A run may stop a load balancer, but then the VIP must move.
+        let is_outage = finding.id == "D19" && finding.severity == Severity::Critical;
+        if is_expected && is_outage {
+            finding.consequence_of = None;
+        }
+        finding.expected = is_expected && !is_outage;
     }
     findings.sort_by_key(|finding| finding.expected);
 }
 
-fn is_caused(model: &Model, finding: &Finding) -> bool {
+fn is_caused(model: &Model, finding: &Finding, now: Moment) -> bool {
     let expected = &model.expected;
     let is_of_member = || {
         let node = model.node_of(&finding.subject);
         node.is_some_and(|node| expected.nodes.contains(&node))
     };
-    let is_of_front = match (finding.id.as_str(), &finding.subject) {
+    let is_named = match (finding.id.as_str(), &finding.subject) {
         ("S3", Subject::Server { name, .. }) => {
             let mut servers = expected.servers.iter();
             servers.any(|server| server.as_str() == name.raw())
         }
         ("H1" | "D20", Subject::Balancer(host)) => expected.balancers.contains(host),
         ("V1" | "V2", _) => expected.moves_vips,
+        ("N5", _) => {
+            let mut away = model.nodes(now).into_iter().filter(|it| it.state.is_away());
+            away.all(|it| expected.nodes.contains(&it.name))
+        }
         _ => false,
     };
-    is_of_front || (OF_A_MEMBER.contains(&finding.id.as_str()) && is_of_member())
+    is_named || (OF_A_MEMBER.contains(&finding.id.as_str()) && is_of_member())
 }

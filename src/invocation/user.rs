@@ -5,6 +5,7 @@
 
 use super::argv::long_names;
 use super::{Argv, script};
+use crate::model::inventory::CANARY_PERMISSIONS;
 use crate::model::name::NodeName;
 use serde_json::json;
 use std::time::Duration;
@@ -50,7 +51,7 @@ pub struct Account<'a> {
 }
 
 /// The standard input of the command. The administrator may do everything in its virtual host; the
-/// monitoring user and the canary may only open theirs.
+/// monitoring user may only open it, and the canary may only use its own queues.
 pub fn definitions(admin: Account<'_>, canary: Option<Account<'_>>) -> String {
     let monitor = Account {
         name: MONITOR,
@@ -58,14 +59,15 @@ pub fn definitions(admin: Account<'_>, canary: Option<Account<'_>>) -> String {
         ..admin
     };
     // The script fills in the first mark, so the monitoring user comes first.
-    let others = [Some((monitor, "monitoring")), canary.map(|it| (it, ""))];
+    let others = [
+        Some((monitor, "monitoring", ["^$"; 3])),
+        canary.map(|it| (it, "", CANARY_PERMISSIONS)),
+    ];
     let others = others
         .into_iter()
         .flatten()
-        .filter(|(it, _)| it.name != admin.name);
-    let all = others
-        .map(|(it, tags)| (it, tags, "^$"))
-        .chain([(admin, "administrator", ".*")]);
+        .filter(|(it, ..)| it.name != admin.name);
+    let all = others.chain([(admin, "administrator", [".*"; 3])]);
     let (mut users, mut permissions) = (Vec::new(), Vec::new());
     for (
         Account {
@@ -74,12 +76,12 @@ pub fn definitions(admin: Account<'_>, canary: Option<Account<'_>>) -> String {
             vhost,
         },
         tags,
-        may,
+        [configure, write, read],
     ) in all
     {
         users.push(json!({"name": name, "password": password, "tags": tags}));
         permissions.push(
-            json!({"user": name, "vhost": vhost, "configure": may, "write": may, "read": may}),
+            json!({"user": name, "vhost": vhost, "configure": configure, "write": write, "read": read}),
         );
     }
     let own = canary

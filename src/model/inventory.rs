@@ -8,6 +8,13 @@ use jiff::civil::Date;
 use serde::Deserialize;
 use std::net::{IpAddr, Ipv6Addr};
 
+/// What the canary's user must configure, write and read for a round trip.
+pub const CANARY_PERMISSIONS: [&str; 3] = [
+    r"^rmqtop\.canary\.",
+    r"^amq\.default$",
+    r"^rmqtop\.canary\.",
+];
+
 /// The declared cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Inventory {

@@ -81,14 +81,14 @@ impl Model {
 
     fn spare_holders(&self, now: Moment) -> Option<Redundancy> {
         let hosts = self.vips(now).into_iter().map(|vip| {
-            let able = (vip.verdict != VipVerdict::Unknown)
+            let able = (!matches!(vip.verdict, VipVerdict::Unknown | VipVerdict::Split))
                 .then(|| vip.holders.len() + vip.standbys.len());
             (able, vip.address)
         });
         let (able, address) = hosts.min()?;
         let why = match able {
             Some(able) => format!("{} can hold {address}", count(able, "host")),
-            None => format!("not every host that may hold {address} can be read"),
+            None => format!("{address} has several holders, or a host cannot be read"),
         };
         Some(Redundancy::new(Layer::Vip, able, 1, &why))
     }

@@ -37,6 +37,18 @@ use tokio::time::{Instant, timeout};
 /// How long the work after a result may take: naming the member, and closing the connection.
 const AFTERWARDS: Duration = Duration::from_millis(400);
 
+/// A round trip ends this long after the poll began, so that its result arrives within the four
+/// seconds of a survey.
+const TRIP_ENDS: Duration = Duration::from_secs(3);
+/// With less time left, a missing answer would prove nothing.
+const SHORTEST_TRIP: Duration = Duration::from_millis(1500);
+
+/// One poll.
+struct Attempt<'a> {
+    login: Login<'a>,
+    begun: Instant,
+}
+
 /// The means for a round trip.
 #[derive(Debug)]
 struct Trips {
@@ -160,6 +172,7 @@ impl AskOne for Handshake {
     }
 
     async fn ask(&self) -> Result<Payload, SourceFailure> {
+        let begun = Instant::now();
         let password = password(self.settings.password.clone()).await;
         let password = password
             .map_err(|fault| SourceFailure::new(fault.kind, format!("canary: {}", fault.words)))?;
@@ -170,11 +183,12 @@ impl AskOne for Handshake {
             vhost: &self.settings.vhost,
             name: &name,
         };
+        let attempt = Attempt { login, begun };
         let socket = self.way.socket(&self.at).await;
         let socket = socket.map_err(|error| self.fault((error.kind, error.to_string())))?;
         let report = match socket {
-            None => self.greet_directly(&login).await?,
-            Some(socket) => self.greet_through(&socket, &login).await?,
+            None => self.greet_directly(&attempt).await?,
+            Some(socket) => self.greet_through(&socket, &attempt).await?,
         };
         Ok(if self.kind == SourceKind::DirectCanary {
             Payload::DirectCanary(report)
@@ -196,7 +210,7 @@ impl AskOne for Handshake {
 
 impl Handshake {
     /// Does the handshake over TCP.
-    async fn greet_directly(&self, login: &Login<'_>) -> Result<CanaryReport, SourceFailure> {
+    async fn greet_directly(&self, attempt: &Attempt<'_>) -> Result<CanaryReport, SourceFailure> {
         let begun = Instant::now();
         let stream = TcpStream::connect((self.at.host.as_str(), self.at.port)).await;
         let stream = stream.map_err(|error| {
@@ -205,7 +219,7 @@ impl Handshake {
             self.fault(classify_io(&error).unwrap_or_else(other))
         })?;
         let connect = begun.elapsed();
-        let greeted = self.greet_over(stream, login).await;
+        let greeted = self.greet_over(stream, attempt).await;
         let greeted = greeted.map_err(|refusal| self.fault(refusal))?;
         Ok(CanaryReport {
             connect: Some(connect),
@@ -218,10 +232,10 @@ impl Handshake {
     async fn greet_through(
         &self,
         socket: &Path,
-        login: &Login<'_>,
+        attempt: &Attempt<'_>,
     ) -> Result<CanaryReport, SourceFailure> {
         let greeted = match UnixStream::connect(socket).await {
-            Ok(stream) => self.greet_over(stream, login).await,
+            Ok(stream) => self.greet_over(stream, attempt).await,
             Err(_gone) => Err((FailureKind::Lost, "the SSH connection ended".to_owned()).into()),
         };
         let (kind, words) = match greeted {
@@ -245,36 +259,37 @@ impl Handshake {
     async fn greet_over<S: AsyncRead + AsyncWrite + Unpin>(
         &self,
         stream: S,
-        login: &Login<'_>,
+        attempt: &Attempt<'_>,
     ) -> Result<CanaryReport, Refusal> {
         let (begun, settings) = (Instant::now(), &self.settings);
         let Some(name) = settings.tls_name.as_ref().filter(|_| self.is_encrypted) else {
-            return self.visit(stream, login, begun, None).await;
+            return self.visit(stream, attempt, begun, None).await;
         };
         let (ca_file, own) = (settings.ca_file.as_deref(), settings.client_cert.as_deref());
         let stream = tls::encrypt(stream, name, ca_file, own).await?;
         let certificate = dates::validity(&stream);
-        self.visit(stream, login, begun, certificate).await
+        self.visit(stream, attempt, begun, certificate).await
     }
 
     /// Opens a channel, makes the round trip if there is one, and closes the connection.
     async fn visit<S: AsyncRead + AsyncWrite + Unpin>(
         &self,
         stream: S,
-        login: &Login<'_>,
+        attempt: &Attempt<'_>,
         begun: Instant,
         certificate: Option<Validity>,
     ) -> Result<CanaryReport, Refusal> {
-        let (host, mut talk) = greet(stream, login)
+        let (host, mut talk) = greet(stream, &attempt.login)
             .await
             .map_err(|ended| explain(&ended))?;
         let took = begun.elapsed();
         let mut round_trip = None;
-        if let Some(trips) = &self.trips {
+        let left = TRIP_ENDS.saturating_sub(attempt.begun.elapsed());
+        if let Some(trips) = self.trips.as_ref().filter(|_| left >= SHORTEST_TRIP) {
             let queue = format!("rmqtop.canary.{}", Salt::new().as_str());
-            let mut trip = trip::round_trip(&mut talk, &queue).await;
+            let mut trip = trip::round_trip(&mut talk, &queue, left).await;
             if let RoundTrip::Done { by, .. } = &mut trip {
-                *by = trips.member(login.vhost, &queue).await;
+                *by = trips.member(attempt.login.vhost, &queue).await;
             }
             round_trip = Some(trip);
         }

@@ -190,3 +190,12 @@ fn status_shows_the_latency_of_each_path() {
         serde_json::to_value(Report::new(&healthy().model, Vec::new(), cluster.now)).unwrap();
     assert!(json["vips"][0]["canary"].is_null(), "it is off");
 }
+
+#[test]
+fn a_vip_that_serves_nobody_counts_even_if_a_run_stopped_its_haproxy() {
+    let mut cluster = after(MUTE, [MUTE, Ok(())], Ok(()));
+    cluster.model.expected.balancers.insert(host(0));
+    let all = found(&cluster);
+    let counts: Vec<_> = all.iter().map(|it| (it.id.as_str(), it.counts())).collect();
+    assert_eq!(counts, [("D19", true), ("D20", false)]);
+}

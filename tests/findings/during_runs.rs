@@ -66,3 +66,18 @@ fn a_run_explains_only_the_server_that_it_took_out() {
     cluster.model.expected.servers.insert(server("mq-node2"));
     assert_eq!(counting(&cluster), [""; 0]);
 }
+
+#[test]
+fn a_lost_majority_is_expected_only_if_the_run_stopped_every_missing_member() {
+    let mut cluster = healthy();
+    cluster.sees(0, Payload::Management(view(0, VERSION, &[1, 2])));
+    for member in [1, 2] {
+        cluster.fails(member, SourceKind::Management, FailureKind::Refused);
+    }
+    cluster.passes(Duration::from_secs(16));
+    cluster.sees(0, Payload::Management(view(0, VERSION, &[1, 2])));
+    cluster.model.expected.nodes.insert(node(2));
+    assert!(counting(&cluster).contains(&"N5".to_owned()));
+    cluster.model.expected.nodes.insert(node(1));
+    assert!(!counting(&cluster).contains(&"N5".to_owned()));
+}

@@ -4,6 +4,7 @@ use super::ways;
 use crate::findings::{Explanation, Finding, Root, Severity, is_blind};
 use crate::model::Model;
 use crate::model::canary::{Greeting, RoundTrip};
+use crate::model::inventory::CANARY_PERMISSIONS;
 use crate::model::moment::Moment;
 use crate::model::subject::Subject;
 use crate::model::words::and;
@@ -76,8 +77,10 @@ pub(super) fn denied(model: &Model, now: Moment) -> Option<Finding> {
         .iter()
         .find(|(_, it)| matches!(it, RoundTrip::Denied(_)))?;
     let title = "the canary's user may not send its message";
-    let cause = "it lacks a permission; next: `rabbitmqctl set_permissions -p VHOST USER \
-        '^rmqtop\\.canary\\.' '^amq\\.default$' '^rmqtop\\.canary\\.'`";
+    let patterns = CANARY_PERMISSIONS.join("' '");
+    let cause = format!(
+        "it lacks a permission; next: `rabbitmqctl set_permissions -p VHOST USER '{patterns}'`"
+    );
     let finding = Finding::new("S6", Severity::Warning, model.subject(), title);
     Some(finding.evidence(trip.failure()).causes([cause]))
 }

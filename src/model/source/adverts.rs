@@ -8,8 +8,8 @@ use std::net::IpAddr;
 /// firewall does, and `-p` keeps the interfaces as they are.
 const TEXT: &str = r"PATH=$PATH:/usr/sbin
 command -v tcpdump > /dev/null || { echo 'tcpdump is not installed' >&2; exit 69; }
-timeout 2 tcpdump --immediate-mode -lnpt -c 200 -i any proto 112 2> /dev/null
-echo end
+timeout 2 tcpdump --immediate-mode -lnpt -c 200 -i any proto 112
+case $? in 0 | 124) echo end ;; *) exit 1 ;; esac
 ";
 
 pub(super) const SCRIPT: Script = Script {

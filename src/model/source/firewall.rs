@@ -35,9 +35,10 @@ elif has nft; then
         systemctl show -p ExecStart --value nftables | sed -n 's/.* -f \([^ ;]*\).*/saved \1/p'
     fi
 fi
-{ nft list ruleset; iptables -S; } 2> /dev/null | grep -vE '"lo"|-i lo ' | grep -qE \
-    'vrrp|(protocol|l4proto|nexthdr|-p) 112|224\.0\.0\.(18|0/)|pkt-?type multicast|(saddr|iif|iifname) (\{[^}]*\}|[^ ]+) (counter packets [0-9]+ bytes [0-9]+ )?accept|saddr [^ ]+ (goto|jump)|-[si] [^ ]+ -j ACCEPT' &&
-    echo vrrp
+{ nft list ruleset; iptables -S; } 2> /dev/null | sed -E 's/ (-m comment --)?comment ("[^"]*"|[^ ]+)//; s/ counter packets [0-9]+ bytes [0-9]+//' |
+    grep -viE 'drop|reject|^-A (FORWARD|OUTPUT|DOCKER)|docker0|iif(name)? "lo"|-i lo ' |
+    grep -qE -e 'vrrp|(protocol|l4proto|nexthdr|-p) 112|224\.0\.0\.(18|0/)|pkt-?type multicast|saddr [^ ]+ (goto|jump)' \
+        -e '([sd]addr|iif|iifname) (\{[^}]*\}|[^ ]+) accept|-[sdi] [^ ]+ -j ACCEPT' && echo vrrp
 echo end
 "#;
 

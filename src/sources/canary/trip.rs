@@ -9,8 +9,6 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{Instant, timeout};
 
-/// Leaves time for the handshake within the four seconds of a survey.
-const LIMIT: Duration = Duration::from_millis(2500);
 /// `ACCESS_REFUSED`.
 const DENIED: u16 = 403;
 
@@ -18,15 +16,16 @@ const DENIED: u16 = 403;
 pub(super) async fn round_trip<S: AsyncRead + AsyncWrite + Unpin>(
     talk: &mut Talk<S>,
     name: &str,
+    limit: Duration,
 ) -> RoundTrip {
     let mut trip = Trip {
         talk,
         doing: "declaring a queue",
     };
-    match timeout(LIMIT, trip.make(name)).await {
+    match timeout(limit, trip.make(name)).await {
         Ok(Ok(took)) => RoundTrip::Done { took, by: None },
         Ok(Err(ended)) => ended,
-        Err(_late) => trip.failed(&format!("no answer within {:.1} s", LIMIT.as_secs_f64())),
+        Err(_late) => trip.failed(&format!("no answer within {:.1} s", limit.as_secs_f64())),
     }
 }
 
@@ -166,7 +165,12 @@ mod tests {
             broker.send(1, answer).await.unwrap();
         }
         assert_eq!(
-            round_trip(&mut Talk { stream: client }, "q").await,
+            round_trip(
+                &mut Talk { stream: client },
+                "q",
+                std::time::Duration::from_millis(2500)
+            )
+            .await,
             expected
         );
         let AMQPClass::Queue(queue::AMQPMethod::Declare(declare)) = broker.hear().await.unwrap()

@@ -25,8 +25,10 @@ impl AskOne for Logins {
     async fn ask(&self) -> Result<Payload, SourceFailure> {
         let path = format!("auth/attempts/{}", encoded(self.0.node.as_str()));
         let answer = expect_ok(self.0.get(&path).await?)?;
-        let rows = wire::rows(&answer, |row| wire::exactly::<Attempts>(row))?.rows;
-        let refused = |row: &Attempts| (Shown::new(&row.protocol), row.auth_attempts_failed);
-        Ok(Payload::Logins(rows.iter().map(refused).collect()))
+        let page = wire::rows(&answer, |row| {
+            let row: Attempts = wire::exactly(row)?;
+            Some((Shown::new(&row.protocol), row.auth_attempts_failed))
+        })?;
+        Ok(Payload::Logins(page.rows.into_iter().collect()))
     }
 }
