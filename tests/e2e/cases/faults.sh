@@ -5,7 +5,7 @@
 only_on long faults_of_members_are_named_first faults_of_the_fronts_are_named_first \
     a_healthy_cluster_stays_quiet
 QUIET_SECONDS=${QUIET_SECONDS:-3600}
-LIMITS[a_healthy_cluster_stays_quiet]=$((QUIET_SECONDS + 300))
+may_take $((QUIET_SECONDS + 300)) a_healthy_cluster_stays_quiet
 
 some_clients() { inside rabbit-node2 escript /root/crowd.escript "amqp://guest:guest@$LAB_VIP:5671/%2f" 12; }
 a_publisher() {

@@ -9,6 +9,9 @@ ALONE=()
 # The seconds that a case may take, where that is not CASE_SECONDS.
 declare -A LIMITS=()
 
+may_take() { LIMITS[$2]=$1; } # seconds case
+limit_of() { printf '%s' "${LIMITS[$1]:-$CASE_SECONDS}"; } # case
+
 # The releases, separated by spaces, that a case runs on; without an entry it runs on all. What it
 # tests differs little between releases, and the releases of all such cases are chosen so that the
 # newest takes about as long as the other two together. With E2E_PASSED every case runs on every
