@@ -95,6 +95,8 @@ pub struct Model {
     pub disagreements: BTreeMap<NodeName, Disagreement>,
     /// Whether each member runs, and when that changed; `None` if it never did.
     pub presence: BTreeMap<NodeName, (bool, Option<Moment>)>,
+    /// Since when each running member has been seen without statistics.
+    pub without_statistics: BTreeMap<NodeName, Moment>,
     /// The last known holders of each VIP, and when they changed; `None` if they never did.
     pub holders: BTreeMap<IpAddr, (Vec<HostName>, Option<Moment>)>,
     /// What each member had left of its disk and its file descriptors in the last minutes.
@@ -329,10 +331,17 @@ impl Model {
         }
     }
 
-    /// Remembers when a member began to run, because load balancers notice it later.
+    /// Remembers when a member began to run, because load balancers notice it later, and since when it
+    /// has had no statistics.
     fn note_presence(&mut self, now: Moment) {
         for name in self.members() {
-            let state = self.node(&name, now).state;
+            let view = self.node(&name, now);
+            let (state, has_statistics) = (view.state, view.stats.is_some());
+            if state == NodeState::Running && !has_statistics {
+                self.without_statistics.entry(name.clone()).or_insert(now);
+            } else {
+                self.without_statistics.remove(&name);
+            }
             if state == NodeState::Unknown {
                 continue;
             }

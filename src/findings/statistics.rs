@@ -17,7 +17,8 @@ pub(super) const CHECK: Check = Check {
         title: "a member reports no statistics",
         means: "Clients notice nothing. Its memory, its disk and the figures of its queues and \
                 connections are missing, so totals are too low.",
-        needs: "The management API of another member.",
+        needs: "The management API of another member, and an rmqtop that has watched for 20 seconds: \
+                `check` cannot tell it from a member that has just started.",
         next: "Enable the plugin rabbitmq_management_agent there, and compare \
                 `management_agent.disable_metrics_collector` with the other members.",
         origin: "RabbitMQ documentation, Management Plugin: clustering.",
@@ -28,23 +29,26 @@ pub(super) const CHECK: Check = Check {
 const SETTLED: Duration = Duration::from_secs(20);
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
-    // The rows decide first, because judging the members costs far more.
-    let views = model
-        .views(now)
-        .filter(|(_, it)| it.scope == ViewScope::Cluster);
-    let rows = views.flat_map(|(_, report)| &report.nodes);
-    let bare = rows.filter(|row| row.running == Some(true) && row.stats.is_none());
-    let bare: Vec<_> = bare.map(|row| &row.name).collect();
+    let is_listed = |name| {
+        let mut views = model
+            .views(now)
+            .filter(|(_, it)| it.scope == ViewScope::Cluster);
+        views.any(|(_, report)| {
+            report
+                .node(name)
+                .is_some_and(|row| row.running == Some(true))
+        })
+    };
+    let bare = model.without_statistics.iter();
+    let bare = bare.filter(|(name, since)| now.since(**since) > SETTLED && is_listed(*name));
+    let bare: Vec<_> = bare.map(|(name, _)| name).collect();
     if bare.is_empty() {
         return Vec::new();
     }
     let nodes = model.nodes(now).into_iter();
     let running = nodes.filter(|node| node.state == NodeState::Running);
     let (with, without): (Vec<_>, Vec<_>) = running.partition(|node| node.stats.is_some());
-    let is_odd = |node: &&NodeView<'_>| {
-        let back = model.is_back_for(&node.name, now);
-        !with.is_empty() && bare.contains(&&node.name) && back.is_none_or(|back| back > SETTLED)
-    };
+    let is_odd = |node: &&NodeView<'_>| !with.is_empty() && bare.contains(&&node.name);
     let finding = |node: &NodeView<'_>| {
         let title = format!("{} runs, but reports no statistics", node.name);
         let others = and(with.iter().map(|other| &other.name));
@@ -52,7 +56,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             .evidence([format!("there are statistics of {others}")])
             .causes([Cause::suspected(
                 "the plugin rabbitmq_management_agent is off there, or collects nothing",
-                "the statistics appear within seconds: then it has just started",
+                "`rabbitmq-plugins list -e` shows it there, and its settings are those of the others",
             )])
     };
     without.iter().filter(is_odd).map(finding).collect()

@@ -102,7 +102,7 @@ impl Model {
         let is_known = !all.iter().any(|it| matches!(it, Reach::Unknown(_)));
         let why = format!("{open} of {} can serve clients", all.len());
         let (open, why) = match self.stuck_vip(now).filter(|_| open > 1) {
-            Some(stuck) => (1, format!("{why}, but {stuck}")),
+            Some(stuck) => (1, stuck),
             None => (open, why),
         };
         let layer = Redundancy::new(Layer::LoadBalancers, is_known.then_some(open), 1, &why);

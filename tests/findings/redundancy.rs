@@ -102,22 +102,27 @@ fn a_finding_says_how_old_its_evidence_is_and_what_would_rule_its_cause_out() {
 
 #[test]
 fn a_member_without_statistics_is_named_only_if_the_others_have_some() {
-    let without = |members: &[usize]| {
+    let without = |members: &[usize], polls: u32| {
         let mut cluster = healthy();
-        for by in 0..3 {
-            let mut report = view(by, VERSION, &[]);
-            for member in members {
-                report.nodes[*member].stats = None;
+        for _poll in 0..polls {
+            cluster.passes(Duration::from_secs(5));
+            for by in 0..3 {
+                let mut report = view(by, VERSION, &[]);
+                for member in members {
+                    report.nodes[*member].stats = None;
+                }
+                cluster.sees(by, Payload::Management(report));
             }
-            cluster.sees(by, Payload::Management(report));
         }
-        ids(&cluster)
+        let all = ids(&cluster).into_iter();
+        all.filter(|it| it.0 == "D15").collect::<Vec<_>>()
     };
     assert_eq!(
-        without(&[2]),
+        without(&[2], 6),
         [is("D15", Severity::Info, "rabbit@rabbit-node3")]
     );
-    assert_eq!(without(&[0, 1, 2]), [], "statistics are off on purpose");
+    assert_eq!(without(&[2], 2), [], "it may have just started");
+    assert_eq!(without(&[0, 1, 2], 6), [], "statistics are off on purpose");
 }
 
 #[test]

@@ -261,9 +261,16 @@ fn via_ssh_needs_an_sshd_that_forwards() {
     let mut cluster = cluster();
     let logins = [(name("a"), Ok(Sudoer::default()))].into();
     let states = |cluster: &Cluster, failure| {
+        let mut model = Model::new(cluster.inventory.clone());
+        model.apply(Observation {
+            source: SourceId::new(SourceKind::Management, name("a")),
+            at: clock::now(),
+            took: Duration::ZERO,
+            outcome: Err(SourceFailure::new(failure, "it failed")),
+        });
         let known = Known {
             cluster,
-            model: &with_user(Err(failure)),
+            model: &model,
             now: clock::now(),
             logins: &logins,
             doors: &[],
