@@ -136,8 +136,9 @@ case_a_blocked_canary_leaves_nothing_behind() {
     ctl node2 set_vm_memory_high_watermark absolute 1MB
     eventually 30 "the message is blocked by the alarm" status_shows \
         '.findings[0] | .id == "D10" and any(.consequences[]?; . == "S9")'
-    eventually 30 "its connections are gone during the alarm" no_connection_is_left
-    eventually 10 "its queues too" no_queue_is_left
+    # The queues first: on 4.3 new connections are listed only after a moment.
+    eventually 40 "its queues are gone during the alarm" no_queue_is_left
+    eventually 10 "its connections too" no_connection_is_left
     ctl node2 set_vm_memory_high_watermark 0.4
 }
 
