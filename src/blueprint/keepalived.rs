@@ -26,7 +26,7 @@ pub struct Instance {
     pub peers: Vec<IpAddr>,
     /// The VIPs.
     pub addresses: Vec<IpAddr>,
-    /// The VRRP password as written in the file; `None` if there is none.
+    /// The VRRP password as written in the file, if the file has one.
     pub password: Option<String>,
     /// How it checks the local HAProxy; `None` without HAProxy.
     pub check: Option<Check>,
