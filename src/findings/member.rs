@@ -168,6 +168,22 @@ fn stranger(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> 
     ))
 }
 
+fn majority_title(away: &[&NodeView<'_>], all: usize) -> String {
+    // A member that is hung or out of reach may well be running.
+    let may_run =
+        |node: &&NodeView<'_>| matches!(node.state, NodeState::Hung | NodeState::Unreachable);
+    let [none, one, many] = if away.iter().any(may_run) {
+        ["answers", "does not answer", "do not answer"]
+    } else {
+        ["is running", "is not running", "are not running"]
+    };
+    match away.len() {
+        count if count == all => format!("none of the {all} members {none}"),
+        1 => format!("1 of {all} members {one}: no majority"),
+        count => format!("{count} of {all} members {many}: no majority"),
+    }
+}
+
 /// N5: the majority is lost. It is shown above the findings about individual members.
 fn majority(model: &Model, nodes: &[NodeView<'_>], now: Moment) -> Option<Finding> {
     let members = nodes.iter().filter(|node| node.member != Some(false));
@@ -183,15 +199,7 @@ fn majority(model: &Model, nodes: &[NodeView<'_>], now: Moment) -> Option<Findin
     if all < 2 || away.len() * 2 < all {
         return None;
     }
-    let (count, verb) = match away.len() {
-        1 => ("1".to_owned(), "is"),
-        many => (many.to_string(), "are"),
-    };
-    let title = if away.len() == all {
-        format!("none of the {all} members is running")
-    } else {
-        format!("{count} of {all} members {verb} not running: no majority")
-    };
+    let title = majority_title(&away, all);
     let lines = away
         .iter()
         .map(|node| format!("{} is {}", node.name, node.state.words()));
@@ -213,7 +221,7 @@ fn majority(model: &Model, nodes: &[NodeView<'_>], now: Moment) -> Option<Findin
     let finding = Finding::new("N5", Severity::Critical, model.subject(), title)
         .evidence(lines)
         .evidence(loses.into_iter().flatten().map(str::to_owned))
-        .causes(["each member that is not running has a finding of its own"]);
+        .causes(["each of these members has a finding of its own"]);
     let is_down = |node: &&&NodeView<'_>| {
         let host = node.host.map(|host| &host.name);
         node.state == NodeState::Down && host.is_some_and(|it| model.service(it, now).is_some())

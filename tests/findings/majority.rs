@@ -108,3 +108,17 @@ fn lost_majority_on_mnesia_does_not_mention_khepri() {
     assert_eq!(found[0].id, "N5");
     assert!(!found[0].evidence.iter().any(|line| line.contains("Khepri")));
 }
+
+#[test]
+fn hung_members_are_not_said_to_be_stopped() {
+    let mut cluster = Scene::healthy("4.3.6");
+    for _ in 0..2 {
+        cluster.passes(Duration::from_secs(10));
+        for number in 0..3 {
+            cluster.fails(number, SourceKind::Management, FailureKind::Mute);
+        }
+    }
+    let found = found(&cluster);
+    let majority = found.iter().find(|it| it.id == "N5").unwrap();
+    assert_eq!(majority.title, "none of the 3 members answers");
+}
