@@ -10,7 +10,7 @@ use crate::remote::way::Way;
 use crate::sources::client::{Answer, Client, Limits};
 use hyper::body::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::mpsc::Sender;
@@ -43,6 +43,8 @@ pub(crate) struct Api {
     queues: Mutex<KnownQueues>,
     /// Whether the last long list had mirrored queues.
     pub(super) has_mirrors: AtomicBool,
+    /// How many queues the last list lacked.
+    pub(super) hidden_queues: AtomicU64,
     /// How long a node may take before it gets a cheaper query.
     pub(super) patience: Duration,
 }
@@ -103,6 +105,7 @@ impl Api {
             company: Mutex::default(),
             queues: Mutex::default(),
             has_mirrors: AtomicBool::new(false),
+            hidden_queues: AtomicU64::new(0),
             patience,
         }
     }

@@ -20,6 +20,8 @@ use tokio::task::spawn_blocking;
 const FEW_LIMIT: Duration = Duration::from_secs(10);
 /// How many times to list the queues if fewer are listed than counted, since queues come and go.
 const LOOKS: usize = 3;
+/// More queues than this do not vanish and return in the same number during one list.
+const SHORT_LIVED: u64 = 20;
 
 const COUNT: &str = "overview?disable_stats=true&columns=node,object_totals";
 /// The columns of a row.
@@ -63,16 +65,18 @@ pub(super) async fn queues(
         page.user = Some(Shown::new(api.user())).filter(|user| !user.is_empty());
         page.exist = count;
         let shown = page.total.unwrap_or(0);
-        if count.is_none_or(|count| count <= shown) {
-            return Ok(page);
+        let mut later = count;
+        if count > Some(shown) {
+            // Queues deleted since the count are not missing from the list.
+            later = self::count(api, host).await?;
+            page.exist = count.min(later);
         }
-        // Queues deleted since the count are not missing from the list.
-        let later = self::count(api, host).await?;
-        page.exist = count.min(later);
-        // If the count is unchanged, the remaining queues are hidden from this user and a retry
-        // would not help.
-        let is_settled = later == count || page.exist.is_none_or(|exist| exist <= shown);
-        if is_settled || looks >= LOOKS {
+        let missing = page.exist.unwrap_or(0).saturating_sub(shown);
+        // One queue may have gone just before the list and another come just after it, so a few
+        // count as hidden from this user only if the previous list lacked as many.
+        let is_confirmed = api.hidden_queues.swap(missing, Ordering::Relaxed) == missing;
+        let are_hidden = later == count && (is_confirmed || missing > SHORT_LIVED);
+        if missing == 0 || are_hidden || looks >= LOOKS {
             return Ok(page);
         }
         (count, looks) = (later, looks + 1);

@@ -208,3 +208,17 @@ async fn visible_queue_count_is_not_taken_as_the_total() {
     assert_eq!((page.exist, page.total), (None, Some(1)));
     assert!(!page.is_whole());
 }
+
+/// Seen with the canary's queues: the count was the same before and after a list that lacked one.
+#[tokio::test]
+async fn a_queue_that_another_one_replaces_is_not_hidden() {
+    let server = counting(2).await;
+    let counted = r#","messages":0"#;
+    Mock::given(path(QUEUES))
+        .respond_with(json(200, &rows(1, counted)))
+        .up_to_n_times(1)
+        .mount(&server)
+        .await;
+    with_statistics(&server, &rows(2, counted)).await;
+    assert!(listed(&server).await.is_whole());
+}
