@@ -4,10 +4,11 @@
 use crate::model::list::Page;
 use crate::model::name::{NodeName, QueueName, VhostName};
 use crate::model::text::Shown;
+use foldhash::quality::RandomState;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeMap;
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::hash::BuildHasher;
 use std::ops::Deref;
 use std::sync::{Arc, LazyLock};
 
@@ -111,6 +112,13 @@ static EMPTY: LazyLock<[Arc<QueueFigures>; 2]> = LazyLock::new(|| {
     })
 });
 
+/// A hash of a queue's vhost and name. It is the same only within one process, so that no client can
+/// choose names that collide.
+pub fn fingerprint(vhost: &str, queue: &str) -> u64 {
+    static HASHER: LazyLock<RandomState> = LazyLock::new(RandomState::default);
+    HASHER.hash_one((vhost, queue))
+}
+
 impl QueueRow {
     /// A queue with these facts, and without metrics.
     pub fn new(name: QueueName, facts: impl Into<Arc<QueueFacts>>) -> Self {
@@ -156,9 +164,7 @@ impl QueueRow {
 
     /// A hash of its vhost and name, for comparing a hundred thousand queues.
     pub fn fingerprint(&self) -> u64 {
-        let mut hasher = DefaultHasher::new();
-        (&self.vhost, &self.name).hash(&mut hasher);
-        hasher.finish()
+        fingerprint(self.vhost.0.raw(), self.name.0.raw())
     }
 
     /// Its facts, to be changed for this queue only.

@@ -8,8 +8,8 @@ use crate::model::freshness_limit;
 use crate::model::moment::Moment;
 use crate::model::observation::{Observation, Payload, SourceKind};
 use crate::model::source::{Readings, SourceSpec};
+use foldhash::{HashMap, HashMapExt};
 use serde::{Deserialize, Serialize};
-use std::collections::HashMap;
 use std::time::Duration;
 
 /// Up to this many queues are listed with their statistics, in a fraction of a second.

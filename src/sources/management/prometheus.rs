@@ -4,13 +4,13 @@
 
 use super::rows::{Exporter, exporters};
 use super::{Api, expect_ok};
-use crate::model::broker::{QueueFacts, QueueFigures, QueueRow};
+use crate::model::broker::{QueueFacts, QueueFigures, QueueRow, fingerprint};
 use crate::model::name::{HostName, NodeName, QueueName, VhostName};
 use crate::sources::client::arriving;
 use futures_util::future::join_all;
+use memchr::memchr2;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::io::{BufRead, BufReader, Read};
 use std::sync::Arc;
 use std::time::Duration;
@@ -69,9 +69,9 @@ fn read<S: Sink>(from: impl Read, node: &NodeName) -> Option<S> {
     let (mut line, mut table) = (Vec::new(), S::default());
     while from.read_until(b'\n', &mut line).ok()? > 0 {
         if let Some(rest) = line.strip_prefix(READY) {
-            table.ready(&sample(&String::from_utf8_lossy(rest))?, node);
+            table.ready(&sample(&text(rest))?, node);
         } else if let Some(rest) = line.strip_prefix(UNACKNOWLEDGED) {
-            table.unacknowledged(&sample(&String::from_utf8_lossy(rest))?)?;
+            table.unacknowledged(&sample(&text(rest))?)?;
         } else if let Some(rest) = line.strip_prefix(IDENTITY) {
             let own = format!("rabbitmq_node=\"{node}\"");
             String::from_utf8_lossy(rest).find(&own)?;
@@ -79,6 +79,11 @@ fn read<S: Sink>(from: impl Read, node: &NodeName) -> Option<S> {
         line.clear();
     }
     table.is_complete().then_some(table)
+}
+
+/// Checking valid text is several times faster than repairing it.
+fn text(bytes: &[u8]) -> Cow<'_, str> {
+    str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), Cow::Borrowed)
 }
 
 /// Receives the metrics of one node. The plugin reads its table once, and writes each metric in that
@@ -103,14 +108,10 @@ struct Nameless {
     done: usize,
 }
 
-fn hash(vhost: &str, queue: &str) -> u64 {
-    BuildHasherDefault::<DefaultHasher>::new().hash_one((vhost, queue))
-}
-
 impl Counts {
     /// The counts of a queue. A former leader may report it too, so its leader comes first.
     pub(super) fn of(&self, row: &QueueRow) -> Option<QueueFigures> {
-        let key = hash(row.vhost.0.raw(), row.name.0.raw());
+        let key = row.fingerprint();
         let leader = self.0.iter().filter(|it| it.node == row.leader);
         let &(_, ready, unacknowledged) = leader.chain(&self.0).find_map(|it| {
             it.queues
@@ -133,13 +134,13 @@ impl Sink for Nameless {
     fn ready(&mut self, sample: &Sample<'_>, node: &NodeName) {
         self.node.get_or_insert_with(|| node.clone());
         self.queues
-            .push((hash(&sample.vhost, &sample.queue), sample.value, 0));
+            .push((fingerprint(&sample.vhost, &sample.queue), sample.value, 0));
     }
 
     fn unacknowledged(&mut self, sample: &Sample<'_>) -> Option<()> {
         let (key, _, unacknowledged) = self.queues.get_mut(self.done)?;
         (*unacknowledged, self.done) = (sample.value, self.done + 1);
-        (*key == hash(&sample.vhost, &sample.queue)).then_some(())
+        (*key == fingerprint(&sample.vhost, &sample.queue)).then_some(())
     }
 
     fn is_complete(&self) -> bool {
@@ -216,7 +217,7 @@ fn sample(line: &str) -> Option<Sample<'_>> {
 
 /// The value of a label, and what follows its closing quote (Prometheus, "Exposition formats").
 fn label(text: &str) -> Option<(Cow<'_, str>, &str)> {
-    let end = text.bytes().position(|byte| matches!(byte, b'"' | b'\\'))?;
+    let end = memchr2(b'"', b'\\', text.as_bytes())?;
     let (plain, rest) = text.split_at(end);
     if let Some(rest) = rest.strip_prefix('"') {
         return Some((plain.into(), rest));

@@ -6,6 +6,7 @@ use crate::model::name::NodeName;
 use crate::model::observation::{FailureKind, SourceFailure};
 use crate::model::text::Shown;
 use crate::sources::client::Answer;
+use memchr::memchr;
 use reqwest::StatusCode;
 use serde::Deserialize;
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
@@ -21,6 +22,12 @@ pub(super) fn exactly<'a, T: Deserialize<'a>>(raw: Raw<'a>) -> Option<T> {
     serde_json::from_str(raw?.get()).ok()
 }
 
+/// A string without escapes, as nearly all names are, without copying it.
+pub(super) fn unescaped(raw: Raw<'_>) -> Option<&str> {
+    let text = raw?.get().strip_prefix('"')?.strip_suffix('"')?;
+    memchr(b'\\', text.as_bytes()).is_none().then_some(text)
+}
+
 /// A non-empty string.
 pub(super) fn string(raw: Raw<'_>) -> Option<String> {
     exactly::<String>(raw).filter(|text| !text.is_empty() && text != "undefined")
@@ -33,14 +40,14 @@ pub(super) fn text(raw: Raw<'_>) -> Option<Shown> {
 
 /// A finite number, even if it is written as a string.
 pub(super) fn float(raw: Raw<'_>) -> Option<f64> {
-    exactly::<f64>(raw)
+    exactly::<f64>(Some(raw?))
         .or_else(|| string(raw)?.trim().parse().ok())
         .filter(|number| number.is_finite())
 }
 
 /// A count; a fraction is rounded, and a negative number is rejected.
 pub(super) fn count(raw: Raw<'_>) -> Option<u64> {
-    exactly::<u64>(raw)
+    (raw?.get().parse().ok())
         .or_else(|| string(raw)?.trim().parse().ok())
         .or_else(|| {
             let number = float(raw).filter(|number| *number >= 0.0)?;

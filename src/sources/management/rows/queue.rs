@@ -9,10 +9,10 @@ use crate::model::observation::{FailureKind, SourceFailure};
 use crate::model::queue::looping::only_redelivers;
 use crate::model::text::Shown;
 use crate::sources::client::Answer;
+use foldhash::HashMap;
 use serde::Deserialize;
 use serde::de::{Deserializer, Error as _, IgnoredAny, MapAccess, Visitor};
 use serde_json::value::RawValue;
-use std::collections::HashMap;
 use std::fmt;
 use std::io::Read;
 use std::sync::Arc;
@@ -29,8 +29,8 @@ wire!(Queue {
 #[derive(Debug, Default)]
 pub(in crate::sources::management) struct Known {
     /// Keyed by the raw text of the fields.
-    facts: HashMap<Box<str>, Arc<QueueFacts>>,
-    key: String,
+    facts: HashMap<Box<[u8]>, Arc<QueueFacts>>,
+    key: Vec<u8>,
     /// The names in the last list, in order.
     names: Vec<QueueName>,
     /// The position of the next name if nothing has changed.
@@ -101,23 +101,26 @@ impl Known {
             row.operator_policy,
             row.effective,
         ];
-        let again = row
-            .again
-            .iter()
-            .flat_map(|(name, raw)| [Some(*name), raw.map(RawValue::get)]);
-        let fields = fields.iter().map(|raw| raw.map(RawValue::get));
         self.key.clear();
-        for field in fields.chain(again) {
-            self.key.push_str(field.unwrap_or_default());
-            // JSON text never contains this character.
-            self.key.push('\0');
+        // JSON text never contains a zero byte.
+        for field in fields {
+            if let Some(raw) = field {
+                self.key.extend_from_slice(raw.get().as_bytes());
+            }
+            self.key.push(0);
         }
-        if let Some(known) = self.facts.get(self.key.as_str()) {
+        for (name, raw) in &row.again {
+            for text in [*name, raw.map_or("", RawValue::get)] {
+                self.key.extend_from_slice(text.as_bytes());
+                self.key.push(0);
+            }
+        }
+        if let Some(known) = self.facts.get(self.key.as_slice()) {
             return Some(Arc::clone(known));
         }
         let facts = Arc::new(facts(row)?);
         self.facts
-            .insert(self.key.as_str().into(), Arc::clone(&facts));
+            .insert(self.key.as_slice().into(), Arc::clone(&facts));
         Some(facts)
     }
 }
@@ -133,7 +136,7 @@ pub(in crate::sources::management) fn single(answer: &Answer) -> Result<QueueRow
 
 fn queue_row(row: &Queue<'_>, known: &mut Known) -> Option<QueueRow> {
     // A name is never empty, and without a name the row is useless.
-    let name = match wire::exactly::<&str>(row.name).filter(|name| !name.is_empty()) {
+    let name = match wire::unescaped(row.name).filter(|name| !name.is_empty()) {
         Some(unescaped) => known.name(unescaped),
         None => known.name(&wire::string(row.name)?),
     };
