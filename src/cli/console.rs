@@ -31,7 +31,7 @@ use crossterm::clipboard::CopyToClipboard;
 use futures_util::future::BoxFuture;
 use std::path::Path;
 use std::time::Duration;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 
 /// How many observations can be queued for the UI.
 const QUEUED: usize = 1024;
@@ -85,6 +85,7 @@ pub async fn show(
         paper: theme(common, Depth::TrueColor)?,
         seen,
         watch: None,
+        paused: watch::Sender::new(false),
         common: common.clone(),
     };
     // Boxed because the UI state is large.
@@ -184,6 +185,7 @@ struct Client {
     paper: Theme,
     seen: mpsc::Sender<Observation>,
     watch: Option<Watch>,
+    paused: watch::Sender<bool>,
     common: Common,
 }
 
@@ -207,12 +209,14 @@ impl Backend for Client {
     }
 
     fn pause(&mut self) {
+        self.paused.send_replace(true);
         if let Some(watch) = &mut self.watch {
             watch.pause();
         }
     }
 
     fn resume(&mut self) {
+        self.paused.send_replace(false);
         if let Some(watch) = &mut self.watch {
             watch.resume();
         }
@@ -252,7 +256,7 @@ impl Backend for Client {
     }
 
     fn follow(&mut self) -> mpsc::Receiver<RunNews> {
-        self.engine.follow()
+        self.engine.follow(self.paused.subscribe())
     }
 
     fn review(&mut self, run: RunId) -> BoxFuture<'static, Result<Review, Refusal>> {

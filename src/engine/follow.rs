@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::time::{Duration, SystemTime};
 use tokio::sync::mpsc::{self, UnboundedReceiver};
+use tokio::sync::watch;
 use tokio::time::sleep;
 
 /// How much news may queue up for the follower; a run never waits for the follower.
@@ -30,12 +31,18 @@ const FOLLOWED: usize = 300;
 impl Engine {
     /// Follows the runs on this machine until the receiver is dropped: first sends everything, then
     /// what is new. A run that this process started earlier is reported only after it ends.
-    pub fn follow(&self) -> mpsc::Receiver<RunNews> {
+    /// While `paused` is true, it looks for no new runs of other processes.
+    pub fn follow(&self, paused: watch::Receiver<bool>) -> mpsc::Receiver<RunNews> {
         let (sender, news) = mpsc::channel(NEWS_QUEUED);
         let (subscriber, events) = mpsc::unbounded_channel();
         self.runs.follow(subscriber);
         let (look, looks) = mpsc::channel(LOOKS_QUEUED);
-        tokio::spawn(look_again(self.state.clone(), self.runs.clone(), look));
+        tokio::spawn(look_again(
+            self.state.clone(),
+            self.runs.clone(),
+            look,
+            paused,
+        ));
         tokio::spawn(merge(events, looks, sender));
         news
     }
@@ -104,7 +111,12 @@ async fn merge(
 }
 
 /// Checks the journals until the receiver is dropped; more often during a run.
-async fn look_again(state: StatePlace, own: OwnRuns, sender: mpsc::Sender<Result<Look, String>>) {
+async fn look_again(
+    state: StatePlace,
+    own: OwnRuns,
+    sender: mpsc::Sender<Result<Look, String>>,
+    mut paused: watch::Receiver<bool>,
+) {
     let mut follower = match state.open() {
         Ok(state) => Follower::new(state, own),
         Err(error) => {
@@ -139,13 +151,17 @@ async fn look_again(state: StatePlace, own: OwnRuns, sender: mpsc::Sender<Result
         {
             return;
         }
-        let pause = if follower.is_live() {
-            LOOKS_LIVE
-        } else {
-            LOOKS_IDLE
+        let is_live = follower.is_live();
+        let rest = async {
+            if is_live {
+                return sleep(LOOKS_LIVE).await;
+            }
+            sleep(LOOKS_IDLE).await;
+            // Without a sender, nobody can pause it.
+            let _resumed = paused.wait_for(|paused| !paused).await.is_ok();
         };
         tokio::select! {
-            () = sleep(pause) => {}
+            () = rest => {}
             () = sender.closed() => return,
         }
     }

@@ -152,10 +152,7 @@ fn title(cause: &Cause<'_>, met: &[(SourceKind, &str)]) -> String {
 
 /// Lists the sources that cannot be read.
 fn names(met: &[(SourceKind, &str)]) -> String {
-    let names: BTreeSet<String> = met
-        .iter()
-        .map(|(kind, _)| kind.to_string().replace('_', " "))
-        .collect();
+    let names: BTreeSet<String> = met.iter().map(|(kind, _)| kind.words()).collect();
     names.into_iter().collect::<Vec<_>>().join(", ")
 }
 

@@ -43,7 +43,7 @@ pub type SourceKey = (SourceKind, Option<HostName>);
 
 impl fmt::Display for SourceId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} of {}", self.kind, self.host)
+        write!(f, "{} of {}", self.kind.words(), self.host)
     }
 }
 

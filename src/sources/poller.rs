@@ -234,6 +234,17 @@ fn sharers(answer: &Payload) -> u32 {
     if has_many { 3 } else { 1 }
 }
 
+/// The time from which the pause after a poll counts. Timers fire a little late; without this,
+/// sources with the same interval would drift apart, and each would wake the process by itself.
+fn in_step(due: Instant, now: Instant) -> Instant {
+    const LATE: Duration = Duration::from_millis(100);
+    if (due..due + LATE).contains(&now) {
+        due
+    } else {
+        now
+    }
+}
+
 /// Polls `source` until it is cancelled.
 pub(super) async fn poll<S: Source + ?Sized>(source: Arc<S>, mut control: PollControl) {
     // Some sources start paused, until their data is on screen.
@@ -241,12 +252,12 @@ pub(super) async fn poll<S: Source + ?Sized>(source: Arc<S>, mut control: PollCo
         return;
     }
     let mut failures = 0_u32;
-    let mut was_good = None;
+    let (mut was_good, mut due) = (None, Instant::now());
     loop {
         // This poll satisfies all pending signals.
         let _granted = control.now.notified().now_or_never();
         let _granted = control.reason.notified().now_or_never();
-        let begun = Instant::now();
+        let begun = in_step(due, Instant::now());
         let observation = tokio::select! {
             () = control.end.cancelled() => return,
             observation = ask(&*source, Duration::MAX) => observation,
@@ -258,6 +269,7 @@ pub(super) async fn poll<S: Source + ?Sized>(source: Arc<S>, mut control: PollCo
             failures.saturating_add(1)
         };
         let pause = pause_after(source.cadence(), &observation, failures, roll());
+        due = begun + pause.usual;
         if was_good.replace(is_good).is_some_and(|was| was != is_good) {
             control.neighbours.wake();
         }

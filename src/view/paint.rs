@@ -7,7 +7,7 @@ use super::text;
 use super::theme::Role;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use ratatui::text::{Line, Span};
+use ratatui::text::Span;
 use ratatui::widgets::{Clear, Widget};
 
 /// The width of a row of spans, in columns.
@@ -22,8 +22,33 @@ pub fn left(buf: &mut Buffer, area: Rect, spans: Vec<Span<'static>>) -> u16 {
     if area.height == 0 || area.width == 0 {
         return area.x;
     }
-    let (x, _) = buf.set_line(area.x, area.y, &Line::from(spans), area.width);
+    let (mut x, end) = (area.x, area.right().min(buf.area.right()));
+    for span in spans {
+        if x >= end {
+            break;
+        } else if span.content.chars().all(fills_one_cell) {
+            // Most of a frame is such text, and looking for graphemes in it was a third of the work.
+            let start = buf.index_of(x, area.y);
+            let cells = buf
+                .content
+                .iter_mut()
+                .skip(start)
+                .take(usize::from(end - x));
+            for (cell, symbol) in cells.zip(span.content.chars()) {
+                cell.set_char(symbol).set_style(span.style);
+                x += 1;
+            }
+        } else {
+            (x, _) = buf.set_span(x, area.y, &span, end - x);
+        }
+    }
     x
+}
+
+/// Whether a character is one column wide and never combines with another of its kind: printable
+/// ASCII, lines, blocks and braille.
+fn fills_one_cell(symbol: char) -> bool {
+    matches!(symbol, ' '..='~' | '\u{2500}'..='\u{259f}' | '\u{2800}'..='\u{28ff}')
 }
 
 /// Writes spans at the left of a row; if they do not fit, the cut is marked.
@@ -202,5 +227,30 @@ pub fn middle(body: Rect, width: u16, height: u16) -> Rect {
         y: body.y + (body.height - height) / 2,
         width,
         height,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Buffer, Rect, Span, left};
+    use proptest::prelude::*;
+    use ratatui::style::{Color, Style};
+    use ratatui::text::Line;
+
+    proptest! {
+        #[test]
+        fn spans_are_drawn_as_ratatui_draws_them(
+            texts in prop::collection::vec("[a ─█⣿漢●\u{301}\t]{0,6}", 0..5),
+            x in 0_u16..12,
+            width in 1_u16..16,
+        ) {
+            let span = |(text, hue)| Span::styled(text, Style::new().fg(Color::Indexed(hue)));
+            let spans: Vec<Span<'static>> = texts.into_iter().zip(0..).map(span).collect();
+            let mut ours = Buffer::empty(Rect::new(0, 0, 12, 3));
+            let mut stock = ours.clone();
+            let (end, _) = stock.set_line(x, 1, &Line::from(spans.clone()), width);
+            prop_assert_eq!(left(&mut ours, Rect::new(x, 1, width, 1), spans), end);
+            prop_assert_eq!(ours, stock);
+        }
     }
 }

@@ -7,6 +7,7 @@ use super::glyphs::{Charset, Glyph};
 use color::{Depth, Rgb};
 use ratatui::style::{Color, Modifier, Style};
 use serde::Deserialize;
+use strum::IntoEnumIterator;
 
 /// The meaning of a piece of the screen. These are the only names that a theme sets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::EnumIter, strum::Display)]
@@ -143,6 +144,8 @@ pub struct Theme {
     file: ThemeFile,
     depth: Depth,
     charset: Charset,
+    /// The style of each role, in the order of `Role`: finding a terminal's nearest colour takes long.
+    styles: Vec<Style>,
 }
 
 impl Theme {
@@ -176,11 +179,14 @@ impl Theme {
             name: name.to_owned(),
             source: Box::new(source),
         })?;
-        Ok(Self {
+        let mut theme = Self {
             file,
             depth,
             charset,
-        })
+            styles: Vec::new(),
+        };
+        theme.styles = Role::iter().map(|role| theme.fit(role)).collect();
+        Ok(theme)
     }
 
     fn spec(&self, role: Role) -> &StyleSpec {
@@ -205,6 +211,10 @@ impl Theme {
 
     /// The style of `role` on this terminal.
     pub fn style(&self, role: Role) -> Style {
+        self.styles.get(role as usize).copied().unwrap_or_default()
+    }
+
+    fn fit(&self, role: Role) -> Style {
         let spec = self.spec(role);
         let mut style = self.depth.role_emphasis(role);
         if let Some(fg) = spec.fg.and_then(|rgb| self.depth.role_color(role, rgb)) {

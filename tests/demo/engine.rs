@@ -127,7 +127,8 @@ async fn followed(mut news: Receiver<RunNews>, run: &RunId) -> Vec<RunEvent> {
 async fn every_follower_of_a_run_gets_the_events_of_its_journal() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
     let engine = demo.engine();
-    let (first, second) = (engine.follow(), engine.follow());
+    let (_, paused) = tokio::sync::watch::channel(false);
+    let (first, second) = (engine.follow(paused.clone()), engine.follow(paused));
     let mut handle = started(&engine, &restart(&engine).await);
     let run = handle.record.run.clone();
     let own = async {

@@ -140,7 +140,7 @@ async fn run_stopped_during_preparation_sends_nothing() {
     let home = tempfile::tempdir().unwrap();
     let state = StateDir::at(home.path()).unwrap();
     let engine = Engine::over(&cluster, links, StatePlace::At(state.clone()));
-    let mut news = engine.follow();
+    let mut news = engine.follow(tokio::sync::watch::channel(false).1);
     let confirmation = Confirmation {
         execute: Execute::Yes,
         typed: vec!["rabbit@a".to_owned()],

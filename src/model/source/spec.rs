@@ -5,7 +5,9 @@ use crate::model::inventory::{Access, HostEntry, Inventory, Keepalived};
 use crate::model::observation::{FailureKind, Observation, SourceFailure, SourceId};
 use crate::model::reading::{ByHost, OfFew, Reading};
 use crate::model::subject::Subject;
+use std::sync::LazyLock;
 use std::time::Duration;
+use strum::EnumCount;
 
 /// Which systems are asked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -147,9 +149,19 @@ pub struct SourceSpec {
 impl SourceKind {
     /// Its row in the table of sources.
     pub fn spec(self) -> &'static SourceSpec {
-        let mut rows = SOURCES.iter();
-        rows.find(|row| row.kind == self)
-            .expect("every kind has a row, as a test proves")
+        // The model asks hundreds of times for each frame.
+        static BY_KIND: LazyLock<[&SourceSpec; SourceKind::COUNT]> = LazyLock::new(|| {
+            let mut rows = SOURCES.each_ref();
+            rows.sort_unstable_by_key(|row| row.kind);
+            rows
+        });
+        let row = BY_KIND.get(self as usize).filter(|row| row.kind == self);
+        row.expect("every kind has a row, as a test proves")
+    }
+
+    /// Its name in a sentence: `direct canary`.
+    pub fn words(self) -> String {
+        self.to_string().replace('_', " ")
     }
 
     /// Whether an answer takes seconds: such queries only run when a plan or a step needs them.
