@@ -19,12 +19,17 @@ use serde::Serialize;
 use std::io::{IsTerminal, stdin, stdout};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{Notify, mpsc};
-use tokio::time::sleep;
+use tokio::sync::{Notify, Semaphore, mpsc};
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 /// The pause between two polls of a cluster.
 const PAUSE: Duration = Duration::from_secs(30);
+/// How many clusters are polled at once. All at once would take much memory, and a jump host refuses
+/// more than ten logins at a time (`MaxStartups`).
+const AT_ONCE: usize = 3;
+/// A cluster that takes longer than this no longer holds up the next one.
+const TURN: Duration = Duration::from_secs(2);
 /// How many lines can be queued for the UI; while a console is open, polling stops once the queue
 /// is full.
 const QUEUED: usize = 1;
@@ -84,9 +89,18 @@ async fn show(clusters: Vec<Cluster>, common: &Common) -> anyhow::Result<u8> {
     let (seen, mut lines) = mpsc::channel(QUEUED);
     let end = CancellationToken::new();
     let calls: Vec<Arc<Notify>> = clusters.iter().map(|_| Arc::default()).collect();
+    let turns = Arc::new(Semaphore::new(AT_ONCE));
     let watches = clusters.iter().cloned().zip(&calls);
     let watches = watches
-        .map(|(cluster, call)| watch(cluster, seen.clone(), call.clone(), end.clone()))
+        .map(|(cluster, call)| {
+            watch(
+                cluster,
+                seen.clone(),
+                call.clone(),
+                turns.clone(),
+                end.clone(),
+            )
+        })
         .map(tokio::spawn);
     let watches: Vec<_> = watches.collect();
     let again = || calls.iter().for_each(|call| call.notify_one());
@@ -121,12 +135,13 @@ async fn watch(
     cluster: Cluster,
     seen: mpsc::Sender<ClusterLine>,
     call: Arc<Notify>,
+    turns: Arc<Semaphore>,
     end: CancellationToken,
 ) {
     let engine = Engine::open(&cluster);
     let looks = async {
         loop {
-            let line = line(&look(&engine).await);
+            let line = line(&in_turn(&turns, Box::pin(look(&engine))).await);
             if seen.send(line).await.is_err() {
                 return;
             }
@@ -138,6 +153,16 @@ async fn watch(
     };
     end.run_until_cancelled(Box::pin(looks)).await;
     engine.close();
+}
+
+/// Runs `work` when one of `turns` is free, and holds that for at most `TURN`.
+async fn in_turn<T>(turns: &Semaphore, mut work: impl Future<Output = T> + Unpin) -> T {
+    let turn = turns.acquire().await;
+    if let Ok(done) = timeout(TURN, &mut work).await {
+        return done;
+    }
+    drop(turn);
+    work.await
 }
 
 fn table(lines: &[ClusterLine], out: &Out) -> Vec<String> {
@@ -171,4 +196,26 @@ fn table(lines: &[ClusterLine], out: &Out) -> Vec<String> {
         ));
     }
     table
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Duration, Semaphore, TURN, in_turn, join_all, sleep};
+    use tokio::time::Instant;
+
+    #[tokio::test(start_paused = true)]
+    async fn clusters_take_turns_and_a_silent_one_delays_the_next_by_one_turn() {
+        let (turns, start) = (Semaphore::new(1), Instant::now());
+        let look = |seconds| {
+            let work = async move {
+                let begun = start.elapsed();
+                sleep(Duration::from_secs(seconds)).await;
+                begun
+            };
+            in_turn(&turns, Box::pin(work))
+        };
+        let second = Duration::from_secs(1);
+        let begun = join_all([1, 60, 1].map(look)).await;
+        assert_eq!(begun, [Duration::ZERO, second, second + TURN]);
+    }
 }
