@@ -15,6 +15,7 @@ pub mod lints;
 pub mod list;
 pub mod looked;
 mod loss;
+mod marks;
 pub mod modal;
 pub mod msg;
 pub mod navigate;

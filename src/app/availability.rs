@@ -42,7 +42,7 @@ impl App {
     #[expect(clippy::too_many_lines, reason = "a table: what each command needs")]
     pub fn availability(&self, command: Command, now: Moment) -> Availability {
         match command {
-            Command::Open | Command::Copy | Command::Mark => {
+            Command::Open | Command::Copy | Command::Mark | Command::MarkRange => {
                 Availability::when(self.selected(now).is_some(), "nothing is selected")
             }
             Command::NextList => {
@@ -90,6 +90,7 @@ impl App {
                 Availability::when(self.frozen.is_none(), "the console is paused; p continues")
             }
             Command::Actions
+            | Command::Logs
             | Command::Save
             | Command::SaveAs(_)
             | Command::Columns

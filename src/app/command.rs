@@ -28,6 +28,10 @@ pub enum Command {
     Columns,
     /// Marks or unmarks the selected thing.
     Mark,
+    /// Marks the rows between the selected one and the nearest mark.
+    MarkRange,
+    /// Opens the logs that concern the selected thing.
+    Logs,
     /// Copies the name of the selected thing.
     Copy,
     /// Offers the formats for saving the view.
@@ -204,6 +208,8 @@ pub static COMMANDS: &[CommandSpec] = &[
     spec(Command::Faults, "faults", &["ctrl-z"], Group::Selected, "Toggles between rows with faults and all rows.").hint("faults"),
     spec(Command::Columns, "columns", &["ctrl-w"], Group::Selected, "Shows, hides, widens and moves the columns of a list."),
     spec(Command::Mark, "mark", &["space"], Group::Selected, "Marks or unmarks the selected thing. Actions then apply to everything that is marked; esc clears all marks."),
+    spec(Command::MarkRange, "mark-range", &["ctrl-space"], Group::Selected, "Marks every row from the selected one to the nearest mark."),
+    spec(Command::Logs, "its-logs", &["l"], Group::Selected, "Opens the logs of the selected host or node, or the entries that name the selected thing."),
     spec(Command::Copy, "copy", &["c"], Group::Selected, "Copies the names of what is marked, or of the selected thing, to the clipboard, through the terminal (OSC 52)."),
     spec(Command::Save, "save", &["ctrl-s"], Group::Selected, "Offers to save the screen as text or as a picture, or the rows of the list as JSON or CSV."),
     spec(Command::SaveAs(SavedAs::Text), "save-text", &[], Group::Selected, "Saves the screen as text, in the current folder."),
@@ -220,7 +226,7 @@ pub static COMMANDS: &[CommandSpec] = &[
     spec(Command::Run, "run", &["shift-r"], Group::Console, "Shows the run under way, or else the last one of this session."),
     spec(Command::Plan, "plan", &["ctrl-p"], Group::Console, "Reopens the plan that you closed last, and checks it against the cluster again."),
     spec(Command::Undo, "undo", &[], Group::Console, "Plans how to undo the selected run, or the last one, if it changed a policy."),
-    spec(Command::PollNow, "poll", &["r"], Group::Console, "Asks every source at once."),
+    spec(Command::PollNow, "poll", &["r", "ctrl-r"], Group::Console, "Asks every source at once."),
     spec(Command::Count, "count", &["#"], Group::Console, "Counts the messages of very many queues, for the Overview or for saving, until you leave the view."),
     spec(Command::Pause, "pause", &["p"], Group::Console, "Freezes the screen, and polls nothing until you continue.").hint("pause"),
     spec(Command::Earlier, "earlier", &["{"], Group::Console, "Shows the whole console as it was ten seconds earlier, up to half an hour back. Nothing is polled meanwhile."),

@@ -131,7 +131,8 @@ impl App {
                 return Some(self.copy(vec![subject.clone()], now));
             }
             (Command::Pane(_), _) => self.close_all(),
-            (
+            (Command::Logs, Modal::Detail(..))
+            | (
                 Command::Palette
                 | Command::Plan
                 | Command::Help
@@ -151,7 +152,7 @@ impl App {
     }
 
     /// Closes everything above the pane; nothing that was typed is lost.
-    fn close_all(&mut self) {
+    pub(super) fn close_all(&mut self) {
         for modal in self.modals.drain(..) {
             if let Modal::Form(form) = modal {
                 self.drafts.insert(form.spec.name, *form);

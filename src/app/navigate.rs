@@ -23,6 +23,9 @@ use crate::model::text::Shown;
 use crokey::key;
 use strum::IntoEnumIterator;
 
+/// The name of the logs pane.
+const LOGS: &str = "logs";
+
 impl App {
     pub(super) fn key(&mut self, press: KeyPress, now: Moment) -> Vec<Effect> {
         if self.keymap.in_pane(press.chord) == Some(Command::Interrupt) {
@@ -155,6 +158,8 @@ impl App {
             }
             Command::Columns => self.modals.push(Modal::Columns(ColumnMenu::default())),
             Command::Mark => self.mark(now),
+            Command::MarkRange => self.mark_range(now),
+            Command::Logs => self.show_logs(self.opened().or_else(|| self.selected(now)).as_ref()),
             Command::Copy => return self.copy(self.chosen(now), now),
             Command::Back => self.back_out(),
             Command::Run => {
@@ -311,6 +316,45 @@ impl App {
         }
     }
 
+    /// Opens the logs pane, filtered to what concerns `subject`.
+    fn show_logs(&mut self, subject: Option<&Subject>) {
+        let filter = subject.and_then(|subject| self.log_filter(subject));
+        self.close_all();
+        self.visit(LOGS);
+        self.list_state_mut().choice.filter = filter.unwrap_or_default();
+    }
+
+    /// The filter for the log entries about `subject`; `None` if any entry may concern it.
+    fn log_filter(&self, subject: &Subject) -> Option<String> {
+        let name = |text: &str| format!("message:{text}");
+        let of_host = |host: &str| format!("host:{host}");
+        match subject {
+            Subject::Finding { about, .. } | Subject::Change { about, .. } => {
+                self.log_filter(about)
+            }
+            Subject::Host(host)
+            | Subject::Balancer(host)
+            | Subject::Proxy { balancer: host, .. }
+            | Subject::LogEntry { host, .. } => Some(of_host(host.as_str())),
+            Subject::Node(node) => Some(of_host(self.model.inventory.host_of(node)?.name.as_str())),
+            Subject::Vip(_) => Some("program:keepalived".to_owned()),
+            Subject::Server { name: server, .. } => Some(name(server.as_str())),
+            Subject::Queue { name: queue, .. } => Some(name(queue.0.as_str())),
+            Subject::Policy { .. } => Some(name(&subject.name())),
+            // Its name begins with the client's address, which the broker's log writes in several ways.
+            Subject::Connection(own) | Subject::Channel(own) => {
+                own.as_str().split(' ').next().map(name)
+            }
+            Subject::Cluster(_)
+            | Subject::Clients
+            | Subject::Run(_)
+            | Subject::Queues(_)
+            | Subject::Resources(_)
+            | Subject::Resource { .. }
+            | Subject::Message(_) => None,
+        }
+    }
+
     /// Goes from a thing's details to the pane with its related items, or to the runbook that changes
     /// it; `None` if there is neither.
     pub(super) fn lead_on(
@@ -326,16 +370,14 @@ impl App {
         let (leads_to, runbook) = (self.list().leads_to(), self.pane().runbook);
         match (leads_to, runbook) {
             _ if !is_open => None,
+            (Some(LOGS), _) => {
+                self.show_logs(Some(subject));
+                Some(Vec::new())
+            }
             (Some(pane), _) => {
                 self.modals.clear();
                 self.visit(pane);
-                let mut filter = subject.name();
-                // Rows of other hosts may also contain this host's name.
-                let has_hosts = self.list().headings().iter().any(|it| it.column == "host");
-                if matches!(subject, Subject::Host(_)) && has_hosts {
-                    filter = format!("host:{filter}");
-                }
-                self.list_state_mut().choice.filter = filter;
+                self.list_state_mut().choice.filter = subject.name();
                 Some(Vec::new())
             }
             (None, Some(name)) => {
@@ -386,26 +428,6 @@ impl App {
             let mut state = self.lists.remove(list.id()).unwrap_or_default();
             state.refresh(list, self, at);
             self.lists.insert(list.id(), state);
-        }
-    }
-
-    /// Marks or unmarks the selected thing.
-    fn mark(&mut self, now: Moment) {
-        if let Some(subject) = self.selected(now) {
-            let marked = &mut self.list_state_mut().marked;
-            if !marked.remove(&subject) {
-                marked.insert(subject);
-            }
-        }
-    }
-
-    /// The targets of an action: everything marked in the focused list, or else the selected thing.
-    pub(super) fn chosen(&self, now: Moment) -> Vec<Subject> {
-        let marked = &self.list_state().marked;
-        if marked.is_empty() {
-            self.selected(now).into_iter().collect()
-        } else {
-            marked.iter().cloned().collect()
         }
     }
 

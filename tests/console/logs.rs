@@ -198,3 +198,26 @@ fn whole_second_sorts_before_its_fractions() {
     }
     assert!(places.is_sorted(), "{text}");
 }
+
+#[test]
+fn l_opens_the_log_of_the_selected_node_also_from_its_details() {
+    for keys in ["2 j l", "2 j enter l", "8 j l"] {
+        let mut stage = Stage::on(&scene());
+        stage.press(keys);
+        let text = stage.text(120, 40);
+        assert!(text.contains("rabbit on node 'a' down"), "{keys}: {text}");
+        assert!(!text.contains("Server startup complete"), "{keys}: {text}");
+    }
+}
+
+#[test]
+fn l_on_a_queue_shows_the_entries_that_name_it() {
+    let mut stage = super::queues::pane();
+    let queue = stage.listed().remove(0).name();
+    let named = format!("queue '{queue}' in vhost '/': detected a new leader");
+    stage.press("l");
+    let other = entry(2, Level::Info, "Server startup complete");
+    comes(&mut stage, vec![entry(1, Level::Info, &named), other]);
+    assert_eq!(stage.listed().len(), 1);
+    assert!(stage.text(200, 50).contains(&named));
+}

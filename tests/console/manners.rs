@@ -382,3 +382,13 @@ fn vip_move_shows_its_cause_once_that_is_known() {
     stage.passes(Duration::from_secs(2)).shows(&cluster);
     assert!(stage.text(120, 40).contains(cause));
 }
+
+#[test]
+fn colon_q_quits_and_more_letters_open_the_queues() {
+    let mut stage = Stage::on(&healthy());
+    stage.types(":que");
+    stage.press("enter");
+    assert_eq!(stage.app.pane().name(), "queues");
+    stage.types(":q");
+    assert_eq!(stage.press("enter"), [Effect::Quit(Leaving::Done)]);
+}

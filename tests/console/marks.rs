@@ -151,3 +151,17 @@ fn several_marked_servers_are_set_in_one_run() {
     let action = planned(&mut stage, "a enter enter");
     assert_eq!(action, "lb-server mq-node1,mq-node2 drain");
 }
+
+#[rstest]
+#[case::down("j space j j ctrl-space", 1..4)]
+#[case::up("j j space k k ctrl-space", 0..3)]
+#[case::without_a_mark("j ctrl-space", 1..2)]
+fn a_range_is_marked_up_to_the_nearest_mark(
+    #[case] keys: &str,
+    #[case] rows: std::ops::Range<usize>,
+) {
+    let mut stage = queues::pane();
+    stage.press(keys);
+    let wanted = stage.listed()[rows].iter().cloned().collect();
+    assert_eq!(stage.app.list_state().marked, wanted);
+}

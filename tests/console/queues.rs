@@ -447,3 +447,15 @@ fn filter_that_only_resembles_the_fuzzy_prefix_is_literal() {
     stage.types("/-fai");
     assert_eq!(names(&stage), ["paid-failed"], "and not mail");
 }
+
+#[test]
+fn the_action_menu_names_the_selected_queue_or_counts_the_marked_ones() {
+    let mut stage = pane();
+    let first = names(&stage).remove(0);
+    stage.press("a");
+    let text = stage.text(80, 24);
+    assert!(text.contains(&format!("Actions on {first} ")), "{text}");
+    stage.press("esc space j space a");
+    let text = stage.text(80, 24);
+    assert!(text.contains("Actions on 2 marked rows"), "{text}");
+}

@@ -13,7 +13,7 @@ use rmqtop::executor::record::{Review, RunNews, RunRecord, Writer};
 use std::time::Duration;
 use strum::IntoEnumIterator;
 
-const KEYS: [&str; 61] = [
+const KEYS: [&str; 62] = [
     "3",
     "4",
     "5",
@@ -66,6 +66,7 @@ const KEYS: [&str; 61] = [
     "delete",
     "shift-r",
     "space",
+    "ctrl-space",
     "x",
     "@",
     "o",

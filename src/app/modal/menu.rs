@@ -33,6 +33,8 @@ pub enum Picked<T> {
 pub struct ActionMenu {
     /// The node; `None` if none is selected.
     pub node: Option<NodeName>,
+    /// The queues, connections or policies that forms start with.
+    pub things: Vec<Subject>,
     /// All runbooks, available or not.
     pub offers: Vec<Offer>,
     /// The search text.
@@ -60,6 +62,7 @@ impl ActionMenu {
         };
         Self {
             node,
+            things: Vec::new(),
             selected: offers.iter().position(is_usual).unwrap_or(0),
             offers,
             field: Field::default(),
@@ -173,6 +176,13 @@ impl App {
         let node = subject.filter(|_| is_one);
         let node = node.and_then(|subject| self.model.node_of(subject));
         let mut menu = ActionMenu::new(node.clone(), self.offers(node.as_ref(), now));
+        menu.things = self.chosen(now);
+        menu.things.retain(|it| {
+            matches!(
+                it,
+                Subject::Queue { .. } | Subject::Connection(_) | Subject::Policy { .. }
+            )
+        });
         let finding = subject.and_then(|subject| self.finding(subject));
         let runbook = |it: &Finding| Some(<&str>::from(it.runbook.as_ref()?.runbook));
         let answer = match finding {

@@ -117,7 +117,12 @@ impl Palette {
             let place = self.recent.iter().position(|known| known == entry);
             place.unwrap_or(usize::MAX)
         };
-        found.sort_by_cached_key(|(rank, entry)| (*rank, entry.name() != wanted, used(entry)));
+        // `:q` quits, as in vi and k9s.
+        let is_exact = |entry: &Entry| {
+            let is_its_key = matches!(entry, Entry::Command(spec) if spec.command == Command::Quit && wanted == "q");
+            is_its_key || entry.name() == wanted
+        };
+        found.sort_by_cached_key(|(rank, entry)| (*rank, !is_exact(entry), used(entry)));
         found.into_iter().map(|(_, entry)| entry).collect()
     }
 

@@ -74,6 +74,12 @@ fn title(scene: &Scene<'_>, menu: &ActionMenu) -> Vec<Span<'static>> {
         let view = scene.app.model.node(node, scene.at);
         title.push(Span::raw("  "));
         title.extend(scene.mark(&scene.node_mark(&view)));
+    } else if let Some(first) = menu.things.first() {
+        let words = match menu.things.len() {
+            1 => Shown::new(&first.name()).to_string(),
+            many => format!("{} marked rows", format::count(many as u64)),
+        };
+        title.push(Span::styled(words, scene.bold(Role::Text)));
     } else {
         let name = scene.app.setup.cluster.clone();
         title.push(scene.span(Role::Title, "the cluster "));

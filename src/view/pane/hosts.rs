@@ -34,7 +34,7 @@ pub static PANE: PaneSpec = PaneSpec {
             &["8"],
             "Every host: its services, its load, memory, disks and clock.",
         ),
-        hint: "<details> shows ports and lints of a host; twice, its logs",
+        hint: "<details> shows ports and lints of a host; <its-logs> its logs",
         list: &Hosts,
         beside: None,
         runbook: None,

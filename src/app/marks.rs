@@ -1,0 +1,47 @@
+//! Owns marking rows, and what an action then applies to.
+
+use super::App;
+use crate::model::moment::Moment;
+use crate::model::subject::Subject;
+
+impl App {
+    /// Marks or unmarks the selected thing.
+    pub(super) fn mark(&mut self, now: Moment) {
+        if let Some(subject) = self.selected(now) {
+            let marked = &mut self.list_state_mut().marked;
+            if !marked.remove(&subject) {
+                marked.insert(subject);
+            }
+        }
+    }
+
+    /// Marks the visible rows from the selected one to the nearest mark above it, or else below it.
+    pub(super) fn mark_range(&mut self, now: Moment) {
+        let range: Vec<Subject> = {
+            let (state, rows) = (
+                self.list_state(),
+                self.list().open(self, self.shown_at(now)),
+            );
+            let subject = |place: usize| rows.subject(*state.index().get(place)?);
+            let is_marked =
+                |place: &usize| subject(*place).is_some_and(|it| state.marked.contains(&it));
+            let here = state.selected();
+            let mut others = (0..here).rev().chain(here + 1..state.index().len());
+            let other = others.find(is_marked).unwrap_or(here);
+            (here.min(other)..=here.max(other))
+                .filter_map(subject)
+                .collect()
+        };
+        self.list_state_mut().marked.extend(range);
+    }
+
+    /// The targets of an action: everything marked in the focused list, or else the selected thing.
+    pub(super) fn chosen(&self, now: Moment) -> Vec<Subject> {
+        let marked = &self.list_state().marked;
+        if marked.is_empty() {
+            self.selected(now).into_iter().collect()
+        } else {
+            marked.iter().cloned().collect()
+        }
+    }
+}
