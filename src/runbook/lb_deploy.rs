@@ -13,6 +13,7 @@ use crate::model::name::{HaproxyName, RunId, SocketPath};
 use crate::model::path::KnownServer;
 use crate::model::source::config_files::{ConfigKind, Content, PASSWORD};
 use crate::model::source::packages::{Package, release};
+use crate::model::source::settings::SettingsReport;
 use std::net::IpAddr;
 
 pub(super) static LB_DEPLOY: RunbookSpec = RunbookSpec {
@@ -357,16 +358,25 @@ pub(super) fn member(
     })
 }
 
-/// Where a node accepts AMQP without TLS, if the configuration or the node says so.
-fn amqp_port(asked: Asked<'_>, node: &NodeName) -> Option<u16> {
+/// Where a node accepts AMQP without TLS, if the configuration, the node or its settings say so.
+pub(super) fn amqp_port(asked: Asked<'_>, node: &NodeName) -> Option<u16> {
     let mut listeners = asked.model.listeners.get(node).into_iter().flatten();
     if let Some(port) = asked.model.inventory.blueprint.broker_port {
         // A broker in a container may report a different port from the one that others connect to.
         let is_encrypted = listeners.any(|it| it.port == port && it.protocol.raw() == "amqp/ssl");
         return (!is_encrypted).then_some(port);
     }
+    if listeners.clone().next().is_none() {
+        return settings(asked, node)?.amqp_port;
+    }
     let plain = listeners.find(|it| it.protocol.raw() == "amqp");
     plain.map(|listener| listener.port)
+}
+
+/// The settings of a node. Only they tell its ports while no API lists it.
+pub(super) fn settings<'a>(asked: Asked<'a>, node: &NodeName) -> Option<&'a SettingsReport> {
+    let (host, _) = asked.model.inventory.nodes().find(|(_, it)| *it == node)?;
+    asked.model.settings.get(&host.name)?.last()
 }
 
 fn is_loopback(name: &str) -> bool {

@@ -13,6 +13,7 @@ use rmqtop::model::observation::{
 };
 use rmqtop::model::shutdown::NodeFiles;
 use rmqtop::model::source::packages::{Manager, Package, PackageReport};
+use rmqtop::model::source::settings::SettingsReport;
 use rmqtop::model::text::Shown;
 use rmqtop::runbook;
 use rmqtop::runbook::plan::{Plan, Refusal, Verdict};
@@ -232,6 +233,32 @@ fn erlang_is_opened_only_for_the_other_members() {
         assert_eq!(from(erlang), peers);
     }
     assert_eq!(from("15672"), [None]);
+}
+
+#[test]
+fn a_machine_with_two_nodes_is_opened_once_for_the_ports_of_both() {
+    let mut model = behind(blank("4.3.6"), Firewall::Firewalld);
+    model.inventory.hosts[2].machine = host(1);
+    let settings = SettingsReport {
+        amqp_port: Some(5673),
+        erlang_port: Some(25673),
+        ..SettingsReport::default()
+    };
+    let reading = model.settings.entry(host(2)).or_default();
+    reading.succeed(settings, Moment::ORIGIN);
+    let plan = plan(&model, PackageManner::Present).unwrap();
+    let opened = plan.steps.iter().filter_map(|step| {
+        let Some(Change::Firewall { openings, .. }) = &step.change else {
+            return None;
+        };
+        Some(openings.iter().map(|it| it.traffic.to_string()).collect())
+    });
+    let opened: Vec<Vec<String>> = opened.collect();
+    assert_eq!(opened.len(), 2, "{opened:?}");
+    for port in ["5672", "5673", "25672", "25673"] {
+        assert!(opened[1].iter().any(|it| it == port), "{opened:?}");
+    }
+    assert!(!opened[0].iter().any(|it| it.ends_with("5673")));
 }
 
 #[test]

@@ -28,6 +28,11 @@ show() {
     echo "file ${1#"$box_root"}"
     awk "$2" "$1"
 }
+# The environment overrides the files for AMQP, and they override it for Erlang.
+set_in_files() {
+    cat "$box_root$new" "$box_root${others:-/etc/rabbitmq/conf.d}"/*.conf 2> /dev/null |
+        sed -n "s/^[[:space:]]*$1[[:space:]]*=[[:space:]]*\([^#[:space:]]*\).*/\1/p" | tail -n 1 | sed 's/.*://' | grep .
+}
 main=$(set_to CONFIG_FILE)
 main=${main:-/etc/rabbitmq/rabbitmq}
 # A node that finds the old format does not read the new one.
@@ -38,6 +43,10 @@ if [ -n "$old" ] && [ -f "$box_root$old" ]; then new=; fi
 # The files of a container that is stopped cannot be seen.
 if [ -n "$box_root" ] && [ ! -d "$box_root/etc" ]; then exit 69; fi
 others=$(set_to CONFIG_FILES)
+port=$(set_to NODE_PORT | grep -x '[1-9][0-9]*')
+echo "amqp ${port:-$(set_in_files 'listeners\.tcp\.[^=[:space:]]*')}"
+erlang=$(set_in_files 'distribution\.listener\.port_range\.min' || set_to DIST_PORT)
+echo "erlang ${erlang:-${port:+$((port + 20000))}}"
 for file in "$box_root$new" "$box_root${others:-/etc/rabbitmq/conf.d}"/*.conf; do
     show "$file" '
     {
@@ -100,6 +109,10 @@ pub struct SettingsReport {
     /// Whether `bootstrap` generated the password of the monitoring user here.
     #[serde(default)]
     pub has_monitor_password: bool,
+    /// The port that is set for AMQP without TLS.
+    pub amqp_port: Option<u16>,
+    /// The port that is set for Erlang's distribution.
+    pub erlang_port: Option<u16>,
 }
 
 /// How `SELinux` is set.
@@ -137,6 +150,8 @@ fn read(text: &str) -> Option<SettingsReport> {
         let is_on = rest.starts_with('1');
         match word {
             "monitor" => report.has_monitor_password = is_on,
+            "amqp" => report.amqp_port = rest.parse().ok(),
+            "erlang" => report.erlang_port = rest.parse().ok(),
             "nonlocal4" => report.listens_anywhere = Some(is_on),
             "nonlocal6" => report.listens_anywhere_v6 = Some(is_on),
             "enforcing" => enforcing = Some(is_on),
@@ -218,5 +233,37 @@ mod tests {
         assert_eq!(report.selinux.unwrap().will_enforce, Some(true));
         assert_eq!(report.cookie.unwrap().mode, 0o400);
         assert_eq!(read(text.trim_end_matches("end\n")), None);
+    }
+
+    #[rstest::rstest]
+    #[case("", "", None, None)]
+    #[case("listeners.tcp.default = 5673 # second\n", "", Some(5673), None)]
+    #[case(
+        "listeners.tcp.1 = ::1:5673\n",
+        "DIST_PORT=4000",
+        Some(5673),
+        Some(4000)
+    )]
+    #[case("listeners.tcp.1 = 5673\n", "NODE_PORT=5674", Some(5674), Some(25674))]
+    #[case(
+        "distribution.listener.port_range.min = 4001\n",
+        "DIST_PORT=4000",
+        None,
+        Some(4001)
+    )]
+    fn ports_come_from_the_files_and_the_environment(
+        #[case] conf: &str,
+        #[case] variable: &str,
+        #[case] amqp: Option<u16>,
+        #[case] erlang: Option<u16>,
+    ) {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join("rabbitmq.conf"), conf).unwrap();
+        std::fs::write(folder.path().join("rabbitmq-env.conf"), variable).unwrap();
+        let script = TEXT.replace("/etc/rabbitmq", folder.path().to_str().unwrap());
+        let words = ["-c", &script, "rmqtop", "rabbit@a", "no-such-unit"];
+        let said = Command::new("sh").args(words).output().unwrap();
+        let report = read(&String::from_utf8(said.stdout).unwrap()).unwrap();
+        assert_eq!((report.amqp_port, report.erlang_port), (amqp, erlang));
     }
 }

@@ -14,18 +14,26 @@ use crate::runbook::{deploy, lb_deploy};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-/// epmd, the distribution port, and the ports of the command line tools (RabbitMQ's networking guide).
-const ERLANG: [Traffic; 3] = [
-    Traffic::Tcp(4369, 4369),
-    Traffic::Tcp(25672, 25672),
-    Traffic::Tcp(35672, 35682),
-];
+/// epmd, and the ports of the command line tools (RabbitMQ's networking guide).
+const ERLANG: [Traffic; 2] = [Traffic::Tcp(4369, 4369), Traffic::Tcp(35672, 35682)];
 
 /// The steps that open the firewalls, and the answer of the check that shows what they open.
 pub(super) fn plan(asked: Asked<'_>, brokers: &[Broker<'_>]) -> (Vec<Step>, Answer) {
     let (mut steps, mut answers) = (Vec::new(), Vec::new());
-    for host in &asked.model.inventory.hosts {
-        let (on, wanted) = (&host.name, wanted(asked, brokers, host));
+    let hosts = &asked.model.inventory.hosts;
+    for host in hosts {
+        // Two nodes on one machine have one firewall.
+        let sharing = hosts.iter().filter(|it| it.machine == host.machine);
+        if sharing
+            .clone()
+            .next()
+            .is_some_and(|it| it.name != host.name)
+        {
+            continue;
+        }
+        let each: Result<Vec<_>, _> = sharing.map(|it| wanted(asked, brokers, it)).collect();
+        let wanted = each.map(|each| each.into_iter().flatten().collect::<BTreeSet<_>>());
+        let on = &host.name;
         let found = report(asked.model, on, asked.now).map(|it| (it, it.program));
         match (found, wanted) {
             (_, Ok(wanted)) if wanted.is_empty() => {}
@@ -149,11 +157,12 @@ fn wanted(
     let new_speaker =
         |it: &HostEntry| !deploy::runs(asked, it, Front::Keepalived) || new_balancer(it);
     let port = |port: u16| Traffic::Tcp(port, port);
-    let amqp = inventory.blueprint.broker_port.unwrap_or(5672);
-    let of_broker = [amqp, host.port.unwrap_or(inventory.api.port)].map(port);
+    let api = host.port.unwrap_or(inventory.api.port);
+    let of_broker = host.node.iter().flat_map(|it| [amqp_port(asked, it), api]);
+    let of_broker = of_broker.map(port);
     let mut public = Vec::new();
     if new_broker(host) {
-        public.extend(of_broker);
+        public.extend(of_broker.clone());
     }
     if new_balancer(host) {
         let page = lb_deploy::page(host).map(|page| page.port);
@@ -172,9 +181,10 @@ fn wanted(
         let mut own = Vec::new();
         if host.node.is_some() && peer.node.is_some() && (new_broker(host) || new_broker(peer)) {
             own.extend(ERLANG);
+            own.extend(host.node.iter().map(|it| port(erlang_port(asked, it))));
         }
         if host.node.is_some() && !new_broker(host) && (new_balancer(peer) || new_broker(peer)) {
-            own.extend(of_broker);
+            own.extend(of_broker.clone());
         }
         if speaks(host) && speaks(peer) && (new_speaker(host) || new_speaker(peer)) {
             own.push(Traffic::Vrrp);
@@ -185,6 +195,22 @@ fn wanted(
         }
     }
     Ok(all)
+}
+
+/// Where the load balancers reach a node.
+pub(super) fn amqp_port(asked: Asked<'_>, node: &NodeName) -> u16 {
+    let given = asked.model.inventory.blueprint.broker_port;
+    given
+        .or_else(|| lb_deploy::amqp_port(asked, node))
+        .unwrap_or(5672)
+}
+
+/// Where the other members reach a node.
+fn erlang_port(asked: Asked<'_>, node: &NodeName) -> u16 {
+    let mut listeners = asked.model.listeners.get(node).into_iter().flatten();
+    let listed = listeners.find(|it| it.protocol.raw() == "clustering");
+    let set = || lb_deploy::settings(asked, node)?.erlang_port;
+    listed.map(|it| it.port).or_else(set).unwrap_or(25672)
 }
 
 /// The address of a host: the configured one, else what the others resolve its name to, else its only

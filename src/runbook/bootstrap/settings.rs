@@ -139,9 +139,12 @@ fn says(asked: Asked<'_>, broker: &Broker<'_>, key: &str) -> Option<bool> {
 fn listener(asked: Asked<'_>, broker: &Broker<'_>) -> Option<SocketAddr> {
     let (model, host) = (asked.model, broker.host);
     let may_hold = host.keepalived == Keepalived::Expected && !model.inventory.vips.is_empty();
-    let address = host.address.parse().ok().filter(|_| may_hold)?;
+    let mut nodes = model.inventory.nodes();
+    // Two nodes of one machine read the same folder, and cannot share a port.
+    let is_alone = !nodes.any(|(it, node)| it.machine == host.machine && node != broker.node);
+    let address = host.address.parse().ok().filter(|_| may_hold && is_alone)?;
     model.address(&host.name, asked.now)?.usable(address)?;
-    let port = model.inventory.blueprint.broker_port.unwrap_or(5672);
+    let port = super::firewall::amqp_port(asked, broker.node);
     Some(SocketAddr::new(address, port))
 }
 
