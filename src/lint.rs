@@ -7,6 +7,7 @@ pub mod haproxy;
 mod host;
 mod hosts;
 mod instance;
+mod joined;
 mod keepalived;
 mod logs;
 mod members;

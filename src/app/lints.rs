@@ -65,9 +65,8 @@ impl App {
         if basis != self.lints.basis {
             let linted = Linted::of_hosts(model, now);
             let detection = model.config_files.iter().filter_map(|(host, files)| {
-                let content = files.last()?.get(&ConfigKind::Haproxy)?.content.as_ref()?;
-
-                Some((host.clone(), haproxy::detection(&content.lines.join("\n"))))
+                let text = files.last()?.get(&ConfigKind::Haproxy)?.text()?;
+                Some((host.clone(), haproxy::detection(&text)))
             });
             self.lints = Lints {
                 basis,

@@ -1,6 +1,7 @@
 //! Owns the lints for a whole cluster: the files fetched from its hosts, the hosts themselves, and
 //! what its members report.
 
+use super::joined::Joined;
 use super::rules::NOT_OWN_ADDRESS;
 use super::{
     Acceptance, Defect, Kind, Known, Place, Source, host, judged, keepalived, kinds, members, of,
@@ -11,7 +12,7 @@ use crate::model::Model;
 use crate::model::inventory::{Access, HostEntry, Keepalived};
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
-use crate::model::source::config_files::ConfigKind;
+use crate::model::source::config_files::{ConfigFile, ConfigKind};
 use crate::model::words::some;
 use crate::syntax::haproxy::live::readings;
 use crate::syntax::rabbitmq::read;
@@ -75,8 +76,9 @@ impl Linted {
 
     fn read(model: &Model, now: Moment) -> Self {
         let mut linted = Self::default();
+        let mut joined = Vec::new();
         for host in &model.inventory.hosts {
-            linted.files_of(model, host);
+            linted.files_of(model, host, &mut joined);
         }
         let known = Known {
             store: model.capability(now).store,
@@ -90,6 +92,9 @@ impl Linted {
         let sources = &linted.sources;
         linted.defects.extend(host::lint(model, sources));
         linted.unread.extend(unknown(&linted.sources));
+        for files in joined {
+            files.split(&mut linted.sources, &mut linted.defects);
+        }
         linted
     }
 
@@ -118,7 +123,7 @@ impl Linted {
     }
 
     /// Adds a host's files, without secrets or content that no rule needs.
-    fn files_of(&mut self, model: &Model, host: &HostEntry) {
+    fn files_of(&mut self, model: &Model, host: &HostEntry, joined: &mut Vec<Joined>) {
         let name = &host.name;
         if host.access == Access::None {
             // A host that is reached only through the API has no files to read.
@@ -139,6 +144,15 @@ impl Linted {
         ];
         for (_, kind) in kinds.into_iter().filter(|(is_wanted, _)| *is_wanted) {
             let file = files.and_then(|files| files.get(&kind));
+            if let Some(parts) = file.and_then(ConfigFile::parts) {
+                let parts = parts
+                    .iter()
+                    .map(|(path, it)| source(host, path.as_str(), it));
+                let parts = Joined(parts.collect());
+                self.sources.push(parts.whole());
+                joined.push(parts);
+                continue;
+            }
             let found = file.and_then(|file| Some((file.content.as_ref()?, &file.related)));
             match found.filter(|(content, _)| content.is_there) {
                 Some((content, related)) => {
@@ -150,7 +164,7 @@ impl Linted {
                 }
                 None => self.unread.push(match file.map(|it| it.given.as_slice()) {
                     Some(several @ [_, _, ..]) => format!(
-                        "{kind} of {name} was not checked: rmqtop fetches only a single file, and \
+                        "{kind} of {name} was not checked: rmqtop could not read all of it, and \
                          there it consists of {}",
                         some(several)
                     ),
@@ -173,10 +187,14 @@ impl Linted {
     }
 
     fn add(&mut self, host: &HostEntry, path: &str, lines: &[String]) {
-        self.sources.push(Source {
-            name: format!("{}:{path}", host.name),
-            text: lines.join("\n") + "\n",
-        });
+        self.sources.push(source(host, path, lines));
+    }
+}
+
+fn source(host: &HostEntry, path: &str, lines: &[String]) -> Source {
+    Source {
+        name: format!("{}:{path}", host.name),
+        text: lines.join("\n") + "\n",
     }
 }
 

@@ -24,6 +24,8 @@ fn usual() -> SettingsReport {
         listens_anywhere_v6: Some(false),
         selinux: None,
         has_monitor_password: false,
+        amqp_port: None,
+        erlang_port: None,
         cookie: Some(CookieFile {
             owner: Shown::new("rabbitmq"),
             mode: 0o400,
@@ -184,6 +186,38 @@ fn several_files_of_haproxy_are_named_as_the_reason() {
     let unread = Linted::of(&scene.model, scene.now).unread;
     let words = format!("consists of {}", given.join(", "));
     assert!(unread.iter().any(|it| it.ends_with(&words)), "{unread:?}");
+}
+
+#[test]
+fn several_files_of_haproxy_are_judged_as_one_and_keep_their_lines() {
+    let parts = [
+        ("/etc/main.cfg", "defaults\n  mode http"),
+        ("/etc/d/empty.cfg", ""),
+        (
+            "/etc/d/mq.cfg",
+            "listen mq\n  bind :5672\n  maxconn 1\n  maxconn 2\n  server a a:5672",
+        ),
+    ];
+    let mut several = ConfigFile::default();
+    for (path, text) in parts {
+        let lines = text.lines().map(str::to_owned).collect();
+        several.given.push(Shown::new(path));
+        several.related.files.push((Shown::new(path), lines));
+    }
+    let mut scene = Scene::healthy("4.3.6");
+    let files = ConfigFiles::from([(ConfigKind::Haproxy, several)]);
+    scene.sees(0, Payload::ConfigFiles(files));
+    let linted = Linted::of(&scene.model, scene.now);
+    let shown = linted.defects.iter().filter_map(|defect| {
+        let source = linted.sources.iter().find(|it| it.name == defect.file)?;
+        Some((source.line(defect.line).trim(), defect.words.as_str()))
+    });
+    let shown: Vec<(&str, &str)> = shown.collect();
+    let inherits = |it: &(&str, &str)| it.0 == "listen mq" && it.1.ends_with("an HTTP request");
+    assert!(shown.iter().any(inherits), "{shown:?}");
+    let overridden = ("maxconn 1", "line 4 overrides this");
+    assert!(shown.contains(&overridden), "{shown:?}");
+    assert!(!linted.unread.iter().any(|it| it.contains("/etc/d")));
 }
 
 #[test]

@@ -27,6 +27,7 @@ pub const OTHER_PASSWORD: &str = "<other-password>";
 /// only the structure is printed, after a tilde, because they may hold a secret, such as the login
 /// in the request of an HTTP check; in haproxy.cfg, `…` stands for the rest. For each password in
 /// our part it prints the digest of salt and password as `secret`, in the order of the lines.
+/// Several files of HAProxy are printed as `parts`.
 const TEXT: &str = concat!(
     r#"LC_ALL=C
 export LC_ALL
@@ -39,7 +40,7 @@ salt=$3
 show() {
     echo "of $1"
     printf '%s\n' "$2" | sed 's/^/file /'
-    [ "$(printf '%s\n' "$2" | wc -l)" = 1 ] || return
+    [ "$(printf '%s\n' "$2" | wc -l)" = 1 ] || { [ "$1" != haproxy ] || parts "$2" "$4"; return; }
     content "$2" "$3" "$4"
     [ ! -r "$path" ] || [ "$1" = hosts ] || secrets "$1"
 }
@@ -81,7 +82,7 @@ youngest() { ps -o etimes= -C "$1" 2> /dev/null | sort -n | head -n 1 | tr -d ' 
 root=${box_haproxy:+$(root_of "$box_haproxy")}
 [ -e "$root/" ] || root=
 given=$(files_of "${box_haproxy:-$4}" | while read -r path; do
-    if [ -d "$root$path" ]; then find "$root$path" -maxdepth 1 -name '*.cfg' | sort | sed "s:^$root::"; else printf '%s\n' "$path"; fi
+    if [ -d "$root$path" ]; then find "$root$path" -maxdepth 1 -name '[!.]*.cfg' | sort | sed "s:^$root::"; else printf '%s\n' "$path"; fi
 done)
 show haproxy "${given:-/etc/haproxy/haproxy.cfg}" "$(youngest haproxy)" '
     /^[ \t]*# rmqtop: begin / { ours = 1 }

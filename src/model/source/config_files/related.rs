@@ -1,14 +1,16 @@
 //! Owns what belongs to keepalived.conf but is never edited: the commands in it, the shell scripts
 //! that they name, and keepalived's options. A script may hold any secret, so only words from a
 //! fixed list leave the host; every other word becomes `…`, and the rest of a line after an open
-//! quote `……`.
+//! quote `……`. Also the parts of a haproxy.cfg that consists of several files, which are not edited either.
 
+use super::ConfigFile;
 use crate::model::text::Shown;
 use serde::{Deserialize, Serialize};
 
 /// `related FILE UNIT` prints `command NUMBER LINE` for each command in the file, and
 /// `related PATH` for each script and file of options, followed by its lines after a plus. `crlf`
-/// follows a first line that ends with a carriage return.
+/// follows a first line that ends with a carriage return. `parts FILES PROGRAM` prints in the same
+/// way what a program of awk lets through of each file.
 macro_rules! related {
     () => {
         r##"harmless='
@@ -85,6 +87,13 @@ related() {
         }' "$file"
     done
 }
+parts() {
+    printf '%s\n' "$1" | while read -r file; do
+        { [ -f "$root$file" ] && [ -r "$root$file" ]; } || continue
+        echo "related $file"
+        awk "$2" "$root$file" | sed 's/^./+/'
+    done
+}
 "##
     };
 }
@@ -95,8 +104,25 @@ pub(super) use related;
 pub struct Related {
     /// Lines of the file, by number, in more detail than its content has them.
     pub commands: Vec<(usize, String)>,
-    /// The scripts that it names and the options of its program, with their lines.
+    /// The scripts that it names and the options of its program, or its parts, with their lines.
     pub files: Vec<(Shown, Vec<String>)>,
+}
+
+impl ConfigFile {
+    /// Its files with their lines, if it consists of several and all could be read.
+    pub fn parts(&self) -> Option<&[(Shown, Vec<String>)]> {
+        let parts = self.related.files.as_slice();
+        (self.given.len() > 1 && parts.len() == self.given.len()).then_some(parts)
+    }
+
+    /// All its lines, in the order in which its program reads them.
+    pub fn text(&self) -> Option<String> {
+        let Some(parts) = self.parts() else {
+            return Some(self.content.as_ref()?.lines.join("\n"));
+        };
+        let parts: Vec<String> = parts.iter().map(|(_, lines)| lines.join("\n")).collect();
+        Some(parts.join("\n"))
+    }
 }
 
 impl Related {
@@ -196,5 +222,34 @@ mod tests {
         for script in ["#!/usr/bin/python3\nexit(1)\n", "\x7fELF\0\0\n"] {
             assert_eq!(on_host(script).1.len(), 1);
         }
+    }
+
+    #[test]
+    fn every_file_of_haproxy_is_read_without_its_secrets() {
+        let folder = tempfile::tempdir().unwrap();
+        let at = folder.path().display();
+        std::fs::create_dir(folder.path().join("d")).unwrap();
+        for (name, text) in [
+            ("main", "defaults\n"),
+            ("d/b.cfg", "listen b\n  stats auth a:canary\n"),
+            ("d/a.cfg", "listen a"),
+            ("d/.hidden.cfg", "listen hidden\n"),
+            ("last", "listen last\n"),
+        ] {
+            std::fs::write(folder.path().join(name), text).unwrap();
+        }
+        let script = format!(
+            "systemctl() {{ case $* in *lb*ExecStart*) echo '{{ argv[]=haproxy -f {at}/main -f {at}/d/ \
+             -- {at}/last ; }}' ;; esac; }}\n{}",
+            super::super::TEXT
+        );
+        let words = ["-c", &script, "rmqtop", "", "", "salt", "lb", "no-such"];
+        let said = Command::new("sh").args(words).output();
+        let said = String::from_utf8(said.unwrap().stdout).unwrap();
+        let files = super::super::read(&said).unwrap();
+        assert_eq!(
+            files[&super::super::ConfigKind::Haproxy].text().unwrap(),
+            "defaults\nlisten a\nlisten b\n  stats auth …\nlisten last"
+        );
     }
 }
