@@ -143,27 +143,38 @@ impl Logs {
         self.count
     }
 
+    /// Whether a broker's entry was read before. While its container is stopped, its file is out of
+    /// reach and the engine is asked instead; both give the same time, to the microsecond.
+    fn has(&self, host: &HostName, entry: &LogEntry) -> bool {
+        let from = self.rows.partition_point(|row| row.entry.at < entry.at);
+        let later = self.rows.get(from..).unwrap_or_default().iter();
+        let mut then = later.take_while(|row| row.entry.at == entry.at);
+        entry.program == Program::Broker
+            && then.any(|row| row.host == *host && row.entry.text == entry.text)
+    }
+
     /// Adds new entries. Host clocks differ and answers arrive at different times, so a new entry
     /// may belong between existing ones.
     pub(super) fn keep(&mut self, seen: Observation) {
         if let Ok(Payload::Logs(page)) = &seen.outcome {
             let host = &seen.source.host;
-            let new = page.entries.iter().zip(self.count..);
-            let new = new.map(|(entry, number)| {
+            let new = page.entries.iter().filter(|it| !self.has(host, it));
+            let new = new.zip(self.count..).map(|(entry, number)| {
                 Arc::new(LogRow {
                     host: host.clone(),
                     number,
                     entry: entry.clone(),
                 })
             });
-            if !page.entries.is_empty() {
+            let new: Vec<Arc<LogRow>> = new.collect();
+            self.count += new.len() as u64;
+            if !new.is_empty() {
                 let rows = Arc::make_mut(&mut self.rows);
                 rows.extend(new);
                 rows.sort_by_key(|row| row.entry.at);
                 let excess = rows.len().saturating_sub(KEPT);
                 rows.drain(..excess);
             }
-            self.count += page.entries.len() as u64;
         }
         seen.keep(&mut self.pages, Payload::try_as_logs);
     }
@@ -224,5 +235,14 @@ mod tests {
         adds(&mut logs, "b", 5..8);
         assert_eq!(logs.rows().len(), KEPT);
         assert_eq!(texts(&logs)[..3], ["a 3", "a 4", "a 5"]);
+    }
+
+    #[test]
+    fn an_entry_that_comes_from_the_engine_and_from_the_file_is_kept_once() {
+        let mut logs = Logs::default();
+        adds(&mut logs, "a", 1..3);
+        adds(&mut logs, "a", 1..4);
+        assert_eq!(texts(&logs), ["a 1", "a 2", "a 3"]);
+        assert_eq!(logs.generation(), 3);
     }
 }

@@ -57,7 +57,14 @@ quiet() { grep -v -e '/<STATS> ' -e "> User '.*' authenticated successfully$"; }
 # What a unit passes on from the container that it starts, the engine has too.
 twice='^$'
 if command -v container_logs > /dev/null; then twice='"SYSLOG_IDENTIFIER":"\(docker\|podman\)"'; fi
-entries() { journalctl --quiet --no-pager --output=json $fields "$@" 2> /dev/null | grep -v -e "$twice" | quiet; }
+# Others give the same names to syslog: Neutron's programs, those in containers, and a second service.
+ours=" ${2%.service}.service ${4%.service}.service ${5%.service}.service "
+own() {
+    awk -v ours="$ours" '
+        { unit = $0; if (!sub(/.*"_SYSTEMD_UNIT" *: *"/, "", unit)) unit = ""; sub(/".*/, "", unit) }
+        index(ours, " " unit " ") || tolower(unit) !~ /neutron|keepalived|haproxy|^(docker|libpod|cri)[a-z-]*-.*\.scope$/'
+}
+entries() { journalctl --quiet --no-pager --output=json $fields "$@" 2> /dev/null | grep -v -e "$twice" | own | quiet; }
 # The matches for the entries of the unit $1. While that is not active, the program may have been started by
 # hand, and is known by the names that it gives to syslog.
 matches() {
@@ -149,6 +156,28 @@ mod tests {
             " UNIT=vrrp.service + SYSLOG_IDENTIFIER=Keepalived + SYSLOG_IDENTIFIER=Keepalived_vrrp ",
         ] {
             assert!(text.contains(asked), "{asked} in {text}");
+        }
+    }
+
+    #[test]
+    fn programs_of_other_services_and_of_containers_are_left_out() {
+        let rows = [
+            ("keepalived.service", true),
+            ("rc-local.service", true),
+            ("session-4.scope", true),
+            ("neutron-l3-agent.service", false),
+            ("keepalived@dmz.service", false),
+            ("docker-0a1b.scope", false),
+        ];
+        for (unit, is_shown) in rows {
+            let shell = format!(
+                "systemctl() {{ :; }}\n\
+                 journalctl() {{ echo '{{\"_SYSTEMD_UNIT\":\"{unit}\",\"MESSAGE\":\"marked\"}}'; }}\n{TEXT}"
+            );
+            let arguments = ["-c", &shell, "sh", "", "mq", "", "lb", "keepalived", ""];
+            let output = Command::new("sh").args(arguments).output().unwrap();
+            let text = String::from_utf8(output.stdout).unwrap();
+            assert_eq!(text.contains("marked"), is_shown, "{unit}: {text}");
         }
     }
 
