@@ -4,6 +4,7 @@
 
 mod api;
 pub mod balancer;
+mod certified;
 pub mod cluster;
 pub mod entry;
 mod forwarded;

@@ -5,10 +5,13 @@ use super::found::LeadsTo;
 use super::target::{ApiTarget, short};
 use crate::config::Scheme;
 use crate::config::secret::SecretSource;
+use crate::model::certificate::TlsFault;
 use crate::model::name::{HostName, NodeName};
+use crate::model::observation::FailureKind;
 use crate::model::words::and;
-use crate::remote::http::{self, Trust};
+use crate::remote::http::{self, HttpFault, Trust};
 use crate::remote::password;
+use crate::remote::way::{Endpoint, Way};
 use futures_util::future::join_all;
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::Value;
@@ -32,6 +35,14 @@ pub struct ApiAccess {
 }
 
 impl ApiAccess {
+    fn trust(&self, scheme: Scheme) -> Trust {
+        Trust {
+            scheme,
+            ca_file: self.ca_file.clone(),
+            client_cert: self.client_cert.clone(),
+        }
+    }
+
     async fn token(&self) -> Result<Option<SecretString>, String> {
         let Some(command) = &self.token_command else {
             return Ok(None);
@@ -53,6 +64,8 @@ pub(super) struct ApiFacts {
     /// The logged-in user and its tags, if the API reports them.
     pub(super) users: Option<Vec<(String, Vec<String>)>>,
     pub(super) members: Vec<ApiMember>,
+    /// The ports on which the members themselves listen with the target's scheme.
+    pub(super) listed: Vec<u16>,
     pub(super) gaps: Vec<String>,
 }
 
@@ -84,12 +97,7 @@ impl<'a> ApiSession<'a> {
         secret: &'a SecretString,
     ) -> Result<Self, String> {
         let base = base(target);
-        let trust = Trust {
-            scheme: target.scheme(),
-            ca_file: access.ca_file.clone(),
-            client_cert: access.client_cert.clone(),
-        };
-        let client = http::client(&trust, None);
+        let client = http::client(&access.trust(target.scheme()), None);
         Ok(Self {
             client: client.map_err(|fault| format!("{base}: {}", fault.words))?,
             base,
@@ -109,7 +117,10 @@ impl<'a> ApiSession<'a> {
             Some(user) => request.basic_auth(user, Some(self.secret.expose_secret())),
             None => request.bearer_auth(self.secret.expose_secret()),
         };
-        let explained = |error| format!("{url}: {}", http::explain(&error, LIMIT).1);
+        let explained = |error| {
+            let (kind, words) = http::explain(&error, LIMIT);
+            format!("{url}: {words}{}", advice(kind, &words))
+        };
         let answer = request.send().await.map_err(explained)?;
         let status = answer.status().as_u16();
         let text = answer.text().await.map_err(explained)?;
@@ -121,6 +132,55 @@ impl<'a> ApiSession<'a> {
                 "{base}: the login of {user} is refused, or it has no tag for the management API"
             )),
             code => Err(format!("{url}: status {code}")),
+        }
+    }
+}
+
+/// The option that mends a failure, as the end of its sentence.
+pub(super) fn advice(kind: FailureKind, words: &str) -> &'static str {
+    match (kind == FailureKind::Tls).then(|| TlsFault::of(words)) {
+        Some(TlsFault::Authority) => "; name the authority of its certificate with --ca-file",
+        Some(TlsFault::Client) => "; give it a certificate that it trusts with --client-cert",
+        Some(TlsFault::Name) => "; its address must be a name in its certificate",
+        Some(TlsFault::Other) | None => "",
+    }
+}
+
+/// Whether a port gives any answer over HTTP. No login is sent.
+pub(super) async fn greet(
+    at: &Endpoint,
+    scheme: Scheme,
+    access: &ApiAccess,
+    way: &Way,
+) -> Result<(), HttpFault> {
+    let socket = way.socket(at).await?;
+    let client = http::client(&access.trust(scheme), socket.as_deref())?;
+    let asked = client.head(format!("{scheme}://{at}/")).timeout(LIMIT);
+    asked.send().await.map(drop).map_err(|error| {
+        let (kind, words) = http::explain(&error, LIMIT);
+        HttpFault { kind, words }
+    })
+}
+
+/// Marks all members as out of reach if none answers at its own name. One that is only stopped keeps
+/// its name.
+async fn try_names(
+    members: &mut BTreeMap<NodeName, bool>,
+    target: &ApiTarget,
+    overview: &Value,
+    access: &ApiAccess,
+) {
+    let ports = &ports(overview, target.scheme());
+    let resolved = members.iter().filter(|(_, is_found)| **is_found);
+    let tried = resolved.map(|(node, _)| async move {
+        let host = node.host_part().to_owned();
+        let port = ports.get(node).copied().unwrap_or(target.port);
+        let (at, way) = (Endpoint { host, port }, Way::default());
+        greet(&at, target.scheme(), access, &way).await.is_ok()
+    });
+    if !join_all(tried).await.contains(&true) {
+        for is_found in members.values_mut() {
+            *is_found = false;
         }
     }
 }
@@ -180,7 +240,9 @@ pub(super) async fn ask(
             .map(|(user, tags)| vec![(user.to_owned(), tags)]),
         ..ApiFacts::default()
     };
-    facts.take_members(target, &overview, members(&nodes).await);
+    let mut members = members(&nodes).await;
+    try_names(&mut members, target, &overview, access).await;
+    facts.take_members(target, &overview, members);
     if facts.members.is_empty() {
         let (base, user) = (&door.base, door.who());
         return Err(format!(
@@ -191,7 +253,7 @@ pub(super) async fn ask(
 }
 
 impl ApiFacts {
-    /// Records each member, and whether its host name resolves on this machine.
+    /// Records each member, and whether this machine reaches it by its host name.
     fn take_members(
         &mut self,
         target: &ApiTarget,
@@ -199,12 +261,13 @@ impl ApiFacts {
         members: BTreeMap<NodeName, bool>,
     ) {
         let (ports, own) = (ports(overview, target.scheme()), word(overview, "node"));
+        self.listed = ports.values().copied().collect();
         let is_behind = members.len() > 1 && members.values().filter(|found| **found).count() < 2;
         // Always pick the same member, no matter which one answers.
         if let Some((first, _)) = members.first_key_value().filter(|_| is_behind) {
             self.members.push(front(target, first.clone()));
             self.gaps.push(format!(
-                "the host names of {} do not resolve from here, so one entry with the address {} \
+                "{} cannot be reached by their host names from here, so one entry with the address {} \
                  stands for all of them; if they can be reached individually, declare each with \
                  its `address`",
                 and(members.keys()),
@@ -217,7 +280,7 @@ impl ApiFacts {
             let name = node.host_part();
             // The target may be a VIP; the node's own name is better, if it can be resolved here.
             let address = if is_own && !is_found {
-                target.host.clone()
+                bare(&target.host).to_owned()
             } else {
                 name.to_owned()
             };
@@ -226,7 +289,8 @@ impl ApiFacts {
                     "the name {name} cannot be resolved here: set `address` for that host"
                 ));
             }
-            let port = ports.get(&node).copied();
+            // The target's port may be forwarded to the one that the node knows.
+            let port = ports.get(&node).copied().filter(|_| is_found || !is_own);
             self.members.push(ApiMember {
                 name: short(name).to_owned(),
                 leads_to: LeadsTo::Host,
@@ -245,9 +309,14 @@ fn front(target: &ApiTarget, node: NodeName) -> ApiMember {
         name: name.map_or_else(|_| "cluster".to_owned(), |name| name.to_string()),
         leads_to: LeadsTo::Cluster,
         node,
-        address: target.host.clone(),
+        address: bare(&target.host).to_owned(),
         port: Some(target.port),
     }
+}
+
+/// The host of a URL without the brackets of IPv6.
+fn bare(host: &str) -> &str {
+    host.trim_matches(['[', ']'])
 }
 
 fn word(value: &Value, key: &str) -> Option<String> {
@@ -368,5 +437,56 @@ mod tests {
         assert_eq!(addresses, ["ip-10-0-0-1.internal", "ip-10-0-0-2.internal"]);
         let ports: Vec<_> = facts.members.iter().map(|it| it.port).collect();
         assert_eq!(ports, [Some(15671), Some(443)]);
+    }
+
+    #[tokio::test]
+    async fn members_that_resolve_but_do_not_answer_are_behind_the_target() {
+        let server = MockServer::start().await;
+        let names = ["a@localhost", "b@localhost"];
+        let listeners = names.map(|node| json!({"protocol": "http", "port": 1, "node": node}));
+        let answers = [
+            ("nodes", json!(names.map(|name| json!({"name": name})))),
+            ("overview|whoami", json!({"listeners": listeners})),
+        ];
+        for (path, answer) in answers {
+            let answer = ResponseTemplate::new(200).set_body_json(answer);
+            let mock = Mock::given(path_regex(path)).respond_with(answer);
+            mock.mount(&server).await;
+        }
+        let Ok(Target::Api(target)) = Target::parse(&server.uri()) else {
+            panic!("this is a URL");
+        };
+        let (password, access) = ("x".into(), ApiAccess::default());
+        let facts = ask(&target, "a", Some(&password), &access).await.unwrap();
+        let found: Vec<_> = facts
+            .members
+            .iter()
+            .map(|it| (it.leads_to, it.port))
+            .collect();
+        assert_eq!(found, [(LeadsTo::Cluster, Some(target.port))]);
+    }
+
+    #[test]
+    fn each_fault_of_tls_has_its_option() {
+        use rustls::{AlertDescription, CertificateError, Error};
+        let other_name = CertificateError::NotValidForNameContext {
+            expected: "10.0.0.1".try_into().unwrap(),
+            presented: Vec::new(),
+        };
+        for (error, option) in [
+            (CertificateError::UnknownIssuer.into(), "--ca-file"),
+            (other_name.into(), "a name in its certificate"),
+            (
+                Error::AlertReceived(AlertDescription::CertificateRequired),
+                "--client-cert",
+            ),
+            (
+                Error::AlertReceived(AlertDescription::UnknownCA),
+                "--client-cert",
+            ),
+        ] {
+            let advice = super::advice(super::FailureKind::Tls, &error.to_string());
+            assert!(advice.ends_with(option), "{error}: {advice}");
+        }
     }
 }

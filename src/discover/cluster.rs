@@ -7,10 +7,10 @@ mod tests;
 
 use super::api::{self, ApiAccess, ApiFacts};
 use super::balancer::{Backend, Page};
-use super::forwarded;
-use super::found::{Discovered, FoundBalancer, FoundHost};
+use super::found::{Discovered, FoundBalancer, FoundHost, LeadsTo};
 use super::host::{self, BrokerFacts, HostFacts};
 use super::target::{ApiTarget, Destination, Target, short};
+use super::{certified, forwarded};
 use crate::model::name::NodeName;
 use crate::remote::outcome::RemoteError;
 use futures_util::future::join_all;
@@ -83,18 +83,38 @@ pub async fn find(start: &Start) -> Result<Discovered, FindError> {
     let mut found = by_hosts(ssh, start.ssh_config.as_ref()).await?;
     found.user = apis.into_iter().find_map(|target| target.user);
     match api {
-        Some(Ok(facts)) => {
-            found.gaps.extend(facts.gaps);
-            // The scheme in the given URL is known to work.
-            found.is_https = facts.is_https;
-            found.port = most(facts.members.iter().filter_map(|it| it.port)).or(found.port);
-            found.prefix = facts.prefix;
-        }
+        Some(Ok(facts)) => take_api(&mut found, facts),
         Some(Err(words)) => found.gaps.push(words),
         None => {}
     }
     forwarded::mark(&mut found, start.ssh_config.as_ref()).await;
+    certified::fit(&mut found, &start.access, start.ssh_config.as_ref()).await;
     Ok(found)
+}
+
+/// Takes the scheme and the prefix of the given URL, which are known to work. The port of a load
+/// balancer says nothing about the hosts behind it.
+fn take_api(found: &mut Discovered, facts: ApiFacts) {
+    let front = facts
+        .members
+        .iter()
+        .find(|it| it.leads_to == LeadsTo::Cluster);
+    let is_elsewhere = front.is_some_and(|front| {
+        let is_it = |host: &FoundHost| host.address == front.address || host.name == front.name;
+        !found.hosts.iter().any(is_it)
+    });
+    let port = if is_elsewhere {
+        most(facts.listed.iter().copied())
+    } else {
+        most(facts.members.iter().filter_map(|it| it.port)).or(found.port)
+    };
+    if port.is_some() {
+        (found.is_https, found.port) = (facts.is_https, port);
+        found.prefix = facts.prefix;
+    }
+    if front.is_none() {
+        found.gaps.extend(facts.gaps);
+    }
 }
 
 async fn ask_api(start: &Start, target: &ApiTarget) -> Result<ApiFacts, String> {

@@ -41,16 +41,22 @@ fn ports(found: &Discovered, host: &FoundHost) -> Vec<Endpoint> {
     ports
 }
 
+/// The way through the host's SSH connection, which is opened on first use.
+pub(super) fn tunnel(host: &FoundHost, ssh_config: Option<&PathBuf>) -> Option<Way> {
+    let destination = host.ssh.as_deref().filter(|it| *it != "local")?;
+    let (ssh_config, containers) = (ssh_config.cloned(), Containers::default());
+    let link = ssh::Link::new(destination, ssh_config, Rights::Login, containers);
+    Some(Way::through(Arc::new(link)))
+}
+
 async fn is_hidden(host: &FoundHost, port: Endpoint, ssh_config: Option<&PathBuf>) -> bool {
-    let Some(destination) = host.ssh.as_deref().filter(|it| *it != "local") else {
+    let Some(tunnel) = tunnel(host, ssh_config) else {
         return false;
     };
     let Err(direct) = Way::default().knock(&port).await else {
         return false;
     };
-    let (ssh_config, containers) = (ssh_config.cloned(), Containers::default());
-    let link = ssh::Link::new(destination, ssh_config, Rights::Login, containers);
-    let through = Way::through(Arc::new(link)).knock(&port).await;
+    let through = tunnel.knock(&port).await;
     ssh_helps(direct.kind, through.err().map(|fault| fault.kind))
 }
 

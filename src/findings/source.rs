@@ -4,6 +4,7 @@
 
 use super::{Check, Explanation, Finding, Root, Severity};
 use crate::model::Model;
+use crate::model::certificate::TlsFault;
 use crate::model::inventory::Access;
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
@@ -89,12 +90,13 @@ fn finding(model: &Model, cause: &Cause<'_>, met: &[(SourceKind, &str)]) -> Find
         .iter()
         .map(|(_, message)| (*message).to_owned())
         .collect();
+    let said = met.first().map_or("", |(_, message)| message);
     let host = cause.host.map(|host| Subject::Host(host.clone()));
     let subject = host.unwrap_or_else(|| model.subject());
     Finding::new("S1", severity(cause.kind), subject, title(cause, met))
         .evidence(lines)
         // A consequence needs no cause of its own: its root finding is the cause.
-        .causes(self::cause(cause.system, cause.kind).filter(|_| cause.root.is_none()))
+        .causes(self::cause(cause.system, cause.kind, said).filter(|_| cause.root.is_none()))
         .follows(cause.root.clone())
 }
 
@@ -226,7 +228,7 @@ fn severity(kind: FailureKind) -> Severity {
     }
 }
 
-fn cause(system: System, kind: FailureKind) -> Option<&'static str> {
+fn cause(system: System, kind: FailureKind, message: &str) -> Option<&'static str> {
     Some(match kind {
         FailureKind::Refused if system == System::Api => {
             "the plugin rabbitmq_management is off there, or listens on another port"
@@ -255,9 +257,7 @@ fn cause(system: System, kind: FailureKind) -> Option<&'static str> {
         FailureKind::Forward => {
             "it is reached through SSH (`via_ssh`), which refuses the connection or forwards no ports"
         }
-        FailureKind::Tls => {
-            "the certificate is not trusted (`ca_file` names a private authority), or the port does not speak TLS"
-        }
+        FailureKind::Tls => TlsFault::of(message).cause(),
         FailureKind::Secret => "the password could not be read",
         FailureKind::Server
         | FailureKind::TooLarge

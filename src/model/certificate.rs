@@ -74,6 +74,54 @@ fn time((tag, content): (u8, &[u8])) -> Option<Timestamp> {
     Offset::UTC.to_timestamp(civil).ok()
 }
 
+/// What a failed TLS handshake lacks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TlsFault {
+    /// The server's certificate is from an authority that is not trusted.
+    Authority,
+    /// It is for other names.
+    Name,
+    /// The server wants a certificate of the client, or refuses the one that it got.
+    Client,
+    /// Anything else.
+    Other,
+}
+
+impl TlsFault {
+    /// The fault in a message of rustls.
+    pub fn of(message: &str) -> Self {
+        let alerts = ["Certificate", "BadCertificate", "UnknownCA"];
+        let alert = message.split_once("fatal alert: ").map_or("", |it| it.1);
+        if alerts.iter().any(|it| alert.starts_with(it)) {
+            Self::Client
+        } else if message.contains("not valid for name") {
+            Self::Name
+        } else if message.contains("UnknownIssuer") {
+            Self::Authority
+        } else {
+            Self::Other
+        }
+    }
+
+    /// What it means, with the key of the configuration that mends it.
+    pub fn cause(self) -> &'static str {
+        match self {
+            Self::Authority => {
+                "its certificate is not trusted: `ca_file` in your configuration names the authority that signed it"
+            }
+            Self::Name => {
+                "its certificate is for another name: use that name as its address in your configuration"
+            }
+            Self::Client => {
+                "it wants a client certificate from an authority that it trusts: `client_cert` in your configuration names one"
+            }
+            Self::Other => {
+                "the certificate is not trusted (`ca_file` names a private authority), or the port does not speak TLS"
+            }
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::{GENERALIZED_TIME, UTC_TIME, Validity, time};

@@ -208,3 +208,18 @@ fn token_certificates_and_via_ssh_get_into_new_and_existing_entries() {
         assert_eq!(into_text(&text, &found, &choices).unwrap().0, text);
     }
 }
+
+#[test]
+fn with_tls_a_name_replaces_an_address_and_is_never_replaced() {
+    let by_address = Discovered {
+        is_https: true,
+        ..found()
+    };
+    let mut by_name = by_address.clone();
+    by_name.hosts[1].address = "mq2.example.net".to_owned();
+    let (text, _) = into_text("", &by_address, &choices("prod")).unwrap();
+    let (named, _) = into_text(&text, &by_name, &choices("prod")).unwrap();
+    assert!(named.contains("address = \"mq2.example.net\""), "{named}");
+    let (again, _) = into_text(&named, &by_address, &choices("prod")).unwrap();
+    assert_eq!(again, named);
+}

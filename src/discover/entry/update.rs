@@ -107,6 +107,7 @@ fn hosts(
     for host in &found.hosts {
         let at = rows.iter().position(|table| is_it(table, host));
         if let Some(table) = at.and_then(|at| rows.get_mut(at)) {
+            update_address(table, host, found.is_https, changes);
             update_host(table, host, changes);
         } else {
             changes.push(format!("{} is new", host.name));
@@ -149,6 +150,28 @@ fn as_table(host: &FoundHost) -> Result<Table, EntryError> {
     Ok(table)
 }
 
+/// An IP address is preferred, but with TLS a name, because certificates are for names.
+fn update_address(table: &mut Table, host: &FoundHost, is_https: bool, changes: &mut Vec<String>) {
+    let is_ip = |address: &str| address.parse::<IpAddr>().is_ok();
+    let Some(old) = table.get("address").and_then(Item::as_str) else {
+        return;
+    };
+    let is_better = if is_https {
+        is_ip(old) && (is_ip(&host.address) || host.ssh.is_some())
+    } else {
+        is_ip(&host.address)
+    };
+    if is_better {
+        set(
+            table,
+            "address",
+            host.address.as_str().into(),
+            &host.name,
+            changes,
+        );
+    }
+}
+
 /// Sets `ssh`, `sudo` and `via_ssh` only where they are missing.
 fn update_host(table: &mut Table, host: &FoundHost, changes: &mut Vec<String>) {
     let name = host.name.as_str();
@@ -163,15 +186,6 @@ fn update_host(table: &mut Table, host: &FoundHost, changes: &mut Vec<String>) {
     let is_local = table.get("ssh").and_then(Item::as_str) == Some("local");
     if host.ports == Reached::ViaSsh && !is_local && !table.contains_key("via_ssh") {
         set(table, "via_ssh", true.into(), name, changes);
-    }
-    if table.contains_key("address") && host.address.parse::<IpAddr>().is_ok() {
-        set(
-            table,
-            "address",
-            host.address.as_str().into(),
-            name,
-            changes,
-        );
     }
     if let Some(node) = &host.node {
         set(table, "node", node.as_str().into(), name, changes);

@@ -8,6 +8,7 @@ use crate::action::Runbook;
 use crate::findings::Remedy;
 use crate::model::Model;
 use crate::model::broker::MetadataStore;
+use crate::model::certificate::TlsFault;
 use crate::model::host::UnitState;
 use crate::model::inventory::{Access, ServiceNames};
 use crate::model::moment::Moment;
@@ -396,9 +397,12 @@ fn of_unknown(node: &NodeView<'_>, host: &str) -> Vec<String> {
         _ if node.known.silence == Silence::Everything => {
             "either this machine is cut off, or all hosts are down".to_owned()
         }
-        (Response::Refused, _) if node.known.by_host(Service::takes_clients) || !node.known.served_by.is_empty() => {
+        (Response::Refused, _)
+            if node.known.by_host(Service::takes_clients) || !node.known.served_by.is_empty() =>
+        {
             "the plugin rabbitmq_management is off there, or listens on a port other than the \
-             configured `port`".to_owned()
+             configured `port`"
+                .to_owned()
         }
         (Response::Refused, _) => {
             let usual = ServiceNames::default();
@@ -410,7 +414,12 @@ fn of_unknown(node: &NodeView<'_>, host: &str) -> Vec<String> {
             )
         }
         (_, Some(FailureKind::Tls)) => {
-            "its certificate is not trusted: `ca_file` in your configuration names the authority that signed it".to_owned()
+            let said = node
+                .known
+                .door_fault
+                .as_ref()
+                .map_or("", |it| it.message.as_str());
+            TlsFault::of(said).cause().to_owned()
         }
         (_, Some(FailureKind::Forbidden)) => {
             "the configured user lacks the tag `monitoring`".to_owned()
