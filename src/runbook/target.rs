@@ -178,6 +178,11 @@ impl<'a> Asked<'a> {
         if let Some((_, node)) = candidates.min_by_key(|(size, _)| std::cmp::Reverse(*size)) {
             return Ok(node);
         }
+        let mut others = model.inventory.nodes().filter(|(_, it)| Some(*it) != but);
+        if let Some((host, _)) = others.find(|(it, _)| model.broker(&it.name, now).is_some()) {
+            // Even a write to the API needs a host, which keeps the lock and the journal.
+            self.reached(host)?;
+        }
         checks.refuse(
             format!(
                 "no other member runs and answers, and this needs one: {}",

@@ -358,5 +358,9 @@ fn servers(report: &mut BalancerReport) -> impl Iterator<Item = (ServerId, &mut 
 }
 
 fn both(page: &SourceFailure, socket: &SourceFailure) -> SourceFailure {
+    // With `via_ssh`, one failed connection is the reason for both.
+    if page.message.as_str().ends_with(socket.message.as_str()) {
+        return page.clone();
+    }
     SourceFailure::new(page.kind, format!("{page}; {socket}"))
 }

@@ -21,9 +21,8 @@ type Verdict = (State, Option<String>);
 impl Known<'_> {
     pub(super) fn user_who_watches(&self) -> Vec<Need> {
         let sees = format!(
-            "a permission in every virtual host, to see its queues; an empty one is enough: \
-             rabbitmqctl set_permissions -p VHOST {} '^$' '^$' '^$'",
-            quoted(&self.name())
+            "a permission in every virtual host, to see its queues; an empty one is enough: {}",
+            self.grant("'^$' '^$' '^$'", "read:*/none")
         );
         vec![
             self.need(
@@ -42,14 +41,25 @@ impl Known<'_> {
         });
         let permissions = (group == Group::Queues).then(|| {
             let what = format!(
-                "the permissions to {} in the virtual hosts of the queues: rabbitmqctl set_permissions \
-                 -p VHOST {} '.*' '.*' '.*'",
+                "the permissions to {} in the virtual hosts of the queues: {}",
                 and(PERMISSIONS),
-                quoted(&self.name())
+                self.grant("'.*' '.*' '.*'", "configure:*/* write:*/* read:*/*")
             );
             self.need(what, self.may_handle_queues())
         });
         tags.chain(permissions).collect()
+    }
+
+    /// How the user gets permissions: from the broker, or with the token.
+    fn grant(&self, patterns: &str, scopes: &str) -> String {
+        if self.cluster.management.password.is_token() {
+            return format!("in the token's scope, after the broker's prefix, {scopes}");
+        }
+        let name = self.name();
+        format!(
+            "rabbitmqctl set_permissions -p VHOST {} {patterns}",
+            quoted(&name)
+        )
     }
 
     fn need(&self, what: String, (state, reason): Verdict) -> Need {
@@ -110,6 +120,10 @@ impl Known<'_> {
 
     /// Only an administrator may list permissions.
     fn may_handle_queues(&self) -> Verdict {
+        if self.cluster.management.password.is_token() {
+            let reason = "the broker does not list the permissions of a token";
+            return (State::Unknown, Some(reason.to_owned()));
+        }
         let permissions = Subject::Resources(Resource::Permissions);
         let Some(reading) = self.model.resources.of(&permissions) else {
             return (
