@@ -4,7 +4,10 @@
 pub mod file;
 pub mod secret;
 
+pub use crate::model::mode::AccessRule;
+
 use crate::model::inventory::{ApiEntry, Inventory};
+use crate::model::mode::MayProbe;
 use crate::model::name::HostName;
 use secret::SecretSource;
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,9 +31,8 @@ pub struct Cluster {
     pub name: String,
     /// Whether the cluster is read-only, regardless of the flags.
     pub access: AccessRule,
-    /// Whether adverts may be captured, and the canary may publish. Off until a session that is not
-    /// read-only switches it on.
-    pub may_probe: bool,
+    /// The right to probe, once a session that is not read-only has granted it.
+    pub may_probe: Option<MayProbe>,
     /// The frame's colour, as written.
     pub color: Option<String>,
     /// Passed to `ssh -F`.
@@ -76,15 +78,6 @@ impl Cluster {
         let mut hosts = self.inventory.vrrp_hosts().peekable();
         hosts.peek().is_some() && hosts.all(|host| self.via_ssh.contains(&host.name))
     }
-}
-
-/// Whether a cluster may be changed at all.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum AccessRule {
-    /// Watch only.
-    ReadOnly,
-    /// The flags decide.
-    ReadWrite,
 }
 
 /// How the management API is reached.

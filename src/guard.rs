@@ -1,10 +1,12 @@
-//! Owns the mode and the permit: the one place where a permit to change a cluster can be made.
+//! Owns the permit: the one place where a permit to change a cluster can be made.
 //!
 //! `Permit` has no public field and no constructor but `permit`, so that in monitor mode there is
 //! no value with which `remote::Operate` or `executor` could be called:
 //!
 //! ```compile_fail,E0451
-//! let forged = rmqtop::guard::Permit { digest: String::new(), ignored: Vec::new() };
+//! fn forge(other: rmqtop::guard::Permit) -> rmqtop::guard::Permit {
+//!     rmqtop::guard::Permit { digest: String::new(), ..other }
+//! }
 //! ```
 //!
 //! ```compile_fail,E0061
@@ -13,55 +15,12 @@
 //! }
 //! ```
 
+pub use crate::model::mode::{Mode, ReadOnly, Requested};
+
 use crate::action::Tier;
-use crate::config::AccessRule;
+use crate::model::mode::MayProbe;
 use crate::runbook::plan::Plan;
 use std::fmt;
-
-/// Whether this session may change anything.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Mode {
-    /// It may change nothing, for this reason.
-    Monitor(ReadOnly),
-    /// It may change what the operator confirms.
-    Operate,
-}
-
-/// Why a session is read-only.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum ReadOnly {
-    /// A flag or the `monitor` command.
-    #[error("this session is read-only: it was started with --read-only or as `rmqtop monitor`")]
-    Session,
-    /// By the configuration, which no flag overrides.
-    #[error("your configuration marks the cluster {cluster} as read_only")]
-    Cluster {
-        /// Which cluster.
-        cluster: String,
-    },
-}
-
-/// What the command line asks for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Requested {
-    /// `--read-only`, or `rmqtop monitor`.
-    Watch,
-    /// `--write`, or no flag.
-    Operate,
-}
-
-impl Mode {
-    /// The mode of a session on `cluster`. The configuration wins over the command line.
-    pub fn of(requested: Requested, rule: AccessRule, cluster: &str) -> Self {
-        match (rule, requested) {
-            (AccessRule::ReadOnly, _) => Self::Monitor(ReadOnly::Cluster {
-                cluster: cluster.to_owned(),
-            }),
-            (AccessRule::ReadWrite, Requested::Watch) => Self::Monitor(ReadOnly::Session),
-            (AccessRule::ReadWrite, Requested::Operate) => Self::Operate,
-        }
-    }
-}
 
 /// Whether the operator asked to run the plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -148,9 +107,15 @@ fn asked(needs: &[Need]) -> String {
 pub struct Permit {
     digest: String,
     ignored: Vec<String>,
+    may_probe: MayProbe,
 }
 
 impl Permit {
+    /// Whoever may change the cluster may probe it.
+    pub fn may_probe(&self) -> MayProbe {
+        self.may_probe
+    }
+
     /// The digest of the plan it covers.
     pub fn plan(&self) -> &str {
         &self.digest
@@ -192,9 +157,8 @@ pub fn permit(plan: &Plan, mode: &Mode, confirmation: &Confirmation) -> Result<P
     if confirmation.execute == Execute::No {
         return Err(Denied::NotExecuted);
     }
-    if let Mode::Monitor(reason) = mode {
-        return Err(reason.clone().into());
-    }
+    // Fails in monitor mode.
+    let may_probe = mode.may_probe()?;
     let mut ignored = confirmation.typed.clone();
     let mut missing = Vec::new();
     for need in needs(plan) {
@@ -209,6 +173,7 @@ pub fn permit(plan: &Plan, mode: &Mode, confirmation: &Confirmation) -> Result<P
         (true, _) => Ok(Permit {
             digest: plan.digest(),
             ignored,
+            may_probe,
         }),
         (false, Some(given)) => Err(Denied::WrongName {
             given: given.clone(),

@@ -28,7 +28,9 @@ mod service;
 pub mod user;
 
 use crate::model::inventory::ServiceNames;
+use crate::model::mode::MayProbe;
 use crate::model::name::{DataPath, NodeName, RunId, ServiceName};
+use crate::model::source::adverts;
 use crate::model::source::files::START_LOG;
 pub use argv::{Argv, brief, quoted};
 use argv::{bounded, script};
@@ -58,7 +60,9 @@ pub enum Read {
     /// Streams address changes until it is cancelled.
     WatchAddresses,
     /// Streams the VRRP adverts that the host sends and receives, until it is cancelled.
-    WatchAdverts,
+    WatchAdverts(MayProbe),
+    /// The same for two seconds.
+    CaptureAdverts(MayProbe),
     /// The state of the broker's service and of HAProxy's, in this order, and the listening
     /// sockets.
     UnitStates {
@@ -179,7 +183,8 @@ impl Read {
         match self {
             Self::Addresses => Argv::new("ip", ["-o", "addr", "show"]),
             Self::WatchAddresses => Argv::new("sh", ["-c", WATCH_ADDRESSES]),
-            Self::WatchAdverts => Argv::new("sh", ["-c", WATCH_ADVERTS]),
+            Self::WatchAdverts(_) => Argv::new("sh", ["-c", WATCH_ADVERTS]),
+            Self::CaptureAdverts(_) => script(adverts::SCRIPT.text, []),
             Self::UnitStates { of } => service::states(of),
             Self::Runtimes => Argv::new("epmd", ["-names"]),
             Self::HaproxyStatistics { socket } | Self::HaproxyLevel { socket } => Argv {
@@ -255,7 +260,8 @@ impl Read {
                 | Self::Script(_)
                 | Self::StartLog { .. }
                 | Self::HaproxyFiles
-                | Self::WatchAdverts
+                | Self::WatchAdverts(_)
+                | Self::CaptureAdverts(_)
                 | Self::Users { .. }
                 | Self::BrokerFacts { .. }
                 | Self::Journals { .. }

@@ -48,7 +48,7 @@
 //! discover    sources remote invocation config syntax model
 //! sources     remote invocation config clock syntax model
 //! remote      guard invocation config clock model
-//! guard       runbook action config
+//! guard       runbook action model
 //! runbook     blueprint action invocation model
 //! blueprint   syntax
 //! timeline    findings model

@@ -20,6 +20,7 @@ pub mod inventory;
 pub mod list;
 pub mod log;
 pub mod message;
+pub mod mode;
 pub mod moment;
 pub mod name;
 pub mod node;

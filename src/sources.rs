@@ -1,7 +1,7 @@
 //! Owns all queries to the cluster: one small source per kind of query, the actor that polls them,
 //! and the fleet of all sources of a cluster. Read-only: it holds `Observe` and an HTTP client that
 //! can only GET, and knows nothing of actions, permits or the UI. The one exception is the canary's
-//! round trip through a queue of its own, which read-only sessions never make.
+//! round trip through a queue of its own, which takes the right to probe.
 
 mod canary;
 mod client;

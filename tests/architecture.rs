@@ -75,7 +75,12 @@ const ROOMS: &[Room] = &[
     },
     Room {
         name: "config",
-        rooms: &["model::inventory", "model::name", "model::text"],
+        rooms: &[
+            "model::inventory",
+            "model::mode",
+            "model::name",
+            "model::text",
+        ],
         outside: &["std::fs", "std::process", "std::env", "secrecy::"],
     },
     Room {
@@ -83,6 +88,7 @@ const ROOMS: &[Room] = &[
         rooms: &[
             "model::name",
             "model::text",
+            "model::mode",
             "model::policy",
             "model::firewall",
             "model::inventory",
@@ -112,7 +118,7 @@ const ROOMS: &[Room] = &[
     },
     Room {
         name: "guard",
-        rooms: &["action", "runbook::plan", "config::AccessRule"],
+        rooms: &["action", "runbook::plan", "model::mode"],
         outside: &[],
     },
     Room {
@@ -420,17 +426,9 @@ fn every_pane_is_in_the_table() {
 #[test]
 fn the_simulated_world_is_pure() {
     for (path, text) in sources() {
-        let pure = [
-            "sim/world",
-            "sim/api",
-            "sim/shell",
-            "sim/stats",
-            "sim/scenario",
-        ];
-        if pure
-            .iter()
-            .any(|part| path.to_string_lossy().starts_with(part))
-        {
+        let pure = ["world", "api", "shell", "stats", "scenario"];
+        let is_in = |part| path.to_string_lossy().starts_with(&format!("sim/{part}"));
+        if pure.into_iter().any(is_in) {
             for word in ["tokio::", "Instant::now", "crate::remote", "crate::config"] {
                 assert!(
                     !code(&text).contains(word),

@@ -46,7 +46,7 @@ pub fn cluster(common: &Common) -> anyhow::Result<Cluster> {
 
 /// Allows probes, unless the session is read-only.
 fn probing(common: &Common, cluster: Cluster) -> Cluster {
-    let may_probe = super::mode(common, &cluster) == Mode::Operate;
+    let may_probe = super::mode(common, &cluster).may_probe().ok();
     Cluster {
         may_probe,
         ..cluster
@@ -219,7 +219,7 @@ fn local_broker() -> anyhow::Result<Cluster> {
     Ok(Cluster {
         name: "local".to_owned(),
         access: AccessRule::ReadWrite,
-        may_probe: false,
+        may_probe: None,
         color: None,
         ssh_config: None,
         inventory,

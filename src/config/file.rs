@@ -224,7 +224,7 @@ impl RawCluster {
             } else {
                 AccessRule::ReadWrite
             },
-            may_probe: false,
+            may_probe: None,
             color: self.color,
             ssh_config: self.ssh_config.map(|path| folder.join(path)),
             inventory: Inventory {

@@ -211,7 +211,8 @@ impl Run<'_> {
                 clock,
                 ..
             } = &self.setting;
-            let witness = Witness::begin(drill, links, Arc::clone(knock), *clock);
+            let may_probe = self.permit.may_probe();
+            let witness = Witness::begin(drill, may_probe, links, Arc::clone(knock), *clock);
             self.witness = Some(witness.await);
         }
         let outcome = self.whole().await;

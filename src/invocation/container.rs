@@ -203,7 +203,8 @@ fn seat_of(read: &Read) -> Seat {
         Read::StartLog { .. } => Seat::Below,
         Read::Addresses
         | Read::WatchAddresses
-        | Read::WatchAdverts
+        | Read::WatchAdverts(_)
+        | Read::CaptureAdverts(_)
         | Read::Nothing
         | Read::Rights { .. }
         | Read::Journals { .. }

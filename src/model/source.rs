@@ -362,7 +362,7 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         ..FILES
     },
     SourceSpec {
-        kind: SourceKind::Adverts, scope: Scope::Keepalived, demand: Demand::Looking, script: Some(adverts::SCRIPT),
+        kind: SourceKind::Adverts, scope: Scope::Keepalived, demand: Demand::Looking, script: None,
         keep: |known, seen| seen.keep(&mut known.adverts, Payload::try_as_adverts),
         ..FILES
     },

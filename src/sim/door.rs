@@ -137,7 +137,7 @@ impl Observe for HostLink {
             self.reach(NO_ROUTE).await?;
             let (sender, lines) = mpsc::channel(QUEUED);
             let lost = self.fault(FailureKind::Lost, "the connection was lost");
-            if *read == Read::WatchAdverts {
+            if matches!(read, Read::WatchAdverts(_)) {
                 tokio::spawn(follow_adverts(self.stage.clone(), sender));
             } else {
                 tokio::spawn(follow_addresses(self.stage.clone(), self.at, sender, lost));

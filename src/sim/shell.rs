@@ -29,7 +29,10 @@ pub(super) fn answer(world: &World, at: usize, read: &Read) -> Said {
     Said::Reply(match read {
         Read::Addresses => Reply::says(addresses(world, at)),
         // `door` handles these: it streams the address changes and stores the journals.
-        Read::WatchAddresses | Read::WatchAdverts | Read::Journals { .. } => return Said::Nothing,
+        Read::WatchAddresses | Read::WatchAdverts(_) | Read::Journals { .. } => {
+            return Said::Nothing;
+        }
+        Read::CaptureAdverts(_) => Reply::says(adverts(world).join("\n") + "\nend\n"),
         Read::UnitStates { .. } => Reply::says(broker::units(world, at)),
         Read::Runtimes => Reply::says(broker::runtimes(world, at)),
         Read::HaproxyStatistics { .. } => front::or_refused(stats::page(world, at, Asked::Socket)),
@@ -67,10 +70,7 @@ pub(super) fn answer(world: &World, at: usize, read: &Read) -> Said {
 type Script = fn(&World, usize, &ScriptCall) -> String;
 
 /// The SSH script sources that the demo supports.
-const SCRIPTS: [(SourceKind, Script); 9] = [
-    (SourceKind::Adverts, |world, _, _| {
-        adverts(world).join("\n") + "\nend\n"
-    }),
+const SCRIPTS: [(SourceKind, Script); 8] = [
     (SourceKind::Firewall, |_, _, _| "end\n".to_owned()),
     (SourceKind::NodeFiles, |world, at, _| disc::files(world, at)),
     (SourceKind::Cookie, |world, at, call| {

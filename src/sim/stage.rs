@@ -11,6 +11,7 @@ use crate::config::{AccessRule, Amqp, Cluster, Management, Page, Scheme};
 use crate::model::inventory::{
     Access, AmqpEntry, BalancerEntry, BlueprintEntry, HostEntry, Inventory, Keepalived, Thresholds,
 };
+use crate::model::mode::Mode;
 use crate::model::name::HostName;
 use crate::remote::Operate;
 use crate::remote::knock::Knock;
@@ -225,7 +226,7 @@ fn cluster(
         management,
         pages,
         canary: None,
-        may_probe: true,
+        may_probe: Mode::Operate.may_probe().ok(),
         amqp: Amqp::default(),
         vrrp_password: None,
     }

@@ -14,6 +14,7 @@ use crate::model::canary::RoundTrip;
 use crate::model::certificate::Validity;
 use crate::model::host::CanaryReport;
 use crate::model::inventory::HostEntry;
+use crate::model::mode::MayProbe;
 use crate::model::name::{HostName, NodeName};
 use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceId, SourceKind};
 use crate::model::text::Shown;
@@ -52,6 +53,7 @@ struct Attempt<'a> {
 /// The means for a round trip.
 #[derive(Debug)]
 struct Trips {
+    may_probe: MayProbe,
     /// Says on which member a queue is.
     api: Arc<Api>,
     /// Whether the API's user has no access to the canary's virtual host. The broker logs every attempt.
@@ -147,7 +149,12 @@ fn is_alone(host: &HostEntry, cluster: &Cluster) -> bool {
 impl Trips {
     fn of(cluster: &Cluster, settings: &Canary, api: &Arc<Api>) -> Option<Arc<Self>> {
         let (api, is_barred) = (Arc::clone(api), AtomicBool::new(false));
-        (settings.round_trip && cluster.may_probe).then(|| Arc::new(Self { api, is_barred }))
+        let may_probe = cluster.may_probe.filter(|_| settings.round_trip)?;
+        Some(Arc::new(Self {
+            may_probe,
+            api,
+            is_barred,
+        }))
     }
 
     /// The member that serves a connection: AMQP does not say, but an exclusive queue lives there.
@@ -287,7 +294,7 @@ impl Handshake {
         let left = TRIP_ENDS.saturating_sub(attempt.begun.elapsed());
         if let Some(trips) = self.trips.as_ref().filter(|_| left >= SHORTEST_TRIP) {
             let queue = format!("rmqtop.canary.{}", Salt::new().as_str());
-            let mut trip = trip::round_trip(&mut talk, &queue, left).await;
+            let mut trip = trip::round_trip(&mut talk, trips.may_probe, &queue, left).await;
             if let RoundTrip::Done { by, .. } = &mut trip {
                 *by = trips.member(attempt.login.vhost, &queue).await;
             }

@@ -20,7 +20,7 @@ use super::management::{
 };
 use super::names::NamesOnHost;
 use super::poller;
-use super::script::Scripted;
+use super::script::{Capture, Scripted};
 use super::status::{ContentsOfNode, StatusOfNode};
 use super::sudo::Sudo;
 use super::vip::Addresses;
@@ -96,7 +96,7 @@ impl Site<'_> {
                 let others = Some(self.peers()).filter(|it| needs_nodes && !it.is_empty())?;
                 Arc::new(NamesOnHost { reach, others })
             }
-            SourceKind::Adverts if !self.cluster.may_probe => return None,
+            SourceKind::Adverts => Arc::new(Capture(reach, self.cluster.may_probe?)),
             SourceKind::Sudo if !self.cluster.sudo.contains(&host.name) => return None,
             SourceKind::Sudo => Arc::new(Sudo(reach)),
             SourceKind::Vip => Arc::new(Addresses::new(reach)),

@@ -6,9 +6,10 @@ use crate::invocation::Read;
 use crate::invocation::call::{Place, ScriptCall};
 use crate::invocation::cookie::Salt;
 use crate::model::inventory::ServiceNames;
+use crate::model::mode::MayProbe;
 use crate::model::name::NodeName;
 use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceId, SourceKind};
-use crate::model::source::Script;
+use crate::model::source::{Script, adverts};
 use crate::remote::outcome::Output;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -44,7 +45,7 @@ impl AskOne for Scripted {
             place: self.place().clone(),
         });
         let output = self.reach.read(self.kind, &read).await?;
-        let payload = self.judge(&output)?;
+        let payload = judge(self.script, &self.source(), &output)?;
         *self.place() = Place::after(&output.stdout);
         Ok(payload)
     }
@@ -54,25 +55,41 @@ impl Scripted {
     fn place(&self) -> MutexGuard<'_, Place> {
         self.place.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
 
-    /// Parses the output. Errors never quote standard output, which may be derived from a secret.
-    fn judge(&self, output: &Output) -> Result<Payload, SourceFailure> {
-        let complaint = output.stderr.lines().next();
-        let (kind, words) = match output.code {
-            Some(0) => match (self.script.read)(&output.stdout) {
-                Some(payload) => return Ok(payload),
-                None => (
-                    FailureKind::Malformed,
-                    complaint.unwrap_or("the answer is incomplete"),
-                ),
-            },
-            Some(MAY_NOT) => (
-                FailureKind::Forbidden,
-                complaint.unwrap_or("it has no permission to read this"),
-            ),
-            _ => (FailureKind::Server, complaint.unwrap_or("no reason given")),
-        };
-        let text = format!("{}: {words}", self.source());
-        Err(SourceFailure::new(kind, text))
+/// The capture of adverts on a host.
+#[derive(Debug)]
+pub(crate) struct Capture(pub(crate) HostAccess, pub(crate) MayProbe);
+
+impl AskOne for Capture {
+    fn source(&self) -> SourceId {
+        self.0.source(SourceKind::Adverts)
     }
+
+    async fn ask(&self) -> Result<Payload, SourceFailure> {
+        let read = Read::CaptureAdverts(self.1);
+        let output = self.0.read(SourceKind::Adverts, &read).await?;
+        judge(adverts::SCRIPT, &self.source(), &output)
+    }
+}
+
+/// Parses the output. Errors never quote standard output, which may be derived from a secret.
+fn judge(script: Script, source: &SourceId, output: &Output) -> Result<Payload, SourceFailure> {
+    let complaint = output.stderr.lines().next();
+    let (kind, words) = match output.code {
+        Some(0) => match (script.read)(&output.stdout) {
+            Some(payload) => return Ok(payload),
+            None => (
+                FailureKind::Malformed,
+                complaint.unwrap_or("the answer is incomplete"),
+            ),
+        },
+        Some(MAY_NOT) => (
+            FailureKind::Forbidden,
+            complaint.unwrap_or("it has no permission to read this"),
+        ),
+        _ => (FailureKind::Server, complaint.unwrap_or("no reason given")),
+    };
+    let text = format!("{source}: {words}");
+    Err(SourceFailure::new(kind, text))
 }

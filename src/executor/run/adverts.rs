@@ -3,6 +3,7 @@
 
 use crate::executor::event::Noticed;
 use crate::invocation::Read;
+use crate::model::mode::MayProbe;
 use crate::model::moment::Moment;
 use crate::model::source::adverts::Advert;
 use crate::remote::Operate;
@@ -14,13 +15,14 @@ use tokio::sync::mpsc::{Sender, UnboundedSender};
 /// no tcpdump.
 pub(super) async fn capture(
     capture: Capture,
+    may_probe: MayProbe,
     link: Arc<dyn Operate>,
     clock: fn() -> Moment,
     news: UnboundedSender<(Moment, Noticed)>,
     begun: Sender<()>,
 ) {
     let mut begun = Some(begun);
-    let Ok(mut lines) = link.lines(&Read::WatchAdverts).await else {
+    let Ok(mut lines) = link.lines(&Read::WatchAdverts(may_probe)).await else {
         return;
     };
     while let Some(Ok(line)) = lines.recv().await {

@@ -6,6 +6,7 @@ use super::{Run, adverts};
 use crate::executor::Links;
 use crate::executor::event::{Noticed, RunEventKind};
 use crate::invocation::Read;
+use crate::model::mode::MayProbe;
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::remote::Operate;
@@ -47,6 +48,7 @@ impl Witness {
     /// Starts watching.
     pub(super) async fn begin(
         drill: &Drill,
+        may_probe: MayProbe,
         links: &Links,
         knock: Arc<dyn Knock>,
         clock: fn() -> Moment,
@@ -72,6 +74,7 @@ impl Witness {
         {
             at_work.spawn(adverts::capture(
                 capture,
+                may_probe,
                 link,
                 clock,
                 sender.clone(),

@@ -12,7 +12,8 @@ timeout 2 tcpdump --immediate-mode -lnpt -c 200 -i any proto 112
 case $? in 0 | 124) echo end ;; *) exit 1 ;; esac
 ";
 
-pub(super) const SCRIPT: Script = Script {
+/// It is not in the table of sources, whose scripts anybody may run.
+pub const SCRIPT: Script = Script {
     text: TEXT,
     read: |text| read(text).map(Payload::Adverts),
 };

@@ -1,6 +1,7 @@
 //! Owns the minimal client handshake: log in, open the virtual host and a channel, and close the
 //! connection.
 
+use crate::model::mode::MayProbe;
 use lapin::protocol::{AMQPClass, channel, connection, gen_class, parse_class};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
 use std::io;
@@ -159,7 +160,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Talk<S> {
     }
 
     /// Sends the content of a message without body or properties (specification, 4.2.6.1).
-    pub(super) async fn send_empty_message(&mut self, on: u16) -> Result<(), Ended> {
+    pub(super) async fn send_empty_message(&mut self, _: MayProbe, on: u16) -> Result<(), Ended> {
         // The class `basic`; then weight, body size and property flags, all 0.
         let header = [0, 60, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
         self.write(CONTENT, on, &header).await

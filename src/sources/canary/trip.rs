@@ -3,6 +3,7 @@
 
 use super::greet::{Ended, Talk, short};
 use crate::model::canary::RoundTrip;
+use crate::model::mode::MayProbe;
 use crate::model::text::Shown;
 use lapin::protocol::{AMQPClass, basic, channel, confirm, connection, queue};
 use std::time::Duration;
@@ -15,6 +16,7 @@ const DENIED: u16 = 403;
 /// Makes the round trip through a new queue of this name, on channel 1.
 pub(super) async fn round_trip<S: AsyncRead + AsyncWrite + Unpin>(
     talk: &mut Talk<S>,
+    may_probe: MayProbe,
     name: &str,
     limit: Duration,
 ) -> RoundTrip {
@@ -22,7 +24,7 @@ pub(super) async fn round_trip<S: AsyncRead + AsyncWrite + Unpin>(
         talk,
         doing: "declaring a queue",
     };
-    match timeout(limit, trip.make(name)).await {
+    match timeout(limit, trip.make(may_probe, name)).await {
         Ok(Ok(took)) => RoundTrip::Done { took, by: None },
         Ok(Err(ended)) => ended,
         Err(_late) => trip.failed(&format!("no answer within {:.1} s", limit.as_secs_f64())),
@@ -36,7 +38,7 @@ struct Trip<'t, S> {
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Trip<'_, S> {
-    async fn make(&mut self, name: &str) -> Result<Duration, RoundTrip> {
+    async fn make(&mut self, may_probe: MayProbe, name: &str) -> Result<Duration, RoundTrip> {
         let name = short(name).map_err(|ended| self.broken(&ended))?;
         let declare = queue::Declare {
             queue: name.clone(),
@@ -55,7 +57,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Trip<'_, S> {
         let begun = Instant::now();
         let publish = AMQPClass::Basic(basic::AMQPMethod::Publish(publish));
         let sent = self.talk.send(1, &publish).await;
-        let sent = sent.and(self.talk.send_empty_message(1).await);
+        let sent = sent.and(self.talk.send_empty_message(may_probe, 1).await);
         sent.map_err(|ended| self.broken(&ended))?;
         let AMQPClass::Basic(basic::AMQPMethod::Ack(_)) = self.answer().await? else {
             return Err(self.failed("the broker rejected the message"));
@@ -111,6 +113,7 @@ mod tests {
         AMQPClass, RoundTrip, Shown, Talk, basic, channel, confirm, connection, queue, round_trip,
         short,
     };
+    use crate::model::mode::Mode;
     use rstest::rstest;
     use tokio::io::duplex;
 
@@ -167,6 +170,7 @@ mod tests {
         assert_eq!(
             round_trip(
                 &mut Talk { stream: client },
+                Mode::Operate.may_probe().unwrap(),
                 "q",
                 std::time::Duration::from_millis(2500)
             )

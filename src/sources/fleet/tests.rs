@@ -96,7 +96,7 @@ fn every_source_kind_has_a_source() {
         !captures(&Fleet::new(&cluster, &BTreeMap::new())),
         "only if probes are allowed"
     );
-    cluster.may_probe = true;
+    cluster.may_probe = crate::model::mode::Mode::Operate.may_probe().ok();
     cluster.sudo.extend(cluster.ssh.keys().cloned());
     let fleet = Fleet::new(&cluster, &BTreeMap::new());
     let queue = Subject::Queue {
