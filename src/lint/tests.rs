@@ -2,6 +2,7 @@
 
 mod haproxy;
 mod keepalived;
+mod mutated;
 
 use super::{Defect, Kind, Source, all, shown};
 use proptest::prelude::*;
