@@ -8,12 +8,14 @@ use crate::engine::Engine;
 use crate::findings::Severity;
 use crate::lint::cluster::{self, Linted};
 use crate::lint::{Defect, Place, Source, rules, shown};
+use crate::model::Model;
 use crate::model::observation::SourceKind;
 use crate::model::resource::Resource;
 use crate::model::subject::Subject;
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::io::Read;
 
 /// Options of `lint`.
@@ -123,6 +125,14 @@ pub(super) async fn of_cluster(cluster: &Cluster) -> Linted {
     for observation in engine.fleet.look_into(&flags).await {
         model.apply(observation);
     }
+    // Only the queues tell whether two policies collide (L2), and listing them is costly.
+    let has_rivals = has_rival_policies(&model);
+    for observation in engine
+        .observe(|kind| kind == SourceKind::Queues && has_rivals)
+        .await
+    {
+        model.apply(observation);
+    }
     engine.close();
     let now = crate::clock::now();
     let linted = match cluster.access {
@@ -131,6 +141,13 @@ pub(super) async fn of_cluster(cluster: &Cluster) -> Linted {
     };
     linted.say_unread();
     linted
+}
+
+/// Whether two policies of a virtual host have the same priority.
+fn has_rival_policies(model: &Model) -> bool {
+    let mut seen = BTreeSet::new();
+    let mut policies = model.policies.last().into_iter().flatten();
+    policies.any(|policy| !seen.insert((&policy.vhost, policy.priority.unwrap_or(0))))
 }
 
 /// The sources to poll. Listing queues would be slow and would only show where policies actually
