@@ -4,13 +4,14 @@
 use super::Model;
 use super::broker::{QueueRow, QueueType};
 use super::moment::Moment;
+use super::name::NodeName;
 use super::node::NodeState;
 use super::reach::{Reach, Without};
 use super::vip::VipVerdict;
 use super::vip::takeover::{Failing, Takeover};
 use super::words::count;
 use serde::Serialize;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A layer on the path of clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, strum::Display)]
@@ -128,9 +129,34 @@ impl Model {
         );
         let is_known = members.iter().all(|node| node.state != NodeState::Unknown);
         let majority = all / 2 + 1;
-        let why = format!("{running} of {all} running, a majority is {majority}");
-        (all > 0)
-            .then(|| Redundancy::new(Layer::Members, is_known.then_some(running), majority, &why))
+        let nodes = (running + 1).saturating_sub(majority);
+        let up = members.iter().filter(|it| it.state == NodeState::Running);
+        let machines = self.machines_with(nodes, up.map(|it| &it.name));
+        let shared = if machines < nodes {
+            ", and some share a machine"
+        } else {
+            ""
+        };
+        let why = format!("{running} of {all} running, a majority is {majority}{shared}");
+        (all > 0).then(|| Redundancy::new(Layer::Members, is_known.then_some(machines), 1, &why))
+    }
+
+    /// The fewest machines that carry `wanted` of these nodes.
+    fn machines_with<'a>(&self, wanted: usize, nodes: impl Iterator<Item = &'a NodeName>) -> usize {
+        let mut carried: BTreeMap<&str, usize> = BTreeMap::new();
+        for node in nodes {
+            let host = self.inventory.host_of(node);
+            let machine = host.map_or_else(|| node.host_part(), |host| host.machine.as_str());
+            *carried.entry(machine).or_default() += 1;
+        }
+        let mut loads: Vec<usize> = carried.into_values().collect();
+        loads.sort_unstable();
+        let (mut machines, mut left) = (0, wanted);
+        while left > 0 {
+            left = left.saturating_sub(loads.pop().unwrap_or(1));
+            machines += 1;
+        }
+        machines
     }
 
     /// The weakest queue decides. Exclusive and transient queues are meant to be lost.
@@ -144,7 +170,23 @@ impl Model {
         }
         let lasts = |row: &&QueueRow| row.durable != Some(false) && row.exclusive != Some(true);
         let lasting = page.rows.iter().filter(lasts);
-        let all: Vec<usize> = lasting.filter_map(failures_to_stop).collect();
+        let members = self.members();
+        let is_shared = self.machines_with(members.len(), members.iter()) < members.len();
+        let machines = |row: &QueueRow| {
+            let nodes = failures_to_stop(row)?;
+            let mirrors = row
+                .online
+                .iter()
+                .filter(|it| row.leader.as_ref() != Some(it));
+            let replicas = row.leader.iter().chain(mirrors);
+            // Grouping the replicas of 100,000 queues takes time.
+            Some(if is_shared {
+                self.machines_with(nodes, replicas)
+            } else {
+                nodes
+            })
+        };
+        let all: Vec<usize> = lasting.filter_map(machines).collect();
         let least = *all.iter().min()?;
         let weakest = all.iter().filter(|it| **it == least).count();
         let state = match least {

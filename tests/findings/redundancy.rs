@@ -152,3 +152,15 @@ fn only_connections_that_break_during_an_alarm_follow_from_it() {
         "6 connections through HAProxy on rabbit-node1 broke since the alarm began"
     );
 }
+
+#[test]
+fn members_on_one_machine_fail_together() {
+    let mut cluster = healthy();
+    let truth = cluster::Cluster::healthy().with_queue("orders", QueueType::Quorum, &[0, 1, 2]);
+    cluster.sees(0, Payload::Queues(truth.queue_page()));
+    assert_eq!(spare(&cluster)[2..], [Some(1), Some(1)]);
+    cluster.model.inventory.hosts[2].machine = host(1);
+    assert_eq!(spare(&cluster)[2..], [Some(0), Some(0)]);
+    let words = &cluster.model.redundancy(cluster.now)[2].words;
+    assert!(words.ends_with("some share a machine"), "{words}");
+}
