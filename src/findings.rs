@@ -12,7 +12,7 @@ mod capacity;
 mod cause;
 mod clients;
 pub mod criticals;
-mod expected;
+pub mod expected;
 mod fold;
 mod impact;
 mod logins;
@@ -28,6 +28,7 @@ mod source;
 mod statistics;
 mod threshold;
 mod unread;
+mod vhost;
 mod vip;
 pub mod what_if;
 
@@ -177,7 +178,7 @@ impl Check {
 }
 
 /// All checks. Add new ones here.
-pub static CHECKS: [Check; 18] = [
+pub static CHECKS: [Check; 19] = [
     member::CHECK,
     release::CHECK,
     statistics::CHECK,
@@ -192,6 +193,7 @@ pub static CHECKS: [Check; 18] = [
     placed::CHECK,
     unread::CHECK,
     queue::CHECK,
+    vhost::CHECK,
     clients::CHECK,
     logins::CHECK,
     threshold::CHECK,

@@ -71,7 +71,7 @@ pub enum Read {
     },
     /// Erlang VMs registered in epmd.
     Runtimes,
-    /// `show stat` on HAProxy's runtime socket.
+    /// `show stat` and `show info` on HAProxy's runtime socket.
     HaproxyStatistics {
         /// The socket's path.
         socket: String,
@@ -273,6 +273,6 @@ impl Read {
         if matches!(self, Self::HaproxyLevel { .. }) {
             return Some("show cli level\n");
         }
-        matches!(self, Self::HaproxyStatistics { .. }).then_some("show stat\n")
+        matches!(self, Self::HaproxyStatistics { .. }).then_some("show stat;show info\n")
     }
 }

@@ -31,6 +31,8 @@ mod during_runs;
 mod handshake;
 #[path = "findings/holders.rs"]
 mod holders;
+#[path = "findings/limits.rs"]
+mod limits;
 #[path = "findings/lints.rs"]
 mod lints;
 #[path = "findings/logins.rs"]
@@ -63,6 +65,8 @@ mod servers;
 mod sources;
 #[path = "findings/spread.rs"]
 mod spread;
+#[path = "findings/stories.rs"]
+mod stories;
 #[path = "findings/takeover.rs"]
 mod takeover;
 #[path = "findings/unseen_vip.rs"]

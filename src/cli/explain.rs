@@ -35,9 +35,10 @@ const COVERED_BY: [(&str, &str); 8] = [
 ];
 
 /// D22 is no finding of its own.
-const EXPECTED: &str = "While a run on this machine stops a member, a load balancer or keepalived, \
+const EXPECTED: &str = "While a run stops a member, a load balancer or keepalived, \
     the findings about that are marked as expected. They stay visible, but neither change the exit \
-    code of `check` nor call `--on-critical`. Any other fault counts as usual.";
+    code of `check` nor call `--on-critical`. Any other fault counts as usual. `check` and \
+    `status` also know the runs of other machines; `watch`, `fleet` and the console do not.";
 
 /// Prints the explanation, or the list.
 pub fn run(args: &ExplainArgs, out: &Out) -> anyhow::Result<u8> {
@@ -96,6 +97,7 @@ fn explain(id: &str, out: &Out) -> anyhow::Result<u8> {
     if let Some(rule) = rules::find(id) {
         out.line(&format!("{}  {}", out.bold(rule.id), rule.title))?;
         section("What it means, and what to do", rule.means, out)?;
+        section("Where the rule comes from", rule.origin, out)?;
         return Ok(0);
     }
     let mut checks = checks::ALL.iter();

@@ -69,9 +69,25 @@ pub(super) fn line(model: &Model) -> ClusterLine {
 /// every minute.
 pub async fn survey(cluster: &Cluster) -> Model {
     let engine = Engine::open(cluster);
-    let model = look(&engine).await;
+    let mut model = look(&engine).await;
+    excuse(&engine, &mut model).await;
     engine.close();
     model
+}
+
+/// Adds what the run of another machine explains. The hosts are only asked if a finding could be its
+/// doing, and only those that have just answered, so that a dead one delays no alert.
+async fn excuse(engine: &Engine, model: &mut Model) {
+    let now = crate::clock::now();
+    let found = findings::all(model, now);
+    if !model.expected.is_empty() || !found.iter().any(findings::expected::may_be) {
+        return;
+    }
+    let answers = |host: &HostName| model.service(host, now).is_some();
+    for run in engine.under_way_elsewhere(answers).await {
+        let expected = run.expects(model, now);
+        model.expected.add(expected);
+    }
 }
 
 /// Like `survey`, over the open connections of `engine`.
@@ -90,7 +106,9 @@ async fn poll(engine: &Engine) -> Model {
     let thresholds = &engine.cluster.inventory.thresholds;
     let reads_disks = thresholds.disk_free_percent.is_some();
     let asked = |kind: SourceKind| {
-        kind.spec().demand == Demand::Always || (kind == SourceKind::Machine && reads_disks)
+        kind.spec().demand == Demand::Always
+            || kind == SourceKind::VirtualHosts
+            || (kind == SourceKind::Machine && reads_disks)
     };
     let mut model = engine.survey(asked).await;
     let suspects = model.suspects(crate::clock::now());

@@ -90,6 +90,16 @@ impl Engine {
         HostCopies::over(&self.links, of).await
     }
 
+    /// The unfinished runs that hold the lock on one of the hosts that are `asked`.
+    pub async fn under_way_elsewhere(&self, asked: impl Fn(&HostName) -> bool) -> Vec<RunRecord> {
+        let mut links = self.links.clone();
+        links.retain(|host, _| asked(host));
+        let found = HostCopies::over(&links, None).await;
+        let going = found.runs.values().filter(|abroad| abroad.goes_on);
+        let records = going.filter_map(|abroad| abroad.record().ok());
+        records.filter(|record| !record.is_finished()).collect()
+    }
+
     /// Reads the run from the most up-to-date journal: the local one, or a copy on a host.
     pub(super) async fn newest(&self, state: &StateDir, run: &RunId) -> Result<RunRecord, String> {
         let own = match journal::read(state, run) {

@@ -107,7 +107,10 @@ fn restores_haproxy(step: &Step, model: &Model) -> bool {
     let starts = |verb| {
         matches!(
             verb,
-            ServiceVerb::Start | ServiceVerb::StartAnew | ServiceVerb::Restart
+            ServiceVerb::Start
+                | ServiceVerb::StartAnew
+                | ServiceVerb::Restart
+                | ServiceVerb::RestartByForce
         )
     };
     matches!(
@@ -127,7 +130,7 @@ fn stopped(change: &Change) -> Option<&ServiceName> {
     match change {
         Change::Service {
             name,
-            verb: ServiceVerb::Stop | ServiceVerb::Restart,
+            verb: ServiceVerb::Stop | ServiceVerb::Restart | ServiceVerb::RestartByForce,
         }
         | Change::Drill {
             verb:

@@ -1,12 +1,13 @@
 //! Owns the faults of a load balancer itself: H1 (it is down), H2 (it has no backend for the
-//! brokers), H3 (its frontend accepts no clients), D4 (it has no usable server).
+//! brokers), H3 (it is closed or full), D4 (it has no usable server).
 
 mod cause;
+pub(super) mod door;
 
-use super::{Cause, Check, Explanation, Finding, Remedy, Root, Severity, vip};
+use super::{Cause, Check, Explanation, Finding, Remedy, Root, Severity, member, server, vip};
 use crate::action::Runbook;
 use crate::model::Model;
-use crate::model::balancer::{Backend, BalancerReport, Entrance, Frontend, Left};
+use crate::model::balancer::{Backend, BalancerReport, Left};
 use crate::model::front::{BalancerState, Front};
 use crate::model::host::UnitState;
 use crate::model::inventory::{Access, HostEntry};
@@ -53,12 +54,12 @@ pub(super) const CHECK: Check = Check {
         },
         Explanation {
             id: "H3",
-            title: "a load balancer's frontend is closed or full",
-            means: "Clients cannot connect through this frontend, or wait until others leave.",
+            title: "a load balancer is closed or full",
+            means: "Clients cannot connect through it, or wait until others leave.",
             needs: "The statistics of HAProxy.",
-            next: "Enable the frontend, or raise its maxconn. Leaked connections count too: look \
+            next: "Enable the frontend, or raise the maxconn. Leaked connections count too: look \
                 for applications that open too many.",
-            origin: "HAProxy management guide, 9.1: status, scur and slim of a frontend.",
+            origin: "HAProxy management guide, 9.1: status, scur and slim; 9.3: show info.",
         },
     ],
 };
@@ -76,7 +77,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         }
         for backend in backends {
             findings.extend(empty(model, host, report, backend, now));
-            findings.extend(shut(host, report, backend));
+            findings.extend(door::shut(model, host, report, backend, now));
         }
     }
     findings
@@ -173,6 +174,9 @@ fn explained(
     unit: Option<&UnitState>,
     now: Moment,
 ) -> Finding {
+    if let Some(root) = member::frozen::root(model, host, now) {
+        return finding.follows(root);
+    }
     let (name, service) = (&host.name, &host.services.haproxy);
     match unit {
         Some(UnitState::Failed) => {
@@ -203,7 +207,9 @@ fn explained(
             }
             if host.access == Access::None {
                 let restart = host.services.ordering(service, "restart");
-                return finding.causes([format!("next: {restart} on {name}")]);
+                // Only its runtime socket still answers then.
+                let full = "or the `maxconn` of its `global` section is reached".to_owned();
+                return finding.causes([full, format!("next: {restart} on {name}")]);
             }
             finding.answered_with(Runbook::Service, format!("{name} haproxy restart"))
         }
@@ -264,56 +270,6 @@ fn no_backend(host: &HostEntry, report: &BalancerReport) -> Option<Finding> {
     })
 }
 
-/// H3: some or all frontends accept no clients.
-fn shut(host: &HostEntry, report: &BalancerReport, backend: &Backend) -> Vec<Finding> {
-    let entrances = report.entrances(backend.name.raw());
-    let any_open = entrances
-        .iter()
-        .any(|each| each.entrance() == Entrance::Open);
-    let finding = |frontend: &&Frontend| {
-        let (name, on) = (&frontend.name, &host.name);
-        let count = |n: Option<u64>| n.map_or_else(|| "?".to_owned(), |n| n.to_string());
-        let sessions = format!(
-            "{} of {} sessions",
-            count(frontend.sessions),
-            count(frontend.session_limit)
-        );
-        let (title, cause) = match frontend.entrance() {
-            Entrance::Open => return None,
-            Entrance::Closed => (
-                format!(
-                    "HAProxy on {on} accepts no clients at {name}: it is {}",
-                    frontend.status
-                ),
-                Some(cause::of_closed(report, frontend)),
-            ),
-            Entrance::Full => (
-                format!("HAProxy on {on} is full at {name}: {sessions}; new clients wait"),
-                Some("more clients than its `maxconn` allows".to_owned()),
-            ),
-            Entrance::Unknown => (
-                format!(
-                    "whether HAProxy on {on} accepts clients at {name} is not known: it says {}",
-                    frontend.status
-                ),
-                None,
-            ),
-        };
-        let severity = match (frontend.entrance(), any_open) {
-            (Entrance::Unknown, _) => Severity::Unknown,
-            (_, true) => Severity::Warning,
-            // The VIP stays with a running HAProxy, even if that accepts no clients.
-            (_, false) => Severity::Critical,
-        };
-        let subject = Subject::Proxy {
-            balancer: on.clone(),
-            name: name.clone(),
-        };
-        Some(Finding::new("H3", severity, subject, title).causes(cause))
-    };
-    entrances.iter().filter_map(finding).collect()
-}
-
 /// The evidence line for a backend that is matched to the brokers only by server names.
 pub(super) fn guess(backend: &Backend) -> String {
     format!(
@@ -364,7 +320,7 @@ pub(super) fn fault(model: &Model, host: &HostEntry, now: Moment) -> Option<Root
     emptied.or_else(|| {
         let mut shut = backends
             .iter()
-            .flat_map(|backend| shut(host, report, backend));
+            .flat_map(|backend| door::shut(model, host, report, backend, now));
         shut.next().map(|shut| Root::new(&shut.id, shut.subject))
     })
 }
@@ -399,7 +355,10 @@ fn relieved(
         Some(other) => finding
             .evidence([format!("HAProxy on {other} has servers")])
             .answered_with(Runbook::VipMove, format!("--to {other}")),
-        None => finding,
+        None => Finding {
+            runbook: server::way_in(model, &host.name, backend, now),
+            ..finding
+        },
     }
 }
 

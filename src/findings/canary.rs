@@ -1,11 +1,13 @@
 //! Owns the findings of the canary, which connects like a client: D19 (connections through the VIP
 //! fail), D20 (connections through a load balancer fail) and S6 (the canary's own login is wrong).
-//! `certificate` adds S7 and S8, and `trip` S9. A handshake that is stale or was never tried proves nothing.
+//! `certificate` adds S7 and S8, `trip` S9, and `limit` S11.
+//! A handshake that is stale or was never tried proves nothing.
 
 mod certificate;
+mod limit;
 mod trip;
 
-use super::{Cause, Check, Explanation, Finding, Root, Severity, balancer};
+use super::{Cause, Check, Explanation, Finding, Root, Severity, balancer, vhost};
 use crate::model::Model;
 use crate::model::balancer::Entrance;
 use crate::model::canary::{CanaryPath, Greeting};
@@ -59,6 +61,7 @@ pub(super) const CHECK: Check = Check {
         certificate::LAPSED,
         certificate::EXPIRING,
         trip::STUCK,
+        limit::REACHED,
     ],
 };
 
@@ -70,6 +73,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let vips = model.vips(now);
     found.extend(vips.iter().filter_map(|vip| at_vip(model, vip, now)));
     found.extend(unfit(model, now).or_else(|| trip::denied(model, now)));
+    found.extend(limit::reached(model, now));
     found.extend(trip::stuck(model, now));
     found.extend(certificate::lapsed(model, now));
     found.extend(certificate::expiring(model, now));
@@ -178,7 +182,10 @@ fn at_vip(model: &Model, vip: &VipView, now: Moment) -> Option<Finding> {
         format!("clients cannot connect through the VIP {address}, though a broker answers");
     let finding = Finding::new("D19", severity, Subject::Vip(address), title)
         .evidence([failure.to_string(), elsewhere(&others)])
-        .follows(root.map(|(id, subject)| Root::new(id, subject)));
+        .follows(
+            root.map(|(id, subject)| Root::new(id, subject))
+                .or_else(|| by_member(model, &own, failure, now)),
+        );
     Some(if culprit.is_none() {
         finding.causes(causes_at_vip(vip, failure))
     } else {
@@ -243,7 +250,29 @@ fn at_balancer(model: &Model, host: &HostEntry, now: Moment) -> Option<Finding> 
     });
     Some(match root {
         Some(root) => finding.follows(root),
-        None => finding.causes(cause_at_balancer(failure.kind)),
+        None => finding
+            .causes(cause_at_balancer(failure.kind))
+            .follows(by_member(model, &own, failure, now)),
+    })
+}
+
+/// The member that must have turned the canary away, though a load balancer still sends it clients.
+fn by_member(
+    model: &Model,
+    way: &CanaryPath,
+    failure: &SourceFailure,
+    now: Moment,
+) -> Option<Root> {
+    let nodes = model.nodes(now).into_iter();
+    let mut used = nodes.filter(|node| !node.known.served_by.is_empty());
+    used.find_map(|node| {
+        let is_closed = node.state.is_away() || node.draining == Some(true);
+        if is_closed && model.was_cut_once(way) {
+            return Some(Root::member(&node.name));
+        }
+        let is_stopped = failure.kind == FailureKind::Server
+            && !vhost::down_on(model, &node.name, now).is_empty();
+        is_stopped.then(|| vhost::root(&node.name))
     })
 }
 
@@ -292,7 +321,7 @@ fn unfit(model: &Model, now: Moment) -> Option<Finding> {
     let failures: Vec<&SourceFailure> = all
         .iter()
         .filter_map(|way| match model.greeting(way, now)? {
-            Greeting::Unfit(failure) => Some(failure),
+            Greeting::Unfit(failure) => Some(failure).filter(|it| !limit::is_reached(it)),
             Greeting::Served(_) | Greeting::Failed(_) => None,
         })
         .collect();
@@ -308,7 +337,12 @@ fn unfit(model: &Model, now: Moment) -> Option<Finding> {
         (FailureKind::Tls, "TLS fails for the canary"),
     ];
     let has = |kind| failures.iter().any(|failure| failure.kind == kind);
+    let is_gone = |it: &&SourceFailure| {
+        it.kind == FailureKind::Forbidden && it.message.as_str().ends_with(" not found")
+    };
+    let is_gone = failures.iter().any(is_gone);
     let title = match words.iter().find(|(kind, _)| has(*kind)) {
+        _ if is_gone => "the canary's virtual host does not exist",
         Some((_, words)) => *words,
         None if failures.is_empty() => return None,
         None => "the canary cannot log in: its password or a file cannot be read",
@@ -319,8 +353,15 @@ fn unfit(model: &Model, now: Moment) -> Option<Finding> {
     } else {
         Severity::Warning
     };
-    let finding = Finding::new("S6", severity, model.subject(), title);
-    Some(finding.evidence(by_reason(&failures)).causes([format!(
+    let mut finding =
+        Finding::new("S6", severity, model.subject(), title).evidence(by_reason(&failures));
+    if is_gone {
+        finding
+            .impact
+            .push("if clients use it too, they cannot connect".to_owned());
+        return Some(finding.causes(["it was deleted, or the canary's `vhost` is misspelt"]));
+    }
+    Some(finding.causes([format!(
         "`[clusters.{}.canary]` in your configuration does not match the brokers; clients use \
          their own logins",
         model.inventory.cluster

@@ -8,9 +8,18 @@ use crate::model::moment::Moment;
 use crate::model::subject::Subject;
 
 /// What follows from stopping, starting, draining or removing a member.
-const OF_A_MEMBER: [&str; 14] = [
-    "N1", "N2", "N4", "D1", "D2", "D3", "D15", "D16", "S1", "S2", "S3", "S4", "Q1", "Q2",
+const OF_A_MEMBER: [&str; 15] = [
+    "N1", "N2", "N4", "D1", "D2", "D3", "D15", "D16", "S1", "S2", "S3", "S4", "Q1", "Q2", "Q6",
 ];
+
+/// Whether it counts, though a run could have caused it.
+pub fn may_be(finding: &Finding) -> bool {
+    let id = finding.id.as_str();
+    let is_of_front = matches!(id, "H1" | "D20" | "V1" | "V2" | "N5");
+    finding.counts()
+        && finding.severity > Severity::Info
+        && (is_of_front || OF_A_MEMBER.contains(&id) && id != "S1")
+}
 
 /// Marks the expected findings and their consequences, and sorts them after the others.
 pub(super) fn mark(model: &Model, findings: &mut [Finding], now: Moment) {

@@ -25,7 +25,7 @@ pub(super) fn fold(model: &Model, mut findings: Vec<Finding>, now: Moment) -> Ve
             *apart != own
                 && matches!(
                     finding.id.as_str(),
-                    "D1" | "D2" | "D3" | "S2" | "S1" | "N1" | "N5" | "Q1" | "Q2"
+                    "D1" | "D2" | "D3" | "D16" | "S2" | "S1" | "N1" | "N5" | "Q1" | "Q2"
                 )
                 && follows_partition(model, finding, about.as_ref(), &torn, now)
         });
@@ -67,9 +67,9 @@ fn is_of_queues(finding: &Finding) -> bool {
     matches!(finding.id.as_str(), "Q1" | "Q2")
 }
 
-/// Whether it is a canary finding about a path that clients take.
+/// Whether it may say that clients cannot connect on their path.
 fn is_of_ways(finding: &Finding) -> bool {
-    matches!(finding.id.as_str(), "D19" | "D20" | "S9")
+    matches!(finding.id.as_str(), "D19" | "D20" | "S9" | "V3")
 }
 
 /// Whether a partition explains the finding. Anything that crosses the partition may fail, but the
@@ -83,7 +83,11 @@ fn follows_partition(
     now: Moment,
 ) -> bool {
     match finding.id.as_str() {
-        "N5" => model.members().iter().all(|node| torn.contains(node)),
+        "N5" | "Q1" | "Q2" if about.is_none() => {
+            model.members().iter().all(|node| torn.contains(node))
+        }
+        // Beside N3: some members have met again, and others not yet.
+        "D16" => about.is_none(),
         // With pause_minority a member stops its own app.
         "N1" => about.is_some_and(|node| {
             let rule = model.node(node, now).rule;

@@ -3,6 +3,7 @@
 //! depends on which row of the state table matched.
 
 mod doubt;
+pub(super) mod frozen;
 mod waits;
 mod words;
 

@@ -53,6 +53,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             .collect();
         pairs.retain(|(one, other)| !met.contains(one) || !met.contains(other));
         let apart = (!pairs.is_empty()).then(|| apart(model, &pairs, now));
+        let apart = apart.filter(|apart| apart.title != reported.title);
         return std::iter::once(reported).chain(apart).collect();
     }
     if pairs.is_empty() {
@@ -125,7 +126,12 @@ fn reported(model: &Model, now: Moment) -> Option<Finding> {
     };
     let lines = pairs.iter().filter(is_first);
     let lines = lines.map(|(one, other)| format!("{one} reports that it was cut off from {other}"));
-    let trust = model.best_side(now);
+    // While only one side has noticed, the reports hide that it is the smaller one.
+    let denials = denials(model, now);
+    let trust = model.best_side(now).filter(|trust| {
+        let against = denials.iter().filter(|(_, denied)| denied == trust);
+        against.count() * 2 <= model.members().len()
+    });
     let finding = found("N3", Severity::Critical, model, &pairs)
         .evidence(lines)
         .causes([

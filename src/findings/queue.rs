@@ -3,11 +3,12 @@
 //! that only redeliver). Queues with the same problem and the same missing nodes share one finding,
 //! however many there are.
 
-use super::{Cause, Check, Explanation, Finding, Root, Severity};
+use super::{Cause, Check, Explanation, Finding, Root, Severity, vhost};
 use crate::model::broker::{QueuePage, QueueRow};
 use crate::model::format::{age, rate};
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
+use crate::model::node::NodeState;
 use crate::model::observation::SourceKind;
 use crate::model::queue::{Trouble, absent, trouble};
 use crate::model::subject::Subject;
@@ -207,7 +208,11 @@ fn finding(
     };
     let title = format!("{count} {}{place}", trouble.words());
     let away = nodes.iter().filter_map(|name| {
-        let state = model.node(name, now).state;
+        let view = model.node(name, now);
+        let state = view.state;
+        if state == NodeState::Running && view.draining == Some(true) {
+            return Some(format!("{name} is drained"));
+        }
         state
             .is_away()
             .then(|| format!("{name} is not running: {}", state.words()))
@@ -218,10 +223,19 @@ fn finding(
         [node] => Root::member(node),
         _ => Root::majority(model),
     };
+    let by_vhost = || match nodes {
+        [node] => {
+            let down = vhost::down_on(model, node, now);
+            rows.iter()
+                .all(|row| down.contains(&row.vhost))
+                .then(|| vhost::root(node))
+        }
+        _ => None,
+    };
     Finding::new(id, severity, subject, title)
         .evidence([names(rows)])
         .causes(away)
-        .follows(follows.then_some(root))
+        .follows(follows.then_some(root).or_else(by_vhost))
 }
 
 fn names(rows: &[&QueueRow]) -> String {

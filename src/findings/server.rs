@@ -4,6 +4,9 @@
 //! for another reason, whatever its checks say).
 
 mod cause;
+mod ways;
+
+pub(super) use ways::{shut, way_in};
 
 use super::{Check, Explanation, Finding, Root, Severity, balancer};
 use crate::action::Runbook;
@@ -293,16 +296,22 @@ fn unexplained(model: &Model, seen: &Seen<'_>, now: Moment) -> Finding {
         let others = sight.backend.active;
         sight.server.is_backup() && others > Some(0)
     });
-    let severity = if is_drained || is_partial || is_spare {
+    let is_shut = ways::is_shut(seen);
+    let severity = if is_drained || is_shut || is_partial || is_spare {
         Severity::Warning
     } else {
         Severity::Critical
+    };
+    let why = if is_shut && !is_drained {
+        ": the node runs, but has closed its ports"
+    } else {
+        ", but the node runs"
     };
     let finding = Finding::new(
         if is_partial { "D2" } else { "D1" },
         severity,
         seen.subject.clone(),
-        format!("{}, but the node runs", down_where(model, seen)),
+        format!("{}{why}", down_where(model, seen)),
     )
     .evidence(down.iter().chain(&up).map(line));
     let causes = cause::of_down(model, seen.node.as_ref(), &down, &up);

@@ -64,7 +64,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     }
     let is_blind = super::is_blind(model, now);
     let found = by_cause.into_iter().map(|(cause, met)| {
-        let found = finding(model, &cause, &met);
+        let found = finding(model, &cause, &met).causes(drained(model, &cause, now));
         let severity = if is_blind && found.severity == Severity::Warning {
             Severity::Unknown
         } else {
@@ -100,6 +100,15 @@ fn finding(model: &Model, cause: &Cause<'_>, met: &[(SourceKind, &str)]) -> Find
         .follows(cause.root.clone())
 }
 
+/// A drained member closes its API too, and old releases do not say that it is drained.
+fn drained(model: &Model, cause: &Cause<'_>, now: Moment) -> Option<&'static str> {
+    let is_closed = cause.system == System::Api && cause.kind == FailureKind::Refused;
+    let host = cause.host.filter(|_| is_closed && cause.root.is_none())?;
+    let node = model.node(model.inventory.host(host)?.node.as_ref()?, now);
+    let may_be = node.draining.is_none() && model.service(host, now).is_none();
+    may_be.then_some("or the node was drained a moment ago, which this release does not report")
+}
+
 /// Names the system and, if known, how it fails.
 fn title(cause: &Cause<'_>, met: &[(SourceKind, &str)]) -> String {
     let system = match (cause.system, cause.host) {
@@ -116,6 +125,14 @@ fn title(cause: &Cause<'_>, met: &[(SourceKind, &str)]) -> String {
         (System::Broker, host) => {
             let host = host.map_or_else(String::new, |host| format!(" on {host}"));
             format!("the AMQP handshake with the broker{host}")
+        }
+        (System::Host, Some(host))
+            if matches!(
+                cause.kind,
+                FailureKind::Refused | FailureKind::Login | FailureKind::HostKey
+            ) =>
+        {
+            return format!("SSH to {host} fails");
         }
         (System::Host | System::Node, host) => {
             let host = host.map_or_else(String::new, |host| format!(" of {host}"));
@@ -201,6 +218,13 @@ fn reason(
         if (silent && view.state != NodeState::Running) || (is_its_own && (away || stranger)) {
             return Reason::Finding(Root::member(node));
         }
+        if is_api && let Some(root) = super::server::shut(model, &view, now) {
+            return Reason::Finding(root);
+        }
+    }
+    let frozen = entry.and_then(|entry| super::member::frozen::root(model, entry, now));
+    if let Some(root) = frozen.filter(|_| kind.is_silence()) {
+        return Reason::Finding(root);
     }
     let is_silent = model.liveness(host, now) == Liveness::Silent;
     if is_silent && super::balancer::tells(model, host, now) {
@@ -232,6 +256,9 @@ fn cause(system: System, kind: FailureKind, message: &str) -> Option<&'static st
     Some(match kind {
         FailureKind::Refused if system == System::Api => {
             "the plugin rabbitmq_management is off there, or listens on another port"
+        }
+        FailureKind::Refused if system == System::Host => {
+            "sshd is not running there, or listens on another port"
         }
         FailureKind::Refused => "nothing listens there",
         FailureKind::Timeout => "the host is too slow, or a firewall drops packets",

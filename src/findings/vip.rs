@@ -5,7 +5,7 @@ mod causes;
 
 pub(super) use causes::chain;
 
-use super::{Check, Explanation, Finding, Root, Severity};
+use super::{Check, Explanation, Finding, Root, Severity, balancer, member};
 use crate::action::Runbook;
 use crate::model::Model;
 use crate::model::front::{BalancerState, Front};
@@ -188,17 +188,22 @@ fn judge(model: &Model, vip: &VipView, now: Moment) -> Option<Finding> {
         .causes(causes::of_wrong_holder(model, vip, now)),
         VipVerdict::Unknown => unknown(model, vip, now),
     })
-    .map(|finding| match causes::to_start(model, vip, now) {
-        Some(host) if lacks_keepalived(model, vip, now) => {
-            if causes::has_no_file(model, host, now) {
-                finding.answered_by(Runbook::VipDeploy)
-            } else {
-                finding.offers_start(host, Front::Keepalived)
-            }
+    .map(|finding| answered(model, vip, finding, now).follows(reason(model, vip, now)))
+}
+
+/// Offers to bring back the keepalived that is missing.
+fn answered(model: &Model, vip: &VipView, finding: Finding, now: Moment) -> Finding {
+    let mut hosts = model.inventory.vrrp_hosts().map(|host| &host.name);
+    if let Some(host) = hosts.find(|host| model.keepalived_is_frozen(host, now)) {
+        return finding.answered_with(Runbook::Service, format!("{host} keepalived restart"));
+    }
+    match causes::to_start(model, vip, now).filter(|_| lacks_keepalived(model, vip, now)) {
+        Some(host) if causes::has_no_file(model, host, now) => {
+            finding.answered_by(Runbook::VipDeploy)
         }
-        _ => finding,
-    })
-    .map(|finding| finding.follows(reason(model, vip, now)))
+        Some(host) => finding.offers_start(host, Front::Keepalived),
+        None => finding,
+    }
 }
 
 /// Whether starting another keepalived would help. It would not if an undeclared host serves the
@@ -217,7 +222,13 @@ fn reason(model: &Model, vip: &VipView, now: Moment) -> Option<Root> {
     if vip.verdict == VipVerdict::Unknown {
         let is_shut = matches!(through(model, vip, now), Through::Shut);
         let is_explained = is_shut || hangs(model, now);
-        return is_explained.then(|| of_shut(model, now)).flatten();
+        let root = is_explained.then(|| of_shut(model, now)).flatten();
+        let closed = || {
+            is_shut
+                .then(|| balancer::door::closed(model, now))
+                .flatten()
+        };
+        return root.or_else(closed).or_else(|| without_ssh(model, vip));
     }
     let with_instance = model
         .inventory
@@ -256,7 +267,19 @@ fn of_shut(model: &Model, now: Moment) -> Option<Root> {
         matches!(state, BalancerState::Down | BalancerState::Unreachable)
             || model.balancer_hangs(&host.name, now)
     });
-    down.map(|host| Root::balancer(&host.name))
+    down.map(|host| {
+        member::frozen::root(model, host, now).unwrap_or_else(|| Root::balancer(&host.name))
+    })
+}
+
+/// S1, if the only host that cannot be asked refuses SSH.
+fn without_ssh(model: &Model, vip: &VipView) -> Option<Root> {
+    let [host] = vip.unknown.as_slice() else {
+        return None;
+    };
+    let failure = model.addresses.get(host)?.failure()?;
+    let is_refused = matches!(failure.kind, FailureKind::Refused | FailureKind::Login);
+    is_refused.then(|| Root::new("S1", Subject::Host(host.clone())))
 }
 
 /// V3: the holder or its standby is unknown, though it may still be known whether clients are

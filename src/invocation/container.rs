@@ -168,6 +168,7 @@ fn order(container: &ServiceName, verb: ServiceVerb, limit: Duration) -> Argv {
         ServiceVerb::Stop => format!("stop -t {stop_after}"),
         ServiceVerb::Kill => format!("stop -t {kill_after}"),
         ServiceVerb::Restart => format!("restart -t {stop_after}"),
+        ServiceVerb::RestartByForce => "restart -t 0".to_owned(),
         ServiceVerb::Start | ServiceVerb::StartAnew | ServiceVerb::StartNoBlock => {
             "start".to_owned()
         }
@@ -184,6 +185,7 @@ fn order(container: &ServiceName, verb: ServiceVerb, limit: Duration) -> Argv {
         | ServiceVerb::StartNoBlock
         | ServiceVerb::ResetFailed
         | ServiceVerb::Restart
+        | ServiceVerb::RestartByForce
         | ServiceVerb::Reload => ENGINE,
     };
     let mut argv = script(text, [container.as_str()]);

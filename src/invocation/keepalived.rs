@@ -168,7 +168,9 @@ for process in /proc/[0-9]*; do
     [ "$name" = keepalived ] || continue
     # Those of Neutron, of containers and of guests are not the host's own.
     grep -qs -e /neutron/ -e '^NSpid:.*[0-9][[:space:]][[:space:]]*[0-9]' "$process/cmdline" "$process/status" && continue
-    [ "$(readlink "$process/root" 2> /dev/null || echo /)" = / ] && count=$((count + 1))
+    [ "$(readlink "$process/root" 2> /dev/null || echo /)" = / ] || continue
+    count=$((count + 1))
+    { read -r pid name state rest < "$process/stat"; } 2> /dev/null && [ "$state" = T ] && echo frozen
 done
 echo "processes=$count"
 for link in /sys/class/net/*; do

@@ -27,6 +27,8 @@ pub enum ServiceVerb {
     ResetFailed,
     /// Stops it and starts it.
     Restart,
+    /// Kills its processes and starts it. One that hangs would hold a restart up for 90 seconds.
+    RestartByForce,
     /// Reloads its configuration.
     Reload,
     /// Makes it start at boot.
@@ -42,6 +44,9 @@ const STOP_OR_KILL: &str = concat!(
     r#"timeout "$2" systemctl stop "$1" && exit 0; "#,
     r#"systemctl kill --signal=SIGKILL "$1"; exec timeout "$2" systemctl stop "$1""#,
 );
+
+const RESTART_BY_FORCE: &str =
+    r#"systemctl kill --signal=SIGKILL "$1"; exec systemctl restart "$1""#;
 
 const START_ANEW: &str = r#"systemctl reset-failed "$1"; exec systemctl start "$1""#;
 
@@ -59,6 +64,7 @@ impl ServiceVerb {
             }
             Self::ResetFailed => Argv::new("systemctl", ["reset-failed", name]),
             Self::Restart => Argv::new("systemctl", ["restart", name]),
+            Self::RestartByForce => Argv::new("sh", ["-c", RESTART_BY_FORCE, "rmqtop", name]),
             Self::Reload => Argv::new("systemctl", ["reload", name]),
             Self::Enable => Argv::new("systemctl", ["enable", name]),
         }

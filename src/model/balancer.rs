@@ -24,6 +24,9 @@ pub struct BalancerReport {
     /// holds them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub vips_open: Option<bool>,
+    /// The `maxconn` of the whole process, if it is reached. Only the runtime socket tells.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub full_at: Option<u64>,
 }
 
 /// A line of the statistics that could not be parsed, with its owner as far as that is readable.
@@ -185,6 +188,18 @@ pub enum Left {
 }
 
 impl Backend {
+    /// Whether every server in use is at its `maxconn`, so that new clients wait in its queue.
+    pub fn is_full(&self) -> bool {
+        let used = self
+            .servers
+            .iter()
+            .filter(|it| self.usage(it) == Usage::Usable);
+        let mut full = used
+            .map(|it| it.session_limit > Some(0) && it.sessions >= it.session_limit)
+            .peekable();
+        full.peek().is_some() && full.all(|is_full| is_full)
+    }
+
     /// Whether it balances HTTP, which clients of brokers do not use.
     pub fn is_http(&self) -> bool {
         is_http(self.mode.as_ref())
@@ -211,6 +226,9 @@ pub struct ServerRow {
     pub status: ServerStatus,
     /// Whether it is a backup.
     pub role: ServerRole,
+    /// Its `maxconn`, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub session_limit: Option<u64>,
     /// Current sessions.
     pub sessions: Option<u64>,
     /// New sessions per second.

@@ -195,6 +195,9 @@ pub struct Listener {
     pub protocol: Shown,
     /// TCP port.
     pub port: u16,
+    /// Its only address; `None` if it listens on all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bound: Option<std::net::IpAddr>,
 }
 
 /// Disc or RAM member (RAM until 4.2, Mnesia only).

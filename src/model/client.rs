@@ -225,7 +225,7 @@ impl Model {
     pub fn route_between(&self, ends: Ends, node: &NodeName) -> Option<Route> {
         let Ends { client, broker } = ends;
         self.inventory.balancers().next()?;
-        if self.listens_on(node, broker.port()) == Some(false) {
+        if self.cannot_answer_at(node, broker) {
             // With the PROXY protocol, the broker reports the ends of the client's own connection.
             return self.balancer_at(broker.ip(), node).map(Route::Through);
         }
@@ -243,6 +243,44 @@ impl Model {
                 is_known.then_some(Route::Direct)
             }
         }
+    }
+
+    /// Whether `node` cannot be what a client reached at `at`. A load balancer may have a frontend on the
+    /// brokers' own port, so the address counts too.
+    fn cannot_answer_at(&self, node: &NodeName, at: SocketAddr) -> bool {
+        let (ip, inventory) = (at.ip().to_canonical(), &self.inventory);
+        let listeners = self.listeners.get(node).into_iter().flatten();
+        let mut bound = listeners
+            .filter(|it| it.port == at.port())
+            .map(|it| it.bound)
+            .peekable();
+        let is_bound_elsewhere = bound.peek().is_some()
+            && bound.all(|bound| bound.is_some_and(|it| it.to_canonical() != ip));
+        let is_of_another_machine = inventory.host_of(node).is_some_and(|own| {
+            if !inventory.vips.contains(&ip) {
+                let mut balancers = inventory.balancers();
+                return !ip.is_loopback()
+                    && !self.has_address(own, ip)
+                    && balancers.any(|(host, _)| {
+                        host.machine != own.machine && self.has_address(host, ip)
+                    });
+            }
+            let speaker = inventory.speaker(&own.name);
+            match self
+                .holders
+                .get(&ip)
+                .filter(|(holders, _)| !holders.is_empty())
+            {
+                Some((holders, _)) => !holders.contains(speaker),
+                None => {
+                    inventory.vrrp_hosts().next().is_some()
+                        && inventory.vrrp_hosts().all(|host| host.name != *speaker)
+                }
+            }
+        });
+        self.listens_on(node, at.port()) == Some(false)
+            || is_bound_elsewhere
+            || is_of_another_machine
     }
 
     /// The load balancer at this address, as seen from the host of `node`.

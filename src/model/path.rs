@@ -166,6 +166,7 @@ impl Model {
                     node: node.clone(),
                     protocol: Shown::new("amqp"),
                     port,
+                    bound: None,
                 };
                 known.broker_ports(node).into_iter().map(listener).collect()
             });

@@ -230,9 +230,14 @@ impl Model {
             return Reach::Shut(format!("{address} accepts no connections"));
         }
         // HAProxy accepts connections even if it has no broker left.
-        let mut balancers = self.inventory.balancers().map(|(host, _)| host);
-        let has_brokers =
-            balancers.all(|host| matches!(self.at_balancer(host, without, now), Reach::Open(_)));
+        let balancers = self.inventory.balancers();
+        let doors: Vec<Reach> = balancers
+            .map(|(host, _)| self.at_balancer(host, without, now))
+            .collect();
+        if !doors.is_empty() && doors.iter().all(|door| matches!(door, Reach::Shut(_))) {
+            return Reach::Shut("no load balancer can serve them".to_owned());
+        }
+        let has_brokers = doors.iter().all(|door| matches!(door, Reach::Open(_)));
         if is_open == Some(true) && has_brokers {
             Reach::Open(format!("{address} accepts connections"))
         } else {
@@ -314,6 +319,9 @@ impl Model {
         };
         if !entrances.is_empty() && entrances.iter().all(shut) {
             return Reach::Shut(format!("HAProxy on {on} accepts no clients"));
+        }
+        if report.full_at.is_some() || backend.is_full() {
+            return Reach::Shut(format!("HAProxy on {on} is full"));
         }
         let all = backend.servers.len();
         let serves = |server: &&ServerRow| {

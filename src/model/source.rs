@@ -382,7 +382,7 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         ..NODE
     },
     SourceSpec {
-        kind: SourceKind::VirtualHosts,
+        kind: SourceKind::VirtualHosts, demand: Demand::Watchers, interval: secs(30), fresh: secs(45),
         keep: |known, seen| seen.keep(&mut known.vhosts_down, Payload::try_as_virtual_hosts),
         ..NODE
     },

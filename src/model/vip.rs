@@ -200,6 +200,12 @@ impl Model {
         Self::current(&self.vrrp, host, SourceKind::Keepalived, now)
     }
 
+    /// Whether a signal has stopped keepalived's process on a host.
+    pub fn keepalived_is_frozen(&self, host: &HostName, now: Moment) -> bool {
+        let report = self.keepalived(host, now);
+        report.is_some_and(|report| report.daemon == super::vrrp::Daemon::Frozen)
+    }
+
     /// Whether the addresses of a host are being watched.
     pub fn watches_addresses(&self, host: &HostName, now: Moment) -> bool {
         Self::current(&self.addresses, host, SourceKind::Vip, now).is_some()

@@ -33,6 +33,8 @@ pub enum Daemon {
     Active,
     /// It runs, but not as the configured service.
     ByHand,
+    /// A signal has stopped one of its processes: it neither gives up an address nor takes one.
+    Frozen,
     /// Its service is starting.
     Starting,
     /// Its service is stopping.
@@ -70,7 +72,7 @@ impl Daemon {
     /// Whether keepalived is known not to be working: not yet, or no longer.
     pub fn is_down(&self) -> bool {
         match self {
-            Self::Starting | Self::Stopping | Self::Inactive | Self::Failed => true,
+            Self::Frozen | Self::Starting | Self::Stopping | Self::Inactive | Self::Failed => true,
             Self::Active | Self::ByHand | Self::NotFound | Self::Other(_) => false,
         }
     }
@@ -79,6 +81,9 @@ impl Daemon {
     pub fn on(&self, host: &HostName) -> String {
         match self {
             Self::ByHand => format!("keepalived runs on {host} outside its service"),
+            Self::Frozen => {
+                format!("keepalived is frozen on {host}: a signal has stopped its process")
+            }
             Self::Active
             | Self::Starting
             | Self::Stopping
@@ -94,6 +99,7 @@ impl Daemon {
         match self {
             Self::Active => "active",
             Self::ByHand => "up by hand",
+            Self::Frozen => "frozen",
             Self::Starting => "starting",
             Self::Stopping => "stopping",
             Self::Inactive => "stopped",

@@ -229,6 +229,7 @@ fn load(host: &HostEntry, program: Front, verb: ServiceVerb) -> Step {
         | ServiceVerb::StartAnew
         | ServiceVerb::StartNoBlock
         | ServiceVerb::Restart
+        | ServiceVerb::RestartByForce
         | ServiceVerb::Enable
         | ServiceVerb::ResetFailed
         | ServiceVerb::Kill => format!("start {program} on {on}"),

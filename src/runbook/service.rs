@@ -233,6 +233,9 @@ fn step(asked: Asked<'_>, host: &HostEntry, program: Front, order: ServiceOrder)
         ServiceOrder::Start if has_failed(asked, on, program) => (ServiceVerb::StartAnew, "start"),
         ServiceOrder::Start => (ServiceVerb::Start, "start"),
         ServiceOrder::Stop => (ServiceVerb::Stop, "stop"),
+        ServiceOrder::Restart if hangs(asked, on, program) => {
+            (ServiceVerb::RestartByForce, "restart")
+        }
         ServiceOrder::Restart => (ServiceVerb::Restart, "restart"),
         ServiceOrder::Reload => (ServiceVerb::Reload, "reload"),
         ServiceOrder::Enable => (ServiceVerb::Enable, "enable"),
@@ -256,6 +259,14 @@ fn step(asked: Asked<'_>, host: &HostEntry, program: Front, order: ServiceOrder)
             let fits = Question::config_fits(on, program);
             step.only_if([fits, runs.clone()]).done_when([runs])
         }
+    }
+}
+
+/// A program that hangs does not stop when it is asked to.
+fn hangs(asked: Asked<'_>, host: &HostName, program: Front) -> bool {
+    match program {
+        Front::Haproxy => asked.model.balancer_hangs(host, asked.now),
+        Front::Keepalived => asked.model.keepalived_is_frozen(host, asked.now),
     }
 }
 

@@ -194,6 +194,7 @@ fn parse_state(text: &str) -> Option<VrrpReport> {
         log: Vec::new(),
     };
     let (mut load, mut active, mut processes, mut is_whole) = (None, None, None, false);
+    let mut is_frozen = false;
     for line in text.lines() {
         match line.split_once('=').unwrap_or((line, "")) {
             ("LoadState", word) => load = Some(word),
@@ -209,10 +210,14 @@ fn parse_state(text: &str) -> Option<VrrpReport> {
                 report.links.insert(Shown::new(name), link);
             }
             ("log", line) => report.log.push(Shown::new(line)),
+            ("frozen", "") => is_frozen = true,
             ("end", "") => is_whole = true,
             _ => {}
         }
     }
     report.daemon = Daemon::of(load?, active?, processes?);
+    if is_frozen && report.daemon.is_up() {
+        report.daemon = Daemon::Frozen;
+    }
     is_whole.then_some(report)
 }

@@ -291,7 +291,7 @@ pub fn daemon(daemon: Option<&Daemon>) -> Mark {
     let (glyph, role) = match daemon {
         Daemon::Active => (Glyph::Well, Role::Dim),
         Daemon::ByHand | Daemon::Starting | Daemon::Stopping => (Glyph::Warning, Role::Warn),
-        Daemon::Inactive | Daemon::Failed => (Glyph::Broken, Role::Crit),
+        Daemon::Frozen | Daemon::Inactive | Daemon::Failed => (Glyph::Broken, Role::Crit),
         Daemon::NotFound | Daemon::Other(_) => (Glyph::Unknown, Role::Unknown),
     };
     Mark::new(glyph, role, daemon.word())

@@ -37,7 +37,7 @@ fn tried(cluster: &mut Scene, kind: SourceKind, target: &str, met: Result<(), Fa
 
 /// A cluster with these handshake results: through the VIP, through each load balancer, and with
 /// every broker.
-fn after(
+pub(crate) fn after(
     vip: Result<(), FailureKind>,
     balancers: [Result<(), FailureKind>; 2],
     brokers: Result<(), FailureKind>,

@@ -313,3 +313,29 @@ fn an_alarm_counts_the_blocked_publishers(
     let alarm = found(&scene).remove(0);
     assert!(alarm.impact[0].starts_with(impact), "{alarm:?}");
 }
+
+/// With the PROXY protocol a broker reports the address that the client connected to. A second frontend
+/// may use the brokers' own port.
+#[rstest]
+#[case::the_holder_answers_itself(0, None, true)]
+#[case::the_holder_listens_elsewhere(0, Some("192.168.0.12"), false)]
+#[case::another_host_cannot_answer_there(2, None, false)]
+fn a_frontend_on_the_brokers_port_is_no_bypass(
+    #[case] on: usize,
+    #[case] bound: Option<&str>,
+    #[case] is_reported: bool,
+) {
+    let mut scene = healthy();
+    let mut totals = servers::listening(&[(on, 5672)]).try_as_totals().unwrap();
+    totals.listeners[0].bound = bound.map(|it| it.parse().unwrap());
+    scene.sees(0, Payload::Totals(totals));
+    let mut row = from("192.168.0.77:40000", "cron");
+    row.node = Some(node(on));
+    row.ends.as_mut().unwrap().broker = format!("{VIP}:5672").parse().unwrap();
+    let page = ConnectionPage {
+        rows: vec![row],
+        ..ConnectionPage::default()
+    };
+    scene.sees(0, Payload::Connections(page));
+    assert_eq!(ids(&scene).iter().any(|(id, ..)| id == "D14"), is_reported);
+}

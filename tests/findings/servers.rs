@@ -269,6 +269,7 @@ pub(super) fn listening(ports: &[(usize, u16)]) -> Payload {
         node: node(of),
         protocol: Shown::new("amqp"),
         port,
+        bound: None,
     };
     Payload::Totals(MessageTotals {
         listeners: ports.iter().map(listener).collect(),

@@ -13,7 +13,7 @@ use rmqtop::model::observation::{
 use std::time::Duration;
 
 /// Only the management API and HAProxy's statistics pages can be queried.
-fn without_ssh(open: Option<bool>) -> Scene {
+pub(crate) fn without_ssh(open: Option<bool>) -> Scene {
     let mut cluster = Scene::unseen();
     for host in &mut cluster.model.inventory.hosts {
         host.access = Access::None;

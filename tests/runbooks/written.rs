@@ -246,6 +246,7 @@ fn the_amqp_port_depends_on_listeners_and_configuration(
         node: node(0),
         protocol: Shown::new(protocol),
         port: *port,
+        bound: None,
     });
     if !listed.is_empty() {
         model.listeners.insert(node(0), listeners.collect());

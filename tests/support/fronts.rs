@@ -16,6 +16,7 @@ impl Cluster {
                 node: node(at),
                 protocol: Shown::new(protocol),
                 port,
+                bound: None,
             })
         };
         let members = self.second.map(|_| self.members()).unwrap_or_default();

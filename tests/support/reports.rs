@@ -352,6 +352,7 @@ impl Cluster {
         BalancerReport {
             via: StatsVia::Http,
             vips_open: None,
+            full_at: None,
             frontends: vec![Frontend {
                 name: Shown::new("rabbitmq_cluster"),
                 mode: Some(Shown::new("tcp")),

@@ -51,7 +51,7 @@ impl Run<'_> {
                 ..
             }
             | Change::Service {
-                verb: ServiceVerb::Reload | ServiceVerb::Restart,
+                verb: ServiceVerb::Reload | ServiceVerb::Restart | ServiceVerb::RestartByForce,
                 ..
             }
             | Change::Haproxy(SetServer { is_down: true, .. }),

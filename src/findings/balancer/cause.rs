@@ -8,7 +8,7 @@ use crate::model::balancer::{
 use crate::model::inventory::HostEntry;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
-use crate::model::node::NodeState;
+use crate::model::node::{NodeState, Response};
 use crate::model::words::and;
 use std::collections::BTreeSet;
 
@@ -42,6 +42,12 @@ pub(super) fn of_none_left(
     let all = |is: &dyn Fn(&ServerRow) -> bool| servers.iter().all(is);
     let conditions = [
         (no_member_runs(model, now), "no member runs".to_owned()),
+        (
+            every_member_refuses(model, now),
+            "the brokers refuse connections on their management ports too: RabbitMQ is probably \
+             stopped, or still starting, on every host"
+                .to_owned(),
+        ),
         (
             all(&|server| server.status == ServerStatus::MaintByResolution),
             format!(
@@ -91,6 +97,14 @@ fn taken_out(servers: &[ServerRow]) -> String {
 fn no_member_runs(model: &Model, now: Moment) -> bool {
     let nodes = model.nodes(now);
     !nodes.is_empty() && nodes.iter().all(|node| node.state.is_away())
+}
+
+/// Whether nobody knows the state of any member, because each of them refuses the API.
+fn every_member_refuses(model: &Model, now: Moment) -> bool {
+    let nodes = model.nodes(now);
+    let mut all = nodes.iter();
+    !nodes.is_empty()
+        && all.all(|it| it.state == NodeState::Unknown && it.known.door == Response::Refused)
 }
 
 /// The cause to report if the members behind its servers are running and another load balancer can

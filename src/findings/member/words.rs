@@ -3,7 +3,7 @@
 
 use super::super::{Finding, Root, Severity};
 use super::doubt::weighed;
-use super::waits;
+use super::{frozen, waits};
 use crate::action::Runbook;
 use crate::findings::Remedy;
 use crate::model::Model;
@@ -28,6 +28,12 @@ const BLANK_START: Duration = Duration::from_secs(20);
 
 /// N1.
 pub(super) fn stopped(model: &Model, node: &NodeView<'_>, now: Moment) -> Finding {
+    if let Some(host) = node
+        .host
+        .filter(|host| frozen::root(model, host, now).is_some())
+    {
+        return frozen::finding(node, &host.name);
+    }
     let why = fault(node).map(|(fault, _)| waits::words(model, node, fault, now));
     let (severity, title) = sentence(node, why.as_deref());
     let finding = Finding::new("N1", severity, node.subject(), title)

@@ -73,6 +73,13 @@ fn code<'a>(sight: &Sight<'a>) -> Option<&'a str> {
     sight.server.check_status.as_ref().map(Shown::raw)
 }
 
+/// Whether its last check was refused.
+pub(super) fn is_refused(sight: &Sight<'_>) -> bool {
+    let text = sight.server.check_text.as_ref();
+    code(sight) == Some("L4CON")
+        && text.is_some_and(|it| it.as_str().to_lowercase().contains("refused"))
+}
+
 /// Why a server is DOWN.
 pub(super) fn of_down(
     model: &Model,
@@ -145,7 +152,7 @@ fn of_one(
     let lower = text.unwrap_or_default().to_lowercase();
     let to = place(sight);
     match code(sight)? {
-        "L4CON" if lower.contains("refused") => Some(refused(model, node, sight, up)),
+        _ if is_refused(sight) => Some(refused(model, node, sight, up)),
         "L4CON" if lower.contains("route") || lower.contains("unreachable") => {
             Some(format!("{on} has no route to {to}"))
         }
@@ -178,7 +185,7 @@ fn refused(
     let has_others = model.listeners.contains_key(&node.name);
     let passed = up.iter().filter(|sight| code(sight) == Some("L4OK"));
     let passed: BTreeSet<_> = passed.map(|sight| sight.on).collect();
-    let is_shut = node.draining.is_none() && node.known.door == Response::Refused;
+    let is_shut = node.known.door == Response::Refused;
     match (model.amqp_ports(&node.name), port_of(sight.server)) {
         (None, _) if has_others => format!("{} has no listener for AMQP", node.name),
         (Some(ports), Some(port)) if !ports.contains(&port) => format!(
@@ -192,9 +199,13 @@ fn refused(
              another host or port",
             and(passed)
         ),
-        _ if is_shut => format!(
+        _ if is_shut && node.draining.is_none() => format!(
             "{plain}, and its management port does too: the node is drained, which this release \
              does not report"
+        ),
+        _ if is_shut => format!(
+            "{plain}, and its management port does too: its listeners are suspended \
+             (`rabbitmqctl resume_listeners` opens them), or a firewall rejects both"
         ),
         (Some(_), Some(_)) if node.draining.is_none() => format!(
             "{plain}, although the node reports a listener: the node is drained (this release does \

@@ -165,6 +165,8 @@ pub(super) fn of_split(model: &Model, vip: &VipView, now: Moment) -> Vec<Cause> 
                 "{host} has the address although keepalived is {} there: it was added by hand, or left behind",
                 report.daemon.word()
             ));
+        } else if model.keepalived_is_frozen(host, now) {
+            causes.push(Daemon::Frozen.on(host));
         } else if model.has_no_instance(host, address, now) {
             causes.push(format!(
                 "{host} has the address although no VRRP instance there has it: it was added by hand"
@@ -267,6 +269,9 @@ pub(super) fn of_wrong_holder(model: &Model, vip: &VipView, now: Moment) -> Vec<
     let Some(holder) = vip.holders.first() else {
         return Vec::new();
     };
+    if model.keepalived_is_frozen(holder, now) {
+        return vec![Daemon::Frozen.on(holder)];
+    }
     let report = model.keepalived(holder, now);
     if report.is_some_and(|report| report.daemon.is_down()) {
         return vec![

@@ -34,7 +34,11 @@ impl Model {
         };
         let daemon = &report.daemon;
         match daemon {
-            Daemon::Starting | Daemon::Stopping | Daemon::Inactive | Daemon::Failed => {
+            Daemon::Frozen
+            | Daemon::Starting
+            | Daemon::Stopping
+            | Daemon::Inactive
+            | Daemon::Failed => {
                 return (Outlook::Unable, daemon.on(name));
             }
             Daemon::NotFound => {

@@ -32,9 +32,11 @@ pub(crate) fn runs(model: &Model, host: &HostName, program: Front, now: Moment) 
             match &report.daemon {
                 Daemon::Active | Daemon::ByHand => yes(words),
                 Daemon::Inactive | Daemon::Failed => no(words),
-                Daemon::Starting | Daemon::Stopping | Daemon::NotFound | Daemon::Other(_) => {
-                    unknown(words)
-                }
+                Daemon::Frozen
+                | Daemon::Starting
+                | Daemon::Stopping
+                | Daemon::NotFound
+                | Daemon::Other(_) => unknown(words),
             }
         }
     }

@@ -249,11 +249,15 @@ impl World {
             | ServiceVerb::StartAnew
             | ServiceVerb::StartNoBlock
             | ServiceVerb::Restart
+            | ServiceVerb::RestartByForce
             | ServiceVerb::Reload => Unit::Active,
             // Every simulated service starts with its host.
             ServiceVerb::Enable => return self.takes(Reply::done()),
         };
-        let is_renewed = matches!(verb, ServiceVerb::Restart | ServiceVerb::Reload);
+        let is_renewed = matches!(
+            verb,
+            ServiceVerb::Restart | ServiceVerb::RestartByForce | ServiceVerb::Reload
+        );
         if *name == host.services.haproxy
             && let Some(balancer) = &mut host.balancer
         {
@@ -342,9 +346,10 @@ impl World {
                 Progress::Ended(Reply::done())
             }
             // These verbs apply only to HAProxy and keepalived.
-            ServiceVerb::Restart | ServiceVerb::Reload | ServiceVerb::Enable => {
-                Progress::Ended(Reply::done())
-            }
+            ServiceVerb::Restart
+            | ServiceVerb::RestartByForce
+            | ServiceVerb::Reload
+            | ServiceVerb::Enable => Progress::Ended(Reply::done()),
             ServiceVerb::ResetFailed => {
                 self.forget_starts(on, verb);
                 if let Some(host) = self.hosts.get_mut(on)

@@ -116,6 +116,7 @@ pub(super) fn parse(
         let text = format!("{whose}: {words}: {start}");
         SourceFailure::new(FailureKind::Malformed, text)
     };
+    let (text, info) = text.split_once("\n\nName: ").unwrap_or((text, ""));
     let mut reader = ReaderBuilder::new()
         .has_headers(false)
         .flexible(true)
@@ -128,6 +129,7 @@ pub(super) fn parse(
     let header = header.ok_or_else(|| fault("no header of HAProxy statistics"))?;
     let mut report = BalancerReport {
         via,
+        full_at: full_at(info),
         ..BalancerReport::default()
     };
     let mut understood = 0_usize;
@@ -155,6 +157,15 @@ pub(super) fn parse(
         return Err(fault("no readable line"));
     }
     Ok(report)
+}
+
+/// The limit of the process, if `show info` says that it is reached.
+fn full_at(info: &str) -> Option<u64> {
+    let value = |key: &str| {
+        info.lines()
+            .find_map(|line| line.strip_prefix(key)?.parse().ok())
+    };
+    value("Maxconn: ").filter(|limit: &u64| *limit > 0 && value("CurrConns: ") >= Some(*limit))
 }
 
 /// The proxy and server of an unparsable line. The last cell is ignored, as it may be truncated.
@@ -239,6 +250,7 @@ fn server(name: Shown, line: &Line<'_>) -> Option<ServerRow> {
             ServerRole::Active
         },
         sessions: line.count("scur"),
+        session_limit: line.count("slim"),
         rate: line.count("rate"),
         queued: line.count("qcur"),
         errors: line
@@ -273,6 +285,17 @@ mod tests {
 
     fn page(text: &str) -> BalancerReport {
         parse(text, StatsVia::Http, "page").unwrap()
+    }
+
+    #[test]
+    fn the_limits_of_a_server_and_of_the_process_are_read() {
+        for (open, full_at) in [(9, None), (10, Some(10))] {
+            let report = page(&format!(
+                "# pxname,svname,status,slim,\npx,a,UP,4,\n\nName: HAProxy\nMaxconn: 10\nCurrConns: {open}\n\n"
+            ));
+            assert_eq!((report.full_at, report.unread.len()), (full_at, 0));
+            assert_eq!(report.backends[0].servers[0].session_limit, Some(4));
+        }
     }
 
     #[test]

@@ -206,3 +206,9 @@ proptest! {
         parse_state(&text);
     }
 }
+
+#[test]
+fn a_stopped_process_makes_an_active_service_frozen() {
+    let report = parse_state(&format!("frozen\n{STATE}")).unwrap();
+    assert_eq!(report.daemon, Daemon::Frozen);
+}

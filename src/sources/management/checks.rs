@@ -31,7 +31,7 @@ impl AskOne for QuorumCheck {
     }
 }
 
-/// Virtual hosts that are down on a running node. Queried only on demand, never polled.
+/// Virtual hosts that are down on a running node.
 #[derive(Debug)]
 pub(crate) struct VirtualHostCheck(pub(crate) OneNode);
 

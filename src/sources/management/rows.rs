@@ -109,7 +109,8 @@ wire!(Objects {
 wire!(ListenerWire {
     node,
     protocol,
-    port
+    port,
+    ip_address
 });
 wire!(Node {
     name, kind as "type", running, being_drained, partitions, mem_used, mem_limit, mem_alarm,
@@ -225,6 +226,9 @@ fn listeners(raw: Raw<'_>) -> Vec<Listener> {
                 node: wire::node(listener.node)?,
                 protocol: wire::text(listener.protocol)?,
                 port: port(listener.port)?,
+                bound: wire::text(listener.ip_address)
+                    .and_then(|it| it.raw().parse().ok())
+                    .filter(|it: &std::net::IpAddr| !it.is_unspecified()),
             })
         })
         .collect()

@@ -27,7 +27,10 @@ pub(super) fn service(cluster: &mut Cluster, on: usize, verb: ServiceVerb) {
                 await_majority(cluster, on);
             }
         }
-        ServiceVerb::Restart | ServiceVerb::Reload | ServiceVerb::Enable => {
+        ServiceVerb::Restart
+        | ServiceVerb::RestartByForce
+        | ServiceVerb::Reload
+        | ServiceVerb::Enable => {
             panic!("{verb:?} of a broker is no step of any runbook")
         }
         ServiceVerb::ResetFailed => cluster.failed.retain(|failed| *failed != on),

@@ -1,0 +1,123 @@
+//! Owns H3: a load balancer runs, but lets no new client through. A frontend is closed, or one of the
+//! three kinds of `maxconn` is reached.
+
+use super::{cause, is_reserve};
+use crate::findings::{Finding, Root, Severity};
+use crate::model::Model;
+use crate::model::balancer::{Backend, BalancerReport, Entrance, Frontend};
+use crate::model::inventory::HostEntry;
+use crate::model::moment::Moment;
+use crate::model::subject::Subject;
+
+/// H3 for the way to one backend.
+pub(super) fn shut(
+    model: &Model,
+    host: &HostEntry,
+    report: &BalancerReport,
+    backend: &Backend,
+    now: Moment,
+) -> Vec<Finding> {
+    // The VIP stays with a running HAProxy, even if that accepts no clients.
+    let gravity = if is_reserve(model, &host.name, now) {
+        Severity::Warning
+    } else {
+        Severity::Critical
+    };
+    let mut found = frontends(host, report, backend, gravity);
+    if found.iter().all(|finding| finding.severity < gravity) {
+        let subject = Subject::Proxy {
+            balancer: host.name.clone(),
+            name: backend.name.clone(),
+        };
+        if let Some((title, cause)) = full(host, report, backend) {
+            found.retain(|finding| finding.subject != subject);
+            found.push(Finding::new("H3", gravity, subject, title).causes([cause]));
+        }
+    }
+    found
+}
+
+/// The H3 of a load balancer at which connections are refused or not accepted.
+pub(in crate::findings) fn closed(model: &Model, now: Moment) -> Option<Root> {
+    model
+        .inventory
+        .balancers()
+        .find_map(|(host, _)| super::fault(model, host, now).filter(|root| root.id == "H3"))
+}
+
+/// The title and the cause, if the whole process or all servers are at their limit.
+fn full(
+    host: &HostEntry,
+    report: &BalancerReport,
+    backend: &Backend,
+) -> Option<(String, &'static str)> {
+    let (on, name) = (&host.name, &backend.name);
+    if let Some(limit) = report.full_at {
+        return Some((
+            format!(
+                "HAProxy on {on} is full: {limit} connections in all; new clients of {name} wait"
+            ),
+            "more clients than the `maxconn` of its `global` section allows",
+        ));
+    }
+    backend.is_full().then(|| {
+        (
+            format!("every server of {name} is full on {on}: new clients wait"),
+            "more clients than the `maxconn` of its `server` lines allows",
+        )
+    })
+}
+
+/// Some or all frontends accept no clients.
+fn frontends(
+    host: &HostEntry,
+    report: &BalancerReport,
+    backend: &Backend,
+    gravity: Severity,
+) -> Vec<Finding> {
+    let entrances = report.entrances(backend.name.raw());
+    let any_open = entrances
+        .iter()
+        .any(|each| each.entrance() == Entrance::Open);
+    let finding = |frontend: &&Frontend| {
+        let (name, on) = (&frontend.name, &host.name);
+        let count = |n: Option<u64>| n.map_or_else(|| "?".to_owned(), |n| n.to_string());
+        let sessions = format!(
+            "{} of {} sessions",
+            count(frontend.sessions),
+            count(frontend.session_limit)
+        );
+        let (title, cause) = match frontend.entrance() {
+            Entrance::Open => return None,
+            Entrance::Closed => (
+                format!(
+                    "HAProxy on {on} accepts no clients at {name}: it is {}",
+                    frontend.status
+                ),
+                Some(cause::of_closed(report, frontend)),
+            ),
+            Entrance::Full => (
+                format!("HAProxy on {on} is full at {name}: {sessions}; new clients wait"),
+                Some("more clients than its `maxconn` allows".to_owned()),
+            ),
+            Entrance::Unknown => (
+                format!(
+                    "whether HAProxy on {on} accepts clients at {name} is not known: it says {}",
+                    frontend.status
+                ),
+                None,
+            ),
+        };
+        let severity = match (frontend.entrance(), any_open) {
+            (Entrance::Unknown, _) => Severity::Unknown,
+            (_, true) => Severity::Warning,
+            (_, false) => gravity,
+        };
+        let subject = Subject::Proxy {
+            balancer: on.clone(),
+            name: name.clone(),
+        };
+        Some(Finding::new("H3", severity, subject, title).causes(cause))
+    };
+    entrances.iter().filter_map(finding).collect()
+}

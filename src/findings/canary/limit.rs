@@ -1,0 +1,44 @@
+//! Owns S11: the brokers refuse the canary because of a limit that holds for other clients too.
+
+use super::{by_reason, ways};
+use crate::findings::{Explanation, Finding, Severity};
+use crate::model::Model;
+use crate::model::canary::Greeting;
+use crate::model::moment::Moment;
+use crate::model::observation::{FailureKind, SourceFailure};
+
+pub(super) const REACHED: Explanation = Explanation {
+    id: "S11",
+    title: "a connection limit is reached",
+    means: "New clients are refused until others leave; those that are connected notice nothing.",
+    needs: "The canary (`[clusters.NAME.canary]`), in the virtual host of the clients.",
+    next: "Look for an application that leaks connections, or raise the limit: `max-connections` of \
+        the virtual host, or `connection_max` of the node.",
+    origin: "RabbitMQ documentation, Virtual Hosts: limits.",
+};
+
+/// The broker says so only in words. A user's limit is the canary's own.
+pub(super) fn is_reached(failure: &SourceFailure) -> bool {
+    let words = failure.message.as_str();
+    failure.kind == FailureKind::Forbidden
+        && words.contains("connection limit (")
+        && !words.contains("user connection limit (")
+}
+
+pub(super) fn reached(model: &Model, now: Moment) -> Option<Finding> {
+    let greetings: Vec<Greeting<'_>> = ways(model)
+        .filter_map(|(way, _)| model.greeting(&way, now))
+        .collect();
+    let failures = greetings.iter().filter_map(Greeting::failure);
+    let failures: Vec<&SourceFailure> = failures.filter(|it| is_reached(it)).collect();
+    let (severity, who) = if greetings.iter().any(|it| matches!(it, Greeting::Served(_))) {
+        (Severity::Warning, "some brokers")
+    } else {
+        (Severity::Critical, "the brokers")
+    };
+    let title = format!("{who} refuse new clients: a connection limit is reached");
+    let finding = Finding::new("S11", severity, model.subject(), title)
+        .evidence(by_reason(&failures))
+        .causes(["an application leaks connections, or the limit is too low"]);
+    (!failures.is_empty()).then_some(finding)
+}

@@ -1,0 +1,35 @@
+//! Owns N1 for a host that hangs as a whole. Its kernel still accepts connections, so each of its
+//! programs would look like a fault of its own.
+
+use crate::findings::{Cause, Finding, Root, Severity};
+use crate::model::Model;
+use crate::model::inventory::HostEntry;
+use crate::model::moment::Moment;
+use crate::model::name::HostName;
+use crate::model::node::{NodeState, NodeView};
+
+/// N1, if the whole host hangs: its member does, and so does its SSH or its HAProxy.
+pub(in crate::findings) fn root(model: &Model, host: &HostEntry, now: Moment) -> Option<Root> {
+    let node = host.node.as_ref()?;
+    let services = model.services.get(&host.name).and_then(|it| it.failure());
+    let services = services.filter(|_| model.service(&host.name, now).is_none());
+    let others_hang = match services {
+        Some(failure) if failure.kind.is_silence() => true,
+        Some(_) => model.balancer_hangs(&host.name, now),
+        None => false,
+    };
+    (others_hang && model.node(node, now).state == NodeState::Hung).then(|| Root::member(node))
+}
+
+/// No runbook helps: each needs an answer from the host.
+pub(super) fn finding(node: &NodeView<'_>, host: &HostName) -> Finding {
+    let title = format!("the host {host} hangs: its programs accept connections but do not answer");
+    let cause = Cause::suspected(
+        "the machine is frozen, swaps, or waits for its disk",
+        "commands run promptly on its console",
+    );
+    let next = format!("next: look at the console of {host}, or reset it");
+    Finding::new("N1", Severity::Critical, node.subject(), title)
+        .evidence(node.evidence.iter().cloned())
+        .causes([cause, next.into()])
+}
