@@ -86,9 +86,14 @@ case_a_run_raises_no_alert() {
     start run rmqtop_raw run restart-node "$NODE3" --execute --confirm "$NODE3"
     eventually 90 "the member is starting, as expected" status_shows \
         'node("node3").state == "starting" and any(.findings[]; .id == "N1" and .expected)'
+    mkdir "$CASE_DIR/elsewhere"
+    CASE_DIR=$CASE_DIR/elsewhere rmqtop check
+    mv "$out" "$CASE_DIR/elsewhere.out"
+    local elsewhere=$code
     rmqtop check
     inside rabbit-node3 touch /run/e2e-go
     expect_code 0
+    expect_same "check on another machine" 0 "$elsewhere"
     expect "check says why" says 'apart from what a run in progress causes'
     expect "the run succeeds" wait "${background[-1]}"
     allow_starts rabbit-node3

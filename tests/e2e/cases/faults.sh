@@ -21,17 +21,21 @@ put_clients_to_work() {
     eventually 60 "13 clients are connected" lists connections 'length == 13'
 }
 
-is_first() { # severity title cause; both are patterns
+is_first() { # severity title cause; all are patterns
     status_shows "[.findings[] | select(.consequence_of == null)] as \$roots
-        | (\$roots[0] | .severity == \"$1\" and (.title | test(\"$2\")) and (.causes[0] // \"\" | test(\"$3\")))
+        | (\$roots[0] | (.severity | test(\"$1\")) and (.title | test(\"$2\")) and (.causes[0] // \"\" | test(\"$3\")))
         and all(\$roots[1:][]; .severity != \"critical\")"
 }
 
 # Each command that looks takes up to four seconds, and ten for a process that hangs.
 named_first() { # severity title cause title-without-ssh
     eventually 12 "first: $2, because: $3" is_first "$1" "$2" "$3"
+    without_logins eventually 12 "first without SSH: $4" is_first "$1" "$4" ''
+}
+
+without_logins() { # command...
     sed -i.whole '/^ssh = /d; s/ socket = "[^"]*",//' "$(config_file)"
-    eventually 12 "first without SSH: $4" is_first "$1" "$4" ''
+    "$@"
     mv "$CASE_DIR/config.toml.whole" "$CASE_DIR/config.toml"
 }
 
@@ -64,8 +68,9 @@ case_faults_of_members_are_named_first() {
     ctl node3 set_disk_free_limit 50MB
     is_well_again
     inside rabbit-node3 rabbitmq-upgrade -q drain
-    # The API of 3.10 does not report it.
-    if [[ $RELEASE != 3.10 ]]; then named_first warning 'rabbit-node3 is drained' maintenance 'is drained'; fi
+    # The API of 3.10 does not report it, so without SSH only the load balancers tell.
+    eventually 60 "HAProxy has noticed" status_shows 'all(servers("node3")[]; .status | startswith("DOWN"))'
+    named_first warning 'rabbit-node3 is drained' maintenance 'is drained|has closed its ports'
     inside rabbit-node3 rabbitmq-upgrade -q revive
     is_well_again
     "$LAB" cut rabbit-node3
