@@ -40,10 +40,11 @@ ls -t -- *.jsonl | tail -n +51 | while read -r old; do rm -f -- "$old"; done"#;
 
 /// Prints who holds the lock of the host, and the copy of one run or, without an argument, all of
 /// them. `end` proves that the output is complete. Only the kernel knows whether the lock is held:
-/// testing it by taking it could make others fail to get it.
+/// testing it by taking it could make others fail to get it. On a host that is a container, /proc/locks
+/// hides it, because `flock` itself has ended; the holder's descriptor still shows it.
 const PRINT: &str = r#"# reads only
 lock=/run/rmqtop/lock
-inode=$(stat -c %i $lock 2> /dev/null) && grep -q "FLOCK .*:$inode 0 EOF" /proc/locks &&
+inode=$(stat -c %i $lock 2> /dev/null) && grep -qs "FLOCK .*:$inode 0 EOF" /proc/locks /proc/[0-9]*/fdinfo/9 &&
     echo "holder $(head -n 1 $lock | head -c 4096)"
 if [ -d /var/lib/rmqtop ]; then
     cd /var/lib/rmqtop/runs || exit
