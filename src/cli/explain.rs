@@ -38,7 +38,7 @@ const COVERED_BY: [(&str, &str); 8] = [
 const EXPECTED: &str = "While a run stops a member, a load balancer or keepalived, \
     the findings about that are marked as expected. They stay visible, but neither change the exit \
     code of `check` nor call `--on-critical`. Any other fault counts as usual. `check` and \
-    `status` also know the runs of other machines; `watch`, `fleet` and the console do not.";
+    `status` also know the runs of other machines; `watch` and the live screens do not.";
 
 /// Prints the explanation, or the list.
 pub fn run(args: &ExplainArgs, out: &Out) -> anyhow::Result<u8> {

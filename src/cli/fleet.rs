@@ -62,7 +62,8 @@ pub async fn run(
         return show(clusters, common).await;
     }
     progress(format_args!("looking at {} clusters …", clusters.len()));
-    let look = async |cluster: &Cluster| line(&survey(cluster).await);
+    let turns = Semaphore::new(AT_ONCE);
+    let look = async |cluster: &Cluster| line(&in_turn(&turns, Box::pin(survey(cluster))).await);
     let lines = join_all(clusters.iter().map(look)).await;
     if args.format == Some(Format::Json) {
         let entry = |line| Entry {

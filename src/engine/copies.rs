@@ -15,17 +15,22 @@ use crate::model::name::{HostName, RunId};
 use crate::model::text::Shown;
 use crate::model::words::and;
 use futures_util::future::join_all;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+use tokio::time::timeout;
 
 /// How long a host may take, including the connection to it.
 const LIMIT: Duration = Duration::from_secs(6);
+/// How long an alert waits for the runs of other machines: the readings that it rests on age meanwhile.
+const GLANCE: Duration = Duration::from_secs(2);
 
 /// The copies on the hosts of a cluster.
 #[derive(Debug, Default)]
 pub struct HostCopies {
     /// Each run that a host knows.
     pub runs: BTreeMap<RunId, Abroad>,
+    /// The runs that hold the lock on a host.
+    holders: BTreeSet<RunId>,
     /// The hosts that answered.
     pub answered: Vec<HostName>,
     /// The hosts that did not answer, each with the reason.
@@ -94,9 +99,20 @@ impl Engine {
     pub async fn under_way_elsewhere(&self, asked: impl Fn(&HostName) -> bool) -> Vec<RunRecord> {
         let mut links = self.links.clone();
         links.retain(|host, _| asked(host));
-        let found = HostCopies::over(&links, None).await;
-        let going = found.runs.values().filter(|abroad| abroad.goes_on);
-        let records = going.filter_map(|abroad| abroad.record().ok());
+        let ask = async {
+            // No run has this id, so the hosts name only the holders of their locks.
+            let held = HostCopies::over(&links, Some(&RunId("none".to_owned()))).await;
+            let copies = held
+                .holders
+                .iter()
+                .map(|run| HostCopies::over(&links, Some(run)));
+            join_all(copies).await
+        };
+        let found = timeout(GLANCE, ask).await.unwrap_or_default();
+        let runs = found.iter().flat_map(|found| found.runs.values());
+        let records = runs
+            .filter(|abroad| abroad.goes_on)
+            .filter_map(|abroad| abroad.record().ok());
         records.filter(|record| !record.is_finished()).collect()
     }
 
@@ -219,11 +235,11 @@ impl HostCopies {
             let abroad = self.runs.entry(run).or_default();
             abroad.copies.insert(host.clone(), copy);
         }
-        if let Some(abroad) = runs
-            .holder
-            .and_then(|holder| self.runs.get_mut(&holder.run))
-        {
-            abroad.goes_on = true;
+        if let Some(holder) = runs.holder {
+            if let Some(abroad) = self.runs.get_mut(&holder.run) {
+                abroad.goes_on = true;
+            }
+            self.holders.insert(holder.run);
         }
         self.answered.push(host);
     }

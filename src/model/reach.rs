@@ -234,7 +234,10 @@ impl Model {
         let doors: Vec<Reach> = balancers
             .map(|(host, _)| self.at_balancer(host, without, now))
             .collect();
-        if !doors.is_empty() && doors.iter().all(|door| matches!(door, Reach::Shut(_))) {
+        // A host that does not answer here may still answer its clients.
+        let is_seen = |(host, _)| self.balancer_state(host, now) != BalancerState::Unreachable;
+        let are_shut = !doors.is_empty() && doors.iter().all(|door| matches!(door, Reach::Shut(_)));
+        if are_shut && self.inventory.balancers().all(is_seen) {
             return Reach::Shut("no load balancer can serve them".to_owned());
         }
         let has_brokers = doors.iter().all(|door| matches!(door, Reach::Open(_)));

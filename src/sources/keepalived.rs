@@ -216,7 +216,8 @@ fn parse_state(text: &str) -> Option<VrrpReport> {
         }
     }
     report.daemon = Daemon::of(load?, active?, processes?);
-    if is_frozen && report.daemon.is_up() {
+    // One that was started by hand stays that: restarting the service would not reach it.
+    if is_frozen && report.daemon == Daemon::Active {
         report.daemon = Daemon::Frozen;
     }
     is_whole.then_some(report)

@@ -10,7 +10,11 @@ use crate::model::node::{NodeState, NodeView};
 
 /// N1, if the whole host hangs: its member does, and so does its SSH or its HAProxy.
 pub(in crate::findings) fn root(model: &Model, host: &HostEntry, now: Moment) -> Option<Root> {
-    let node = host.node.as_ref()?;
+    // An HAProxy that answers proves that the host works.
+    let node = host
+        .node
+        .as_ref()
+        .filter(|_| model.balancer(&host.name, now).is_none())?;
     let services = model.services.get(&host.name).and_then(|it| it.failure());
     let services = services.filter(|_| model.service(&host.name, now).is_none());
     let others_hang = match services {

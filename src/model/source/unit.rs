@@ -1,6 +1,6 @@
 //! Owns the part of a script that says how a service is started: its program, its files, and its variables.
 
-/// `files_of UNIT` prints the files that the service gives to its program (`-f`, or after `--`), one on each line;
+/// `files_of UNIT` prints the files that the service gives to its program (`-f`, or after HAProxy's `--`), one on each line;
 /// `program_of UNIT` its path, and `variables_of UNIT` its variables.
 macro_rules! of_unit {
     () => {
@@ -27,7 +27,8 @@ files_of() {
             esac
         done | awk '
             want || rest && NF { print; want = 0; next }
-            /^--$/ { rest = 1; next }
+            /haproxy$/ { is_haproxy = 1 }
+            is_haproxy && /^--$/ { rest = 1; next }
             /^(-f|--use-file)$/ { want = 1; next }
             sub(/^(-f|--use-file=)/, "") && $0 != "" { print }'
 }

@@ -8,10 +8,13 @@ use crate::model::name::VhostName;
 use crate::model::observation::{Payload, SourceFailure, SourceId, SourceKind};
 use crate::sources::AskOne;
 use crate::sources::client::Answer;
+use std::time::Duration;
 
 const IDENTITY: &str = "overview?disable_stats=true&columns=node";
 const QUORUM: &str = "health/checks/node-is-quorum-critical";
 const VIRTUAL_HOSTS: &str = "health/checks/virtual-hosts";
+/// A virtual host that is being added or deleted is down for a moment, which is no fault.
+const VHOST_STARTS: Duration = Duration::from_secs(1);
 
 /// Whether a node can shut down without breaking a quorum. Queried only on demand, never polled.
 #[derive(Debug)]
@@ -41,9 +44,14 @@ impl AskOne for VirtualHostCheck {
     }
 
     async fn ask(&self) -> Result<Payload, SourceFailure> {
-        let down: Option<Vec<VhostName>> =
-            verdict(&self.0, VIRTUAL_HOSTS, rows::virtual_hosts_down).await?;
-        Ok(Payload::VirtualHosts(down.unwrap_or_default()))
+        let ask = || verdict(&self.0, VIRTUAL_HOSTS, rows::virtual_hosts_down);
+        let mut down: Vec<VhostName> = ask().await?.unwrap_or_default();
+        if !down.is_empty() {
+            tokio::time::sleep(VHOST_STARTS).await;
+            let still = ask().await?.unwrap_or_default();
+            down.retain(|vhost| still.contains(vhost));
+        }
+        Ok(Payload::VirtualHosts(down))
     }
 }
 

@@ -8,8 +8,11 @@ only_on long a_bootstrap_is_killed_at_random_and_the_cluster_grows
 
 # Takes packages away, and offers them in a repository on the host's own disk: a lab has no internet.
 purge() { # host package...
-    local host=$1 root name file mirror
+    local host=$1 root name file mirror packages
     shift
+    # With those that depend on them: Debian 13's broker needs socat.
+    mapfile -t packages < <(inside "$host" apt-get --simulate purge "$@" | awk '$1 == "Purg" { print $2 }')
+    set -- "${packages[@]}"
     root=$(host_root "$host")
     mirror=$(find_mirror)
     use_apt_proxy
