@@ -129,7 +129,7 @@ rules! {
             users and messages when they reconnect. With three or more members, set \
             `cluster_partition_handling` to `pause_minority`. Khepri, the metadata store of 4.3 \
             and later, needs no such setting and ignores it."
-        from "RabbitMQ documentation, Clustering and Network Partitions.";
+        from "RabbitMQ 4.2 documentation, Clustering and Network Partitions.";
     DEPRECATED "L22" Warning "deprecated features in use"
         => "A later release removes them: clients that need them then fail, or the upgrade is \
             refused. The list of deprecated features in the console describes them; replace them \
@@ -171,7 +171,7 @@ rules! {
         from "HAProxy configuration manual: timeout client, timeout server.";
     OVERRIDDEN "LN6" Info "a setting that a later line overrides"
         => "The last line wins. Remove the others, so that nobody changes the wrong one."
-        from "HAProxy configuration manual: default_backend, timeout; seen in published files.";
+        from "Seen in published files.";
     NO_CHECK "LN7" Warning "a server without a health check"
         => "HAProxy sends clients to it whether it runs or not."
         from "HAProxy configuration manual: check.";
