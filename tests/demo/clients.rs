@@ -5,7 +5,7 @@ use rmqtop::clock;
 use rmqtop::model::Model;
 use rmqtop::model::client::Route;
 use rmqtop::model::name::{QueueName, VhostName};
-use rmqtop::model::observation::{Observation, SourceKind};
+use rmqtop::model::observation::{FailureKind, Observation, SourceFailure, SourceKind};
 use rmqtop::model::queue::report::Binding;
 use rmqtop::model::reading::Reading;
 use rmqtop::model::subject::Subject;
@@ -22,7 +22,14 @@ async fn until(model: &mut Model, seen: &mut Receiver<Observation>, kinds: &[Sou
     };
     while !is_known(model) {
         let observation = seen.recv().await.unwrap();
-        assert!(observation.outcome.is_ok(), "{observation:?}");
+        // On a busy machine the sources that this test does not wait for may be late.
+        let is_late = |failure: &SourceFailure| {
+            failure.kind == FailureKind::Timeout && !kinds.contains(&observation.source.kind)
+        };
+        assert!(
+            observation.outcome.as_ref().err().is_none_or(is_late),
+            "{observation:?}"
+        );
         model.apply(observation);
     }
 }
