@@ -28,7 +28,7 @@ fn third_starts(log: &str, down: &[usize]) -> Scene {
         rabbitmq: Some(UnitState::Activating),
         broker: Some(ServiceLife::default()),
         listening: Some(Vec::new()),
-        start_log: vec![Shown::new(log)],
+        start_log: log.lines().map(Shown::new).collect(),
         ..services(2)
     };
     cluster.sees(2, Payload::Services(report));
@@ -44,6 +44,8 @@ fn title(cluster: &Scene) -> String {
 #[case(TABLES, &[0, 1], "stopped after it (not running: rabbit@rabbit-node1 and rabbit@rabbit-node2)")]
 #[case(LEADER, &[1], "elect a leader (not running: rabbit@rabbit-node2)")]
 #[case::nothing_known(TABLES, &[], "it waits for members that stopped after it")]
+#[case::silent_log("", &[0, 1], "for a majority (not running: rabbit@rabbit-node1 and rabbit@rabbit-node2)")]
+#[case::silent_with_a_majority("", &[1], "is starting")]
 #[case::no_wait("eaddrinuse", &[0, 1], "another program uses one of its ports")]
 fn the_members_that_are_known_to_be_stopped_are_named(
     #[case] log: &str,

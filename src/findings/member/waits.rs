@@ -1,6 +1,7 @@
 //! Owns the names of the members that a starting node waits for (rule D8 of the reference).
 
 use crate::model::Model;
+use crate::model::broker::MetadataStore;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::node::{NodeState, NodeView};
@@ -35,6 +36,26 @@ pub(super) fn words(model: &Model, node: &NodeView<'_>, fault: StartFault, now: 
     } else {
         format!("{words} (not running: {})", and(missing))
     }
+}
+
+/// The members that `node` probably waits for although its log names no fault: 4.3.6 logs nothing while
+/// it waits for a Khepri leader. With every member stopped, the metadata store may not be known.
+pub(super) fn silently(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<String> {
+    if node.state != NodeState::Starting
+        || model.capability(now).store == Some(MetadataStore::Mnesia)
+    {
+        return None;
+    }
+    let mut members = model.nodes(now);
+    members.retain(|other| other.member != Some(false));
+    let missing = members.iter().filter(|other| is_missing(other));
+    let missing: Vec<_> = missing.map(|other| &other.name).collect();
+    (missing.len() * 2 >= members.len() && !missing.is_empty()).then(|| {
+        format!(
+            "it may be waiting for a majority (not running: {})",
+            and(missing)
+        )
+    })
 }
 
 /// Whether it is known to be stopped. A member that is starting too needs no help, and one that is

@@ -35,6 +35,7 @@ pub(super) fn stopped(model: &Model, node: &NodeView<'_>, now: Moment) -> Findin
         return frozen::finding(node, &host.name);
     }
     let why = fault(node).map(|(fault, _)| waits::words(model, node, fault, now));
+    let why = why.or_else(|| waits::silently(model, node, now));
     let (severity, title) = sentence(node, why.as_deref());
     let finding = Finding::new("N1", severity, node.subject(), title)
         .evidence(node.evidence.iter().cloned())
