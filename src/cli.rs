@@ -24,6 +24,7 @@ pub mod runs;
 pub mod save;
 pub mod select;
 pub mod status;
+mod turns;
 pub mod watch;
 pub mod what_if;
 

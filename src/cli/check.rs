@@ -6,6 +6,7 @@ use super::outcome::check_code;
 use super::output::Out;
 use super::report::whole_seconds;
 use super::status::{survey, words};
+use super::turns::Turns;
 use crate::config::Cluster;
 use crate::findings::seen::Known;
 use crate::findings::{self, Finding, Severity};
@@ -83,7 +84,9 @@ struct CheckReport<'a> {
 
 /// Polls every source once and prints what is wrong.
 pub async fn run(clusters: &[Cluster], args: &CheckArgs, out: &Out) -> anyhow::Result<u8> {
-    let checked = join_all(clusters.iter().map(|cluster| check(cluster, args))).await;
+    let turns = Turns::default();
+    let check = |cluster| turns.take(Box::pin(check(cluster, args)));
+    let checked = join_all(clusters.iter().map(check)).await;
     let worst = checked.iter().filter_map(Checked::worst).max();
     let exit = check_code(worst);
     match (args.format, checked.as_slice()) {

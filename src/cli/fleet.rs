@@ -5,6 +5,7 @@ use super::check::word;
 use super::output::{Out, progress};
 use super::report::whole_seconds;
 use super::status::{Format, line, look, survey};
+use super::turns::Turns;
 use super::{Common, console};
 use crate::app::effect::Leaving;
 use crate::app::fleet::{ClusterLine, Fleet};
@@ -19,17 +20,12 @@ use serde::Serialize;
 use std::io::{IsTerminal, stdin, stdout};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{Notify, Semaphore, mpsc};
-use tokio::time::{sleep, timeout};
+use tokio::sync::{Notify, mpsc};
+use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 /// The pause between two polls of a cluster.
 const PAUSE: Duration = Duration::from_secs(30);
-/// How many clusters are polled at once. All at once would take much memory, and a jump host refuses
-/// more than ten logins at a time (`MaxStartups`).
-const AT_ONCE: usize = 3;
-/// A cluster that takes longer than this no longer holds up the next one.
-const TURN: Duration = Duration::from_secs(2);
 /// How many lines can be queued for the UI; while a console is open, polling stops once the queue
 /// is full.
 const QUEUED: usize = 1;
@@ -62,8 +58,8 @@ pub async fn run(
         return show(clusters, common).await;
     }
     progress(format_args!("looking at {} clusters …", clusters.len()));
-    let turns = Semaphore::new(AT_ONCE);
-    let look = async |cluster: &Cluster| line(&in_turn(&turns, Box::pin(survey(cluster))).await);
+    let turns = Turns::default();
+    let look = async |cluster: &Cluster| line(&turns.take(Box::pin(survey(cluster))).await);
     let lines = join_all(clusters.iter().map(look)).await;
     if args.format == Some(Format::Json) {
         let entry = |line| Entry {
@@ -90,7 +86,7 @@ async fn show(clusters: Vec<Cluster>, common: &Common) -> anyhow::Result<u8> {
     let (seen, mut lines) = mpsc::channel(QUEUED);
     let end = CancellationToken::new();
     let calls: Vec<Arc<Notify>> = clusters.iter().map(|_| Arc::default()).collect();
-    let turns = Arc::new(Semaphore::new(AT_ONCE));
+    let turns = Arc::new(Turns::default());
     let watches = clusters.iter().cloned().zip(&calls);
     let watches = watches
         .map(|(cluster, call)| {
@@ -136,13 +132,13 @@ async fn watch(
     cluster: Cluster,
     seen: mpsc::Sender<ClusterLine>,
     call: Arc<Notify>,
-    turns: Arc<Semaphore>,
+    turns: Arc<Turns>,
     end: CancellationToken,
 ) {
     let engine = Engine::open(&cluster);
     let looks = async {
         loop {
-            let line = line(&in_turn(&turns, Box::pin(look(&engine))).await);
+            let line = line(&turns.take(Box::pin(look(&engine))).await);
             if seen.send(line).await.is_err() {
                 return;
             }
@@ -154,16 +150,6 @@ async fn watch(
     };
     end.run_until_cancelled(Box::pin(looks)).await;
     engine.close();
-}
-
-/// Runs `work` when one of `turns` is free, and holds that for at most `TURN`.
-async fn in_turn<T>(turns: &Semaphore, mut work: impl Future<Output = T> + Unpin) -> T {
-    let turn = turns.acquire().await;
-    if let Ok(done) = timeout(TURN, &mut work).await {
-        return done;
-    }
-    drop(turn);
-    work.await
 }
 
 fn table(lines: &[ClusterLine], out: &Out) -> Vec<String> {
@@ -197,26 +183,4 @@ fn table(lines: &[ClusterLine], out: &Out) -> Vec<String> {
         ));
     }
     table
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{Duration, Semaphore, TURN, in_turn, join_all, sleep};
-    use tokio::time::Instant;
-
-    #[tokio::test(start_paused = true)]
-    async fn clusters_take_turns_and_a_silent_one_delays_the_next_by_one_turn() {
-        let (turns, start) = (Semaphore::new(1), Instant::now());
-        let look = |seconds| {
-            let work = async move {
-                let begun = start.elapsed();
-                sleep(Duration::from_secs(seconds)).await;
-                begun
-            };
-            in_turn(&turns, Box::pin(work))
-        };
-        let second = Duration::from_secs(1);
-        let begun = join_all([1, 60, 1].map(look)).await;
-        assert_eq!(begun, [Duration::ZERO, second, second + TURN]);
-    }
 }
