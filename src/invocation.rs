@@ -52,6 +52,13 @@ const WATCH_ADDRESSES: &str =
 const WATCH_ADVERTS: &str = "PATH=$PATH:/usr/sbin; command -v tcpdump > /dev/null || exit 69; \
     tcpdump --immediate-mode -lnt -i any proto 112 2> /dev/null & exec >/dev/null 2>&1; cat; kill $! 2>/dev/null";
 
+/// Runs its other arguments once for each line of its input, with `$1` as their input. It answers in a
+/// single write: their output, the line, their errors, and the line with their exit code.
+const REPEAT: &str = concat!(
+    r#"input=$1; shift; while read -r mark; do answer=$({ errors=$(printf %s "$input" | "$@" 2>&1 >&3 3>&-); "#,
+    r#"printf '\n%s\n%s\n%s %s' "$mark" "$errors" "$mark" $?; } 3>&1); printf '%s\n' "$answer"; done"#,
+);
+
 /// A command that only reads. Pollers hold only these.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Read {
@@ -266,6 +273,25 @@ impl Read {
                 | Self::BrokerFacts { .. }
                 | Self::Journals { .. }
         )
+    }
+
+    /// Whether a watcher sends this every few seconds.
+    pub fn is_routine(&self) -> bool {
+        matches!(
+            self,
+            Self::UnitStates { .. }
+                | Self::Runtimes
+                | Self::KeepalivedState { .. }
+                | Self::HaproxyStatistics { .. }
+        )
+    }
+
+    /// A command that stays and runs this one again on request. `argv` is this one as the host needs
+    /// it, with `sudo` or inside a container. The requests can name no other command.
+    pub fn repeated(&self, argv: Argv) -> Argv {
+        let mut outer = script(REPEAT, [self.stdin().unwrap_or_default(), &argv.program]);
+        outer.args.extend(argv.args);
+        outer
     }
 
     /// What the command reads on standard input.

@@ -48,6 +48,16 @@ pub type Lines = mpsc::Receiver<Result<String, RemoteError>>;
 /// Everything a command has printed so far, up to 64 KiB, sent again whenever it grows.
 pub type Printed = watch::Sender<String>;
 
+/// How a link is used.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Usage {
+    /// Commands come now and then.
+    #[default]
+    Occasional,
+    /// The routine reads come every few seconds.
+    Polling,
+}
+
 /// Runs commands that only read.
 pub trait Observe: Debug + Send + Sync {
     /// Runs `read` to its end, within `limit`, connecting first if needed.
@@ -64,6 +74,9 @@ pub trait Observe: Debug + Send + Sync {
     fn forwards(&self) -> Option<&dyn Forward> {
         None
     }
+
+    /// Tells the link how it is used, so that it can prepare for that.
+    fn expect(&self, _usage: Usage) {}
 
     /// Lets the next command connect at once, even if an attempt has just failed.
     fn retry_now(&self) {}

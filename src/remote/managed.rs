@@ -134,6 +134,10 @@ impl Observe for ManagedHost {
         self.link.forwards()
     }
 
+    fn expect(&self, usage: super::Usage) {
+        self.link.expect(usage);
+    }
+
     fn retry_now(&self) {
         self.link.retry_now();
     }

@@ -5,13 +5,15 @@
 mod change;
 mod forward;
 mod master;
+mod standing;
+mod stream;
 mod words;
 
 use super::backoff::{Backoff, roll};
 use super::outcome::{Output, RemoteError};
-use super::pipe::{self, LineReader};
+use super::pipe;
 use super::way::Forward;
-use super::{Lines, Observe};
+use super::{Lines, Observe, Usage};
 use crate::invocation::keep::Rights;
 use crate::invocation::{Argv, Read};
 use crate::model::inventory::Containers;
@@ -19,17 +21,19 @@ use crate::model::observation::FailureKind;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Shared};
 use master::{Master, Target};
-use openssh::{Child, ChildStderr, Error, Session, Stdio};
+use openssh::{Child, Error, Session, Stdio};
+use standing::Standing;
 use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::io::AsyncWriteExt;
-use tokio::sync::mpsc;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 /// A half-open connection never answers a request for a channel; it is abandoned after this time.
 const OPEN_LIMIT: Duration = Duration::from_secs(3);
+/// Milliseconds between requests for a channel while the host has no session left (`MaxSessions`).
+const SESSION_WAITS: [u64; 4] = [50, 150, 300, 500];
 /// Waits between attempts to connect.
 const RETRY: Backoff = Backoff {
     base: Duration::from_millis(500),
@@ -37,8 +41,6 @@ const RETRY: Backoff = Backoff {
 };
 /// Retry interval while only a person can fix the cause.
 const SETTLED_RETRY: Duration = Duration::from_secs(60);
-/// How many lines may wait for their reader.
-const LINES_QUEUED: usize = 256;
 
 type Attempt = Shared<BoxFuture<'static, Result<Arc<Master>, RemoteError>>>;
 /// Keeps the connection up while a command runs over it.
@@ -81,6 +83,7 @@ pub struct Link {
 struct State {
     phase: Phase,
     failures: u32,
+    usage: Usage,
 }
 
 #[derive(Debug, Default)]
@@ -88,7 +91,7 @@ enum Phase {
     #[default]
     Idle,
     Connecting(Attempt),
-    Up(Arc<Master>),
+    Up(Arc<Master>, Standing),
     Resting(RemoteError, Instant),
     Closed,
 }
@@ -123,7 +126,7 @@ impl Link {
         let attempt = {
             let mut state = self.state();
             match &state.phase {
-                Phase::Up(master) => return Ok(Arc::clone(master)),
+                Phase::Up(master, _) => return Ok(Arc::clone(master)),
                 Phase::Connecting(attempt) => attempt.clone(),
                 Phase::Resting(error, until) if Instant::now() < *until => {
                     return Err(error.clone());
@@ -163,7 +166,7 @@ impl Link {
     /// Forgets a connection that proved dead; the next caller connects again.
     fn forget(&self, master: &Arc<Master>) {
         let mut state = self.state();
-        if matches!(&state.phase, Phase::Up(current) if Arc::ptr_eq(current, master)) {
+        if matches!(&state.phase, Phase::Up(current, _) if Arc::ptr_eq(current, master)) {
             state.phase = Phase::Idle;
         }
     }
@@ -181,7 +184,7 @@ impl Link {
         &self,
         master: &Arc<Master>,
         argv: &Argv,
-        stdin: Stdio,
+        stdin: fn() -> Stdio,
     ) -> Result<Child<Hold>, OpenError> {
         match timeout(OPEN_LIMIT, master.session.check()).await {
             Ok(Ok(())) => self.open(master, argv, stdin).await,
@@ -201,15 +204,25 @@ impl Link {
         &self,
         master: &Arc<Master>,
         argv: &Argv,
-        stdin: Stdio,
+        stdin: fn() -> Stdio,
     ) -> Result<Child<Hold>, OpenError> {
         let mut command = Session::to_command(Hold(Arc::clone(master)), argv.program.as_str());
         command
             .args(&argv.args)
-            .stdin(stdin)
+            .stdin(stdin())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
-        match timeout(OPEN_LIMIT, command.spawn()).await {
+        let mut opened = timeout(OPEN_LIMIT, command.spawn()).await;
+        // A refused command was not sent, and most sessions end within moments.
+        for pause in SESSION_WAITS {
+            if !matches!(&opened, Ok(Err(Error::SshMux(it))) if is_refusal(&it.to_string())) {
+                break;
+            }
+            self.give_up_standing(master);
+            sleep(Duration::from_millis(pause)).await;
+            opened = timeout(OPEN_LIMIT, command.spawn()).await;
+        }
+        match opened {
             Ok(Ok(child)) => Ok(child),
             Ok(Err(Error::SshMux(refusal))) if is_refusal(&refusal.to_string()) => {
                 let text = format!("no channel: {refusal}");
@@ -269,9 +282,13 @@ impl Link {
         // A connection that died unnoticed is replaced once: a read can safely be sent again.
         for is_last in [false, true] {
             let master = self.master().await?;
+            let again = timeout_at(deadline, self.read_again(&master, read)).await;
+            if let Some(output) = again.transpose() {
+                return self.judged(read, output.map(Ok));
+            }
             let stdin = match read.stdin() {
-                Some(_) => Stdio::piped(),
-                None => Stdio::null(),
+                Some(_) => Stdio::piped,
+                None => Stdio::null,
             };
             match self.open(&master, &argv, stdin).await {
                 Ok(child) => {
@@ -338,7 +355,7 @@ fn settle(state: &mut State, outcome: Result<&Arc<Master>, &RemoteError>) {
     match outcome {
         Ok(master) => {
             state.failures = 0;
-            state.phase = Phase::Up(Arc::clone(master));
+            state.phase = Phase::Up(Arc::clone(master), Standing::default());
         }
         Err(error) => {
             state.failures = state.failures.saturating_add(1);
@@ -367,29 +384,15 @@ impl Observe for Link {
     }
 
     fn lines<'a>(&'a self, read: &'a Read) -> BoxFuture<'a, Result<Lines, RemoteError>> {
-        async move {
-            let master = self.master().await?;
-            // Standard input stays open for as long as the lines are needed: closing it stops the
-            // command on the host, even if this process is killed.
-            let child = self
-                .open(&master, &self.argv_of(read), Stdio::piped())
-                .await
-                .map_err(OpenError::into_inner)?;
-            let (sender, lines) = mpsc::channel(LINES_QUEUED);
-            let link = Self {
-                target: self.target.clone(),
-                rights: self.rights,
-                containers: self.containers.clone(),
-                state: Arc::clone(&self.state),
-            };
-            tokio::spawn(async move { link.pump(master, child, &sender).await });
-            Ok(lines)
-        }
-        .boxed()
+        self.stream(read).boxed()
     }
 
     fn forwards(&self) -> Option<&dyn Forward> {
         Some(self)
+    }
+
+    fn expect(&self, usage: Usage) {
+        self.stand_by(usage);
     }
 
     fn retry_now(&self) {
@@ -402,67 +405,4 @@ impl Observe for Link {
     fn close(&self) {
         self.state().phase = Phase::Closed;
     }
-}
-
-impl Link {
-    /// Forwards lines until the command or the connection ends, or the receiver is dropped.
-    async fn pump(
-        &self,
-        master: Arc<Master>,
-        mut child: Child<Hold>,
-        sender: &mpsc::Sender<Result<String, RemoteError>>,
-    ) {
-        let Some(stdout) = child.stdout().take() else {
-            return;
-        };
-        let stderr = child.stderr().take();
-        let mut reader = LineReader::new(stdout);
-        loop {
-            let line = tokio::select! {
-                () = sender.closed() => return,
-                line = reader.next() => line,
-            };
-            match line {
-                Some(line) => {
-                    if sender.send(Ok(line)).await.is_err() {
-                        return;
-                    }
-                }
-                None => break,
-            }
-        }
-        let error = self.why_ended(&master, child, stderr).await;
-        // The receiver may be gone.
-        let _unheard = sender.send(Err(error)).await;
-    }
-
-    async fn why_ended(
-        &self,
-        master: &Arc<Master>,
-        mut child: Child<Hold>,
-        stderr: Option<ChildStderr>,
-    ) -> RemoteError {
-        drop(child.stdin().take());
-        let ended = async {
-            let stderr = pipe::capture(stderr, pipe::STDERR_LIMIT).await;
-            (self.exit_code(master, child).await, stderr.text)
-        };
-        match timeout(OPEN_LIMIT, ended).await {
-            Ok((Err(error), _)) => error,
-            Ok((Ok(code), stderr)) => ended_error(&self.target, code, &stderr),
-            Err(_elapsed) => self
-                .target
-                .error(FailureKind::Lost, "the command closed its output"),
-        }
-    }
-}
-
-fn ended_error(target: &Target, code: Option<i32>, stderr: &str) -> RemoteError {
-    let kind = if code == Some(127) || stderr.contains("not found") {
-        FailureKind::Absent
-    } else {
-        FailureKind::Server
-    };
-    let words = stderr.lines().next().unwrap_or("no reason given");
-    target.error(kind, format!("the command ended: {words}"))
 }

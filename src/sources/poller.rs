@@ -23,6 +23,8 @@ const SETTLED_INTERVAL: Duration = Duration::from_secs(60);
 const BACKOFF_CAP: Duration = Duration::from_secs(8);
 /// Time limit for a connection attempt, after an answer did not arrive in time.
 const KNOCK_LIMIT: Duration = Duration::from_secs(1);
+/// The longest pause of a source whose data is on screen.
+const EAGER: Duration = Duration::from_secs(5);
 /// A source may use at most 1/`IDLE_SHARE` of the server's time.
 const IDLE_SHARE: u32 = 20;
 
@@ -53,6 +55,8 @@ impl Cadence {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Pace {
     Running,
+    /// Its data is on screen: the pauses are at most `EAGER`.
+    Eager,
     Paused,
 }
 
@@ -94,11 +98,13 @@ impl PollControl {
     /// Waits until `until` or a `now` signal; `false` if the actor must stop. While paused, only
     /// the signal ends the wait.
     pub(super) async fn wait(&mut self, until: Instant) -> bool {
+        let soon = until.min(Instant::now() + EAGER);
         loop {
             let pace = *self.pace.borrow_and_update();
             let due = async {
                 match pace {
                     Pace::Running => sleep_until(until).await,
+                    Pace::Eager => sleep_until(soon).await,
                     Pace::Paused => std::future::pending().await,
                 }
             };

@@ -32,7 +32,10 @@ impl Channel for Link {
                 Err(_elapsed) => return CommandOutcome::NotSent(self.late(limit)),
             };
             let work = async {
-                let stdin = input.map_or_else(Stdio::null, |_| Stdio::piped());
+                let stdin = match input {
+                    Some(_) => Stdio::piped,
+                    None => Stdio::null,
+                };
                 let input = input.map(SecretString::expose_secret);
                 match self.open_surely(&master, argv, stdin).await {
                     Ok(child) => match self.finish(&master, child, input).await {
@@ -54,7 +57,7 @@ impl Channel for Link {
         async move {
             let master = self.master().await.map_err(HoldError::Failed)?;
             let mut child = self
-                .open_surely(&master, argv, Stdio::piped())
+                .open_surely(&master, argv, Stdio::piped)
                 .await
                 .map_err(|error| HoldError::Failed(error.into_inner()))?;
             let (stdin, stdout) = (child.stdin().take(), child.stdout().take());

@@ -5,6 +5,7 @@ use super::{Fleet, reasons, suspicion};
 use crate::model::observation::{Observation, SourceId, SourceKind};
 use crate::model::source::Demand;
 use crate::model::subject::Subject;
+use crate::remote::Usage;
 use crate::sources::Source;
 use crate::sources::poller::{Neighbours, Pace, PollControl};
 use std::sync::Arc;
@@ -155,7 +156,8 @@ impl Watch {
         self.steer();
     }
 
-    /// Sets the on-demand sources that the screen needs, replacing the previous set.
+    /// Sets the sources that the screen needs, replacing the previous set. Those that are polled anyway
+    /// are polled more often.
     pub fn look_at(&mut self, kinds: &[SourceKind]) {
         self.shown = kinds.to_vec();
         self.steer();
@@ -188,12 +190,23 @@ impl Watch {
         is_shown || call.id.kind.spec().demand != Demand::Looking
     }
 
+    fn tell_links(&self, usage: Usage) {
+        self.fleet.links.iter().for_each(|link| link.expect(usage));
+    }
+
     fn steer(&self) {
+        self.tell_links(match self.pace {
+            Pace::Running | Pace::Eager => Usage::Polling,
+            Pace::Paused => Usage::Occasional,
+        });
         for call in &self.calls {
-            let pace = if self.is_wanted(call) {
-                self.pace
-            } else {
-                Pace::Paused
+            let kind = call.id.kind;
+            let is_watched =
+                call.is_always_asked() && self.shown.contains(&kind) && !kind.is_listing();
+            let pace = match self.pace {
+                _ if !self.is_wanted(call) => Pace::Paused,
+                Pace::Running if is_watched => Pace::Eager,
+                pace @ (Pace::Running | Pace::Eager | Pace::Paused) => pace,
             };
             call.pace
                 .send_if_modified(|now| std::mem::replace(now, pace) != pace);
@@ -221,5 +234,6 @@ impl Watch {
 impl Drop for Watch {
     fn drop(&mut self) {
         self.end.cancel();
+        self.tell_links(Usage::Occasional);
     }
 }

@@ -2,6 +2,7 @@
 # `watch`: what it reports, and how soon after the event.
 
 only_on 4.3 watch_reports_what_begins_and_what_ends a_vip_move_is_reported_within_150_ms
+only_on 4.0 polls_share_open_sessions_unless_a_host_has_too_few
 
 MOVES=20
 LIMIT_MS=150
@@ -126,4 +127,39 @@ case_watch_reports_what_begins_and_what_ends() {
     expect "every line is JSON with a time" \
         jq -nRe '[inputs | sub("^[0-9.]+ "; "") | fromjson | .at | type == "string"] | all' "$CASE_DIR/watch.out"
     expect "nothing on standard error" test ! -s "$CASE_DIR/watch.err"
+}
+
+# The host's sshd allows this many sessions on each connection that is opened while COMMAND runs.
+with_sessions() { # host number command...
+    local host=$1 file code=0
+    file=$(host_root "$host")/etc/ssh/sshd_config.d/sessions.conf
+    echo "MaxSessions $2" > "$file"
+    shift 2
+    inside "$host" systemctl restart ssh
+    "$@" || code=$?
+    rm "$file"
+    inside "$host" systemctl restart ssh
+    return "$code"
+}
+
+watch_node3() {
+    start watch watch_stamped
+    wait_until 15 "node3 is watched" inside rabbit-node3 pgrep -f 'monitor address' > /dev/null
+}
+
+asked_epmd() { recorded "$1" | grep -c 'epmd -names$' || true; } # host
+
+# Polls in sessions of their own are the fallback.
+polled_one_by_one() { recorded "$1" | awk '$0 == "epmd -names" { n++ } END { exit n < 2 }'; } # host
+
+case_polls_share_open_sessions_unless_a_host_has_too_few() {
+    config_file > /dev/null
+    record_commands
+    # One for the stream of addresses, two for the polls, and none is left to list the addresses.
+    with_sessions rabbit-node3 3 watch_node3
+    eventually 20 "node3 is polled in the usual way" polled_one_by_one rabbit-node3
+    inside rabbit-node2 systemctl stop keepalived
+    eventually 15 "a poll sees that keepalived has stopped" watched '.event == "finding_opened" and .finding.id == "V1"'
+    expect_same "sessions for the polls of epmd on node2" 1 "$(asked_epmd rabbit-node2)"
+    expect_not "a source has failed" watched '.event == "source" and .error != null'
 }

@@ -1,0 +1,100 @@
+//! Owns the commands whose output is read line by line while they run, and the reason why such a
+//! stream has ended.
+
+use super::master::{Master, Target};
+use super::{Hold, Link, OPEN_LIMIT, OpenError};
+use crate::invocation::Read;
+use crate::model::observation::FailureKind;
+use crate::remote::Lines;
+use crate::remote::outcome::RemoteError;
+use crate::remote::pipe::{self, LineReader};
+use openssh::{Child, ChildStderr, Stdio};
+use std::sync::Arc;
+use tokio::sync::mpsc;
+use tokio::time::timeout;
+
+/// How many lines may wait for their reader.
+const LINES_QUEUED: usize = 256;
+
+impl Link {
+    /// Starts `read`, and passes its lines on.
+    pub(super) async fn stream(&self, read: &Read) -> Result<Lines, RemoteError> {
+        let master = self.master().await?;
+        // Standard input stays open for as long as the lines are needed: closing it stops the
+        // command on the host, even if this process is killed.
+        let child = self
+            .open(&master, &self.argv_of(read), Stdio::piped)
+            .await
+            .map_err(OpenError::into_inner)?;
+        let (sender, lines) = mpsc::channel(LINES_QUEUED);
+        let link = Self {
+            target: self.target.clone(),
+            rights: self.rights,
+            containers: self.containers.clone(),
+            state: Arc::clone(&self.state),
+        };
+        tokio::spawn(async move { link.pump(master, child, &sender).await });
+        Ok(lines)
+    }
+
+    /// Forwards lines until the command or the connection ends, or the receiver is dropped.
+    async fn pump(
+        &self,
+        master: Arc<Master>,
+        mut child: Child<Hold>,
+        sender: &mpsc::Sender<Result<String, RemoteError>>,
+    ) {
+        let Some(stdout) = child.stdout().take() else {
+            return;
+        };
+        let stderr = child.stderr().take();
+        let mut reader = LineReader::new(stdout);
+        loop {
+            let line = tokio::select! {
+                () = sender.closed() => return,
+                line = reader.next() => line,
+            };
+            match line {
+                Some(line) => {
+                    if sender.send(Ok(line)).await.is_err() {
+                        return;
+                    }
+                }
+                None => break,
+            }
+        }
+        let error = self.why_ended(&master, child, stderr).await;
+        // The receiver may be gone.
+        let _unheard = sender.send(Err(error)).await;
+    }
+
+    async fn why_ended(
+        &self,
+        master: &Arc<Master>,
+        mut child: Child<Hold>,
+        stderr: Option<ChildStderr>,
+    ) -> RemoteError {
+        drop(child.stdin().take());
+        let ended = async {
+            let stderr = pipe::capture(stderr, pipe::STDERR_LIMIT).await;
+            (self.exit_code(master, child).await, stderr.text)
+        };
+        match timeout(OPEN_LIMIT, ended).await {
+            Ok((Err(error), _)) => error,
+            Ok((Ok(code), stderr)) => ended_error(&self.target, code, &stderr),
+            Err(_elapsed) => self
+                .target
+                .error(FailureKind::Lost, "the command closed its output"),
+        }
+    }
+}
+
+fn ended_error(target: &Target, code: Option<i32>, stderr: &str) -> RemoteError {
+    let kind = if code == Some(127) || stderr.contains("not found") {
+        FailureKind::Absent
+    } else {
+        FailureKind::Server
+    };
+    let words = stderr.lines().next().unwrap_or("no reason given");
+    target.error(kind, format!("the command ended: {words}"))
+}
