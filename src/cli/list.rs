@@ -21,14 +21,18 @@ use crate::model::observation::{Observation, SourceKind};
 use crate::model::resource::RESOURCES;
 use crate::model::subject::Subject;
 use crate::sources::QueueExport;
-use crate::view::pane::panes;
+use crate::view::pane::{panes, queues};
 use anyhow::{Context, bail};
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand, ValueEnum};
+use std::collections::BTreeSet;
 use std::io::{self, BufWriter};
 use table::Printer;
 
 const ONLY_MESSAGES: &str = "rmqtop: with this many queues only messages are counted; --sort consumers asks for every figure";
+
+/// The columns of queues that the Prometheus plugin can fill alone.
+const SWEPT: [&str; 4] = ["queue", "vhost", "ready", "unacked"];
 
 /// Options of the lists.
 #[derive(Debug, Args)]
@@ -44,12 +48,35 @@ pub struct ListArgs {
     /// Sort by this column; a leading - reverses the order
     #[arg(long, value_name = "COLUMN", allow_hyphen_values = true)]
     pub sort: Option<String>,
+    /// Only these columns, in this order. With very many queues, queue,vhost,ready,unacked costs the
+    /// broker least
+    #[arg(long, value_name = "COLUMN,…", value_delimiter = ',')]
+    pub columns: Vec<String>,
     /// Only rows with a fault
     #[arg(long)]
     pub faults: bool,
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Table)]
     pub format: Format,
+}
+
+impl ListArgs {
+    /// Whether nothing but these columns is printed, sorted by or searched.
+    fn needs_only(&self, columns: &[&str]) -> bool {
+        let filter = self.filter.trim_start_matches('!').split_once(':');
+        let searched = filter.map(|(column, _)| column);
+        let sorted = self.sort.iter().map(|it| it.trim_start_matches('-'));
+        let mut needed = self
+            .columns
+            .iter()
+            .map(String::as_str)
+            .chain(sorted)
+            .chain(searched);
+        let needs_all = self.columns.is_empty() || self.faults;
+        !needs_all
+            && (self.filter.is_empty() || searched.is_some())
+            && needed.all(|column| columns.contains(&column))
+    }
 }
 
 /// The output formats.
@@ -127,15 +154,19 @@ fn printable() -> PossibleValuesParser {
 }
 
 /// Polls the sources that the focused list needs and that have not been polled yet.
-async fn ask(engine: &Engine, app: &App, list: Printed<'_>) -> Vec<Observation> {
+async fn ask(engine: &Engine, app: &App, list: Printed<'_>, args: &ListArgs) -> Vec<Observation> {
     let mut wanted = app.list().asks(app).to_vec();
     if list.from != Some(SourceKind::Queues) {
         wanted.extend(list.from);
     } else if !app.model.needs_sweep() {
         wanted.clear();
-    } else if !wanted.contains(&SourceKind::Statistics) {
+    } else if needs_statistics(app, args) {
+        wanted = vec![SourceKind::Statistics];
+    } else {
         wanted.push(SourceKind::Depths);
-        say(ONLY_MESSAGES);
+        if args.columns.is_empty() {
+            say(ONLY_MESSAGES);
+        }
     }
     let is_asked = |kind| app.model.sources.values().any(|it| it.source.kind == kind);
     let mut seen = engine
@@ -151,7 +182,16 @@ async fn ask(engine: &Engine, app: &App, list: Printed<'_>) -> Vec<Observation> 
 pub async fn run(cluster: &Cluster, list: &ListCommand, out: &Out) -> anyhow::Result<u8> {
     let (list, args) = list.parts();
     let engine = Engine::open(cluster);
-    if list.from == Some(SourceKind::Queues) && can_stream(cluster, list, args)? {
+    let is_of_queues = list.from == Some(SourceKind::Queues);
+    let can_stream = is_of_queues && can_stream(cluster, list, args)?;
+    if is_of_queues
+        && args.needs_only(&SWEPT)
+        && let Some(page) = engine.fleet.sweep_queues().await
+    {
+        engine.close();
+        return print(&of_page(cluster, page, list, args)?, args, out).map(|()| 0);
+    }
+    if can_stream {
         let export = engine.fleet.export_queues().await;
         let export = export.map_err(|why| anyhow::anyhow!("the queues are not known: {why}"));
         if let Some(export) = export.inspect_err(|_| engine.close())? {
@@ -159,17 +199,16 @@ pub async fn run(cluster: &Cluster, list: &ListCommand, out: &Out) -> anyhow::Re
             return stream(cluster, export, list, args, out).map(|()| 0);
         }
     }
-    let model = if list.from == Some(SourceKind::Queues) {
+    let model = if is_of_queues {
         // Queue rows need no other source, and a dead host must not delay them.
         engine.survey(|kind| kind == SourceKind::Queues).await
     } else {
         look(&engine).await
     };
     let mut app = shown(cluster, model, list, args)?;
-    let seen = ask(&engine, &app, list).await;
+    let seen = ask(&engine, &app, list, args).await;
     engine.close();
-    let now = crate::clock::now();
-    app.update(Msg::Observed(seen), now);
+    app.update(Msg::Observed(seen), crate::clock::now());
     heard(&app.model, list)?;
     if let Loaded::Failed(why) = app.list().loaded(&app) {
         bail!("the rows of {} are not known: {why}", list.pane);
@@ -182,16 +221,31 @@ pub async fn run(cluster: &Cluster, list: &ListCommand, out: &Out) -> anyhow::Re
     {
         bail!("the messages of the queues could not be counted: {why}");
     }
+    print(&app, args, out).map(|()| 0)
+}
+
+fn print(app: &App, args: &ListArgs, out: &Out) -> anyhow::Result<()> {
     let mut to = BufWriter::new(io::stdout().lock());
     let mut printer = Printer::new(args.format);
-    Table::with(&app, now, |table| {
+    Table::with(app, &args.columns, crate::clock::now(), |table| {
         if args.format == Format::Table {
             printer.measure(table);
         }
         printer.print(table, &mut to, Some(out))
     })?;
-    printer.end(&mut to)?;
-    Ok(0)
+    printer.end(&mut to)
+}
+
+/// The console with only these queues.
+fn of_page(
+    cluster: &Cluster,
+    page: QueuePage,
+    list: Printed<'_>,
+    args: &ListArgs,
+) -> anyhow::Result<App> {
+    let mut model = Model::new(cluster.inventory.clone());
+    model.queues.succeed(page, crate::clock::now());
+    shown(cluster, model, list, args)
 }
 
 /// Whether very many queues could be printed as they are read: sorting needs all rows at once, and
@@ -199,7 +253,16 @@ pub async fn run(cluster: &Cluster, list: &ListCommand, out: &Out) -> anyhow::Re
 fn can_stream(cluster: &Cluster, list: Printed<'_>, args: &ListArgs) -> anyhow::Result<bool> {
     let mut app = shown(cluster, Model::new(cluster.inventory.clone()), list, args)?;
     app.model.counts_apart = true;
-    Ok(args.sort.is_none() && !app.list().asks(&app).contains(&SourceKind::Statistics))
+    Ok(args.sort.is_none() && !needs_statistics(&app, args))
+}
+
+/// Whether the chosen columns, the sorting or the filter need more than the number of messages.
+fn needs_statistics(app: &App, args: &ListArgs) -> bool {
+    let is_chosen = args
+        .columns
+        .iter()
+        .any(|it| queues::STATISTICS.contains(&it.as_str()));
+    is_chosen || app.list().asks(app).contains(&SourceKind::Statistics)
 }
 
 /// Prints very many queues, with only one page of them in memory at a time.
@@ -210,32 +273,28 @@ fn stream(
     args: &ListArgs,
     out: &Out,
 ) -> anyhow::Result<()> {
-    if !export.has_statistics {
+    if !export.has_statistics && args.columns.is_empty() {
         say(ONLY_MESSAGES);
     }
     if let Some(gap) = export.extent.gap(list.pane) {
         say(format_args!("rmqtop: {gap}"));
     }
     let now = crate::clock::now();
-    let with = |page: QueuePage| {
-        let mut model = Model::new(cluster.inventory.clone());
-        model.queues.succeed(page, now);
-        shown(cluster, model, list, args)
-    };
+    let with = |page| of_page(cluster, page, list, args);
     let (mut printer, mut to) = (
         Printer::new(args.format),
         BufWriter::new(io::stdout().lock()),
     );
     if args.format == Format::Table {
         export.pages(|page| {
-            Table::with(&with(page)?, now, |table| {
+            Table::with(&with(page)?, &args.columns, now, |table| {
                 printer.measure(table);
                 Ok(())
             })
         })?;
     }
     export.pages(|page| {
-        Table::with(&with(page)?, now, |table| {
+        Table::with(&with(page)?, &args.columns, now, |table| {
             printer.print(table, &mut to, Some(out))
         })
     })?;
@@ -309,20 +368,26 @@ fn shown(
 /// Filters and sorts the list in focus.
 fn choose(app: &mut App, args: &ListArgs, now: Moment) -> anyhow::Result<()> {
     let headings = app.list().headings();
-    let sorting = match &args.sort {
-        None => None,
-        Some(wanted) => {
-            let Some(sorting) = sorting(wanted, &headings) else {
-                let known: Vec<&str> = headings.iter().map(|heading| heading.column).collect();
-                let name = wanted.strip_prefix('-').unwrap_or(wanted);
-                bail!(
-                    "there is no column `{name}`; there are {}",
-                    known.join(", ")
-                );
-            };
-            Some(sorting)
-        }
-    };
+    let known: Vec<&str> = headings.iter().map(|heading| heading.column).collect();
+    let sorted = args
+        .sort
+        .iter()
+        .map(|it| it.strip_prefix('-').unwrap_or(it));
+    let mut named = args.columns.iter().map(String::as_str).chain(sorted);
+    if let Some(name) = named.find(|name| !known.contains(name)) {
+        bail!(
+            "there is no column `{name}`; there are {}",
+            known.join(", ")
+        );
+    }
+    let mut chosen = BTreeSet::new();
+    if let Some(name) = args.columns.iter().find(|name| !chosen.insert(*name)) {
+        bail!("the column `{name}` is named twice");
+    }
+    let sorting = args
+        .sort
+        .as_ref()
+        .and_then(|wanted| sorting(wanted, &headings));
     let faults = if args.faults {
         Faults::Only
     } else {

@@ -40,9 +40,11 @@ pub fn save(app: &App, theme: &Theme, form: SavedAs) -> anyhow::Result<PathBuf> 
         SavedAs::Text => file.write_all(picture::text(&screen(app, theme)).as_bytes()),
         SavedAs::Svg => file.write_all(picture::svg(&screen(app, theme), theme).as_bytes()),
         SavedAs::Json => {
-            return Table::with(app, now, |table| table.json(&mut file)).map(|()| path);
+            return Table::with(app, &[], now, |table| table.json(&mut file)).map(|()| path);
         }
-        SavedAs::Csv => return Table::with(app, now, |table| table.csv(&mut file)).map(|()| path),
+        SavedAs::Csv => {
+            return Table::with(app, &[], now, |table| table.csv(&mut file)).map(|()| path);
+        }
     };
     let written = written.and_then(|()| file.flush());
     written.with_context(|| format!("write {}", path.display()))?;

@@ -1,15 +1,16 @@
 //! Owns Q1 (queues that no client can use), Q2 (queues that one more fault would stop), Q3 (queues
-//! hidden from this user), Q4 (queues that have grown since their consumers left) and Q5 (queues
-//! that only redeliver). Queues with the same problem and the same missing nodes share one finding,
-//! however many there are.
+//! hidden from this user), Q4 (queues that have grown since their consumers left), Q5 (queues
+//! that only redeliver) and Q7 (queues whose consumers take no more). Queues with the same problem and
+//! the same missing nodes share one finding, however many there are.
 
 use super::{Cause, Check, Explanation, Finding, Root, Severity, vhost};
-use crate::model::broker::{QueuePage, QueueRow};
+use crate::model::broker::{Backlog, QueuePage, QueueRow};
 use crate::model::format::{age, rate};
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::node::NodeState;
 use crate::model::observation::SourceKind;
+use crate::model::queue::stalled::STALLS;
 use crate::model::queue::{Trouble, absent, trouble};
 use crate::model::subject::Subject;
 use crate::model::words::{and, some};
@@ -68,6 +69,17 @@ pub(super) const CHECK: Check = Check {
                 or give a quorum queue a `delivery-limit` and a dead letter exchange.",
             origin: "RabbitMQ documentation, Quorum Queues: poison message handling.",
         },
+        Explanation {
+            id: "Q7",
+            title: "the consumers of a queue take no more messages",
+            means: "They hold as many messages as their prefetch limit allows, and acknowledge none. \
+                The other messages wait.",
+            needs: "The statistics of at most 2000 queues, and an rmqtop that keeps watching: \
+                `check` sees only one moment.",
+            next: "The queue's details name its consumers: read their logs. Closing their connections \
+                requeues what they hold. If a message may take this long, accept the finding.",
+            origin: "RabbitMQ documentation, Consumer Acknowledgements: channel prefetch.",
+        },
     ],
 };
 
@@ -105,6 +117,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     found.extend(gap.map(|gap| unseen(model, &gap)));
     found.extend(deserted(model, page, now));
     found.extend(looping(model));
+    found.extend(stalled(model));
     // A list of very many queues may be minutes old.
     let usual = freshness_limit(SourceKind::Queues);
     let old = model.queues.age(now).filter(|old| *old > usual);
@@ -122,7 +135,7 @@ fn deserted(model: &Model, page: &QueuePage, now: Moment) -> Option<Finding> {
     let grown = page
         .rows
         .iter()
-        .filter(|row| row.is_deserted)
+        .filter(|row| row.backlog == Some(Backlog::Deserted))
         .filter_map(|row| {
             let left = model.deserted.get(&(row.vhost.clone(), row.name.clone()))?;
             let messages = row.figures().messages?;
@@ -177,6 +190,28 @@ fn looping(model: &Model) -> Option<Finding> {
         "the queue has no consumer: then a tool gets messages and puts them back",
     );
     let finding = Finding::new("Q5", Severity::Warning, subject, title);
+    Some(finding.evidence([some(lines)]).causes([cause]))
+}
+
+/// Q7. Like Q5, it counts only the time between lists.
+fn stalled(model: &Model) -> Option<Finding> {
+    let all = model.stalled.iter();
+    let stalled: Vec<_> = all.filter(|(_, it)| it.lasted() >= STALLS).collect();
+    let (subject, which) = match stalled.as_slice() {
+        [] => return None,
+        [((vhost, name), _)] => (Subject::queue(vhost, name), name.to_string()),
+        several => (model.subject(), format!("{} queues", several.len())),
+    };
+    let title = format!("the consumers of {which} take no more messages");
+    let lines = stalled.iter().map(|((_, name), it)| {
+        let (held, ready, long) = (it.unacknowledged, it.ready, age(it.lasted()));
+        format!("{name}: {held} unacknowledged, {ready} ready, no delivery for {long}")
+    });
+    let cause = Cause::suspected(
+        "a consumer hangs, or does not acknowledge what it has finished",
+        "its messages take this long to process",
+    );
+    let finding = Finding::new("Q7", Severity::Warning, subject, title);
     Some(finding.evidence([some(lines)]).causes([cause]))
 }
 

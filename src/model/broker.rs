@@ -5,7 +5,7 @@ mod inside;
 mod queue;
 
 pub use inside::InsideReport;
-pub use queue::{QueueFacts, QueueFigures, QueuePage, QueueRow, QueueType, fingerprint};
+pub use queue::{Backlog, QueueFacts, QueueFigures, QueuePage, QueueRow, QueueType, fingerprint};
 
 use super::name::{NodeName, VhostName};
 use super::text::Shown;

@@ -6,6 +6,7 @@ pub mod deserted;
 pub mod looping;
 pub mod report;
 pub mod settings;
+pub mod stalled;
 
 use super::Model;
 use super::broker::{QueueRow, QueueType};

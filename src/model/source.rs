@@ -34,6 +34,7 @@ use super::queue::depths::{Sweep, SweptBy};
 use super::queue::deserted::DesertedQueues;
 use super::queue::looping::LoopingQueues;
 use super::queue::report::QueueReport;
+use super::queue::stalled::StalledQueues;
 use super::reading::{ByHost, OfFew, Reading};
 use super::refusals::Refused;
 use super::resource::ResourcePage;
@@ -184,6 +185,8 @@ pub struct Readings {
     pub deserted: DesertedQueues,
     /// Queues that only redeliver, as of the last list.
     pub looping: LoopingQueues,
+    /// Queues whose consumers take no more messages, as of the last list.
+    pub stalled: StalledQueues,
     /// Whether there are too many queues to keep all their metrics up to date.
     pub counts_apart: bool,
     /// Where the latest on-demand message count of a very long queue list came from.

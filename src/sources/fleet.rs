@@ -28,6 +28,7 @@ use super::{HostAccess, QueueExport, Source};
 use crate::config::Cluster;
 use crate::invocation::cookie::Salt;
 use crate::invocation::peers::Peer;
+use crate::model::broker::QueuePage;
 use crate::model::inventory::{AmqpTls, HostEntry, Inventory};
 use crate::model::name::{HostName, NodeName};
 use crate::model::observation::{FailureKind, Observation, SourceFailure, SourceId, SourceKind};
@@ -324,6 +325,14 @@ impl Fleet {
     pub async fn export_queues(&self) -> Result<Option<QueueExport>, SourceFailure> {
         ClusterView::new(Arc::clone(&self.api), SourceKind::Queues)
             .export()
+            .await
+    }
+
+    /// Very many queues with only their names and messages, from the Prometheus plugin alone; `None` if
+    /// they must be listed.
+    pub async fn sweep_queues(&self) -> Option<QueuePage> {
+        ClusterView::new(Arc::clone(&self.api), SourceKind::Queues)
+            .sweep()
             .await
     }
 

@@ -285,3 +285,51 @@ fn a_queue_that_only_redelivers_for_half_a_minute_is_reported() {
         assert_eq!(after(&steps), None, "{why}");
     }
 }
+
+#[test]
+fn a_queue_whose_consumers_take_nothing_for_a_minute_is_reported() {
+    let truth = Cluster::healthy().with_queue("orders", QueueType::Classic, &[0]);
+    // Thirteen lists, `seconds` apart; `change` gets the figures of the seventh.
+    let after = |seconds, change: fn(&mut QueueFigures)| {
+        let mut cluster = healthy();
+        for number in 0..13 {
+            let mut figures = QueueFigures {
+                ready: Some(100 + number),
+                unacknowledged: Some(10),
+                consumers: Some(1),
+                delivered: Some(0.0),
+                ..QueueFigures::default()
+            };
+            if number == 6 {
+                change(&mut figures);
+            }
+            let mut page = truth.queue_page();
+            page.rows[0].count(figures);
+            cluster.passes(Duration::from_secs(seconds));
+            cluster.sees(0, Payload::Queues(page));
+        }
+        found(&cluster).into_iter().find(|it| it.id == "Q7")
+    };
+    let found = after(5, |_| ()).unwrap();
+    assert_eq!(found.title, "the consumers of orders take no more messages");
+    let evidence = "orders: 10 unacknowledged, 112 ready, no delivery for 1m";
+    assert_eq!(found.evidence, [evidence]);
+    assert_eq!(after(4, |_| ()), None, "too short");
+    assert_eq!(
+        after(30, |_| ()),
+        None,
+        "deliveries between the lists are not seen"
+    );
+    assert_eq!(
+        after(5, |it| it.delivered = Some(0.2)),
+        None,
+        "a slow consumer"
+    );
+    assert_eq!(after(5, |it| it.delivered = None), None, "no rates");
+    assert_eq!(after(5, |it| it.ready = Some(50)), None, "it has shrunk");
+    assert_eq!(
+        after(5, |it| it.unacknowledged = Some(9)),
+        None,
+        "an acknowledgement"
+    );
+}

@@ -13,23 +13,39 @@ use std::io::Write;
 pub(in crate::cli) struct Table<'a> {
     rows: &'a dyn Rows,
     columns: &'a [&'static str],
+    /// The place of each column among the cells of a row.
+    places: &'a [usize],
     index: &'a [usize],
 }
 
 impl Table<'_> {
-    /// Calls `write` with the table of the focused list.
+    /// Calls `write` with the table of the focused list: the `chosen` columns, or all if that is empty.
     pub(in crate::cli) fn with(
         app: &App,
+        chosen: &[String],
         now: Moment,
         write: impl FnOnce(&Table<'_>) -> anyhow::Result<()>,
     ) -> anyhow::Result<()> {
         let headings = app.list().headings();
-        let columns: Vec<&'static str> = headings.iter().map(|it| it.column).collect();
+        let mut all: Vec<_> = headings.iter().map(|it| it.column).zip(0..).collect();
+        if !chosen.is_empty() {
+            let find = |name: &String| all.iter().find(|(column, _)| column == name).copied();
+            all = chosen.iter().filter_map(find).collect();
+        }
+        let (columns, places): (Vec<_>, Vec<_>) = all.into_iter().unzip();
         write(&Table {
             rows: &*app.list().open(app, app.shown_at(now)),
             columns: &columns,
+            places: &places,
             index: app.list_state().index(),
         })
+    }
+
+    fn cells(&self, row: usize) -> impl Iterator<Item = Value<'_>> {
+        let mut all = self.rows.cells(row);
+        let take =
+            move |place: &usize| Some(std::mem::replace(all.get_mut(*place)?, Value::Unknown));
+        self.places.iter().filter_map(take)
     }
 
     /// Writes an array of objects, one row per line.
@@ -49,7 +65,7 @@ impl Table<'_> {
     fn json_rows(&self, to: &mut impl Write, before: usize) -> anyhow::Result<()> {
         for (number, row) in (before..).zip(self.index) {
             to.write_all(if number == 0 { b"\n" } else { b",\n" })?;
-            let values = self.rows.cells(*row).into_iter().map(|value| match value {
+            let values = self.cells(*row).map(|value| match value {
                 Value::Number(number) => serde_json::Value::Number(Number::from(number)),
                 Value::Signed(number) => serde_json::Value::from(number),
                 Value::Rate(rate) => serde_json::Value::from(rate.0),
@@ -76,8 +92,7 @@ impl Table<'_> {
             }
         };
         for row in self.index {
-            let cells = self.rows.cells(*row);
-            let cells = cells.iter().map(|value| word(value, ""));
+            let cells = self.cells(*row).map(|value| word(&value, ""));
             to.write_record(cells).map_err(fault)?;
         }
         Ok(to.flush()?)
@@ -85,7 +100,7 @@ impl Table<'_> {
 
     fn text_rows(&self, to: &mut impl Write, widths: &[usize]) -> anyhow::Result<()> {
         for row in self.index {
-            let cells = self.rows.cells(*row).into_iter().zip(widths);
+            let cells = self.cells(*row).zip(widths);
             let cells = cells.map(|(value, width)| {
                 let word = word(&value, "–");
                 let gap = " ".repeat(width.saturating_sub(text::width(&word)));
@@ -128,7 +143,7 @@ impl Printer {
                 .extend(table.columns.iter().map(|name| name.len()));
         }
         for row in table.index {
-            for (width, value) in self.widths.iter_mut().zip(table.rows.cells(*row)) {
+            for (width, value) in self.widths.iter_mut().zip(table.cells(*row)) {
                 *width = text::width(&word(&value, "–")).max(*width);
             }
         }

@@ -64,9 +64,28 @@ pub struct QueueFacts {
     pub operator_policy: Option<Shown>,
     /// The combined definition of both, as compact JSON.
     pub effective: Option<Shown>,
-    /// Whether the queue has grown since its last consumer left; the model adds this.
+    /// Why its messages wait, if earlier lists show that; the model adds this.
     #[serde(skip)]
-    pub is_deserted: bool,
+    pub backlog: Option<Backlog>,
+}
+
+/// Why the messages of a working queue wait.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Backlog {
+    /// It has grown since its last consumer left.
+    Deserted,
+    /// Its consumers hold messages, and have taken no more for a while.
+    Stalled,
+}
+
+impl Backlog {
+    /// A label of at most eleven characters, for a column.
+    pub fn short(self) -> &'static str {
+        match self {
+            Self::Deserted => "no consumer",
+            Self::Stalled => "stalled",
+        }
+    }
 }
 
 /// The metrics of a queue.

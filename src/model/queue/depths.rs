@@ -2,8 +2,8 @@
 //! seconds to collect them. A sweep's metrics stay in the list until the next sweep; those of the queues
 //! on screen are newer, and are kept separately so that the row order stays stable.
 
-use super::{deserted, looping, trouble};
-use crate::model::broker::{QueueFigures, QueuePage, QueueRow};
+use super::{deserted, looping, stalled, trouble};
+use crate::model::broker::{Backlog, QueueFigures, QueuePage, QueueRow};
 use crate::model::freshness_limit;
 use crate::model::moment::Moment;
 use crate::model::observation::{Observation, Payload, SourceKind};
@@ -62,6 +62,7 @@ impl Readings {
                 deserted::note(&mut self.deserted, before, page, seen.at);
             }
             self.looping = looping::note(&self.looping, page, seen.at);
+            self.stalled = stalled::note(&self.stalled, page, seen.at);
             self.queues_are_well = page.rows.iter().all(|row| trouble(row).is_none());
             self.counts_apart = page.is_long() && !page.rows.is_empty();
             if self.counts_apart && page.is_counted() {
@@ -116,7 +117,8 @@ impl Readings {
         let is_overtaken = self.queues.seen_at() > self.on_screen.seen_at()
             && (trouble(seen), &seen.leader) != (trouble(listed), &listed.leader);
         // Only the list remembers that a consumer has left.
-        let is_deserted = listed.is_deserted && seen.figures().consumers == Some(0);
+        let is_deserted =
+            listed.backlog == Some(Backlog::Deserted) && seen.figures().consumers == Some(0);
         (!is_overtaken && !is_deserted).then_some(seen)
     }
 }

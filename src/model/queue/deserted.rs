@@ -1,7 +1,7 @@
 //! Owns the record of queues whose last consumer left while rmqtop was watching. A single list only
 //! shows that they have no consumer now.
 
-use crate::model::broker::{QueuePage, QueueRow};
+use crate::model::broker::{Backlog, QueuePage, QueueRow};
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
 use std::collections::{BTreeMap, HashSet};
@@ -53,7 +53,7 @@ pub(super) fn note(
     for row in &mut seen.rows {
         let left = known.get(&(row.vhost.clone(), row.name.clone()));
         if left.is_some_and(|left| row.figures().messages > Some(left.messages)) {
-            row.facts_mut().is_deserted = true;
+            row.facts_mut().backlog = Some(Backlog::Deserted);
         }
     }
 }

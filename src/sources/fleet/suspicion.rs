@@ -63,6 +63,10 @@ pub(super) async fn follow(
         if out.send(observation).await.is_err() {
             return;
         }
+        // A suspect's API refuses connections.
+        if model.sources.values().all(|it| it.failure.is_none()) {
+            continue;
+        }
         for host in model.suspects(clock::now()) {
             let rests = asked.get(&host).is_some_and(|at| at.elapsed() < PAUSE);
             if let Some(question) = fleet.ask_node(&host).filter(|_| !rests) {

@@ -8,21 +8,21 @@ use crate::model::balancer::{
 use crate::model::observation::{FailureKind, SourceFailure};
 use crate::model::text::Shown;
 use csv::{ReaderBuilder, StringRecord};
-use std::collections::BTreeMap;
+use foldhash::{HashMap, HashMapExt};
 
 /// The header's columns by name.
-struct Header {
-    columns: BTreeMap<String, usize>,
+struct Header<'a> {
+    columns: HashMap<&'a str, usize>,
     /// The position of the column `-`, which every line repeats.
     dash: Option<usize>,
     /// The number of cells in a line.
     width: usize,
 }
 
-impl Header {
+impl<'a> Header<'a> {
     /// Parses `# pxname,svname,…`. Columns after `-` are ignored, because they can be anything.
-    fn parse(record: &StringRecord) -> Option<Self> {
-        let mut columns = BTreeMap::new();
+    fn parse(record: &'a StringRecord) -> Option<Self> {
+        let mut columns = HashMap::with_capacity(record.len());
         let mut dash = None;
         for (place, name) in record.iter().enumerate() {
             let name = name.trim_start_matches(['#', ' ']).trim();
@@ -31,7 +31,7 @@ impl Header {
                 break;
             }
             if !name.is_empty() {
-                columns.entry(name.to_owned()).or_insert(place);
+                columns.entry(name).or_insert(place);
             }
         }
         let needed = ["pxname", "svname", "status"];
@@ -62,7 +62,7 @@ impl Header {
 
 /// One line with the header it belongs to.
 struct Line<'a> {
-    header: &'a Header,
+    header: &'a Header<'a>,
     record: &'a StringRecord,
 }
 
@@ -122,10 +122,8 @@ pub(super) fn parse(
         .flexible(true)
         .from_reader(text.trim_start().as_bytes());
     let mut records = reader.records();
-    let header = match records.next() {
-        Some(Ok(record)) => Header::parse(&record),
-        Some(Err(_)) | None => None,
-    };
+    let first = records.next().and_then(Result::ok);
+    let header = first.as_ref().and_then(Header::parse);
     let header = header.ok_or_else(|| fault("no header of HAProxy statistics"))?;
     let mut report = BalancerReport {
         via,

@@ -2,7 +2,8 @@
 //! member that is not standalone, starting with the last one that answered. A node that has left
 //! its cluster answers only for itself.
 
-use super::{Api, POLICIES, QueueExport, clients, expect_ok, export, lists, rows};
+use super::{Api, POLICIES, QueueExport, clients, expect_ok, export, lists, prometheus, rows};
+use crate::model::broker::QueuePage;
 use crate::model::name::HostName;
 use crate::model::observation::{
     FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
@@ -268,6 +269,15 @@ impl ClusterView {
             Some(count) => export::queues(&self.api, &said.host, count).await.map(Some),
             None => Ok(None),
         }
+    }
+
+    /// The queues as the Prometheus plugin reports them, if there are very many and it has them all.
+    pub(crate) async fn sweep(&self) -> Option<QueuePage> {
+        let said = self
+            .ask_any(async |host| lists::count(&self.api, &host).await)
+            .await;
+        let count = said.outcome.ok()?.filter(|count| *count > FEW)?;
+        prometheus::whole(prometheus::depths(&self.api, &said.host).await?, count)
     }
 
     fn nobody<T>(&self) -> Said<T> {

@@ -125,6 +125,16 @@ pub(super) async fn plain(
     read(api, host, &path, FEW_LIMIT).await
 }
 
+/// The queues of a vhost, without any figures. `vhost` is percent-encoded.
+pub(super) async fn states(
+    api: &Api,
+    host: &HostName,
+    vhost: &str,
+) -> Result<QueuePage, SourceFailure> {
+    let path = format!("queues/{vhost}?disable_stats=true&columns=vhost,name,node,state");
+    read(api, host, &path, FEW_LIMIT).await
+}
+
 async fn list(api: &Api, host: &HostName, count: Count) -> Result<QueuePage, SourceFailure> {
     let whole = format!("queues?columns={ROW}");
     let few = count.is_some_and(|count| count <= FEW);

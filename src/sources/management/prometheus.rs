@@ -4,7 +4,7 @@
 
 use super::rows::{Exporter, exporters};
 use super::{Api, expect_ok};
-use crate::model::broker::{QueueFacts, QueueFigures, QueueRow, fingerprint};
+use crate::model::broker::{QueueFacts, QueueFigures, QueuePage, QueueRow, fingerprint};
 use crate::model::name::{HostName, NodeName, QueueName, VhostName};
 use crate::sources::client::arriving;
 use futures_util::future::join_all;
@@ -33,6 +33,22 @@ pub(super) async fn depths(api: &Api, host: &HostName) -> Option<Vec<QueueRow>> 
         rows.append(&mut table.rows);
     }
     Some(rows).filter(|rows| !rows.is_empty())
+}
+
+/// The rows of `depths` as a list in the API's order, if they are exactly the `count` queues that exist.
+/// The plugin lacks those that are down or new, and a former leader may still report one.
+pub(super) fn whole(mut rows: Vec<QueueRow>, count: u64) -> Option<QueuePage> {
+    fn name(row: &QueueRow) -> (&str, &str) {
+        (row.vhost.0.raw(), row.name.0.raw())
+    }
+    rows.sort_unstable_by(|one, other| name(one).cmp(&name(other)));
+    let are_distinct = rows.is_sorted_by(|one, other| name(one) < name(other));
+    (are_distinct && rows.len() as u64 == count).then(|| QueuePage {
+        exist: Some(count),
+        total: Some(count),
+        rows,
+        ..QueuePage::default()
+    })
 }
 
 /// Like `depths`, without the names.
@@ -275,6 +291,17 @@ rabbitmq_identity_info{rabbitmq_node="rabbit@mq1",rabbitmq_cluster="prod"} 1
             read(TEXT).unwrap(),
             [r#"/ a"b\c,} ä: 7 of 9"#, "shop paid: 0 of 30"]
         );
+    }
+
+    #[test]
+    fn metrics_are_a_whole_list_only_with_each_queue_once() {
+        let node = NodeName::parse("rabbit@mq1").unwrap();
+        let rows = super::read::<Table>(TEXT.as_bytes(), &node).unwrap().rows;
+        let reversed = rows.iter().rev().cloned().collect();
+        assert_eq!(super::whole(reversed, 2).unwrap().rows, rows);
+        assert_eq!(super::whole(rows.clone(), 3), None, "one is down");
+        let twice = [rows.as_slice(), &rows[..1]].concat();
+        assert_eq!(super::whole(twice, 3), None, "and one has a former leader");
     }
 
     #[test]

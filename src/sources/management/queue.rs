@@ -5,10 +5,11 @@ use super::cluster::OneThing;
 use super::lists::{self, ROW};
 use super::{Api, expect_ok, rows};
 use crate::invocation::api::encoded;
-use crate::model::broker::{QueueFacts, QueuePage};
+use crate::model::broker::{QueueFacts, QueuePage, QueueRow};
 use crate::model::name::{HostName, NodeName, QueueName, VhostName};
 use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceKind};
 use crate::model::queue::report::SAMPLE;
+use crate::model::queue::trouble;
 use crate::model::subject::Subject;
 use futures_util::future::try_join_all;
 
@@ -16,8 +17,10 @@ use futures_util::future::try_join_all;
 const SAMPLES: u64 = 20;
 /// The columns needed in addition to the queue's row in the list. The complete answer is three
 /// times as long.
-const COLUMNS: &str = "arguments,auto_delete,consumer_details,messages_details,\
-    message_stats.ack_details";
+const COLUMNS: &str = "arguments,auto_delete,consumer_details,message_stats.ack_details";
+/// The columns with samples.
+const HISTORY: &str =
+    "messages_details,message_stats.publish_details,message_stats.deliver_get_details";
 
 /// One queue.
 #[derive(Debug)]
@@ -40,13 +43,24 @@ impl OneThing for OneQueue {
         let path = format!("queues/{vhost}/{name}");
         let step = SAMPLE.as_secs();
         let age = step * SAMPLES;
-        let queue = format!(
+        // With a history, the rates are those of its last step, and no longer the current ones.
+        let history = format!(
             "{path}?lengths_age={age}&lengths_incr={step}&msg_rates_age={age}&msg_rates_incr={step}\
-             &columns={ROW},{COLUMNS}"
+             &columns={HISTORY}"
         );
-        let bindings = format!("{path}/bindings");
-        let (queue, bindings) = tokio::join!(api.get(host, &queue), api.get(host, &bindings));
-        let mut report = rows::queue(&expect_ok(queue?)?, &expect_ok(bindings?)?)?;
+        let (queue, bindings) = (
+            format!("{path}?columns={ROW},{COLUMNS}"),
+            format!("{path}/bindings"),
+        );
+        let ask = async |path| expect_ok(api.get(host, path).await?);
+        let (queue, history, bindings) = tokio::join!(ask(&queue), ask(&history), ask(&bindings));
+        if queue
+            .as_ref()
+            .is_err_and(|failure| failure.kind == FailureKind::Absent)
+        {
+            self.rule_out_down(api, host).await?;
+        }
+        let mut report = rows::queue(&queue?, &history?, &bindings?)?;
         if report.figures.messages.is_none() {
             // The queue is new or statistics are disabled: get the counts from the queues directly.
             let all = lists::plain(api, host, &vhost).await;
@@ -61,6 +75,35 @@ impl OneThing for OneQueue {
             }
         }
         Ok(Payload::Queue(Box::new(report)))
+    }
+}
+
+impl OneQueue {
+    /// A queue whose node does not run is listed, but not found by its name (seen on 3.10.8). That must
+    /// not count as deleted.
+    async fn rule_out_down(&self, api: &Api, host: &HostName) -> Result<(), SourceFailure> {
+        let nodes = api
+            .get(host, "nodes?columns=name,running")
+            .await
+            .and_then(expect_ok);
+        if !nodes.is_ok_and(|nodes| rows::any_stopped(&nodes)) {
+            return Ok(());
+        }
+        let all = lists::states(api, host, &encoded(self.vhost.0.raw())).await;
+        let is_it = |row: &&QueueRow| row.name == self.name && trouble(row).is_some();
+        match &all {
+            Ok(all) => all.rows.iter().find(is_it).map_or(Ok(()), |row| {
+                let node = row.leader.as_ref().map_or("its node", NodeName::as_str);
+                let text = format!(
+                    "{} is listed as down, and the broker shows no more until {node} runs",
+                    row.name
+                );
+                Err(SourceFailure::new(FailureKind::HeldUp, text))
+            }),
+            // There is no such vhost.
+            Err(failure) if failure.kind == FailureKind::Absent => Ok(()),
+            Err(failure) => Err(failure.clone()),
+        }
     }
 }
 

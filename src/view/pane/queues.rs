@@ -12,7 +12,7 @@ use crate::app::App;
 use crate::app::command::CommandSpec;
 use crate::app::focus::Pane;
 use crate::app::list::{Health, Value};
-use crate::model::broker::{QueueRow, QueueType};
+use crate::model::broker::{Backlog, QueueRow, QueueType};
 use crate::model::format;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
@@ -78,7 +78,7 @@ impl Listing for Queues {
     }
 
     fn health(row: &QueueRow) -> Health {
-        Health::of(trouble(row).is_none() && !row.is_deserted)
+        Health::of(trouble(row).is_none() && row.backlog.is_none())
     }
 
     fn loaded(app: &App) -> Loaded {
@@ -132,12 +132,12 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     draw_listed::<Queues, _>(buf, area, scene, list);
 }
 
+/// The columns that a very long list fills only after its most expensive sweep.
+pub const STATISTICS: &[&str] = &["bytes", "publish", "deliver", "consumers", "capacity"];
+
 /// The sweeps and the columns that need them; the first fetches all metrics.
 static SWEEPS: [(SourceKind, &[&str]); 2] = [
-    (
-        SourceKind::Statistics,
-        &["bytes", "publish", "deliver", "consumers", "capacity"],
-    ),
+    (SourceKind::Statistics, STATISTICS),
     (SourceKind::Depths, &["ready", "unacked"]),
 ];
 
@@ -230,7 +230,7 @@ fn online(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
 /// The queue's worst problem, or else the broker's state, which can be `running` despite a problem.
 fn state_word(row: &QueueRow) -> Option<&str> {
     match trouble(row) {
-        None | Some(Trouble::Thin) if row.is_deserted => Some("no consumer"),
+        None | Some(Trouble::Thin) if row.backlog.is_some() => row.backlog.map(Backlog::short),
         None => row.state.as_ref().map(Shown::as_str),
         Some(trouble) => Some(trouble.short()),
     }
@@ -242,12 +242,13 @@ fn state(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
         .as_ref()
         .and_then(|node| scene.app.model.presence.get(node));
     let listed_at = scene.app.model.queues.seen_at();
-    if trouble(row).is_none() && leader.is_some_and(|(runs, since)| !runs && *since >= listed_at) {
-        // The row predates the stop of the queue's leader.
+    // Until the members give up on a dead node, they list its queues without a state.
+    let is_outdated = |since| since >= listed_at || row.state.is_none();
+    if trouble(row).is_none() && leader.is_some_and(|(runs, since)| !runs && is_outdated(*since)) {
         return vec![scene.span(Role::Unknown, "outdated")];
     }
     let role = match trouble(row) {
-        None if !row.is_deserted => Role::Dim,
+        None if row.backlog.is_none() => Role::Dim,
         None | Some(Trouble::Thin) => Role::Warn,
         Some(_) => Role::Crit,
     };

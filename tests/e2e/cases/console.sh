@@ -17,6 +17,9 @@ case_the_deepest_of_very_many_queues_is_found() {
     each with_prometheus -- "${LAB_HOSTS[@]}"
     eventually 30 "every node names its plugin" all_export
     eventually 20 "the same with the counts of Prometheus" are_all_streamed
+    expect "names and messages alone need no list" lists queues \
+        'length == 2011 and (.[0] | keys == ["queue", "ready"] and .ready == 7)' --columns queue,ready --sort ready
+    expect "a chosen column gets its figures" lists queues 'map(.consumers) | unique == [0]' --columns consumers
     open_console monitor
     press 3
     eventually 40 "the rows on screen have figures without a sweep" on_screen 'orders\.1001 .* 0 B'

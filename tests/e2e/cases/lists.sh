@@ -26,6 +26,10 @@ case_lists_say_what_the_cluster_says() {
     expect "only one" lists queues 'map(.queue) == ["mail"]' --filter mail
     rmqtop queues --format csv --sort queue
     expect_same "a heading and two rows" 3 "$(wc -l < "$out")"
+    rmqtop queues --format csv --sort queue --columns type,queue
+    expect_same "the chosen columns" "type,queue classic,mail quorum,orders" "$(xargs < "$out")"
+    rmqtop queues --columns queue,size
+    expect_code 1
     rmqtop queues --sort size
     expect_code 1
     expect "the columns are named" says 'there is no column `size`; there are queue, vhost'

@@ -3,7 +3,7 @@
 # its type of queue is checked before anything is sent.
 
 only_on 4.3 queues_are_purged_and_deleted connections_are_closed
-only_on 3.10 no_message_is_lost_though_their_mover_is_killed
+only_on 3.10 a_queue_that_is_down_is_not_called_absent no_message_is_lost_though_their_mover_is_killed
 only_on "3.10 4.3" messages_are_shown_and_dead_letters_published_again
 
 queue_path() { jq -rn --arg name "$1" '"queues/%2F/\($name | @uri)"'; }
@@ -199,4 +199,16 @@ is_logged() { # words
         ! inside "$host" grep -rqF "$1" /var/log/rabbitmq || return 0
     done
     return 1
+}
+
+case_a_queue_that_is_down_is_not_called_absent() {
+    api rabbit-node3 queues/%2F/mail -X PUT -H 'content-type: application/json' -d '{"durable":true,"node":"rabbit@rabbit-node3"}'
+    ctl node3 stop_app
+    eventually 20 "the queue is down" lists queues 'map(.state) == ["down"] or map(.state) == ["stopped"]'
+    rmqtop plan queue-purge mail
+    expect_not "the plan denies that it exists" says 'has no queue'
+    expect "it says why" says 'mail is listed as down'
+    rmqtop plan queue-purge other
+    expect "another one is absent" says 'has no queue other'
+    expect "the queue is counted" status_shows '.broker.totals.queues == 1'
 }

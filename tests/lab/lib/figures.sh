@@ -396,6 +396,9 @@ costs_of_queues() {
     costs "rmqtop queues: list, sweep and print" 3 rmqtop queues --sort ready
     ratio "the brokers' time, of that for /api/queues" "$used" "$api_used" 6
     ratio "the wait, of that for rabbitmqctl list_queues" "$wall" "$ctl_wall" 20
+    costs "the same with --columns queue,ready" 3 rmqtop queues --sort ready --columns queue,ready
+    ratio "the brokers' time, of that for /api/queues" "$used" "$api_used" 6
+    ratio "the wait, of that for rabbitmqctl list_queues" "$wall" "$ctl_wall" 20
     costs "the bare list that a plan needs" 2 api rabbit-node1 'queues?disable_stats=true' -m 120
     costs "rmqtop plan restart-app" 2 rmqtop plan restart-app "$MEASURED"
 }

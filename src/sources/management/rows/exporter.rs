@@ -1,4 +1,4 @@
-//! Owns the parsing of where each node's Prometheus plugin listens.
+//! Owns the parsing of which nodes run, and where the Prometheus plugin of each listens.
 
 use super::super::wire::{self, Raw};
 use super::port;
@@ -36,6 +36,14 @@ pub(in crate::sources::management) fn exporters(answer: &Answer) -> Option<Vec<E
         .iter()
         .filter(|node| wire::flag(node.running) != Some(false));
     running.map(exporter).collect()
+}
+
+/// Whether a member does not run.
+pub(in crate::sources::management) fn any_stopped(answer: &Answer) -> bool {
+    let nodes: Vec<Node<'_>> = serde_json::from_str(&answer.body).unwrap_or_default();
+    nodes
+        .iter()
+        .any(|node| wire::flag(node.running) == Some(false))
 }
 
 fn exporter(node: &Node<'_>) -> Option<Exporter> {

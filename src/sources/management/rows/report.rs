@@ -46,11 +46,14 @@ wire!(BindingWire {
 /// One queue, with its bindings.
 pub(in crate::sources::management) fn queue(
     queue: &Answer,
+    history: &Answer,
     bindings: &Answer,
 ) -> Result<QueueReport, SourceFailure> {
     let row: Queue<'_> = wire::whole(queue)?;
     let flow: Flow<'_> = wire::object(row.message_stats);
     let consumers: Option<Vec<&RawValue>> = wire::exactly(row.consumer_details);
+    let history: Queue<'_> = wire::whole(history)?;
+    let past: Flow<'_> = wire::object(history.message_stats);
     let listed = single(queue)?;
     Ok(QueueReport {
         figures: listed.figures(),
@@ -60,10 +63,10 @@ pub(in crate::sources::management) fn queue(
         auto_delete: wire::flag(row.auto_delete),
         consumers: consumers.map(|rows| rows.into_iter().filter_map(consumer).collect()),
         bindings: wire::rows(bindings, |row| Some(binding(&wire::exactly(row)?)))?.rows,
-        published: increases(flow.publish),
-        delivered: increases(flow.deliver),
+        published: increases(past.publish),
+        delivered: increases(past.deliver),
         acknowledged: rate(flow.ack),
-        depths: samples(row.messages_details),
+        depths: samples(history.messages_details),
     })
 }
 
@@ -141,7 +144,7 @@ mod tests {
             "messages_details":{"samples":[{"sample":50,"timestamp":2},{"sample":7,"timestamp":1}]}}"#;
         let bindings = r#"[{"source":"","routing_key":"q","arguments":{}},
             {"source":"amq.topic","routing_key":"paid.#","arguments":{"a":1}}]"#;
-        let report = queue(&answer(body), &answer(bindings)).unwrap();
+        let report = queue(&answer(body), &answer(body), &answer(bindings)).unwrap();
         assert_eq!(report.depths, [7, 50]);
         assert_eq!(report.figures.messages, Some(7));
         assert_eq!(report.facts.queue_type, Some(QueueType::Quorum));
@@ -167,7 +170,7 @@ mod tests {
     fn missing_fields_are_unknown() {
         let body = r#"{"vhost":"/","name":"q","arguments":[],"effective_policy_definition":"",
             "policy":""}"#;
-        let report = queue(&answer(body), &answer("[]")).unwrap();
+        let report = queue(&answer(body), &answer(body), &answer("[]")).unwrap();
         assert_eq!(
             (report.consumers, report.figures.bytes, report.facts.policy),
             (None, None, None)

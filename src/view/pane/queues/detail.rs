@@ -4,7 +4,7 @@
 use super::super::super::modal::detail::Page;
 use super::super::super::theme::Role;
 use super::{Queues, kind, listed};
-use crate::model::broker::{QueueRow, QueueType};
+use crate::model::broker::{Backlog, QueueRow, QueueType};
 use crate::model::client::Route;
 use crate::model::format;
 use crate::model::freshness_limit;
@@ -38,8 +38,18 @@ pub(super) fn detail(page: &mut Page<'_>, thing: &Subject) {
     let latest = latest.map(|report| report.row(&listed.name));
     let row = latest.as_ref().unwrap_or(listed);
     state(page, row, report);
-    if listed.is_deserted && row.figures().consumers == Some(0) {
-        page.say(Role::Warn, "its last consumer left, and it has grown since");
+    let has_consumers = row.figures().consumers != Some(0);
+    match listed.backlog {
+        Some(Backlog::Deserted) if !has_consumers => {
+            page.say(Role::Warn, "its last consumer left, and it has grown since");
+        }
+        Some(Backlog::Stalled) if has_consumers => {
+            page.say(
+                Role::Warn,
+                "its consumers acknowledge nothing and take no more messages",
+            );
+        }
+        Some(Backlog::Deserted | Backlog::Stalled) | None => {}
     }
     replicas(page, row);
     messages(page, row, report);
@@ -257,7 +267,7 @@ fn set(page: &mut Page<'_>, setting: &Setting) {
     };
     let (role, note) = match setting.counts {
         Some(true) => (Role::Text, ""),
-        Some(false) => (Role::Faint, ", not in force"),
+        Some(false) => (Role::Dim, ", not in force"),
         None => (
             Role::Text,
             ", set twice: which one is in force is not known",
