@@ -21,6 +21,7 @@ pub mod msg;
 pub mod navigate;
 pub mod notice;
 pub mod offers;
+pub mod pace;
 pub mod past;
 pub mod policies;
 pub mod run;
@@ -39,7 +40,7 @@ use crate::model::Model;
 use crate::model::inventory::Inventory;
 use crate::model::message::Looked;
 use crate::model::moment::Moment;
-use crate::model::observation::{Observation, Payload};
+use crate::model::observation::Observation;
 use crate::model::policy::usage::PolicyUse;
 use crate::model::source::Demand;
 use asked::Polled;
@@ -62,7 +63,6 @@ use runs::Runs;
 pub use setup::Setup;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 use wall::Wall;
 
 /// Observations kept while the console is paused; the oldest are dropped first.
@@ -111,6 +111,8 @@ pub struct App {
     /// Counts recomputations of findings and other derived data; the generation of lists based on them.
     judged: u64,
     trail: Trail,
+    /// The filter with which a command has opened another pane.
+    led_by: Option<String>,
     /// Which list has the focus, by pane.
     sides: BTreeMap<&'static str, Side>,
     keymap: Keymap,
@@ -124,6 +126,8 @@ pub struct App {
     tickets: u64,
     size: (u16, u16),
     news: News,
+    /// When the operator last did something, or news last came.
+    stirred: Option<Moment>,
     wall: Option<Wall>,
 }
 
@@ -156,6 +160,7 @@ impl App {
             criticals: Criticals::default(),
             judged: 0,
             trail: Trail::new(panes.home),
+            led_by: None,
             sides: BTreeMap::new(),
             keymap: commands.iter().copied().collect(),
             commands,
@@ -169,6 +174,7 @@ impl App {
             tickets: 0,
             size: (80, 24),
             news: News::None,
+            stirred: None,
         };
         match views {
             Ok(views) => app.recall(&views),
@@ -182,6 +188,9 @@ impl App {
     /// Applies a message and returns the effects to perform.
     pub fn update(&mut self, msg: Msg, now: Moment) -> Vec<Effect> {
         let before = self.pane();
+        if !matches!(msg, Msg::Observed(_) | Msg::Gathered(_) | Msg::Ticked) {
+            self.stirred = Some(now);
+        }
         let mut effects = self.fold(msg, now);
         effects.extend(self.introduce_pane(before, now));
         self.end_unasked_sweeps(now);
@@ -289,6 +298,9 @@ impl App {
         let (model, findings) = (&self.model, &self.findings);
         let news = self.changes.look(model, findings, run.as_deref(), now);
         self.news = if is_awaited { News::Some } else { news };
+        if self.news == News::Some {
+            self.stirred = Some(now);
+        }
         let moved = self.changes.moves().next().filter(|last| last.at == now);
         if let Some(words) = moved.map(|last| last.words()) {
             self.say(Tone::News, words, now);
@@ -340,52 +352,6 @@ impl App {
     /// Whether the console may change the cluster.
     pub fn may_change(&self) -> bool {
         self.setup.mode == Mode::Operate
-    }
-
-    /// When the screen must be drawn again even if nothing happens: at the next second of the
-    /// clock, or when a confirmation starts to accept keys.
-    pub fn wake_after(&self, now: Moment) -> Duration {
-        let stands_still = !self.is_in_past()
-            && self.modals.is_empty()
-            && self.notice(now).is_none()
-            && self.under_way().is_none();
-        if let Some(since) = self.frozen.filter(|_| stands_still) {
-            // A paused screen counts only minutes.
-            return Duration::from_secs(60 - now.since(since).as_secs() % 60);
-        }
-        let nanos = u64::try_from(now.wall.subsec_nanosecond()).unwrap_or(0);
-        let second = Duration::from_secs(1).saturating_sub(Duration::from_nanos(nanos));
-        match self.modals.last() {
-            Some(Modal::Confirm(confirm)) if !confirm.arms_in(now).is_zero() => {
-                second.min(confirm.arms_in(now))
-            }
-            _ => second,
-        }
-    }
-
-    /// Whether an observation can wait for the next tick. A healthy cluster answers several times a
-    /// second, and judging it after each answer would be most of the work of an idle console. A failure,
-    /// a recovery, a moved address and anything that the operator is waiting for cannot wait.
-    pub fn can_wait(&self, seen: &Observation) -> bool {
-        let (source, model) = (&seen.source, &self.model);
-        let answered = model
-            .sources
-            .get(&source.key())
-            .is_some_and(|it| it.failure.is_none());
-        let is_routine = match &seen.outcome {
-            Ok(Payload::Vip(report)) => {
-                model.addresses.get(&source.host).and_then(|it| it.last()) == Some(report)
-            }
-            Ok(_) => source.kind.spec().demand == Demand::Always,
-            Err(_) => false,
-        };
-        let is_calm = self.frozen.is_none() && self.resumed.is_none() && self.under_way().is_none();
-        answered && is_routine && is_calm
-    }
-
-    /// Whether the last batch of observations needs a frame of its own.
-    pub fn news(&self) -> News {
-        self.news
     }
 
     fn say(&mut self, tone: Tone, words: impl Into<String>, now: Moment) {

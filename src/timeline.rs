@@ -384,7 +384,8 @@ impl Change {
             }
             Self::Vip { address, to, .. } => {
                 let holders = names(&to.holders);
-                format!("VIP {address}: {}, held by {holders}", to.verdict)
+                let verdict = to.verdict.to_string().replace('_', " ");
+                format!("VIP {address}: {verdict}, held by {holders}")
             }
             Self::Node { node, to, .. } => format!("{node}: {}", to.words()),
             Self::Server {

@@ -4,6 +4,7 @@
 pub mod fleet;
 pub mod input;
 pub mod runtime;
+mod screen;
 pub mod terminal;
 
 use crate::action::Action;

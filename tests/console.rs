@@ -32,6 +32,8 @@ mod logs;
 mod manners;
 #[path = "console/marks.rs"]
 mod marks;
+#[path = "console/pace.rs"]
+mod pace;
 #[path = "support/plans.rs"]
 mod plans;
 #[path = "console/policies.rs"]

@@ -6,6 +6,7 @@ use super::command::{Command, SavedAs};
 use super::list::Loaded;
 use super::past::Step;
 use crate::model::moment::Moment;
+use crate::model::subject::Subject;
 
 /// Whether something can be used now.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,6 +46,10 @@ impl App {
             Command::Open | Command::Copy | Command::Mark | Command::MarkRange => {
                 Availability::when(self.selected(now).is_some(), "nothing is selected")
             }
+            Command::Edit => Availability::when(
+                matches!(self.selected(now), Some(Subject::Policy { .. })),
+                "only a policy can be edited",
+            ),
             Command::NextList => {
                 Availability::when(self.pane().beside.is_some(), "this view has one list only")
             }

@@ -220,6 +220,7 @@ impl Changes {
             }
         }
         self.explain_move(model, run, now);
+        self.explain_faults(findings, now);
         news
     }
 
@@ -246,6 +247,32 @@ impl Changes {
             self.explained = why.is_some().then_some(entry.number);
             let during = || run.map(|run| format!("during the run {run}"));
             entry.cause = why.or(entry.cause.take()).or_else(during);
+        }
+    }
+
+    /// Replaces the first guess at the cause of a recent fault once the finding behind it is known: an API
+    /// refuses connections a moment before its host shows that the app has stopped.
+    fn explain_faults(&mut self, findings: &[Finding], now: Moment) {
+        let recent = self.entries.iter_mut().rev();
+        for entry in recent.take_while(|entry| now.since(entry.at) < EXPLAINED_WITHIN) {
+            let Event::Cluster(change) = &entry.what else {
+                continue;
+            };
+            let id = if let Change::FindingOpened { finding } = &**change {
+                finding.id.as_str()
+            } else if matches!(**change, Change::Source { error: Some(_), .. }) {
+                "S1"
+            } else {
+                continue;
+            };
+            let is_it = |it: &&Finding| it.id == id && it.subject == entry.about && !it.expected;
+            let mut roots = findings
+                .iter()
+                .filter(is_it)
+                .filter_map(|it| root(it, findings));
+            if let Some(root) = roots.next() {
+                entry.cause = Some(root.title.clone());
+            }
         }
     }
 
@@ -332,7 +359,10 @@ impl Changes {
                 *to == NodeState::Unknown,
             )
         } else if let Change::Vip {
-            address, from, to, ..
+            address,
+            from,
+            to,
+            left: None,
         } = change
         {
             let is_unknown = |state: &VipState| state.verdict == VipVerdict::Unknown;
@@ -427,15 +457,26 @@ fn cause(
     if finding.expected {
         return run.map(|run| format!("by the run {run}"));
     }
-    let root = finding.consequence_of.as_ref();
-    let root = root.and_then(|root| {
-        let mut all = findings.iter();
-        all.find(|it| it.id == root.id && it.subject == root.subject)
-    });
+    let has_recovered = matches!(
+        change,
+        Change::Source { error: None, .. }
+            | Change::Node {
+                to: NodeState::Running,
+                ..
+            }
+    );
     let mut causes = finding.causes.iter();
-    root.map(|root| &root.title)
-        .or_else(|| causes.find(|cause| !cause.starts_with("cause not known")))
-        .cloned()
+    let root = root(finding, findings).map(|root| &root.title);
+    let cause = root.or_else(|| causes.find(|cause| !cause.starts_with("cause not known")));
+    // What is still wrong does not explain what is well again.
+    cause.filter(|_| !has_recovered).cloned()
+}
+
+/// The finding from which `finding` follows.
+fn root<'a>(finding: &Finding, all: &'a [Finding]) -> Option<&'a Finding> {
+    let root = finding.consequence_of.as_ref()?;
+    all.iter()
+        .find(|it| it.id == root.id && it.subject == root.subject)
 }
 
 #[cfg(test)]

@@ -32,6 +32,8 @@ pub enum Command {
     MarkRange,
     /// Opens the logs that concern the selected thing.
     Logs,
+    /// Opens the form of the selected policy.
+    Edit,
     /// Copies the name of the selected thing.
     Copy,
     /// Offers the formats for saving the view.
@@ -200,7 +202,7 @@ pub static COMMANDS: &[CommandSpec] = &[
     spec(Command::HistoryBack, "back", &["["], Group::Views, "Goes one view back."),
     spec(Command::HistoryForward, "forward", &["]"], Group::Views, "Goes one view forward."),
     spec(Command::Palette, "palette", &[":"], Group::Console, "Finds a command or a runbook by its name.").hint("command"),
-    spec(Command::Filter, "filter", &["/"], Group::Selected, "Shows only rows with this text. Also: !text for rows without it, -f text for its letters in order, ~pattern for a regular expression, column:text for one column, column:>9 for greater figures; ! inverts each of these.").hint("filter"),
+    spec(Command::Filter, "filter", &["/"], Group::Selected, "Shows only rows with this text. Also: !text for rows without it, =text for a whole name or number, -f text for its letters in order, ~pattern for a regular expression, column:text for one column, column:>9 for greater figures; ! inverts each of these.").hint("filter"),
     spec(Command::Help, "help", &["?", "f1"], Group::Console, "Lists every command with its keys.").hint("help"),
     spec(Command::Actions, "actions", &["a"], Group::Selected, "Lists what can be done to the selected node and to the cluster; type to find an action by its name or its rabbitmqctl command. Nothing is done until you have seen and confirmed the plan.").hint("actions"),
     spec(Command::Open, "details", &["enter", "d"], Group::Selected, "Opens everything known about the selected thing, with the evidence.").everywhere().hint("details"),
@@ -210,6 +212,7 @@ pub static COMMANDS: &[CommandSpec] = &[
     spec(Command::Mark, "mark", &["space"], Group::Selected, "Marks or unmarks the selected thing. Actions then apply to everything that is marked; esc clears all marks."),
     spec(Command::MarkRange, "mark-range", &["ctrl-space"], Group::Selected, "Marks every row from the selected one to the nearest mark."),
     spec(Command::Logs, "its-logs", &["l"], Group::Selected, "Opens the logs of the selected host or node, or the entries that name the selected thing."),
+    spec(Command::Edit, "edit", &["e"], Group::Selected, "Edits the selected policy. Nothing is done until you have seen and confirmed the plan."),
     spec(Command::Copy, "copy", &["c"], Group::Selected, "Copies the names of what is marked, or of the selected thing, to the clipboard, through the terminal (OSC 52)."),
     spec(Command::Save, "save", &["ctrl-s"], Group::Selected, "Offers to save the screen as text or as a picture, or the rows of the list as JSON or CSV."),
     spec(Command::SaveAs(SavedAs::Text), "save-text", &[], Group::Selected, "Saves the screen as text, in the current folder."),
@@ -229,7 +232,7 @@ pub static COMMANDS: &[CommandSpec] = &[
     spec(Command::PollNow, "poll", &["r", "ctrl-r"], Group::Console, "Asks every source at once."),
     spec(Command::Count, "count", &["#"], Group::Console, "Counts the messages of very many queues, for the Overview or for saving, until you leave the view."),
     spec(Command::Pause, "pause", &["p"], Group::Console, "Freezes the screen, and polls nothing until you continue.").hint("pause"),
-    spec(Command::Earlier, "earlier", &["{"], Group::Console, "Shows the whole console as it was ten seconds earlier, up to half an hour back. Nothing is polled meanwhile."),
+    spec(Command::Earlier, "earlier", &["{"], Group::Console, "Shows the whole console as it was ten seconds earlier, up to half an hour back; very long lists are not kept. Nothing is polled meanwhile."),
     spec(Command::Later, "later", &["}"], Group::Console, "Goes ten seconds forward again, up to the present; p returns there at once."),
     spec(Command::Suspend, "suspend", &[], Group::Console, "Goes back to the shell; fg continues the console."),
     spec(Command::Quit, "quit", &["q"], Group::Console, "Closes what is open, or else leaves the console.").hint("quit"),

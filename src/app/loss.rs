@@ -1,10 +1,11 @@
-//! Owns the impact of losing the thing whose details are open. Computed only once per change, because
-//! that reads every queue.
+//! Owns the impact of losing the thing whose details are open; for the clients, how many losses they
+//! survive. Computed only once per change, because that reads every queue.
 
 use super::App;
 use super::modal::Modal;
 use crate::findings::what_if::{Effect, what_if};
 use crate::model::moment::Moment;
+use crate::model::redundancy::Redundancy;
 use crate::model::subject::Subject;
 
 /// The effects, with the subject and the generation they were computed for.
@@ -12,6 +13,7 @@ use crate::model::subject::Subject;
 pub(super) struct Loss {
     of: Option<(Subject, u64)>,
     effects: Vec<Effect>,
+    redundancy: Vec<Redundancy>,
 }
 
 impl App {
@@ -27,16 +29,24 @@ impl App {
         let of = details.map(|thing| (thing, self.judged));
         if of != self.loss.of {
             let at = self.shown_at(now);
-            let thing = of.as_ref().map(|(thing, _)| thing);
-            let effects = thing.map(|thing| what_if(&self.model, thing, at));
-            self.loss.effects = effects.unwrap_or_default();
-            self.loss.of = of;
+            let mut loss = Loss::default();
+            match &of {
+                Some((Subject::Clients, _)) => loss.redundancy = self.model.redundancy(at),
+                Some((thing, _)) => loss.effects = what_if(&self.model, thing, at),
+                None => {}
+            }
+            self.loss = Loss { of, ..loss };
         }
     }
 
     /// What would happen if the thing whose details are open failed now, the worst first.
     pub fn loss(&self) -> &[Effect] {
         &self.loss.effects
+    }
+
+    /// The redundancy of each layer, while the details of the clients are open.
+    pub fn redundancy(&self) -> &[Redundancy] {
+        &self.loss.redundancy
     }
 }
 
@@ -47,7 +57,11 @@ fn fails(subject: &Subject) -> Option<Subject> {
     }
     let can_fail = matches!(
         subject,
-        Subject::Node(_) | Subject::Host(_) | Subject::Vip(_) | Subject::Server { .. }
+        Subject::Clients
+            | Subject::Node(_)
+            | Subject::Host(_)
+            | Subject::Vip(_)
+            | Subject::Server { .. }
     );
     can_fail.then(|| subject.clone())
 }

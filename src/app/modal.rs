@@ -130,7 +130,9 @@ impl App {
             (Command::Copy, Modal::Detail(subject, _)) => {
                 return Some(self.copy(vec![subject.clone()], now));
             }
-            (Command::Pane(_), _) => self.close_all(),
+            // The letters after it must not run as commands.
+            (Command::Filter, Modal::Help(_)) => return Some(self.command(Command::Palette, now)),
+            (Command::Pane(_), _) | (Command::Filter, Modal::Detail(..)) => self.close_all(),
             (Command::Logs, Modal::Detail(..))
             | (
                 Command::Palette

@@ -161,7 +161,8 @@ impl App {
             Command::MarkRange => self.mark_range(now),
             Command::Logs => self.show_logs(self.opened().or_else(|| self.selected(now)).as_ref()),
             Command::Copy => return self.copy(self.chosen(now), now),
-            Command::Back => self.back_out(),
+            Command::Back => self.back_out(now),
+            Command::Edit => return self.edit(now),
             Command::Run => {
                 if let Some(run) = self.run_in_focus() {
                     self.show_run(run.id().clone());
@@ -293,7 +294,19 @@ impl App {
         };
     }
 
-    fn back_out(&mut self) {
+    fn back_out(&mut self, now: Moment) {
+        if self
+            .led_by
+            .take()
+            .is_some_and(|it| it == self.list_state().choice.filter)
+        {
+            // One key has opened this pane and set its filter, so one key undoes both.
+            self.list_state_mut().choice.filter.clear();
+        }
+        if !self.list_state().choice.filter.is_empty() {
+            // The selection stays on the thing that was found.
+            self.select(now, |place, _| place);
+        }
         let state = self.list_state_mut();
         if !state.choice.filter.is_empty() {
             state.choice.filter.clear();
@@ -319,15 +332,21 @@ impl App {
     /// Opens the logs pane, filtered to what concerns `subject`.
     fn show_logs(&mut self, subject: Option<&Subject>) {
         let filter = subject.and_then(|subject| self.log_filter(subject));
+        self.lead_to(LOGS, filter.unwrap_or_default());
+    }
+
+    /// Opens a pane with this filter.
+    fn lead_to(&mut self, pane: &str, filter: String) {
         self.close_all();
-        self.visit(LOGS);
-        self.list_state_mut().choice.filter = filter.unwrap_or_default();
+        self.led_by = (self.pane().name() != pane).then(|| filter.clone());
+        self.visit(pane);
+        self.list_state_mut().choice.filter = filter;
     }
 
     /// The filter for the log entries about `subject`; `None` if any entry may concern it.
     fn log_filter(&self, subject: &Subject) -> Option<String> {
-        let name = |text: &str| format!("message:{text}");
-        let of_host = |host: &str| format!("host:{host}");
+        let name = |text: &str| format!("message:={text}");
+        let of_host = |host: &str| format!("host:={host}");
         match subject {
             Subject::Finding { about, .. } | Subject::Change { about, .. } => {
                 self.log_filter(about)
@@ -375,9 +394,7 @@ impl App {
                 Some(Vec::new())
             }
             (Some(pane), _) => {
-                self.modals.clear();
-                self.visit(pane);
-                self.list_state_mut().choice.filter = subject.name();
+                self.lead_to(pane, subject.name());
                 Some(Vec::new())
             }
             (None, Some(name)) => {

@@ -2,6 +2,7 @@
 
 use super::App;
 use super::effect::Effect;
+use crate::action::Runbook;
 use crate::executor::event::{RunEvent, RunEventKind};
 use crate::model::moment::Moment;
 use crate::model::name::VhostName;
@@ -40,7 +41,7 @@ impl App {
         }
     }
 
-    /// Policies are polled once a minute: after a run that changed them they are requested at once.
+    /// Policies are polled once a minute outside their pane: after a run that changed them they are requested at once.
     pub(super) fn after(&self, event: &RunEvent) -> Vec<Effect> {
         let has_ended = matches!(event.what, RunEventKind::Ended { .. });
         let run = self.runs.get(&event.run);
@@ -51,6 +52,12 @@ impl App {
         } else {
             Vec::new()
         }
+    }
+
+    /// Opens the form of the selected policy.
+    pub(super) fn edit(&mut self, now: Moment) -> Vec<Effect> {
+        self.list_state_mut().marked.clear();
+        self.begin_if_possible(Runbook::PolicySet.spec(), now)
     }
 
     /// The policy that `subject` names.

@@ -32,8 +32,8 @@ pub(super) const CHECK: Check = Check {
                 a majority of their replicas is online.",
             needs: "The management API of any member. With SSH, rmqtop also shows why: the app is \
                 stopped, the service is down, it is starting, it keeps restarting, or it hangs.",
-            next: "The finding names the runbook to use. If its host is silent, bring the host \
-                back first.",
+            next: "If its host is silent, bring the host back first. Then start-node NODE if its \
+                service is down, or start-app NODE if only the app is stopped.",
             origin: "RabbitMQ documentation, Clustering: node failure handling.",
         },
         Explanation {

@@ -13,6 +13,7 @@ use crate::model::observation::{FailureKind, SourceId, SourceKind};
 use crate::model::source::{Demand, System};
 use crate::model::subject::Subject;
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 pub(super) const CHECK: Check = Check {
     look: check,
@@ -32,6 +33,9 @@ pub(super) const CHECK: Check = Check {
     }],
 };
 
+/// A source whose pane is open is tried again within this time, whatever its failure.
+const STILL_POLLED: Duration = Duration::from_secs(70);
+
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let mut by_cause: BTreeMap<Cause<'_>, Vec<(SourceKind, &str)>> = BTreeMap::new();
     for status in model.sources.values() {
@@ -39,10 +43,15 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         let (Some(failure), Some(system)) = (&status.failure, source.kind.spec().silence) else {
             continue;
         };
-        // Sources that are queried only for a plan are not polled, so an old failure says nothing
-        // about their current state.
-        let is_asked_again = matches!(source.kind.spec().demand, Demand::Always | Demand::Looking);
-        if !is_asked_again && now.since(status.attempted_at) > source.kind.spec().fresh {
+        // An old failure of a source that is no longer polled says nothing about its current state.
+        let row = source.kind.spec();
+        let is_over = |limit| now.since(status.attempted_at) > limit;
+        let is_outdated = match row.demand {
+            Demand::Always => false,
+            Demand::Looking => is_over(row.fresh.max(STILL_POLLED)),
+            Demand::Watchers | Demand::Plans | Demand::Runbooks => is_over(row.fresh),
+        };
+        if is_outdated {
             continue;
         }
         let root = match reason(model, source, system, failure.kind, now) {

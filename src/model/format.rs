@@ -142,9 +142,15 @@ pub fn millis(span: Duration) -> String {
     }
 }
 
-/// A share in percent: `0%`, `7%`, `100%`; `None` if the whole is zero.
+/// A share in percent: `0%`, `7%`, `100%`, and from ten times the whole `57x`; `None` if the whole is
+/// zero.
 pub fn share(part: u64, whole: u64) -> Option<String> {
-    (whole > 0).then(|| format!("{:.0}%", part as f64 * 100.0 / whole as f64))
+    let times = part as f64 / whole as f64;
+    (whole > 0).then(|| match times {
+        ..9.995 => format!("{:.0}%", times * 100.0),
+        ..99.5 => format!("{times:.0}x"),
+        _ => ">99x".to_owned(),
+    })
 }
 
 #[cfg(test)]

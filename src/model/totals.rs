@@ -97,9 +97,15 @@ impl Model {
 
     /// The number of queues in the cluster, including those hidden from the user.
     pub fn queue_count(&self, now: Moment) -> Option<u64> {
-        self.member_views(now)
-            .find_map(|(_, report)| report.objects.queues)
-            .or_else(|| self.current_totals(now)?.objects.queues)
+        let mut views = self.member_views(now);
+        let counted = views.find_map(|(_, report)| report.objects.queues);
+        let counted = counted.or_else(|| self.current_totals(now)?.objects.queues)?;
+        // Mnesia does not count queues that are down, but lists them.
+        let listed = self
+            .listed_queues(now)
+            .ok()
+            .filter(|_| !self.queues_are_well);
+        Some(counted.max(listed.and_then(|(page, _)| page.total).unwrap_or(0)))
     }
 
     /// Client connections to the cluster, from the statistics, or else summed over the members' own

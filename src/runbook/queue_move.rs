@@ -2,6 +2,7 @@
 //! before it is acknowledged here.
 
 use super::amqp;
+use super::hint::Hint;
 use super::judge::queue::{free, room, there};
 use super::prelude::*;
 use super::queue::{QUEUE, purgeable};
@@ -44,6 +45,10 @@ pub(super) const LIMIT: Arg = Arg {
     help: "how many, from the head of the queue; 0 for all that are ready now",
     default: Some(ALL),
     ask: Some(marked_or_looked_at),
+    hints: |typing| {
+        let all = Hint::Effect("all that are ready now".to_owned());
+        Vec::from_iter((typing.answers.text("limit") == ALL).then_some(all))
+    },
     ..OPTION
 };
 

@@ -192,6 +192,7 @@ fn get(world: &World, at: usize, path: &[&str], query: &str) -> Answer {
         ["auth", "attempts", _] => Answer::of(&json::attempts()),
         ["policies"] => Answer::of(&json::policies(world)),
         ["feature-flags"] => Answer::of(&json::flags(release)),
+        ["deprecated-features"] if !release.has_mirrors() => Answer::of(&listed::deprecated()),
         ["exchanges"] => Answer::of(&listed::exchanges(world).into()),
         ["bindings"] => Answer::of(&listed::bindings(world).into()),
         ["vhosts"] => Answer::of(&listed::vhosts(world, at).into()),

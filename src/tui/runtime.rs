@@ -1,18 +1,21 @@
 //! Owns the loop: wait for anything, apply all that is queued, draw once, and carry out effects.
 //! Decides nothing about the screen: `App::update` does.
 
+use super::screen::Screen;
 use super::{Backend, input, terminal};
 use crate::app::App;
 use crate::app::changes::News;
 use crate::app::effect::{Effect, Leaving};
 use crate::app::msg::Msg;
+use crate::app::pace::Tick;
 use crate::clock;
 use crate::model::observation::Observation;
-use crate::view::{self, theme::Theme};
+use crate::view::theme::Theme;
 use anyhow::{Context, bail};
 use crossterm::event::Event;
 use futures_util::{FutureExt, Stream, StreamExt};
 use ratatui::Terminal;
+use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::mpsc;
@@ -68,15 +71,22 @@ enum Urgency {
     Soon,
 }
 
+/// What must be drawn after a message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Redraw {
+    Nothing,
+    Clock,
+    All,
+}
+
 /// The loop and everything it owns.
 pub struct Runtime<T: ratatui::backend::Backend> {
-    terminal: Terminal<T>,
+    screen: Screen<T>,
     app: App,
-    theme: Theme,
     backend: Box<dyn Backend>,
     answers: (mpsc::Sender<Msg>, mpsc::Receiver<Msg>),
-    drawn_at: Option<Instant>,
-    drawn: view::Drawn,
+    /// The earliest time for a frame that may wait.
+    next_frame: Instant,
     suspends: bool,
     /// The observations that wait for the next tick.
     gathered: Vec<Observation>,
@@ -96,13 +106,11 @@ where
     /// Builds the loop without starting it.
     pub fn new(terminal: Terminal<T>, app: App, theme: Theme, backend: Box<dyn Backend>) -> Self {
         Self {
-            terminal,
+            screen: Screen::new(terminal, theme),
             app,
-            theme,
             backend,
             answers: mpsc::channel(256),
-            drawn_at: None,
-            drawn: view::Drawn::default(),
+            next_frame: Instant::now(),
             suspends: false,
             gathered: Vec::new(),
         }
@@ -115,7 +123,7 @@ where
 
     /// The terminal, for inspection.
     pub fn terminal(&self) -> &Terminal<T> {
-        &self.terminal
+        &self.screen.terminal
     }
 
     /// Starts the sources.
@@ -137,26 +145,13 @@ where
     /// # Errors
     /// The terminal cannot be written to.
     pub fn draw(&mut self) -> anyhow::Result<()> {
-        let now = clock::now();
-        let mut drawn = view::Drawn::default();
-        let (app, theme) = (&self.app, &self.theme);
-        let mut size = (0, 0);
-        let screen = &mut self.terminal;
-        let result = terminal::whole(|| {
-            let result = screen.draw(|frame| {
-                size = (frame.area().width, frame.area().height);
-                drawn = view::draw(frame, app, theme, now);
-            });
-            result.map(drop)
-        });
-        result.context("draw on the terminal")?;
-        let (width, height) = size;
-        if size != self.app.size() {
-            self.apply(Msg::Resized { width, height });
+        let size = self.screen.draw(&self.app, clock::now());
+        let (width, height) = size.context("draw on the terminal")?;
+        if (width, height) != self.app.size() {
+            let _goes_on = self.apply(Msg::Resized { width, height });
         }
-        self.app.settle(drawn.scroll_limit);
-        self.drawn = drawn;
-        self.drawn_at = Some(Instant::now());
+        self.app.settle(self.screen.drawn.scroll_limit);
+        self.next_frame = Instant::now() + FRAME;
         Ok(())
     }
 
@@ -190,8 +185,8 @@ where
                 msg = signals.next() => (Some(msg), Urgency::Now),
                 event = input.next() => match event {
                     // Dragging a window sends hundreds of resize events a second.
-                    Some(Ok(event @ Event::Resize(..))) => (input::message(event, &self.app, &self.drawn), Urgency::Soon),
-                    Some(Ok(event)) => (input::message(event, &self.app, &self.drawn), Urgency::Now),
+                    Some(Ok(event @ Event::Resize(..))) => (input::message(event, &self.app, &self.screen.drawn), Urgency::Soon),
+                    Some(Ok(event)) => (input::message(event, &self.app, &self.screen.drawn), Urgency::Now),
                     // The terminal is gone, so nobody is watching.
                     Some(Err(_)) | None => return Ok(Leaving::Terminated),
                 },
@@ -207,74 +202,100 @@ where
             }
             let Some(msg) = msg else { continue };
             has_ticked = matches!(msg, Msg::Ticked);
-            let Some(msg) = self.gather(msg) else {
-                continue;
+            let redraw = match self.take(msg) {
+                Continue(redraw) => redraw,
+                Break(leaving) => return Ok(leaving),
             };
-            let mut quiet = matches!(msg, Msg::Observed(_));
-            if let Some(leaving) = self.apply(msg) {
-                return Ok(leaving);
-            }
-            quiet &= self.app.news() == News::None;
-            while let Ok(msg) = self.answers.1.try_recv() {
-                quiet = false;
-                if let Some(leaving) = self.apply(msg) {
-                    return Ok(leaving);
-                }
-            }
             if std::mem::take(&mut self.suspends) {
                 terminal::suspend().await?;
                 // The alternate screen is empty again: the next frame is drawn whole. `clear` would
                 // ask the terminal for its cursor, and the answer goes to whoever reads the keys.
-                self.terminal.swap_buffers();
+                self.screen.terminal.swap_buffers();
             }
-            // A healthy cluster is polled several times a second, and drawing each new value would be
-            // most of the work of an idle console. The next full second shows them all.
-            if quiet {
-                continue;
+            if redraw == Redraw::All || (redraw == Redraw::Clock && !self.move_clock()?) {
+                due = self.draw_when_due(urgency)?;
             }
-            due = self.draw_when_due(urgency)?;
         }
     }
 
-    /// Holds back the observations that can wait, and passes them on with the next tick, or with the next
-    /// ones that cannot.
-    fn gather(&mut self, msg: Msg) -> Option<Msg> {
-        if let Msg::Observed(seen) = msg {
-            let can_wait = seen.iter().all(|it| self.app.can_wait(it));
-            self.gathered.extend(seen);
-            return (!can_wait).then(|| Msg::Observed(std::mem::take(&mut self.gathered)));
-        }
-        let is_due = matches!(msg, Msg::Ticked) && !self.gathered.is_empty();
-        Some(if is_due {
-            Msg::Gathered(std::mem::take(&mut self.gathered))
+    /// Applies a message, and the answers that are queued behind it.
+    fn take(&mut self, msg: Msg) -> ControlFlow<Leaving, Redraw> {
+        let mut redraw = if let Msg::Observed(seen) = msg {
+            self.gather(seen)?
+        } else if matches!(msg, Msg::Ticked) {
+            self.tick()?
         } else {
-            msg
+            let rested = self.app.rests(clock::now());
+            self.apply(msg)?;
+            // At rest, observations may have waited for several seconds.
+            if rested && !self.gathered.is_empty() {
+                self.pass_on(Msg::Observed)?;
+            }
+            Redraw::All
+        };
+        while let Ok(msg) = self.answers.1.try_recv() {
+            self.apply(msg)?;
+            redraw = Redraw::All;
+        }
+        Continue(redraw)
+    }
+
+    /// Holds back the observations that can wait, until the next tick or the next ones that cannot.
+    fn gather(&mut self, seen: Vec<Observation>) -> ControlFlow<Leaving, Redraw> {
+        let can_wait = seen.iter().all(|it| self.app.can_wait(it));
+        self.gathered.extend(seen);
+        if can_wait {
+            return Continue(Redraw::Nothing);
+        }
+        self.pass_on(Msg::Observed)?;
+        Continue(match self.app.news() {
+            News::None => Redraw::Nothing,
+            News::Some => Redraw::All,
         })
+    }
+
+    fn tick(&mut self) -> ControlFlow<Leaving, Redraw> {
+        let now = clock::now();
+        let tick = self.app.tick(&self.gathered, self.screen.drawn_at, now);
+        match tick {
+            Tick::Clock => {}
+            Tick::Judge | Tick::Frame if self.gathered.is_empty() => self.apply(Msg::Ticked)?,
+            Tick::Judge | Tick::Frame => self.pass_on(Msg::Gathered)?,
+        }
+        let is_still = tick != Tick::Frame && self.app.rests(now);
+        Continue(if is_still { Redraw::Clock } else { Redraw::All })
+    }
+
+    /// Applies the observations that have waited.
+    fn pass_on(&mut self, msg: fn(Vec<Observation>) -> Msg) -> ControlFlow<Leaving> {
+        let gathered = std::mem::take(&mut self.gathered);
+        self.apply(msg(gathered))
+    }
+
+    fn move_clock(&mut self) -> anyhow::Result<bool> {
+        let moved = self.screen.move_clock(&self.app, clock::now());
+        moved.context("draw on the terminal")
     }
 
     /// Draws now, or returns when the next frame is due.
     fn draw_when_due(&mut self, urgency: Urgency) -> anyhow::Result<Option<Instant>> {
-        let earliest = self.drawn_at.map(|at| at + FRAME);
-        match earliest {
-            Some(earliest) if urgency == Urgency::Soon && Instant::now() < earliest => {
-                Ok(Some(earliest))
-            }
-            _ => {
-                self.draw()?;
-                Ok(None)
-            }
+        if urgency == Urgency::Soon && Instant::now() < self.next_frame {
+            return Ok(Some(self.next_frame));
         }
+        self.draw().map(|()| None)
     }
 
-    /// Applies a message and carries out its effects; returns why the console ends, if it does.
-    fn apply(&mut self, msg: Msg) -> Option<Leaving> {
+    /// Applies a message and carries out its effects; breaks with the reason if the console ends.
+    fn apply(&mut self, msg: Msg) -> ControlFlow<Leaving> {
         let effects = self.app.update(msg, clock::now());
-        effects.into_iter().find_map(|effect| self.perform(effect))
+        effects
+            .into_iter()
+            .try_for_each(|effect| self.perform(effect))
     }
 
-    fn perform(&mut self, effect: Effect) -> Option<Leaving> {
+    fn perform(&mut self, effect: Effect) -> ControlFlow<Leaving> {
         match effect {
-            Effect::Quit(leaving) => return Some(leaving),
+            Effect::Quit(leaving) => return Break(leaving),
             Effect::PollNow => self.backend.poll_now(),
             Effect::PausePolling => self.backend.pause(),
             Effect::ResumePolling => self.backend.resume(),
@@ -322,7 +343,7 @@ where
                 return self.apply(Msg::Begun(begun));
             }
         }
-        None
+        Continue(())
     }
 
     /// Awaits an answer without blocking the loop.

@@ -18,7 +18,7 @@ use ratatui::text::Span;
 
 /// The help line for the filter syntax and keys.
 const FILTER_HELP: &str =
-    "!not  -f letters  ~pattern  column:text  column:>9   ↵ keeps  esc clears ";
+    "!not  =whole  -f letters  ~pattern  column:text  column:>9   ↵ keeps  esc clears ";
 
 /// Draws the footer.
 pub fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) -> Drawn {

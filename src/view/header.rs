@@ -13,6 +13,7 @@ use crate::findings::Severity;
 use crate::guard::Mode;
 use crate::model::format;
 use crate::model::front::BalancerState;
+use crate::model::moment::Moment;
 use crate::model::node::NodeState;
 use crate::model::vip::VipVerdict;
 use ratatui::buffer::Buffer;
@@ -25,7 +26,7 @@ use std::ops::Range;
 pub fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let (badge, rule) = scene.theme.cluster(scene.app.setup.color.as_deref());
     let first = paint::line(area, 0);
-    let clock = clock(scene);
+    let clock = clock(scene, newest_answer(scene.app));
     let room = first.width.saturating_sub(paint::spans_width(&clock) + 2);
     let mut left = vec![
         Span::raw(" "),
@@ -270,8 +271,26 @@ fn found(scene: &Scene<'_>) -> Vec<Span<'static>> {
     spans
 }
 
+/// When any source last answered.
+pub fn newest_answer(app: &App) -> Option<Moment> {
+    let sources = app.model.sources.values();
+    sources.filter_map(|status| status.answered_at).max()
+}
+
+/// Only the cells of the clock, at their place on the screen; the newest answer on that screen is from
+/// `answered_at`.
+pub fn clock_alone(scene: &Scene<'_>, answered_at: Option<Moment>) -> Buffer {
+    let spans = clock(scene, answered_at);
+    let width = paint::spans_width(&spans);
+    let area = Rect::new(scene.app.size().0.saturating_sub(width), 0, width, 1);
+    let mut cells = Buffer::empty(area);
+    cells.set_style(area, scene.theme.ground());
+    paint::left(&mut cells, area, spans);
+    cells
+}
+
 /// The wall clock and the age of the newest answer.
-fn clock(scene: &Scene<'_>) -> Vec<Span<'static>> {
+fn clock(scene: &Scene<'_>, answered_at: Option<Moment>) -> Vec<Span<'static>> {
     let zone = scene.app.setup.zone.clone();
     // On a paused screen the clock stands still too.
     let shown = if scene.app.is_in_past() {
@@ -280,14 +299,7 @@ fn clock(scene: &Scene<'_>) -> Vec<Span<'static>> {
         scene.at
     };
     let wall = shown.wall.to_zoned(zone).strftime("%H:%M:%S").to_string();
-    let youngest = scene
-        .app
-        .model
-        .sources
-        .values()
-        .filter_map(|status| status.answered_at)
-        .max();
-    let age = youngest.map(|at| scene.now.since(at));
+    let age = answered_at.map(|at| scene.now.since(at));
     let (role, words) = match age {
         None => (Role::Unknown, "no data".to_owned()),
         // The pause indicator already shows the age of the data.

@@ -9,7 +9,7 @@ use super::text;
 use super::theme::Role;
 use crate::app::App;
 use crate::app::list::{Choice, Heading, ListState, Order, Sorting, Value};
-use ratatui::buffer::Buffer;
+use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 use ratatui::text::Span;
 
@@ -265,15 +265,14 @@ fn position(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, words: String) {
         height: 1,
         ..area
     };
-    let words = vec![scene.span(Role::Dim, words)];
-    // The title may extend this far, and it matters more.
+    let mut words = vec![scene.span(Role::Dim, words)];
+    // Without the position, a list may seem to begin here. So a long title ends early.
     let from = rule.right().saturating_sub(paint::spans_width(&words));
-    if buf
-        .cell((from, rule.y))
-        .is_some_and(|cell| cell.symbol() == scene.theme.sign(Glyph::Rule))
-    {
-        paint::right(buf, rule, words);
+    let is_rule = |cell: &Cell| cell.symbol() == scene.theme.sign(Glyph::Rule);
+    if !buf.cell((from, rule.y)).is_some_and(is_rule) {
+        words.insert(0, scene.sign(Role::Dim, Glyph::Ellipsis));
     }
+    paint::right(buf, rule, words);
 }
 
 /// Shows beside a row that it is marked.

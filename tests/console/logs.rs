@@ -216,8 +216,14 @@ fn l_on_a_queue_shows_the_entries_that_name_it() {
     let queue = stage.listed().remove(0).name();
     let named = format!("queue '{queue}' in vhost '/': detected a new leader");
     stage.press("l");
-    let other = entry(2, Level::Info, "Server startup complete");
-    comes(&mut stage, vec![entry(1, Level::Info, &named), other]);
+    let texts = [
+        named.clone(),
+        "Server startup complete".to_owned(),
+        format!("queue '{queue}2' is another one, and so are {queue}.dead and old-{queue}."),
+    ];
+    let entries = texts.iter().zip(1..);
+    let entries = entries.map(|(text, second)| entry(second, Level::Info, text));
+    comes(&mut stage, entries.collect());
     assert_eq!(stage.listed().len(), 1);
     assert!(stage.text(200, 50).contains(&named));
 }

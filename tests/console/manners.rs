@@ -18,7 +18,7 @@ use rmqtop::app::msg::Msg;
 use rmqtop::app::views::Views;
 use rmqtop::app::{App, Setup};
 use rmqtop::guard::Mode;
-use rmqtop::model::observation::Payload;
+use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
 use rmqtop::model::subject::Subject;
 use rmqtop::model::vrrp::Daemon;
 use rmqtop::runbook::plan::Plan;
@@ -38,12 +38,16 @@ fn names(stage: &Stage) -> Vec<String> {
 #[case("ready:>10k", &["paid"])]
 #[case("ready:<1", &["orders"])]
 #[case("ready:0", &["paid", "orders"])]
+#[case("ready:=0", &["orders"])]
+#[case("queue:=order", &[])]
+#[case("!=MAIL", &["paid", "orders", "new"])]
 #[case("ready:<=7", &["mail", "orders"])]
 #[case("ready:>=12k", &["paid"])]
 #[case("type:!quorum", &["mail", "new"])]
 #[case("!type:quorum", &["mail", "new"])]
 #[case("~^(MAIL|new)", &["mail", "new"])]
 #[case("queue:~^.{4}$", &["mail", "paid"])]
+#[case("~^.{4}$", &["mail", "paid"])]
 #[case("queue:-f od", &["orders"])]
 #[case("!~^(MAIL|new)", &["paid", "orders"])]
 #[case("!queue:-f od", &["mail", "paid", "new"])]
@@ -391,4 +395,67 @@ fn colon_q_quits_and_more_letters_open_the_queues() {
     assert_eq!(stage.app.pane().name(), "queues");
     stage.types(":q");
     assert_eq!(stage.press("enter"), [Effect::Quit(Leaving::Done)]);
+}
+
+#[test]
+fn a_vip_move_after_a_power_cut_is_listed() {
+    let mut cluster = healthy();
+    let mut stage = Stage::on(&cluster);
+    cluster.fails(0, SourceKind::Vip, FailureKind::Timeout);
+    stage.shows(&cluster);
+    cluster.sees(1, Payload::Vip(addresses(1, Vip::Held)));
+    stage.shows(&cluster);
+    let moves: Vec<String> = stage.app.changes.moves().map(|it| it.words()).collect();
+    assert_eq!(
+        moves,
+        ["VIP 192.168.0.200 moved from rabbit-node1 to rabbit-node2"]
+    );
+}
+
+#[test]
+fn a_first_guess_in_the_timeline_gives_way_to_the_real_cause() {
+    let mut cluster = healthy();
+    let mut stage = Stage::on(&cluster);
+    cluster.fails(2, SourceKind::Management, FailureKind::Refused);
+    stage.shows(&cluster);
+    let causes = |stage: &Stage| {
+        let causes = stage
+            .app
+            .changes
+            .entries()
+            .filter_map(|it| it.cause.clone());
+        causes.collect::<Vec<_>>().join("\n")
+    };
+    assert!(causes(&stage).contains("the plugin"), "{}", causes(&stage));
+    stage
+        .passes(Duration::from_secs(2))
+        .shows(cluster.app_stopped(2));
+    assert!(!causes(&stage).contains("the plugin"), "{}", causes(&stage));
+}
+
+#[test]
+fn the_selection_stays_on_what_a_filter_found() {
+    let mut stage = queues::pane();
+    stage.types("/paid");
+    stage.press("enter esc");
+    assert_eq!(names(&stage).len(), 4);
+    assert_eq!(stage.app.selected(stage.now).unwrap().name(), "paid");
+}
+
+#[test]
+fn one_key_returns_from_the_logs_of_a_thing() {
+    let mut stage = queues::pane();
+    stage.press("l esc");
+    assert_eq!(stage.app.pane().name(), "queues");
+}
+
+#[test]
+fn letters_after_a_slash_are_never_commands() {
+    let mut stage = queues::pane();
+    stage.press("enter");
+    stage.types("/paid");
+    assert_eq!(names(&stage), ["paid"]);
+    stage.press("esc ?");
+    assert_eq!(stage.types("/pause"), []);
+    assert!(stage.app.frozen.is_none());
 }

@@ -53,6 +53,19 @@ fn policies_are_listed_with_their_effect() {
 }
 
 #[test]
+fn e_opens_the_form_of_the_selected_policy() {
+    let cluster = article("3.10.8");
+    let (mut by_key, mut by_details) = (pane(&cluster), pane(&cluster));
+    by_key.press("j e");
+    by_details.press("j enter enter");
+    assert!(matches!(
+        by_key.app.modals[..],
+        [rmqtop::app::modal::Modal::Form(_)]
+    ));
+    assert_eq!(by_key.body(120, 40), by_details.body(120, 40));
+}
+
+#[test]
 fn a_policy_opens_with_the_queues_it_matches() {
     let mut stage = pane(&article("3.10.8"));
     stage.press("/");

@@ -1,5 +1,5 @@
-//! Owns list filters: substring, fuzzy, regex or numeric matches and their negations, on the whole row
-//! or on one column.
+//! Owns list filters: substring, whole name, fuzzy, regex or numeric matches and their negations, on the
+//! whole row or on one column.
 
 use super::{Choice, Faults, Heading, Health, Rows, Value};
 use crate::model::policy::pattern::Pattern;
@@ -20,6 +20,8 @@ pub(super) struct Filter {
 enum Test {
     /// The text contains this substring.
     With(String),
+    /// The text contains this name, and not only as a part of a longer one.
+    Name(String),
     /// The text contains these letters in this order, with anything between them.
     Letters(String),
     /// The regex matches the text, ignoring case.
@@ -57,6 +59,7 @@ impl Filter {
         let (is_inverse, wanted) = (inverse.is_some(), inverse.unwrap_or(&wanted));
         let test = match (column, wanted.split_at_checked(1)) {
             (_, Some(("~", rest))) => Test::Pattern(pattern(rest)?),
+            (_, Some(("=", name))) => Test::Name(name.to_lowercase()),
             (Some(_), Some((">", digits))) => match digits.strip_prefix('=') {
                 Some(digits) => figure(f64::ge, digits)?,
                 None => figure(f64::gt, digits)?,
@@ -79,7 +82,7 @@ impl Filter {
 
     fn is_empty(&self) -> bool {
         match &self.test {
-            Test::With(text) | Test::Letters(text) => text.is_empty(),
+            Test::With(text) | Test::Name(text) | Test::Letters(text) => text.is_empty(),
             Test::Pattern(pattern) => pattern.as_str().is_empty(),
             Test::Figure(..) => false,
         }
@@ -97,7 +100,7 @@ impl Filter {
             Test::Figure(than, limit) => {
                 return number.is_some_and(|number| than(&number, &limit)) != self.is_inverse;
             }
-            Test::With(_) | Test::Letters(_) | Test::Pattern(_) => {}
+            Test::With(_) | Test::Name(_) | Test::Letters(_) | Test::Pattern(_) => {}
         }
         match (value, number) {
             (Value::Text(word), _) => text.push_str(word),
@@ -118,8 +121,17 @@ impl Filter {
         }
         let is_found = match &self.test {
             Test::With(wanted) => text.contains(wanted),
+            Test::Name(name) => has_name(text, name),
             Test::Letters(letters) => has_letters(text, letters),
-            Test::Pattern(pattern) => pattern.is_match(text.as_bytes()),
+            Test::Pattern(pattern) => {
+                // The text of a row begins with its name, and `$` is meant for the end of that.
+                let name = || {
+                    text.split_once(' ')
+                        .filter(|_| pattern.as_str().contains('$'))
+                };
+                pattern.is_match(text.as_bytes())
+                    || name().is_some_and(|(name, _)| pattern.is_match(name.as_bytes()))
+            }
             Test::Figure(..) => false,
         };
         is_found != self.is_inverse
@@ -130,6 +142,18 @@ impl Filter {
 pub(in crate::app) fn has_letters(text: &str, letters: &str) -> bool {
     let mut rest = text.chars();
     letters.chars().all(|letter| rest.any(|c| c == letter))
+}
+
+/// Whether `text` has `name` as a whole: `orders` is in `queue 'orders'.`, but not in `orders.paid`.
+fn has_name(text: &str, name: &str) -> bool {
+    fn goes_on(beside: impl Iterator<Item = char>) -> bool {
+        let mut beside = beside.skip_while(|c| matches!(c, '.' | '-' | '_'));
+        beside.next().is_some_and(char::is_alphanumeric)
+    }
+    text.match_indices(name).any(|(start, _)| {
+        let (before, rest) = text.split_at(start);
+        !goes_on(before.chars().rev()) && !goes_on(rest.split_at(name.len()).1.chars())
+    })
 }
 
 /// A regular expression that ignores case.

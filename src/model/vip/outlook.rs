@@ -74,15 +74,13 @@ impl Model {
         let name = &host.name;
         let mut nodes = self.inventory.nodes();
         let node = nodes.find(|(entry, _)| entry.machine == host.machine);
-        let is_missed = node.is_some_and(|(_, node)| {
+        let peers = node.and_then(|(_, node)| {
             let known = self.node(node, now).known;
-            known.is_denied() || known.peers_wait
+            let denied = known.is_denied().then_some("do not see it either");
+            denied.or(known.peers_wait.then_some("wait for it too"))
         });
-        if is_missed {
-            let why = format!(
-                "{name} does not answer, and its peers do not see it either: it cannot \
-                    take over"
-            );
+        if let Some(peers) = peers {
+            let why = format!("{name} does not answer, and its peers {peers}: it cannot take over");
             (Outlook::Unable, why)
         } else {
             let why = format!(

@@ -136,3 +136,17 @@ pub(super) fn consumers(world: &World) -> Vec<Value> {
     };
     queues.enumerate().zip(channels).map(row).collect()
 }
+
+/// Two of the features that RabbitMQ 4 lists as deprecated.
+pub(super) fn deprecated() -> Value {
+    json!([
+        {
+            "name": "classic_queue_mirroring", "desc": "", "state": "denied",
+            "deprecation_phase": "removed"
+        },
+        {
+            "name": "management_metrics_collection", "desc": "", "state": "permitted",
+            "deprecation_phase": "permitted_by_default"
+        },
+    ])
+}

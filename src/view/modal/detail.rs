@@ -321,7 +321,7 @@ impl Page<'_> {
         );
         self.figure("queues", queues.map(format::count));
         self.heading("Redundancy");
-        for it in self.scene.app.model.redundancy(at) {
+        for it in self.scene.app.redundancy() {
             let role = match it.spare {
                 None => Role::Unknown,
                 Some(0) => Role::Warn,

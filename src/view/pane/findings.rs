@@ -153,7 +153,7 @@ fn block(
         lines.push(vec![sign, Span::raw(" "), Span::styled(line, style)]);
     }
     if let Some(last) = lines.last_mut() {
-        let age = known_for(scene, finding).map(|age| scene.span(Role::Faint, format!(" · {age}")));
+        let age = known_for(scene, finding).map(|age| scene.span(Role::Dim, format!(" · {age}")));
         let used: usize = last.iter().map(Span::width).sum();
         last.extend(age.filter(|age| used + age.width() <= width + 2));
     }

@@ -35,7 +35,7 @@ pub static PANE: PaneSpec = PaneSpec {
             &["5"],
             "Every policy: what it is for, on how many queues, and where priorities tie.",
         ),
-        hint: "<details> shows which queues a policy matches; <actions> edits it",
+        hint: "<details> shows which queues a policy matches; <edit> edits it",
         list: &PolicyList,
         beside: None,
         runbook: Some("policy-set"),
@@ -52,7 +52,7 @@ impl Listing for PolicyList {
     type Row<'a> = PolicyUse;
 
     const ID: &'static str = "policies";
-    const ASKS: &'static [SourceKind] = &[SourceKind::OperatorPolicies];
+    const ASKS: &'static [SourceKind] = &[SourceKind::Policies, SourceKind::OperatorPolicies];
     const COLUMNS: &'static [Column<Self>] = &[
         Column::<Self>::new("policy", "POLICY", 'P', |it| Value::text(it.policy.name.as_str()), name).names(10, 40),
         Column::<Self>::new("vhost", "VHOST", 'V', |it| Value::text(it.policy.vhost.0.as_str()), vhost).names(5, 20).drops(5),

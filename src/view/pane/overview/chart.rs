@@ -130,15 +130,16 @@ fn axis(buf: &mut Buffer, at: Rect, scene: &Scene<'_>, plot: Rect) {
         width: plot.width,
         ..at
     };
-    paint::left(buf, at, vec![scene.span(Role::Faint, "15 min ago")]);
+    paint::left(buf, at, vec![scene.span(Role::Dim, "15 min ago")]);
     if at.width > 24 {
-        paint::right(buf, at, vec![scene.span(Role::Faint, "now")]);
+        paint::right(buf, at, vec![scene.span(Role::Dim, "now")]);
     }
 }
 
 /// The name and the last value of each line, and the greatest value that the plot shows.
 fn labels(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, chart: &Chart, top: f64) {
     let last = scene.app.changes.history.samples().back();
+    let last = last.filter(|_| scene.app.model.current_totals(scene.at).is_some());
     let at = Rect {
         x: body.right().saturating_sub(LABELS),
         width: LABELS.min(body.width),
@@ -155,7 +156,7 @@ fn labels(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, chart: &Chart, top: f
         let words = format!("top {}", (chart.format)(top));
         let width = u16::try_from(text::width(&words)).unwrap_or(LABELS);
         if width <= row.width {
-            paint::right(buf, row, vec![scene.span(Role::Faint, words)]);
+            paint::right(buf, row, vec![scene.span(Role::Dim, words)]);
         }
     }
 }

@@ -9,6 +9,8 @@ use super::super::super::theme::Role;
 use super::super::unasked;
 use crate::app::changes::depth::Ranked;
 use crate::model::format;
+use crate::model::moment::Moment;
+use crate::model::observation::SourceKind;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 
@@ -45,7 +47,10 @@ fn ranking(
     ((title, none), queues, figure): Ranking<'_>,
 ) {
     let mut title = vec![paint::title(scene, title, Focused::No)];
-    title.extend(scene.app.changes.depth.swept_at.map(|at| {
+    let is_late = |at: &Moment| scene.at.since(*at) > SourceKind::Queues.spec().interval * 2;
+    let listed_at = scene.app.model.queues.seen_at().filter(is_late);
+    let listed_at = listed_at.filter(|_| !queues.is_empty());
+    title.extend(scene.app.changes.depth.swept_at.or(listed_at).map(|at| {
         let age = format::short_age(scene.at.since(at));
         scene.span(Role::Dim, format!("  {age} ago"))
     }));
