@@ -170,3 +170,26 @@ fn a_stale_rabbitmqctl_answer_is_not_a_fault_of_a_running_member() {
     cluster.fails(2, SourceKind::NodeStatus, FailureKind::Timeout);
     assert_eq!(ids(&cluster), vec![]);
 }
+
+/// The first answer after the wait still lists the dead member as running (seen on 3.10.8).
+#[test]
+fn a_dead_host_is_not_revived_by_an_answer_that_waited_for_it() {
+    let mut cluster = healthy();
+    cluster.host_silent(2).passes(Duration::from_secs(4));
+    let mut late = view(0, VERSION, &[]);
+    late.nodes.iter_mut().for_each(|row| row.stats = None);
+    cluster.host_silent(2).sees(0, Payload::Management(late));
+    let state = cluster.model.node(&node(2), cluster.now).state;
+    assert_eq!(state, NodeState::Unreachable);
+}
+
+#[test]
+fn a_failure_ends_when_its_pane_no_longer_polls_the_source() {
+    let mut cluster = healthy();
+    cluster.fails(0, SourceKind::Machine, FailureKind::Unreachable);
+    let is_reported =
+        |cluster: &Scene| found(cluster).iter().any(|it| it.title.contains("machine"));
+    // The longest pause between two attempts is a minute.
+    assert!(is_reported(cluster.passes(Duration::from_secs(65))));
+    assert!(!is_reported(cluster.passes(Duration::from_secs(10))));
+}

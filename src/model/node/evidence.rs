@@ -1,8 +1,10 @@
 //! Owns the evidence on a member: what it, others, its host and the load balancers report, and the state
 //! of its management port. Gathers and describes fresh answers, but judges nothing.
 
+mod door;
+
+use super::NodeState;
 use super::service::Service;
-use super::{Liveness, NodeState};
 use crate::model::Model;
 use crate::model::balancer::{ServerRow, ServerStatus, Usage};
 use crate::model::broker::ViewScope;
@@ -18,13 +20,8 @@ use crate::model::text::Shown;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// A host that answered this recently may have died since; a load balancer needs that long to
-/// notice with the usual checks (three, two seconds apart).
-const JUST_NOW: Duration = Duration::from_secs(30);
 /// A service that was restarted this recently, and before that too, may crash again at any moment.
 const BETWEEN_ENDS: Duration = Duration::from_secs(60);
-/// How long a failure that needs a manual fix stays current.
-const SETTLED: Duration = Duration::from_secs(75);
 /// The default AMQP ports.
 const AMQP_PORTS: [u16; 2] = [5672, 5671];
 
@@ -389,103 +386,6 @@ impl Model {
         used.dedup();
         down.dedup();
         (used, if all_down { down } else { Vec::new() })
-    }
-
-    fn try_doors(&self, host: &HostEntry, now: Moment, seen: &mut Evidence) {
-        let name = &host.name;
-        let limit = crate::model::freshness_limit(SourceKind::Management);
-        let status = self.source(SourceKind::Management, name).filter(|status| {
-            // Failures that only a person can fix are retried after a minute.
-            let settled = status.failure.as_ref().is_some_and(|f| f.kind.is_settled());
-            let limit = if settled { SETTLED } else { limit };
-            now.since(status.attempted_at) <= limit
-        });
-        let failure = status.and_then(|status| status.failure.as_ref());
-        seen.door_fault = failure.cloned();
-        seen.mute_for = status
-            .and_then(|status| status.mute_since)
-            .map(|since| now.since(since));
-        seen.door = match (status, failure.map(|failure| failure.kind)) {
-            (None, _) => Response::Unknown,
-            (Some(_), None) => Response::Open,
-            (Some(_), Some(kind)) => self.door_that(kind, now),
-        };
-        seen.silence = self.silence(name, now);
-        seen.vouched = host
-            .node
-            .as_ref()
-            .is_some_and(|node| self.is_vouched(node, name, now));
-        seen.heard = self.sources.values().any(|status| {
-            let at = status.answered_at;
-            status.source.host == *name && at.is_some_and(|at| now.since(at) <= JUST_NOW)
-        });
-        if seen.silence != Silence::Nobody {
-            seen.silent_words = self.silent_words(name);
-        }
-    }
-
-    fn door_that(&self, kind: FailureKind, now: Moment) -> Response {
-        match kind {
-            FailureKind::Refused => Response::Refused,
-            FailureKind::Mute => Response::Mute,
-            // If no member accepts the login, the password is wrong.
-            FailureKind::Unauthorized if self.views(now).next().is_some() => Response::OtherUsers,
-            FailureKind::Timeout | FailureKind::Unreachable | FailureKind::Lost => Response::Silent,
-            FailureKind::Forward
-            | FailureKind::NotConfigured
-            | FailureKind::Secret
-            | FailureKind::Local => Response::Unknown,
-            FailureKind::HeldUp
-            | FailureKind::Unauthorized
-            | FailureKind::Forbidden
-            | FailureKind::Absent
-            | FailureKind::Server
-            | FailureKind::Malformed
-            | FailureKind::TooLarge
-            | FailureKind::HostKey
-            | FailureKind::Login
-            | FailureKind::Tls => Response::Speaks,
-        }
-    }
-
-    /// While a peer is silent, a member waits for it and cannot answer for the whole cluster.
-    fn is_vouched(&self, node: &NodeName, host: &HostName, now: Moment) -> bool {
-        let all = self.sources.values();
-        let of_host = all.filter(|status| status.source.host == *host);
-        let Some(silent_since) = of_host.filter_map(|status| status.silent_since).max() else {
-            return false;
-        };
-        self.views_on(node, now).any(|(other, report)| {
-            let runs = report.node(node).and_then(|row| row.running) == Some(true);
-            let is_whole = report.scope == ViewScope::Cluster;
-            let begun = self
-                .source(SourceKind::Management, other)
-                .map(|status| status.attempted_at.earlier(status.took));
-            other != host && runs && is_whole && begun.is_some_and(|begun| begun > silent_since)
-        })
-    }
-
-    fn silence(&self, host: &HostName, now: Moment) -> Silence {
-        if self.liveness(host, now) != Liveness::Silent {
-            return Silence::Nobody;
-        }
-        let hosts = self.inventory.hosts.iter();
-        let mut others = hosts.filter(|other| other.name != *host);
-        if others.any(|other| self.liveness(&other.name, now) == Liveness::Alive) {
-            Silence::Host
-        } else {
-            Silence::Everything
-        }
-    }
-
-    fn silent_words(&self, host: &HostName) -> Vec<String> {
-        let failures: BTreeSet<String> = self
-            .sources
-            .values()
-            .filter(|status| status.source.host == *host)
-            .filter_map(|status| Some(status.failure.as_ref()?.message.to_string()))
-            .collect();
-        failures.into_iter().collect()
     }
 }
 
