@@ -111,8 +111,8 @@ pub struct App {
     /// Counts recomputations of findings and other derived data; the generation of lists based on them.
     judged: u64,
     trail: Trail,
-    /// The filter with which a command has opened another pane.
-    led_by: Option<String>,
+    /// The pane that a command has opened with a filter, and that filter.
+    led_to: Option<(&'static str, String)>,
     /// Which list has the focus, by pane.
     sides: BTreeMap<&'static str, Side>,
     keymap: Keymap,
@@ -160,7 +160,7 @@ impl App {
             criticals: Criticals::default(),
             judged: 0,
             trail: Trail::new(panes.home),
-            led_by: None,
+            led_to: None,
             sides: BTreeMap::new(),
             keymap: commands.iter().copied().collect(),
             commands,

@@ -8,6 +8,7 @@ use super::modal::Modal;
 use super::modal::palette::Entry;
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
+use crate::model::queue::is_stopped;
 use crate::model::subject::Subject;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -94,7 +95,11 @@ impl App {
     /// already polled.
     fn look_into_details(&mut self) -> Option<Effect> {
         let is_asked = |thing: &Subject| SourceKind::iter().any(|kind| kind.is_about(thing));
-        let thing = self.opened().filter(is_asked);
+        // The broker does not find a queue that is down, and each attempt costs it a list.
+        let is_down = |thing: &Subject| {
+            !self.model.queues_are_well && self.model.queue_row(thing).is_some_and(is_stopped)
+        };
+        let thing = self.opened().filter(|it| is_asked(it) && !is_down(it));
         let thing = thing.or_else(|| self.pane().list.about(self));
         if thing == self.asked.thing {
             return None;

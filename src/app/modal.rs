@@ -133,6 +133,8 @@ impl App {
             // The letters after it must not run as commands.
             (Command::Filter, Modal::Help(_)) => return Some(self.command(Command::Palette, now)),
             (Command::Pane(_), _) | (Command::Filter, Modal::Detail(..)) => self.close_all(),
+            (Command::Edit, Modal::Detail(thing, _))
+                if self.selected(now).as_ref() == Some(thing) => {}
             (Command::Logs, Modal::Detail(..))
             | (
                 Command::Palette

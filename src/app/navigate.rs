@@ -295,13 +295,11 @@ impl App {
     }
 
     fn back_out(&mut self, now: Moment) {
-        if self
-            .led_by
-            .take()
-            .is_some_and(|it| it == self.list_state().choice.filter)
-        {
+        let here = (self.pane().name(), self.list_state().choice.filter.clone());
+        if self.led_to.take_if(|it| *it == here).is_some() {
             // One key has opened this pane and set its filter, so one key undoes both.
             self.list_state_mut().choice.filter.clear();
+            return self.trail.toggle_last();
         }
         if !self.list_state().choice.filter.is_empty() {
             // The selection stays on the thing that was found.
@@ -338,8 +336,9 @@ impl App {
     /// Opens a pane with this filter.
     fn lead_to(&mut self, pane: &str, filter: String) {
         self.close_all();
-        self.led_by = (self.pane().name() != pane).then(|| filter.clone());
+        let from = self.pane();
         self.visit(pane);
+        self.led_to = (self.pane() != from).then(|| (self.pane().name(), filter.clone()));
         self.list_state_mut().choice.filter = filter;
     }
 

@@ -13,10 +13,11 @@ use crate::model::resource::Resource;
 use crate::model::subject::Subject;
 use crate::runbook::spec::Group;
 
-/// The timestamps of the answers that the policy uses are based on.
+/// Identifies the answers that the policy uses are based on.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Basis {
-    policies: Option<Moment>,
+    /// The generation of the policies, and whether they could be read.
+    policies: (u64, bool),
     queues: Option<Moment>,
     exchanges: Option<Moment>,
 }
@@ -26,7 +27,10 @@ impl App {
     pub(super) fn read_policies(&mut self, now: Moment) {
         let exchanges = Subject::Resources(Resource::Exchanges);
         let basis = Basis {
-            policies: self.model.policies.seen_at(),
+            policies: (
+                self.model.policies.generation(),
+                self.model.policies.failure().is_none(),
+            ),
             queues: self.model.queues.seen_at(),
             exchanges: self
                 .model
@@ -56,7 +60,10 @@ impl App {
 
     /// Opens the form of the selected policy.
     pub(super) fn edit(&mut self, now: Moment) -> Vec<Effect> {
-        self.list_state_mut().marked.clear();
+        if self.forbids_any().is_none() {
+            // This applies to the selected policy, not to the marked ones.
+            self.list_state_mut().marked.clear();
+        }
         self.begin_if_possible(Runbook::PolicySet.spec(), now)
     }
 

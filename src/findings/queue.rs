@@ -72,8 +72,8 @@ pub(super) const CHECK: Check = Check {
         Explanation {
             id: "Q7",
             title: "the consumers of a queue take no more messages",
-            means: "They hold as many messages as their prefetch limit allows, and acknowledge none. \
-                The other messages wait.",
+            means: "Its ready messages wait. The consumers hold as many as their prefetch limit allows, \
+                and acknowledge none.",
             needs: "The statistics of at most 2000 queues, and an rmqtop that keeps watching: \
                 `check` sees only one moment.",
             next: "The queue's details name its consumers: read their logs. Closing their connections \
@@ -117,7 +117,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     found.extend(gap.map(|gap| unseen(model, &gap)));
     found.extend(deserted(model, page, now));
     found.extend(looping(model));
-    found.extend(stalled(model));
+    found.extend(stalled(model, now));
     // A list of very many queues may be minutes old.
     let usual = freshness_limit(SourceKind::Queues);
     let old = model.queues.age(now).filter(|old| *old > usual);
@@ -194,7 +194,7 @@ fn looping(model: &Model) -> Option<Finding> {
 }
 
 /// Q7. Like Q5, it counts only the time between lists.
-fn stalled(model: &Model) -> Option<Finding> {
+fn stalled(model: &Model, now: Moment) -> Option<Finding> {
     let all = model.stalled.iter();
     let stalled: Vec<_> = all.filter(|(_, it)| it.lasted() >= STALLS).collect();
     let (subject, which) = match stalled.as_slice() {
@@ -205,12 +205,19 @@ fn stalled(model: &Model) -> Option<Finding> {
     let title = format!("the consumers of {which} take no more messages");
     let lines = stalled.iter().map(|((_, name), it)| {
         let (held, ready, long) = (it.unacknowledged, it.ready, age(it.lasted()));
-        format!("{name}: {held} unacknowledged, {ready} ready, no delivery for {long}")
+        format!("{name}: {held} unacknowledged, {ready} ready, no delivery seen for {long}")
     });
-    let cause = Cause::suspected(
-        "a consumer hangs, or does not acknowledge what it has finished",
-        "its messages take this long to process",
-    );
+    let cause = if model.alarms(now).is_empty() {
+        Cause::suspected(
+            "a consumer hangs, or does not acknowledge what it has finished",
+            "its messages take this long to process",
+        )
+    } else {
+        Cause::suspected(
+            "the alarm blocks the connections of the consumers, and with them their acknowledgements",
+            "those connections do not publish",
+        )
+    };
     let finding = Finding::new("Q7", Severity::Warning, subject, title);
     Some(finding.evidence([some(lines)]).causes([cause]))
 }

@@ -146,6 +146,11 @@ pub fn trouble(row: &QueueRow) -> Option<Trouble> {
     }
 }
 
+/// Whether the queue's process does not run.
+pub fn is_stopped(row: &QueueRow) -> bool {
+    matches!(trouble(row), Some(Trouble::Stopped(_)))
+}
+
 /// The nodes that are missing: replicas that are not online; for a queue without replicas, the node
 /// it is on.
 pub fn absent(row: &QueueRow) -> Vec<&NodeName> {

@@ -102,10 +102,10 @@ impl Model {
         let counted = counted.or_else(|| self.current_totals(now)?.objects.queues)?;
         // Mnesia does not count queues that are down, but lists them.
         let listed = self
-            .listed_queues(now)
-            .ok()
-            .filter(|_| !self.queues_are_well);
-        Some(counted.max(listed.and_then(|(page, _)| page.total).unwrap_or(0)))
+            .queues
+            .current(now, freshness_limit(SourceKind::Queues));
+        let listed = listed.filter(|_| !self.queues_are_well);
+        Some(counted.max(listed.and_then(|page| page.total).unwrap_or(0)))
     }
 
     /// Client connections to the cluster, from the statistics, or else summed over the members' own

@@ -278,14 +278,14 @@ impl Link {
     }
 
     async fn run(&self, read: &Read, deadline: Instant) -> Result<Output, RemoteError> {
+        let again = timeout_at(deadline, self.read_again(&self.master().await?, read)).await;
+        if let Some(output) = again.transpose() {
+            return self.judged(read, output.map(Ok));
+        }
         let argv = self.argv_of(read);
         // A connection that died unnoticed is replaced once: a read can safely be sent again.
         for is_last in [false, true] {
             let master = self.master().await?;
-            let again = timeout_at(deadline, self.read_again(&master, read)).await;
-            if let Some(output) = again.transpose() {
-                return self.judged(read, output.map(Ok));
-            }
             let stdin = match read.stdin() {
                 Some(_) => Stdio::piped,
                 None => Stdio::null,

@@ -23,7 +23,7 @@ const SETTLED_INTERVAL: Duration = Duration::from_secs(60);
 const BACKOFF_CAP: Duration = Duration::from_secs(8);
 /// Time limit for a connection attempt, after an answer did not arrive in time.
 const KNOCK_LIMIT: Duration = Duration::from_secs(1);
-/// The longest pause of a source whose data is on screen.
+/// The interval of a source whose data is on screen.
 const EAGER: Duration = Duration::from_secs(5);
 /// A source may use at most 1/`IDLE_SHARE` of the server's time.
 const IDLE_SHARE: u32 = 20;
@@ -55,7 +55,7 @@ impl Cadence {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Pace {
     Running,
-    /// Its data is on screen: the pauses are at most `EAGER`.
+    /// Its data is on screen: while it answers quickly, it is polled every `EAGER`.
     Eager,
     Paused,
 }
@@ -98,7 +98,11 @@ impl PollControl {
     /// Waits until `until` or a `now` signal; `false` if the actor must stop. While paused, only
     /// the signal ends the wait.
     pub(super) async fn wait(&mut self, until: Instant) -> bool {
-        let soon = until.min(Instant::now() + EAGER);
+        self.wait_between(until, until).await
+    }
+
+    /// Like `wait`; while the data is on screen, the wait ends at `soon`.
+    async fn wait_between(&mut self, soon: Instant, until: Instant) -> bool {
         loop {
             let pace = *self.pace.borrow_and_update();
             let due = async {
@@ -122,11 +126,11 @@ impl PollControl {
     }
 
     /// Like `wait`, for the pause after a poll that started at `begun`; a `reason` signal shortens
-    /// it.
-    async fn rest(&mut self, begun: Instant, pause: Pause) -> bool {
+    /// it. It is `eager` while the data is on screen.
+    async fn rest(&mut self, begun: Instant, pause: Pause, eager: Duration) -> bool {
         let reason = Arc::clone(&self.reason);
         tokio::select! {
-            goes_on = self.wait(begun + pause.usual) => return goes_on,
+            goes_on = self.wait_between(begun + eager, begun + pause.usual) => return goes_on,
             () = reason.notified() => {}
         }
         self.wait(begun + pause.least).await
@@ -275,11 +279,16 @@ pub(super) async fn poll<S: Source + ?Sized>(source: Arc<S>, mut control: PollCo
             failures.saturating_add(1)
         };
         let pause = pause_after(source.cadence(), &observation, failures, roll());
+        let eager = if is_good {
+            EAGER.max(pause.least).min(pause.usual)
+        } else {
+            pause.usual
+        };
         due = begun + pause.usual;
         if was_good.replace(is_good).is_some_and(|was| was != is_good) {
             control.neighbours.wake();
         }
-        if !control.report(observation).await || !control.rest(begun, pause).await {
+        if !control.report(observation).await || !control.rest(begun, pause, eager).await {
             return;
         }
     }

@@ -212,7 +212,11 @@ where
                 // ask the terminal for its cursor, and the answer goes to whoever reads the keys.
                 self.screen.terminal.swap_buffers();
             }
-            if redraw == Redraw::All || (redraw == Redraw::Clock && !self.move_clock()?) {
+            let is_overdue = has_ticked && due.is_some();
+            if redraw == Redraw::All
+                || is_overdue
+                || (redraw == Redraw::Clock && !self.move_clock()?)
+            {
                 due = self.draw_when_due(urgency)?;
             }
         }

@@ -312,7 +312,7 @@ fn a_queue_whose_consumers_take_nothing_for_a_minute_is_reported() {
     };
     let found = after(5, |_| ()).unwrap();
     assert_eq!(found.title, "the consumers of orders take no more messages");
-    let evidence = "orders: 10 unacknowledged, 112 ready, no delivery for 1m";
+    let evidence = "orders: 10 unacknowledged, 112 ready, no delivery seen for 1m";
     assert_eq!(found.evidence, [evidence]);
     assert_eq!(after(4, |_| ()), None, "too short");
     assert_eq!(

@@ -1,6 +1,7 @@
 //! Owns the record of queues whose consumers hold messages and take no more, while others wait. A
 //! single list cannot show that: every consumer is like that while it works on a message.
 
+use super::{Trouble, trouble};
 use crate::model::broker::{Backlog, QueuePage};
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
@@ -10,6 +11,7 @@ use std::time::Duration;
 /// Most consumers finish a message within this time.
 pub const STALLS: Duration = Duration::from_secs(60);
 /// The broker's rates cover five seconds, so lists further apart than this miss most deliveries.
+/// Such a gap prevents a stall from being reported, but does not end one.
 const GAP: Duration = Duration::from_secs(15);
 
 /// A queue that delivers nothing, although it has consumers and ready messages.
@@ -41,12 +43,14 @@ pub(super) fn note(known: &StalledQueues, seen: &mut QueuePage, at: Moment) -> S
         let figures = row.figures();
         let unacknowledged = figures.unacknowledged.filter(|count| *count > 0)?;
         let ready = figures.ready.filter(|count| *count > 0)?;
-        if figures.consumers? == 0 || figures.delivered? > 0.0 {
+        let is_unusable = || trouble(row).is_some_and(|it| it != Trouble::Thin);
+        if figures.consumers? == 0 || figures.delivered? > 0.0 || is_unusable() {
             return None;
         }
         let key = (row.vhost.clone(), row.name.clone());
         let is_same = |it: &&Stalled| {
-            it.unacknowledged == unacknowledged && it.ready <= ready && at.since(it.until) <= GAP
+            let is_watched = at.since(it.until) <= GAP || it.lasted() >= STALLS;
+            it.unacknowledged == unacknowledged && it.ready <= ready && is_watched
         };
         let stalled = Stalled {
             since: known.get(&key).filter(is_same).map_or(at, |it| it.since),

@@ -30,11 +30,17 @@ struct Turn<'a> {
     read: &'a Read,
     /// The channel, while it waits for a request.
     idle: Option<Child<Hold>>,
+    /// Whether the channel has never answered.
+    is_new: bool,
 }
 
 impl Drop for Turn<'_> {
     fn drop(&mut self) {
         let idle = self.idle.take();
+        if idle.is_none() && self.is_new {
+            // A forced command may refuse it, or hold its output back until it ends.
+            return self.link.give_up_standing(self.master);
+        }
         self.link.with_standing(self.master, |standing| match idle {
             Some(_) => standing.channels.insert(self.read.clone(), idle),
             None => standing.channels.remove(self.read),
@@ -70,7 +76,6 @@ impl Link {
     /// Runs a routine read on its standing channel; `None` if it must be sent in the usual way.
     pub(super) async fn read_again(&self, master: &Arc<Master>, read: &Read) -> Option<Output> {
         let mut turn = self.turn(master, read)?;
-        let is_new = turn.idle.is_none();
         let mut channel = if let Some(channel) = turn.idle.take() {
             channel
         } else {
@@ -78,14 +83,10 @@ impl Link {
             self.open(master, &argv, Stdio::piped).await.ok()?
         };
         let (mut to, mut from) = (channel.stdin().take()?, channel.stdout().take()?);
-        let output = ask(&mut to, &mut from).await;
-        if output.is_some() {
-            (*channel.stdin(), *channel.stdout()) = (Some(to), Some(from));
-            turn.idle = Some(channel);
-        } else if is_new {
-            self.give_up_standing(master);
-        }
-        output
+        let output = ask(&mut to, &mut from).await?;
+        (*channel.stdin(), *channel.stdout()) = (Some(to), Some(from));
+        turn.idle = Some(channel);
+        Some(output)
     }
 
     /// `None` if the read has no standing channel, or another caller uses that.
@@ -98,6 +99,7 @@ impl Link {
             link: self,
             master,
             read,
+            is_new: taken.is_none(),
             idle: taken.flatten(),
         })
     }

@@ -8,8 +8,8 @@ use crate::invocation::api::encoded;
 use crate::model::broker::{QueueFacts, QueuePage, QueueRow};
 use crate::model::name::{HostName, NodeName, QueueName, VhostName};
 use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceKind};
+use crate::model::queue::is_stopped;
 use crate::model::queue::report::SAMPLE;
-use crate::model::queue::trouble;
 use crate::model::subject::Subject;
 use futures_util::future::try_join_all;
 
@@ -86,11 +86,11 @@ impl OneQueue {
             .get(host, "nodes?columns=name,running")
             .await
             .and_then(expect_ok);
-        if !nodes.is_ok_and(|nodes| rows::any_stopped(&nodes)) {
+        if nodes.is_ok_and(|nodes| !rows::any_stopped(&nodes)) {
             return Ok(());
         }
         let all = lists::states(api, host, &encoded(self.vhost.0.raw())).await;
-        let is_it = |row: &&QueueRow| row.name == self.name && trouble(row).is_some();
+        let is_it = |row: &&QueueRow| row.name == self.name && is_stopped(row);
         match &all {
             Ok(all) => all.rows.iter().find(is_it).map_or(Ok(()), |row| {
                 let node = row.leader.as_ref().map_or("its node", NodeName::as_str);

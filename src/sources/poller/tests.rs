@@ -150,6 +150,19 @@ async fn source_is_polled_immediately_and_then_at_its_interval() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn source_on_screen_is_polled_at_once_and_then_often_unless_it_fails() {
+    let refused = FailureKind::Unauthorized;
+    let acts = [Act::Answer, Act::Answer, Act::Fail(refused)];
+    let mut bench = run_at(Cadence::of(SourceKind::Policies), acts);
+    bench.next().await;
+    tokio::time::advance(Duration::from_secs(20)).await;
+    bench.pace.send(Pace::Eager).unwrap();
+    for expected in [(None, 20), (Some(refused), 25), (None, 85)] {
+        assert_eq!(bench.next().await, expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn hung_source_times_out_and_polling_continues() {
     let mut bench = run([Act::Hang]);
     assert_eq!(bench.next().await, (Some(FailureKind::Timeout), 4));

@@ -11,7 +11,7 @@ use crate::model::freshness_limit;
 use crate::model::observation::{FailureKind, SourceKind};
 use crate::model::queue::report::{Binding, Consumer, QueueReport, SAMPLE};
 use crate::model::queue::settings::{Origin, Setting};
-use crate::model::queue::trouble;
+use crate::model::queue::{is_stopped, trouble};
 use crate::model::reading::{Freshness, Reading};
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
@@ -30,7 +30,7 @@ pub(super) fn detail(page: &mut Page<'_>, thing: &Subject) {
     let Some(listed) = found else {
         return page.say(Role::Text, "this queue is gone");
     };
-    let reading = app.model.queue.of(thing);
+    let reading = app.model.queue.of(thing).filter(|_| !is_stopped(listed));
     let report = reading.and_then(Reading::last).map(|report| &**report);
     // A very long queue list is up to a minute old and has no message counts.
     let limit = freshness_limit(SourceKind::Queue);
@@ -62,7 +62,7 @@ pub(super) fn detail(page: &mut Page<'_>, thing: &Subject) {
         page.figure(label, Some(name.to_owned()));
     }
     let Some(report) = report else {
-        return say_why(page, reading);
+        return say_why(page, listed, reading);
     };
     if let Some(reading) = reading {
         age(page, reading);
@@ -162,9 +162,13 @@ fn history(page: &mut Page<'_>, report: &QueueReport) {
 }
 
 /// Says why the remaining sections are missing.
-fn say_why(page: &mut Page<'_>, reading: Option<&Reading<Box<QueueReport>>>) {
+fn say_why(page: &mut Page<'_>, row: &QueueRow, reading: Option<&Reading<Box<QueueReport>>>) {
     page.heading("Consumers, settings and bindings");
     match reading.and_then(Reading::failure) {
+        None if is_stopped(row) => page.say(
+            Role::Text,
+            "the broker does not show them while the queue does not run",
+        ),
         None => page.say(Role::Dim, &unasked(&page.scene)),
         Some(failure) if failure.kind == FailureKind::Absent => page.say(
             Role::Text,
