@@ -159,3 +159,13 @@ fn restored_sort_order_does_not_start_a_sweep() {
     );
     assert!(stage.press("shift-c").contains(&sweep));
 }
+
+#[test]
+fn a_long_title_gives_way_to_the_position_in_the_list() {
+    let mut scene = many(3000);
+    let mut stage = Stage::on(&scene);
+    stage.press("3 space shift-y");
+    scene.sees(0, swept(5));
+    stage.passes(Duration::from_secs(20)).shows(&scene);
+    shows(&stage.text(80, 24), &[&["Queues 3000", "… 1-18 of 3000"]]);
+}

@@ -144,6 +144,7 @@ case_a_blocked_canary_leaves_nothing_behind() {
     # The queues first: on 4.3 new connections are listed only after a moment.
     eventually 40 "its queues are gone during the alarm" no_queue_is_left
     eventually 10 "its connections too" no_connection_is_left
+    await_alarm_in_statistics node2
     ctl node2 set_vm_memory_high_watermark 0.4
 }
 

@@ -61,6 +61,7 @@ case_faults_of_members_are_named_first() {
     is_well_again
     ctl node3 set_vm_memory_high_watermark absolute 1MB
     named_first critical 'memory alarm on rabbit@rabbit-node3' 'changed its watermark' 'memory alarm'
+    await_alarm_in_statistics node3
     ctl node3 set_vm_memory_high_watermark 0.4
     is_well_again
     ctl node3 set_disk_free_limit 100000GB

@@ -56,6 +56,7 @@ case_an_alarm_is_relieved_and_an_upgrade_is_advised() {
     expect "the release that it starts from" says "$RELEASE"
     ctl node2 set_vm_memory_high_watermark 0.0001 > /dev/null
     eventually 30 "status names what relieves it" answered alarm-relief
+    await_alarm_in_statistics node2
     rmqtop run alarm-relief rabbit-node2 memory=40 --execute
     expect_code 0
     expect "no alarm, by the broker's own check" api rabbit-node1 health/checks/alarms

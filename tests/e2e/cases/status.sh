@@ -141,6 +141,7 @@ case_an_alarm_is_critical() {
     ctl node2 set_vm_memory_high_watermark absolute 1MB
     eventually 30 "a memory alarm of node2" status_shows '.broker.alarms == [{node: "rabbit@rabbit-node2", resource: "memory"}]'
     check_ends_with 2 || fail "check ends with 2"
+    await_alarm_in_statistics node2
     ctl node2 set_vm_memory_high_watermark 0.4
     eventually 40 "check ends with 0" check_ends_with 0
 }

@@ -184,6 +184,7 @@ case_a_watcher_sees_what_one_look_cannot() {
     eventually 60 "it is connected" lists connections 'length == 1'
     ctl node2 set_vm_memory_high_watermark absolute 1MB
     eventually 60 "D11: blocked connections time out" has_opened D11
+    await_alarm_in_statistics node2
     ctl node2 set_vm_memory_high_watermark 0.4
     inside rabbit-node3 rabbitmq-plugins -q disable rabbitmq_management rabbitmq_management_agent
     eventually 120 "D15: no statistics" has_opened D15

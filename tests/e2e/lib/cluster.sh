@@ -167,3 +167,12 @@ make_whole() {
         wait_until 60 "haproxy on $host sees three servers up" servers_up "$host" || return 1
     done
 }
+
+# A node's statistics lag by seconds. An alarm that ends before they show it would appear in the next case.
+await_alarm_in_statistics() { # node
+    eventually 30 "the statistics show the alarm" has_alarm_in_statistics "$1"
+}
+
+has_alarm_in_statistics() { # node
+    api rabbit-node1 "nodes/rabbit@$(host "$1")" | jq -e .mem_alarm
+}

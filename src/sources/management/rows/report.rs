@@ -144,7 +144,9 @@ mod tests {
             "messages_details":{"samples":[{"sample":50,"timestamp":2},{"sample":7,"timestamp":1}]}}"#;
         let bindings = r#"[{"source":"","routing_key":"q","arguments":{}},
             {"source":"amq.topic","routing_key":"paid.#","arguments":{"a":1}}]"#;
-        let report = queue(&answer(body), &answer(body), &answer(bindings)).unwrap();
+        // The rate of a history is that of its last step.
+        let history = answer(&body.replace("2.5", "0.0"));
+        let report = queue(&answer(body), &history, &answer(bindings)).unwrap();
         assert_eq!(report.depths, [7, 50]);
         assert_eq!(report.figures.messages, Some(7));
         assert_eq!(report.facts.queue_type, Some(QueueType::Quorum));
