@@ -3,8 +3,8 @@
 # its type of queue is checked before anything is sent.
 
 only_on 4.3 queues_are_purged_and_deleted connections_are_closed
-only_on 3.10 a_queue_that_is_down_is_not_called_absent no_message_is_lost_though_their_mover_is_killed
-only_on "3.10 4.3" messages_are_shown_and_dead_letters_published_again
+only_on 3.10 no_message_is_lost_though_their_mover_is_killed
+only_on "3.10 4.3" a_queue_that_is_down_is_not_called_absent messages_are_shown_and_dead_letters_published_again
 
 queue_path() { jq -rn --arg name "$1" '"queues/%2F/\($name | @uri)"'; }
 
@@ -207,7 +207,7 @@ case_a_queue_that_is_down_is_not_called_absent() {
     eventually 20 "the queue is down" lists queues 'map(.state) == ["down"] or map(.state) == ["stopped"]'
     rmqtop plan queue-purge mail
     expect_not "the plan denies that it exists" says 'has no queue'
-    expect "it says why" says 'mail is listed as down'
+    expect "it says why" grep -qE 'mail is (listed as down|down|stopped)' "$out"
     rmqtop plan queue-purge other
     expect "another one is absent" says 'has no queue other'
     expect "the queue is counted" status_shows '.broker.totals.queues == 1'
