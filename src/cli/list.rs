@@ -37,7 +37,8 @@ const SWEPT: [&str; 4] = ["queue", "vhost", "ready", "unacked"];
 /// Options of the lists.
 #[derive(Debug, Args)]
 pub struct ListArgs {
-    /// Only rows with this text; !TEXT for rows without it, -f TEXT for its letters in order
+    /// Only rows with this text; !TEXT for rows without it, =TEXT for a whole name, -f TEXT for its
+    /// letters in order, ~PATTERN for a regular expression, COLUMN:TEXT for one column
     #[arg(
         long,
         value_name = "TEXT",
