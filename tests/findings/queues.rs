@@ -298,6 +298,7 @@ fn a_queue_whose_consumers_take_nothing_for_a_minute_is_reported() {
                 unacknowledged: Some(10),
                 consumers: Some(1),
                 delivered: Some(0.0),
+                deliveries: Some(10),
                 ..QueueFigures::default()
             };
             if number == 6 {
@@ -315,17 +316,13 @@ fn a_queue_whose_consumers_take_nothing_for_a_minute_is_reported() {
     let evidence = "orders: 10 unacknowledged, 112 ready, no delivery seen for 1m";
     assert_eq!(found.evidence, [evidence]);
     assert_eq!(after(4, |_| ()), None, "too short");
+    assert!(after(30, |_| ()).is_some(), "lists may be far apart");
     assert_eq!(
-        after(30, |_| ()),
+        after(10, |it| it.deliveries = Some(11)).map(|it| it.evidence),
         None,
-        "deliveries between the lists are not seen"
+        "a delivery between two lists, which no rate shows"
     );
-    assert_eq!(
-        after(5, |it| it.delivered = Some(0.2)),
-        None,
-        "a slow consumer"
-    );
-    assert_eq!(after(5, |it| it.delivered = None), None, "no rates");
+    assert_eq!(after(5, |it| it.deliveries = None), None, "no statistics");
     assert_eq!(after(5, |it| it.ready = Some(50)), None, "it has shrunk");
     assert_eq!(
         after(5, |it| it.unacknowledged = Some(9)),

@@ -110,6 +110,9 @@ pub struct QueueFigures {
     pub published: Option<f64>,
     /// Messages per second to consumers.
     pub delivered: Option<f64>,
+    /// All deliveries that the broker has counted; only short lists ask for it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deliveries: Option<u64>,
     /// Whether nearly all deliveries are redeliveries, and nothing is acknowledged. A flag instead of
     /// two more rates keeps long lists small.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -10,9 +10,6 @@ use std::time::Duration;
 
 /// Most consumers finish a message within this time.
 pub const STALLS: Duration = Duration::from_secs(60);
-/// The broker's rates cover five seconds, so lists further apart than this miss most deliveries.
-/// Such a gap prevents a stall from being reported, but does not end one.
-const GAP: Duration = Duration::from_secs(15);
 
 /// A queue that delivers nothing, although it has consumers and ready messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,6 +22,8 @@ pub struct Stalled {
     pub ready: u64,
     /// The messages that its consumers hold.
     pub unacknowledged: u64,
+    /// Its count of deliveries. The rate covers only five seconds, and misses a slow consumer.
+    deliveries: u64,
 }
 
 /// The queues that deliver nothing, by virtual host and name.
@@ -44,19 +43,20 @@ pub(super) fn note(known: &StalledQueues, seen: &mut QueuePage, at: Moment) -> S
         let unacknowledged = figures.unacknowledged.filter(|count| *count > 0)?;
         let ready = figures.ready.filter(|count| *count > 0)?;
         let is_unusable = || trouble(row).is_some_and(|it| it != Trouble::Thin);
-        if figures.consumers? == 0 || figures.delivered? > 0.0 || is_unusable() {
+        let deliveries = figures.deliveries?;
+        if figures.consumers? == 0 || is_unusable() {
             return None;
         }
         let key = (row.vhost.clone(), row.name.clone());
         let is_same = |it: &&Stalled| {
-            let is_watched = at.since(it.until) <= GAP || it.lasted() >= STALLS;
-            it.unacknowledged == unacknowledged && it.ready <= ready && is_watched
+            (it.deliveries, it.unacknowledged) == (deliveries, unacknowledged) && it.ready <= ready
         };
         let stalled = Stalled {
             since: known.get(&key).filter(is_same).map_or(at, |it| it.since),
             until: at,
             ready,
             unacknowledged,
+            deliveries,
         };
         if stalled.lasted() >= STALLS {
             row.facts_mut().backlog = Some(Backlog::Stalled);

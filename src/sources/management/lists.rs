@@ -29,8 +29,10 @@ pub(super) const ROW: &str = "vhost,name,type,node,leader,members,online,slave_n
     synchronised_slave_nodes,state,sync_messages,durable,exclusive,policy,operator_policy,\
     effective_policy_definition,messages,messages_ready,messages_unacknowledged,consumers,\
     consumer_capacity,message_bytes,message_stats.publish_details,message_stats.deliver_get_details";
-/// The columns that show a redelivery loop. Only short lists are polled often enough to need them.
-const LOOP: &str = "message_stats.redeliver_details,message_stats.ack_details";
+/// The columns that show a redelivery loop or stalled consumers. Only short lists are polled often
+/// enough to need them.
+const LOOP: &str =
+    "message_stats.redeliver_details,message_stats.ack_details,message_stats.deliver_get";
 /// The columns that are available without statistics.
 pub(super) const PLAIN: &str = "vhost,name,type,node,leader,members,online,state,durable,exclusive,policy,\
     operator_policy,effective_policy_definition";

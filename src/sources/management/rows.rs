@@ -125,7 +125,7 @@ wire!(Totals {
 });
 wire!(Flow {
     publish as "publish_details", deliver as "deliver_get_details", ack as "ack_details",
-    redeliver as "redeliver_details",
+    redeliver as "redeliver_details", deliveries as "deliver_get",
 });
 wire!(ChurnRates {
     connection_created_details,

@@ -3,6 +3,7 @@
 # its type of queue is checked before anything is sent.
 
 only_on 4.3 queues_are_purged_and_deleted connections_are_closed
+only_on long a_consumer_that_acknowledges_nothing_is_reported
 only_on 3.10 no_message_is_lost_though_their_mover_is_killed
 only_on "3.10 4.3" a_queue_that_is_down_is_not_called_absent messages_are_shown_and_dead_letters_published_again
 
@@ -211,4 +212,22 @@ case_a_queue_that_is_down_is_not_called_absent() {
     rmqtop plan queue-purge other
     expect "another one is absent" says 'has no queue other'
     expect "the queue is counted" status_shows '.broker.totals.queues == 1'
+}
+
+case_a_consumer_that_acknowledges_nothing_is_reported() {
+    local type
+    cp "$E2E_DIR/lib/publish.escript" "$(host_root rabbit-node3)/root/"
+    for type in classic quorum; do
+        declare_queue "$type" "$type"
+        put_message "$type"
+        start "$type" inside rabbit-node3 escript /root/publish.escript --hold amqp://guest:guest@localhost/%2f "$type"
+        eventually 60 "the consumer of $type holds its message" counts_ready "$type" 0
+        put_message "$type"
+    done
+    start watch watch_stamped
+    # The wait itself is a minute.
+    eventually 90 "both queues are stalled" watched \
+        '.event == "finding_opened" and .finding.id == "Q7" and (.finding.evidence | length) == 2'
+    ctl node3 close_all_connections 'the test is over'
+    eventually 30 "the finding closes" watched '.event == "finding_closed" and .finding.id == "Q7"'
 }

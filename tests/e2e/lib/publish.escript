@@ -7,13 +7,22 @@
 %%
 %% usage: publish.escript URI NOTES QUEUE...
 %%        publish.escript --missing URI NOTES QUEUE...
+%%        publish.escript --hold URI QUEUE
 %%
 %% NOTES gets a line for each confirmed message ("QUEUE NUMBER"), one for each
 %% connection lost ("lost REASON"), and at its end "longest MILLISECONDS": the
 %% longest time from one confirmation to the next. Ends when NOTES.stop exists.
 %% With --missing reads all messages of the queues, and prints how many of the
 %% confirmed ones were not there. A QUEUE that is a stream is given as stream:NAME.
+%% With --hold takes one message and never acknowledges it. Ends with its connection.
 
+main(["--hold", Uri, Queue]) ->
+    {Connection, Channel} = open(#{params => begin_with(Uri)}, none),
+    {'basic.qos_ok'} = amqp_channel:call(Channel, {'basic.qos', 0, 1, false}),
+    Consume = {'basic.consume', 0, list_to_binary(Queue), <<>>, false, false, false, false, []},
+    amqp_channel:subscribe(Channel, Consume, self()),
+    Watch = monitor(process, Connection),
+    receive {'DOWN', Watch, _, _, _} -> halt(0) end;
 main(["--missing", Uri, Notes | Queues]) ->
     {_, Channel} = open(#{params => begin_with(Uri)}, none),
     {ok, Text} = file:read_file(Notes),

@@ -153,6 +153,7 @@ fn queue_row(row: &Queue<'_>, known: &mut Known) -> Option<QueueRow> {
         bytes: wire::count(row.message_bytes),
         published: rate(flow.publish),
         delivered,
+        deliveries: wire::count(flow.deliveries),
         only_redelivers: only_redelivers(delivered, rate(flow.redeliver), rate(flow.ack)),
     };
     Some(QueueRow::new(name, known.facts(row)?).counted(figures))
