@@ -26,6 +26,7 @@ pub mod past;
 pub mod policies;
 pub mod run;
 pub mod runs;
+mod search;
 pub mod setup;
 mod sweep;
 pub mod views;

@@ -72,6 +72,10 @@ pub fn draw_on(buf: &mut Buffer, area: Rect, app: &App, theme: &Theme, now: Mome
     pane::draw(buf, body, &scene);
     let mut drawn = footer::draw(buf, foot, &scene);
     match modal::draw(buf, body, &scene) {
+        // The filter of details is typed in the footer.
+        Some(on_top) if app.filter_of_details().is_some() => {
+            drawn.scroll_limit = on_top.scroll_limit;
+        }
         Some(on_top) => drawn = on_top,
         None => drawn.rows = scene.rows.take(),
     }

@@ -79,7 +79,7 @@ impl App {
                 modal,
                 Modal::Detail(
                     Subject::Host(_) | Subject::Balancer(_) | Subject::Proxy { .. },
-                    _
+                    ..
                 )
             )
         });

@@ -202,7 +202,7 @@ pub static COMMANDS: &[CommandSpec] = &[
     spec(Command::HistoryBack, "back", &["["], Group::Views, "Goes one view back."),
     spec(Command::HistoryForward, "forward", &["]"], Group::Views, "Goes one view forward."),
     spec(Command::Palette, "palette", &[":"], Group::Console, "Finds a command or a runbook by its name.").hint("command"),
-    spec(Command::Filter, "filter", &["/"], Group::Selected, "Shows only rows with this text. Also: !text for rows without it, =text for a whole name or number, -f text for its letters in order, ~pattern for a regular expression, column:text for one column, column:>9 for greater figures; ! inverts each of these.").hint("filter"),
+    spec(Command::Filter, "filter", &["/"], Group::Selected, "Shows only rows with this text; in details, only such lines. Also: !text for rows without it, =text for a whole name or number, -f text for its letters in order, ~pattern for a regular expression, column:text for one column, column:>9 for greater figures; ! inverts each of these.").hint("filter"),
     spec(Command::Help, "help", &["?", "f1"], Group::Console, "Lists every command with its keys.").hint("help"),
     spec(Command::Actions, "actions", &["a"], Group::Selected, "Lists what can be done to the selected node and to the cluster; type to find an action by its name or its rabbitmqctl command. Nothing is done until you have seen and confirmed the plan.").hint("actions"),
     spec(Command::Open, "details", &["enter", "d"], Group::Selected, "Opens everything known about the selected thing, with the evidence.").everywhere().hint("details"),

@@ -35,7 +35,7 @@ impl App {
                         | Subject::Balancer(_)
                         | Subject::Proxy { .. }
                         | Subject::Vip(_),
-                    _
+                    ..
                 )
             )
         });

@@ -7,13 +7,14 @@ pub(super) mod filter;
 pub mod growth;
 
 pub use columns::Columns;
+pub use filter::Filter;
 
 use super::App;
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
 use crate::model::reading::Reading;
 use crate::model::subject::Subject;
-use filter::{Filter, kept};
+use filter::kept;
 use growth::Growth;
 use std::borrow::Cow;
 use std::cmp::Ordering;
@@ -274,11 +275,15 @@ pub struct Choice {
 }
 
 impl Choice {
-    /// Whether the filter or the sorting needs this column's values.
-    pub fn uses(&self, column: &str) -> bool {
-        let is_sorted = self.sorting.is_some_and(|it| it.column == column);
-        let filtered = self.filter.trim_start_matches('!').split_once(':');
-        is_sorted || filtered.is_some_and(|(name, _)| name.trim().eq_ignore_ascii_case(column))
+    /// The one of these columns that the filter searches; `None` if it searches whole rows.
+    pub fn searched(&self, headings: &[Heading]) -> Option<&'static str> {
+        filter::split(&self.filter, headings).0
+    }
+
+    /// The columns whose values the sorting and the filter need.
+    pub fn uses(&self, headings: &[Heading]) -> Vec<&'static str> {
+        let sorted = self.sorting.map(|it| it.column);
+        sorted.into_iter().chain(self.searched(headings)).collect()
     }
 }
 

@@ -19,6 +19,8 @@ impl App {
         self.looked = Some(looked);
         self.judged += 1;
         self.lists.remove(MESSAGES);
+        // A filter that is being typed was meant for what closes here.
+        self.filter = None;
         self.modals
             .retain(|modal| !matches!(modal, Modal::Run(..) | Modal::Detail(..)));
         if self.modals.is_empty() {

@@ -20,7 +20,7 @@ impl App {
     /// Recomputes the impact if other details are open or something has changed.
     pub(super) fn count_loss(&mut self, now: Moment) {
         let details = self.modals.iter().rev().find_map(|modal| {
-            if let Modal::Detail(subject, _) = modal {
+            if let Modal::Detail(subject, ..) = modal {
                 fails(subject)
             } else {
                 None

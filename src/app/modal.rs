@@ -54,8 +54,8 @@ pub enum Modal {
     Run(RunId, Scroll),
     /// The options for an interrupted run.
     Interrupted(RunMenu),
-    /// Everything known about one thing.
-    Detail(Subject, Scroll),
+    /// Everything known about one thing, and the filter for its lines.
+    Detail(Subject, Scroll, String),
 }
 
 /// A scroll offset in lines; drawing clamps it to the content.
@@ -103,7 +103,7 @@ fn moving(keymap: &Keymap, press: KeyPress) -> Option<Command> {
 
 /// The subject of a modal, for the actions on it.
 fn subject_of(modal: &Modal) -> Option<Subject> {
-    if let Modal::Detail(subject, _) = modal {
+    if let Modal::Detail(subject, ..) = modal {
         Some(subject.clone())
     } else if let Modal::Run(id, _) = modal {
         Some(Subject::Run(id.clone()))
@@ -127,15 +127,19 @@ impl App {
             // Keys typed after a confirmation must not hide or freeze the run.
             (Command::Pane(_) | Command::Pause | Command::PollNow, Modal::Run(..))
             | (Command::Help, Modal::Help(_)) => return None,
-            (Command::Copy, Modal::Detail(subject, _)) => {
+            (Command::Copy, Modal::Detail(subject, ..)) => {
                 return Some(self.copy(vec![subject.clone()], now));
             }
             // The letters after it must not run as commands.
             (Command::Filter, Modal::Help(_)) => return Some(self.command(Command::Palette, now)),
-            (Command::Pane(_), _) | (Command::Filter, Modal::Detail(..)) => self.close_all(),
-            (Command::Edit, Modal::Detail(thing, _))
+            (Command::Pane(_), _) => self.close_all(),
+            (Command::Back, Modal::Detail(_, _, filter)) if !filter.is_empty() => {
+                self.set_filter("");
+                return Some(Vec::new());
+            }
+            (Command::Edit, Modal::Detail(thing, ..))
                 if self.selected(now).as_ref() == Some(thing) => {}
-            (Command::Logs, Modal::Detail(..))
+            (Command::Logs | Command::Filter, Modal::Detail(..))
             | (
                 Command::Palette
                 | Command::Plan
@@ -205,7 +209,7 @@ impl App {
             Modal::Help(scroll)
             | Modal::Refused(_, scroll)
             | Modal::Run(_, scroll)
-            | Modal::Detail(_, scroll) => {
+            | Modal::Detail(_, scroll, _) => {
                 let command = self.keymap.in_modal(press.chord);
                 if command == Some(Command::Back) || press.chord == key!(q) {
                     return Vec::new();
@@ -245,7 +249,7 @@ impl App {
         self.remember(entry.clone());
         let acts = matches!(entry, Entry::Runbook(_))
             || matches!(entry, Entry::Command(spec) if spec.command == Command::Actions);
-        if acts && let Some(Modal::Detail(thing, _)) = self.modals.last() {
+        if acts && let Some(Modal::Detail(thing, ..)) = self.modals.last() {
             if self.selected(now).as_ref() != Some(thing) {
                 self.say(
                     Tone::Refused,
@@ -352,7 +356,7 @@ impl App {
                 Modal::Help(scroll)
                 | Modal::Refused(_, scroll)
                 | Modal::Run(_, scroll)
-                | Modal::Detail(_, scroll),
+                | Modal::Detail(_, scroll, _),
             ) => scroll.0 = scroll.0.min(scroll_limit),
             Some(Modal::Confirm(confirm)) => {
                 confirm.scroll.0 = confirm.scroll.0.min(scroll_limit);
@@ -441,7 +445,7 @@ impl App {
         let is_way = |modal: &Modal| {
             matches!(
                 modal,
-                Modal::Form(_) | Modal::Actions(_) | Modal::Detail(Subject::Finding { .. }, _)
+                Modal::Form(_) | Modal::Actions(_) | Modal::Detail(Subject::Finding { .. }, ..)
             )
         };
         self.modals.retain(|modal| !is_way(modal));

@@ -9,7 +9,7 @@ use super::field::Field;
 use super::focus::Side;
 use super::list::{Choice, Faults, List, ListState};
 use super::modal::columns::ColumnMenu;
-use super::modal::palette::{Entry, Palette};
+use super::modal::palette::Palette;
 use super::modal::{Modal, Scroll};
 use super::msg::{KeyPress, PlacedRow, Stroke, Turn};
 use super::notice::Tone;
@@ -31,15 +31,14 @@ impl App {
         if self.keymap.in_pane(press.chord) == Some(Command::Interrupt) {
             return self.interrupt(now);
         }
+        if self.types_filter() {
+            return self.filter_key(press, now);
+        }
         if let Some(effects) = self.pass_through(press, now) {
             return effects;
         }
         if !self.modals.is_empty() {
             return self.modal_key(press, now);
-        }
-        if self.filter.is_some() {
-            self.filter_key(press, now);
-            return Vec::new();
         }
         if let Some(command) = self.keymap.in_pane(press.chord) {
             return self.command(command, now);
@@ -57,12 +56,10 @@ impl App {
     }
 
     pub(super) fn paste(&mut self, text: &str, now: Moment) {
-        if !self.modals.is_empty() {
+        if self.types_filter() {
+            self.edit_filter(|field| field.paste(text));
+        } else {
             self.modal_paste(text, now);
-        } else if let Some(field) = &mut self.filter {
-            field.paste(text);
-            let text = field.text().to_owned();
-            self.list_state_mut().choice.filter = text;
         }
     }
 
@@ -77,34 +74,6 @@ impl App {
             stroke: Stroke::Held,
         };
         self.key(press, now)
-    }
-
-    fn filter_key(&mut self, press: KeyPress, now: Moment) {
-        match press.chord {
-            key!(esc) => {
-                self.filter = None;
-                self.list_state_mut().choice.filter.clear();
-            }
-            key!(enter) => {
-                let typed = self.filter.take().filter(|field| !field.text().is_empty());
-                if let Some(typed) = typed {
-                    self.remember(Entry::Filter {
-                        pane: self.pane().name(),
-                        text: typed.text().to_owned(),
-                    });
-                }
-            }
-            key!(up) => self.step(Motion::Up, now),
-            key!(down) => self.step(Motion::Down, now),
-            _ => {
-                let Some(field) = &mut self.filter else {
-                    return;
-                };
-                let _edit = field.key(press);
-                let text = field.text().to_owned();
-                self.list_state_mut().choice.filter = text;
-            }
-        }
     }
 
     /// Runs `command`, or says why not.
@@ -141,7 +110,7 @@ impl App {
             Command::SaveAs(form) => return vec![Effect::Save(form)],
             Command::Suspend => return vec![Effect::Suspend],
             Command::Help => self.modals.push(Modal::Help(Scroll::default())),
-            Command::Filter => self.filter = Some(Field::new(&self.list_state().choice.filter)),
+            Command::Filter => self.filter = Some(Field::new(self.filter_in_force())),
             Command::Faults => self.toggle_faults(),
             Command::NextList => self.next_list(),
             Command::Actions => {
@@ -273,7 +242,9 @@ impl App {
                 self.show_run(id.clone());
             }
         } else {
-            self.modals.push(Modal::Detail(subject, Scroll::default()));
+            self.filter = None;
+            self.modals
+                .push(Modal::Detail(subject, Scroll::default(), String::new()));
         }
     }
 
@@ -382,7 +353,7 @@ impl App {
         now: Moment,
     ) -> Option<Vec<Effect>> {
         let is_open = self.keymap.in_pane(press.chord) == Some(Command::Open);
-        let Modal::Detail(subject, _) = from else {
+        let Modal::Detail(subject, ..) = from else {
             return None;
         };
         let (leads_to, runbook) = (self.list().leads_to(), self.pane().runbook);
@@ -453,7 +424,7 @@ impl App {
         self.list_state().subject(&*rows)
     }
 
-    fn step(&mut self, motion: Motion, now: Moment) {
+    pub(super) fn step(&mut self, motion: Motion, now: Moment) {
         let page = self.page();
         self.select(now, |place, end| match motion {
             Motion::Up => place.saturating_sub(1),

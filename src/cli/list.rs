@@ -61,25 +61,6 @@ pub struct ListArgs {
     pub format: Format,
 }
 
-impl ListArgs {
-    /// Whether nothing but these columns is printed, sorted by or searched.
-    fn needs_only(&self, columns: &[&str]) -> bool {
-        let filter = self.filter.trim_start_matches('!').split_once(':');
-        let searched = filter.map(|(column, _)| column);
-        let sorted = self.sort.iter().map(|it| it.trim_start_matches('-'));
-        let mut needed = self
-            .columns
-            .iter()
-            .map(String::as_str)
-            .chain(sorted)
-            .chain(searched);
-        let needs_all = self.columns.is_empty() || self.faults;
-        !needs_all
-            && (self.filter.is_empty() || searched.is_some())
-            && needed.all(|column| columns.contains(&column))
-    }
-}
-
 /// The output formats.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
@@ -184,15 +165,15 @@ pub async fn run(cluster: &Cluster, list: &ListCommand, out: &Out) -> anyhow::Re
     let (list, args) = list.parts();
     let engine = Engine::open(cluster);
     let is_of_queues = list.from == Some(SourceKind::Queues);
-    let can_stream = is_of_queues && can_stream(cluster, list, args)?;
+    let need = Need::of(cluster, list, args)?;
     if is_of_queues
-        && args.needs_only(&SWEPT)
+        && need.is_swept
         && let Some(page) = engine.fleet.sweep_queues().await
     {
         engine.close();
         return print(&of_page(cluster, page, list, args)?, args, out).map(|()| 0);
     }
-    if can_stream {
+    if is_of_queues && need.can_stream {
         let export = engine.fleet.export_queues().await;
         let export = export.map_err(|why| anyhow::anyhow!("the queues are not known: {why}"));
         if let Some(export) = export.inspect_err(|_| engine.close())? {
@@ -249,12 +230,36 @@ fn of_page(
     shown(cluster, model, list, args)
 }
 
-/// Whether very many queues could be printed as they are read: sorting needs all rows at once, and
-/// a filter may need statistics.
-fn can_stream(cluster: &Cluster, list: Printed<'_>, args: &ListArgs) -> anyhow::Result<bool> {
-    let mut app = shown(cluster, Model::new(cluster.inventory.clone()), list, args)?;
-    app.model.counts_apart = true;
-    Ok(args.sort.is_none() && !needs_statistics(&app, args))
+/// The cheaper ways in which very many queues could be printed.
+#[derive(Debug, Clone, Copy)]
+struct Need {
+    /// The Prometheus plugin has all that is needed.
+    is_swept: bool,
+    /// Rows can be printed as they are read: sorting needs all at once, and a filter may need statistics.
+    can_stream: bool,
+}
+
+impl Need {
+    /// Also checks the arguments, before anything is asked.
+    fn of(cluster: &Cluster, list: Printed<'_>, args: &ListArgs) -> anyhow::Result<Self> {
+        let mut app = shown(cluster, Model::new(cluster.inventory.clone()), list, args)?;
+        app.model.counts_apart = true;
+        Ok(Self {
+            is_swept: needs_only(&SWEPT, &app, args),
+            can_stream: args.sort.is_none() && !needs_statistics(&app, args),
+        })
+    }
+}
+
+/// Whether nothing but these columns is printed, sorted by or searched.
+fn needs_only(columns: &[&str], app: &App, args: &ListArgs) -> bool {
+    let (choice, headings) = (&app.list_state().choice, app.list().headings());
+    let searches_rows = !choice.filter.is_empty() && choice.searched(&headings).is_none();
+    let printed = args.columns.iter().map(String::as_str);
+    !(args.columns.is_empty() || args.faults || searches_rows)
+        && printed
+            .chain(choice.uses(&headings))
+            .all(|column| columns.contains(&column))
 }
 
 /// Whether the chosen columns, the sorting or the filter need more than the number of messages.

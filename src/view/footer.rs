@@ -16,10 +16,6 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
 
-/// The help line for the filter syntax and keys.
-const FILTER_HELP: &str =
-    "!not  =whole  -f letters  ~pattern  column:text  column:>9   ↵ keeps  esc clears ";
-
 /// Draws the footer.
 pub fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) -> Drawn {
     if let Some(field) = &scene.app.filter {
@@ -30,10 +26,18 @@ pub fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) -> Drawn {
         ];
         let end = paint::left(buf, area, typed);
         let room = after(area, end.saturating_add(2));
-        if let Some(fault) = scene.app.list_state().fault() {
+        if let Some(fault) = scene.app.filter_fault() {
             paint::fitted(buf, room, scene, vec![scene.span(Role::Warn, fault)]);
         } else {
-            let help = vec![scene.span(Role::Dim, FILTER_HELP)];
+            let has_columns = scene.app.filter_of_details().is_none();
+            let columns = if has_columns {
+                "  column:text  column:>9"
+            } else {
+                ""
+            };
+            let help =
+                format!("!not  =whole  -f letters  ~pattern{columns}   ↵ keeps  esc clears ");
+            let help = vec![scene.span(Role::Dim, help)];
             if paint::spans_width(&help) <= room.width {
                 paint::right(buf, room, help);
             }
@@ -112,12 +116,11 @@ fn hint(scene: &Scene<'_>, spec: &CommandSpec) -> Vec<Span<'static>> {
 /// Notes that a list is filtered. It comes before anything else in this row: hidden rows must not
 /// look as if they did not exist.
 fn narrowed(scene: &Scene<'_>) -> Vec<Span<'static>> {
-    let choice = &scene.app.list_state().choice;
-    let mut words = Vec::new();
-    if !choice.filter.is_empty() {
-        words.push(format!("/{}", Shown::new(&choice.filter)));
+    let (app, mut words) = (scene.app, Vec::new());
+    if !app.filter_in_force().is_empty() {
+        words.push(format!("/{}", Shown::new(app.filter_in_force())));
     }
-    if choice.faults == Faults::Only {
+    if app.list_state().choice.faults == Faults::Only && app.filter_of_details().is_none() {
         words.push("faults only".to_owned());
     }
     if words.is_empty() {

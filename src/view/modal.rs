@@ -44,7 +44,7 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>) -> Option<Drawn> {
             let run = scene.app.runs.get(id)?;
             run::draw(buf, body, scene, run, *scroll)
         }
-        Modal::Detail(subject, scroll) => detail::draw(buf, body, scene, subject, *scroll),
+        Modal::Detail(subject, scroll, _) => detail::draw(buf, body, scene, subject, *scroll),
     })
 }
 

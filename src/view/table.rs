@@ -379,8 +379,10 @@ fn fitting<L: Listing>(
     width: u16,
     state: &ListState,
 ) -> Vec<(&'static Column<L>, u16)> {
+    let headings: Vec<Heading> = L::COLUMNS.iter().map(Column::heading).collect();
+    let used = state.choice.uses(&headings);
     let priority = |column: &Column<L>| {
-        let is_wanted = state.choice.uses(column.id) || state.columns.is_wide(column.id);
+        let is_wanted = used.contains(&column.id) || state.columns.is_wide(column.id);
         if is_wanted { 0 } else { column.priority }
     };
     let needs = |kept: &[(&Column<L>, u16)]| {

@@ -271,6 +271,33 @@ fn palette_accepts_and_remembers_a_filter_while_details_are_open() {
 }
 
 #[test]
+fn a_filter_in_details_keeps_their_lines_and_leaves_the_list_alone() {
+    let mut stage = queues::pane();
+    stage.press("enter");
+    let whole = stage.text(80, 24);
+    stage.types("/leader");
+    let found = stage.text(80, 24);
+    shows(&found, &[&["leader", "rabbit-node3"], &["/leader"]]);
+    assert!(
+        whole.contains("durable") && !found.contains("durable"),
+        "{found}"
+    );
+    // The letters are not commands, although `l` opens the logs and `a` the actions.
+    assert_eq!((stage.app.modals.len(), stage.listed().len()), (1, 4));
+    stage.types("x");
+    stage.press("enter");
+    let nothing = [
+        &["no line matches the filter"][..],
+        &["/leaderx", "esc shows all"],
+    ];
+    shows(&stage.text(80, 24), &nothing);
+    stage.press("esc");
+    assert_eq!(stage.text(80, 24), whole);
+    stage.press("esc");
+    assert!(stage.app.modals.is_empty());
+}
+
+#[test]
 fn a_pane_shows_its_hint_once_and_in_full() {
     let mut stage = Stage::on(&healthy());
     stage.app.setup.hints = true;
@@ -453,9 +480,9 @@ fn one_key_returns_from_the_logs_of_a_thing() {
 fn letters_after_a_slash_are_never_commands() {
     let mut stage = queues::pane();
     stage.press("enter");
-    stage.types("/paid");
-    assert_eq!(names(&stage), ["paid"]);
-    stage.press("esc ?");
+    assert_eq!(stage.types("/paid"), []);
+    assert_eq!(stage.app.filter_of_details(), Some("paid"));
+    stage.press("esc esc ?");
     assert_eq!(stage.types("/pause"), []);
     assert!(stage.app.frozen.is_none());
 }

@@ -7,7 +7,7 @@ use regex::bytes::{Regex, RegexBuilder};
 
 /// A parsed filter.
 #[derive(Debug)]
-pub(super) struct Filter {
+pub struct Filter {
     /// The column to search; `None` searches the text of the whole row.
     column: Option<&'static str>,
     test: Test,
@@ -36,21 +36,8 @@ impl Filter {
     /// # Errors
     ///
     /// The reason why a pattern or a number cannot be used.
-    pub(super) fn parse(typed: &str, headings: &[Heading]) -> Result<Self, String> {
-        let in_column = |typed: &str| {
-            let (name, rest) = typed.split_once(':')?;
-            let name = name.trim().to_lowercase();
-            let is_it = |it: &&Heading| it.column == name || it.title.to_lowercase() == name;
-            let column = headings.iter().find(is_it)?.column;
-            Some((column, rest.trim_start().to_owned()))
-        };
-        // `!type:classic` means the same as `type:!classic`.
-        let without = typed.strip_prefix('!').and_then(in_column);
-        let without = without.map(|(column, unwanted)| (column, format!("!{unwanted}")));
-        let (column, wanted) = match without.or_else(|| in_column(typed)) {
-            Some((column, wanted)) => (Some(column), wanted),
-            None => (None, typed.to_owned()),
-        };
+    pub fn parse(typed: &str, headings: &[Heading]) -> Result<Self, String> {
+        let (column, wanted) = split(typed, headings);
         let figure = |than: fn(&f64, &f64) -> bool, digits: &str| {
             let limit = figure(digits.trim()).ok_or_else(|| format!("{digits:?} is not a number"));
             limit.map(|limit| Test::Figure(than, limit))
@@ -80,7 +67,8 @@ impl Filter {
         })
     }
 
-    fn is_empty(&self) -> bool {
+    /// Whether nothing is wanted yet, as after a lone `!`.
+    pub fn is_empty(&self) -> bool {
         match &self.test {
             Test::With(text) | Test::Name(text) | Test::Letters(text) => text.is_empty(),
             Test::Pattern(pattern) => pattern.as_str().is_empty(),
@@ -113,7 +101,7 @@ impl Filter {
 
     /// Whether a row with this text is shown. The text is converted to lower case in place, because
     /// there may be a hundred thousand rows.
-    fn passes(&self, text: &mut String) -> bool {
+    pub fn passes(&self, text: &mut String) -> bool {
         if text.is_ascii() {
             text.make_ascii_lowercase();
         } else {
@@ -136,6 +124,21 @@ impl Filter {
         };
         is_found != self.is_inverse
     }
+}
+
+/// The column that a filter names, by its id or its title, and what is wanted there.
+pub(super) fn split(typed: &str, headings: &[Heading]) -> (Option<&'static str>, String) {
+    // `!type:classic` means the same as `type:!classic`.
+    let (not, rest) = typed
+        .strip_prefix('!')
+        .map_or(("", typed), |rest| ("!", rest));
+    let in_column = rest.split_once(':').and_then(|(name, wanted)| {
+        let name = name.trim().to_lowercase();
+        let is_it = |it: &&Heading| it.column == name || it.title.to_lowercase() == name;
+        let column = headings.iter().find(is_it)?.column;
+        Some((Some(column), format!("{not}{}", wanted.trim_start())))
+    });
+    in_column.unwrap_or_else(|| (None, typed.to_owned()))
 }
 
 /// Whether `text` has these letters in this order, with anything between them.

@@ -4,6 +4,7 @@ mod canary;
 mod finding;
 mod lint;
 mod node;
+mod parts;
 mod policy;
 mod reach;
 
@@ -14,7 +15,8 @@ use super::super::scene::Scene;
 use super::super::text;
 use super::super::theme::Role;
 use super::super::words;
-use super::{Lines, scrolled};
+use super::scrolled;
+use crate::app::list::Filter;
 use crate::app::modal::Scroll;
 use crate::model::balancer::ServerRow;
 use crate::model::canary::CanaryPath;
@@ -25,6 +27,7 @@ use crate::model::observation::SourceId;
 use crate::model::path::MatchBasis;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
+use parts::Part;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
@@ -53,13 +56,19 @@ pub fn draw(
     let mut page = Page {
         scene: scene.clone(),
         columns: usize::from(inside.width),
-        lines: Vec::new(),
+        parts: Vec::new(),
     };
     if let Some(spec) = pane::current(scene) {
         (spec.detail)(&mut page, subject);
     }
+    let filter = Filter::parse(scene.app.filter_in_force(), &[]).ok();
+    let lines = parts::lines(
+        page.parts,
+        filter.filter(|it| !it.is_empty()).as_ref(),
+        scene,
+    );
     Drawn {
-        scroll_limit: scrolled(buf, inside, scene, page.lines, scroll),
+        scroll_limit: scrolled(buf, inside, scene, lines, scroll),
         ..Drawn::default()
     }
 }
@@ -70,7 +79,7 @@ pub struct Page<'a> {
     /// The state from which the text is written.
     pub scene: Scene<'a>,
     columns: usize,
-    lines: Lines,
+    parts: Vec<Part>,
 }
 
 impl Page<'_> {
@@ -97,34 +106,36 @@ impl Page<'_> {
 
     /// Starts a section.
     pub fn heading(&mut self, words: &str) {
-        if !self.lines.is_empty() {
-            self.lines.push(Vec::new());
-        }
-        let style = self.scene.bold(Role::Title);
-        self.lines.push(vec![Span::styled(words.to_owned(), style)]);
+        self.parts.push(Part::Heading(words.to_owned()));
     }
 
     /// Writes a sentence.
     pub fn say(&mut self, role: Role, words: &str) {
-        for line in text::wrap(words, self.columns.saturating_sub(2)) {
-            self.lines
-                .push(vec![Span::raw("  "), self.scene.span_raw(role, line)]);
-        }
+        let rows = text::wrap(words, self.columns.saturating_sub(2));
+        self.indented(role, words, rows);
     }
 
     /// Writes a line as it is; one that is too long continues on the next row.
     pub fn verbatim(&mut self, line: &Shown) {
-        for part in text::folded(line.as_str(), self.columns.saturating_sub(2)) {
-            let part = self.scene.span_raw(Role::Text, part);
-            self.lines.push(vec![Span::raw("  "), part]);
-        }
+        let rows = text::folded(line.as_str(), self.columns.saturating_sub(2));
+        self.indented(Role::Text, line.as_str(), rows);
+    }
+
+    fn indented(&mut self, role: Role, whole: &str, rows: Vec<String>) {
+        let row = |row| vec![Span::raw("  "), self.scene.span_raw(role, row)];
+        let rows = rows.into_iter().map(row).collect();
+        self.parts.push(Part::Wrapped(whole.to_owned(), rows));
+    }
+
+    fn line(&mut self, spans: Vec<Span<'static>>) {
+        self.parts.push(Part::Line(spans));
     }
 
     /// Writes a labelled value.
     pub fn fact(&mut self, label: &str, value: Vec<Span<'static>>) {
         let mut spans = vec![self.scene.span(Role::Dim, format!("  {label:<26}"))];
         spans.extend(value);
-        self.lines.push(spans);
+        self.line(spans);
     }
 
     /// Writes a labelled number or word, or a placeholder if it is missing.

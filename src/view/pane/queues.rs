@@ -96,8 +96,8 @@ impl Listing for Queues {
 
     /// A very long queue list is only swept on demand, or for the metrics it is sorted or filtered by.
     fn asks(app: &App) -> &'static [SourceKind] {
-        let choice = &app.state_of(Self::ID).choice;
-        let sweep = SWEEPS.iter().find(|(_, columns)| columns.iter().any(|it| choice.uses(it)));
+        let used = app.state_of(Self::ID).choice.uses(&PANE.pane.list.headings());
+        let sweep = SWEEPS.iter().find(|(_, columns)| columns.iter().any(|it| used.contains(it)));
         sweep.filter(|_| app.model.counts_apart).map_or(app.sweep_on_demand(), |(kind, _)| std::slice::from_ref(kind))
     }
 

@@ -19,15 +19,16 @@ impl Page<'_> {
 
     fn one_finding(&mut self, finding: &Finding) {
         let mark = words::finding(finding);
-        for line in text::wrap(&finding.title, self.columns.saturating_sub(2)) {
-            let style = self.scene.bold(mark.role);
-            self.lines.push(vec![Span::styled(line, style)]);
-        }
+        let style = self.scene.bold(mark.role);
+        let rows = text::wrap(&finding.title, self.columns.saturating_sub(2));
+        let rows = rows.into_iter().map(|row| vec![Span::styled(row, style)]);
+        self.parts
+            .push(super::Part::Wrapped(finding.title.clone(), rows.collect()));
         let word = format!(
             "{} {} about {}",
             finding.severity, finding.id, finding.subject
         );
-        self.lines.push(vec![self.scene.span_raw(Role::Dim, word)]);
+        self.line(vec![self.scene.span_raw(Role::Dim, word)]);
         if let Some(reason) = &finding.accepted {
             self.say(
                 Role::Dim,
@@ -68,7 +69,7 @@ impl Page<'_> {
             self.heading("Runbook");
             let key = self.scene.span(Role::Accent, "  a");
             let name = self.scene.span_raw(Role::Text, format!(" {runbook}"));
-            self.lines.push(vec![key, name]);
+            self.line(vec![key, name]);
         }
     }
 
@@ -88,7 +89,7 @@ impl Page<'_> {
         for finding in &found {
             let mut spans = vec![Span::raw("  ")];
             spans.extend(self.scene.mark(&words::finding(finding)));
-            self.lines.push(spans);
+            self.line(spans);
         }
     }
 

@@ -180,7 +180,7 @@ impl Page<'_> {
         self.heading("Who sees whom running");
         for (host, seen) in views {
             let by = self.scene.span_raw(Role::Text, format!("  {host}: "));
-            self.lines.push(std::iter::once(by).chain(seen).collect());
+            self.line(std::iter::once(by).chain(seen).collect());
         }
     }
 }

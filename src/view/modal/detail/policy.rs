@@ -47,7 +47,7 @@ impl Page<'_> {
         self.heading("Standing");
         let mut spans = vec![Span::raw("  ")];
         spans.extend(self.scene.mark(&words::standing(standing)));
-        self.lines.push(spans);
+        self.line(spans);
         if let Standing::Chance(conflicts) = standing {
             for conflict in conflicts {
                 let of = match conflict.queues.len() {

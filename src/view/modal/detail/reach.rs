@@ -53,7 +53,7 @@ impl Page<'_> {
         let titles = titles.map(|word| cell(self.scene.span(Role::Dim, word)));
         let lead = self.scene.span(Role::Dim, format!("{:1$}", "", NAME + 7));
         let line = std::iter::once(lead).chain(titles).collect();
-        self.lines.push(line);
+        self.line(line);
         for (by, of, node) in pairs {
             let (way, other) = if by.name == *host {
                 ("to", of)
@@ -65,8 +65,7 @@ impl Page<'_> {
             let lead = self.scene.span(Role::Dim, format!("  {way:<5}"));
             let name = self.scene.span_raw(Role::Text, format!("{name:<NAME$}"));
             let cells = self.cells(reports(by), by, of, node);
-            self.lines
-                .push([lead, name].into_iter().chain(cells).collect());
+            self.line([lead, name].into_iter().chain(cells).collect());
         }
         self.age_of(host);
     }
