@@ -297,7 +297,7 @@ impl App {
             .under_way()
             .map(|run| run.record.plan.action.to_string());
         let (model, findings) = (&self.model, &self.findings);
-        let news = self.changes.look(model, findings, run.as_deref(), now);
+        let news = model.remembering(|| self.changes.look(model, findings, run.as_deref(), now));
         self.news = if is_awaited { News::Some } else { news };
         if self.news == News::Some {
             self.stirred = Some(now);

@@ -213,12 +213,14 @@ pub fn explanation(id: &str) -> Option<&'static Explanation> {
 /// Every finding of the model at this moment: worst first, each with its consequences directly
 /// below.
 pub fn all(model: &Model, now: Moment) -> Vec<Finding> {
-    let found = CHECKS.iter().flat_map(|check| check.findings(model, now));
-    let mut findings = fold::fold(model, found.collect(), now);
-    impact::add(model, &mut findings, now);
-    expected::mark(model, &mut findings, now);
-    accepted::mark(model, &mut findings, now);
-    findings
+    model.remembering(|| {
+        let found = CHECKS.iter().flat_map(|check| check.findings(model, now));
+        let mut findings = fold::fold(model, found.collect(), now);
+        impact::add(model, &mut findings, now);
+        expected::mark(model, &mut findings, now);
+        accepted::mark(model, &mut findings, now);
+        findings
+    })
 }
 
 /// The worst severity, if anything was found.

@@ -75,6 +75,7 @@ pub struct Model {
     /// The configured hosts and addresses.
     pub inventory: Inventory,
     readings: Box<Readings>,
+    memo: node::memo::Memo,
     /// The latest stop of the whole cluster in the journal of this machine, if a plan asked for it.
     pub remembered: Option<StopRecord>,
     /// The listeners of each member when it was last listed, kept even after it has stopped.
@@ -393,7 +394,7 @@ impl Model {
         kind: SourceKind,
         now: Moment,
     ) -> Option<&'a T> {
-        Self::report(map, host, kind, now).ok()
+        map.get(host)?.current(now, freshness_limit(kind))
     }
 
     /// Like `current`, but fails with the reason if there is no current reading.

@@ -3,6 +3,7 @@
 //! can only GET, and knows nothing of actions, permits or the UI. The one exception is the canary's
 //! round trip through a queue of its own, which takes the right to probe.
 
+mod beat;
 mod canary;
 mod client;
 mod data;
@@ -21,6 +22,7 @@ pub(crate) mod status;
 mod sudo;
 mod vip;
 
+pub(crate) use beat::Beat;
 pub use fleet::{Fleet, Watch};
 pub use management::QueueExport;
 use poller::{Cadence, PollControl};

@@ -18,6 +18,7 @@ use crate::guard::Confirmation;
 use crate::model::inventory::Inventory;
 use crate::model::name::RunId;
 use crate::model::observation::{Observation, SourceKind};
+use crate::model::source::Pace;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
 use crate::runbook::plan::{Plan, Refusal};
@@ -63,10 +64,8 @@ pub trait Backend: Send {
     fn start(&mut self);
     /// Polls every source now.
     fn poll_now(&mut self);
-    /// Stops polling.
-    fn pause(&mut self);
-    /// Resumes polling.
-    fn resume(&mut self);
+    /// Pauses or resumes polling, or lets it rest.
+    fn set_pace(&mut self, pace: Pace);
     /// Also polls these sources, until the next call names others: only one pane shows their data.
     fn look_at(&mut self, kinds: &[SourceKind]);
     /// Polls the details of this thing, until another one is selected.

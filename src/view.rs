@@ -52,7 +52,9 @@ pub struct Drawn {
 /// Draws the whole screen.
 pub fn draw(frame: &mut Frame<'_>, app: &App, theme: &Theme, now: Moment) -> Drawn {
     let area = frame.area();
-    let drawn = draw_on(frame.buffer_mut(), area, app, theme, now);
+    let drawn = app
+        .model
+        .remembering(|| draw_on(frame.buffer_mut(), area, app, theme, now));
     if let Some((x, y)) = drawn.cursor {
         frame.set_cursor_position((x, y));
     }

@@ -413,7 +413,7 @@ impl App {
         let at = self.shown_at(now);
         for list in self.pane().lists() {
             let mut state = self.lists.remove(list.id()).unwrap_or_default();
-            state.refresh(list, self, at);
+            self.model.remembering(|| state.refresh(list, self, at));
             self.lists.insert(list.id(), state);
         }
     }

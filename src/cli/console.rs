@@ -19,6 +19,7 @@ use crate::executor::state::StateDir;
 use crate::guard::{Confirmation, Denied, Mode};
 use crate::model::name::RunId;
 use crate::model::observation::{Observation, SourceKind};
+use crate::model::source::Pace;
 use crate::model::subject::Subject;
 use crate::runbook::plan::{Plan, Refusal};
 use crate::sources::Watch;
@@ -85,7 +86,7 @@ pub async fn show(
         paper: theme(common, Depth::TrueColor)?,
         seen,
         watch: None,
-        paused: watch::Sender::new(false),
+        pace: watch::Sender::new(Pace::Running),
         common: common.clone(),
     };
     // Boxed because the UI state is large.
@@ -185,7 +186,7 @@ struct Client {
     paper: Theme,
     seen: mpsc::Sender<Observation>,
     watch: Option<Watch>,
-    paused: watch::Sender<bool>,
+    pace: watch::Sender<Pace>,
     common: Common,
 }
 
@@ -208,17 +209,10 @@ impl Backend for Client {
         }
     }
 
-    fn pause(&mut self) {
-        self.paused.send_replace(true);
+    fn set_pace(&mut self, pace: Pace) {
+        self.pace.send_replace(pace);
         if let Some(watch) = &mut self.watch {
-            watch.pause();
-        }
-    }
-
-    fn resume(&mut self) {
-        self.paused.send_replace(false);
-        if let Some(watch) = &mut self.watch {
-            watch.resume();
+            watch.set_pace(pace);
         }
     }
 
@@ -256,7 +250,7 @@ impl Backend for Client {
     }
 
     fn follow(&mut self) -> mpsc::Receiver<RunNews> {
-        self.engine.follow(self.paused.subscribe())
+        self.engine.follow(self.pace.subscribe())
     }
 
     fn review(&mut self, run: RunId) -> BoxFuture<'static, Result<Review, Refusal>> {

@@ -9,12 +9,14 @@ use crate::executor::lock::ClusterLock;
 use crate::executor::record::{Kept, Look, RunNews, RunRecord, Writer};
 use crate::executor::state::{StateDir, StatePlace};
 use crate::model::name::RunId;
+use crate::model::source::Pace;
+use crate::sources::Beat;
 use std::collections::BTreeMap;
 use std::fs;
 use std::time::{Duration, SystemTime};
 use tokio::sync::mpsc::{self, UnboundedReceiver};
 use tokio::sync::watch;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, sleep_until};
 
 /// How much news may queue up for the follower; a run never waits for the follower.
 const NEWS_QUEUED: usize = 1024;
@@ -31,8 +33,8 @@ const FOLLOWED: usize = 300;
 impl Engine {
     /// Follows the runs on this machine until the receiver is dropped: first sends everything, then
     /// what is new. A run that this process started earlier is reported only after it ends.
-    /// While `paused` is true, it looks for no new runs of other processes.
-    pub fn follow(&self, paused: watch::Receiver<bool>) -> mpsc::Receiver<RunNews> {
+    /// It looks for new runs of other processes at `pace`.
+    pub fn follow(&self, pace: watch::Receiver<Pace>) -> mpsc::Receiver<RunNews> {
         let (sender, news) = mpsc::channel(NEWS_QUEUED);
         let (subscriber, events) = mpsc::unbounded_channel();
         self.runs.follow(subscriber);
@@ -41,7 +43,7 @@ impl Engine {
             self.state.clone(),
             self.runs.clone(),
             look,
-            paused,
+            pace,
         ));
         tokio::spawn(merge(events, looks, sender));
         news
@@ -115,7 +117,7 @@ async fn look_again(
     state: StatePlace,
     own: OwnRuns,
     sender: mpsc::Sender<Result<Look, String>>,
-    mut paused: watch::Receiver<bool>,
+    mut pace: watch::Receiver<Pace>,
 ) {
     let mut follower = match state.open() {
         Ok(state) => Follower::new(state, own),
@@ -124,7 +126,7 @@ async fn look_again(
             return;
         }
     };
-    let mut fault = None;
+    let (beat, mut fault) = (Beat::start(), None);
     loop {
         // Reading blocks, so the follower runs on another thread.
         let looking = tokio::task::spawn_blocking(move || {
@@ -156,9 +158,13 @@ async fn look_again(
             if is_live {
                 return sleep(LOOKS_LIVE).await;
             }
-            sleep(LOOKS_IDLE).await;
-            // Without a sender, nobody can pause it.
-            let _resumed = paused.wait_for(|paused| !paused).await.is_ok();
+            let due = beat.next(Instant::now(), LOOKS_IDLE, *pace.borrow_and_update());
+            // The end of a rest may be the work of a new run. Without a sender, the pace stays.
+            tokio::select! {
+                () = sleep_until(due) => {}
+                Ok(()) = pace.changed() => {}
+            }
+            let _resumed = pace.wait_for(|pace| *pace != Pace::Paused).await.is_ok();
         };
         tokio::select! {
             () = rest => {}

@@ -201,7 +201,14 @@ impl Model {
     /// prove that all is well: see `no_alarm`.
     pub fn alarms(&self, now: Moment) -> Vec<Alarm> {
         let mut found: Vec<Alarm> = self.checked_alarms(now).unwrap_or_default().to_vec();
-        for view in self.nodes(now) {
+        let has_flag = |name: &NodeName| {
+            let stats = self
+                .current_row(name, now)
+                .and_then(|row| row.stats.as_ref());
+            stats.is_some_and(|it| [it.memory_alarm, it.disk_alarm].contains(&Some(true)))
+        };
+        for name in self.members().into_iter().filter(has_flag) {
+            let view = self.node(&name, now);
             let Some(stats) = view.stats else { continue };
             let raised = [
                 (Resource::Memory, stats.memory_alarm),

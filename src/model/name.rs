@@ -7,6 +7,7 @@ use super::text::Shown;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::net::IpAddr;
+use std::sync::Arc;
 
 /// Why a text is not a usable name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -44,7 +45,7 @@ pub enum NameError {
 /// An Erlang node name such as `rabbit@rabbit-node1`. Case-sensitive.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
-pub struct NodeName(Box<str>);
+pub struct NodeName(Arc<str>);
 
 impl NodeName {
     /// Validates `^[A-Za-z0-9_-]+@[A-Za-z0-9_.-]+$`, refusing a leading `-` on either side.
@@ -104,7 +105,7 @@ impl NodeName {
 /// A host's name in the inventory, such as `rabbit-node1`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
-pub struct HostName(Box<str>);
+pub struct HostName(Arc<str>);
 
 impl HostName {
     /// Validates letters, digits, `.`, `-`, `_`, not starting with `-` or `.`.
@@ -309,7 +310,7 @@ macro_rules! text_like {
         }
         impl From<$name> for String {
             fn from(name: $name) -> String {
-                name.0.into()
+                name.0.to_string()
             }
         }
         impl std::str::FromStr for $name {

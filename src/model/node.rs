@@ -2,6 +2,7 @@
 //! gathers the evidence for its state, and the table in `rules` judges it.
 
 mod evidence;
+pub(super) mod memo;
 mod rules;
 mod service;
 
@@ -17,6 +18,7 @@ pub use rules::StateRule;
 use serde::{Deserialize, Serialize};
 pub use service::Service;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The state of a member.
@@ -127,7 +129,7 @@ pub struct NodeView<'a> {
     /// The reasons for that state, one per line.
     pub evidence: Vec<String>,
     /// The evidence about it, by source.
-    pub known: Evidence,
+    pub known: Arc<Evidence>,
     /// Disc or RAM, according to the last view that knew.
     pub node_type: Option<NodeType>,
     /// Whether it is in maintenance mode, according to a current view.
@@ -143,7 +145,7 @@ impl NodeView<'_> {
     pub fn state_without_tool(&self) -> NodeState {
         let known = Evidence {
             tool_runs: false,
-            ..self.known.clone()
+            ..Evidence::clone(&self.known)
         };
         rules::judge(&known).0
     }
@@ -211,7 +213,7 @@ impl Model {
     }
 
     /// A current row about `name`: its own view first, then the peers'.
-    fn current_row(&self, name: &NodeName, now: Moment) -> Option<&NodeRow> {
+    pub(super) fn current_row(&self, name: &NodeName, now: Moment) -> Option<&NodeRow> {
         let own = self.inventory.host_of(name).map(|host| &host.name);
         let rows = self.views_on(name, now);
         let rows = rows.filter_map(|(host, report)| Some((Some(host) != own, report.node(name)?)));
@@ -246,26 +248,15 @@ impl Model {
     /// which one left, and the one with the data must not be reported as a non-member.
     pub fn is_member(&self, name: &NodeName, now: Moment) -> Option<bool> {
         let own = self.inventory.host_of(name).map(|host| &host.name);
-        let others: Vec<_> = self
-            .views(now)
-            .filter(|(host, report)| {
-                Some(*host) != own && report.scope == super::broker::ViewScope::Cluster
-            })
-            .map(|(_, report)| report)
-            .collect();
-        let alone = |report: &&&BrokerReport| report.nodes.len() + report.skipped_rows <= 1;
-        let says: Vec<Option<bool>> = others
-            .iter()
-            .filter(|report| !alone(report))
-            .map(|report| report.lists(name))
-            .collect();
-        if says.contains(&Some(true)) {
-            Some(true)
-        } else if says.is_empty() || says.contains(&None) {
-            None
-        } else {
-            Some(false)
-        }
+        let others = self.views(now).filter(|(host, report)| {
+            let is_alone = report.nodes.len() + report.skipped_rows <= 1;
+            Some(*host) != own && report.scope == super::broker::ViewScope::Cluster && !is_alone
+        });
+        // One that lists it outweighs one that cannot say, and that one outweighs a denial.
+        let weight = |says: &Option<bool>| says.map_or(1, |lists| 2 * u8::from(lists));
+        others
+            .map(|(_, report)| report.lists(name))
+            .max_by_key(weight)?
     }
 
     /// The views of all nodes that are, or may be, members of the cluster: a node that left only

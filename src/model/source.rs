@@ -15,7 +15,7 @@ mod spec;
 mod unit;
 mod usual;
 
-pub use spec::{Cost, Demand, Scope, Script, SourceSpec, System};
+pub use spec::{Cost, Demand, Pace, Scope, Script, SourceSpec, System};
 
 use super::alarm::Alarm;
 use super::balancer::BalancerReport;

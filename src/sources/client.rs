@@ -5,7 +5,9 @@ mod arriving;
 mod fault;
 mod forwarded;
 mod proof;
+mod url;
 
+use arriving::Body;
 pub(crate) use arriving::arriving;
 
 use crate::config::{Login, Management, Page};
@@ -25,6 +27,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::mpsc::Sender;
 use tokio::time::Instant;
+use url::{names_a_user, origin, subject};
 
 /// How long to stop sending requests to a node after a 401: more attempts could lock the account.
 const REJECTED_PAUSE: Duration = Duration::from_secs(60);
@@ -159,10 +162,10 @@ impl Client {
     /// the password yet first gets `whoami`, which every node answers locally, even while a peer is
     /// unresponsive.
     pub(crate) async fn get(&self, url: &str) -> Result<Answer, SourceFailure> {
-        self.get_within(url, self.limits.time, None).await
+        self.send(url, self.limits.time, Body::Short).await
     }
 
-    /// Like `get`, with a different time limit. If `into` is set, the body of a successful response
+    /// Like `get`, for a long response, with its own time limit. If `into` is set, the body of a successful response
     /// is streamed there instead of being returned.
     pub(crate) async fn get_within(
         &self,
@@ -170,6 +173,10 @@ impl Client {
         limit: Duration,
         into: Option<Sender<Bytes>>,
     ) -> Result<Answer, SourceFailure> {
+        self.send(url, limit, Body::Long(into)).await
+    }
+
+    async fn send(&self, url: &str, limit: Duration, body: Body) -> Result<Answer, SourceFailure> {
         if let Err(failure) = self.check_rejected(url) {
             // Nothing is sent, but a closed port must not be reported as a rejected login.
             return Err(self.why_closed(url).await.unwrap_or(failure));
@@ -179,13 +186,13 @@ impl Client {
             let whoami = format!("{}{path}", origin(url));
             let attempt = || async {
                 self.check_rejected(url)?;
-                self.fetch(&ready, &whoami, self.limits.time, None)
+                self.fetch(&ready, &whoami, self.limits.time, Body::Short)
                     .await
                     .map(drop)
             };
             self.proofs.wait(origin(url), attempt).await?;
         }
-        self.fetch(&ready, url, limit, into).await
+        self.fetch(&ready, url, limit, body).await
     }
 
     /// Sends the request with the password, whether or not it has been verified.
@@ -194,17 +201,17 @@ impl Client {
         ready: &Ready,
         url: &str,
         limit: Duration,
-        into: Option<Sender<Bytes>>,
+        body: Body,
     ) -> Result<Answer, SourceFailure> {
         let subject = subject(url);
-        let mut response = self.begin(ready, url, limit).await?;
+        let mut response = self.begin(ready, url, limit, &body).await?;
         if response.status() == StatusCode::UNAUTHORIZED
             && let Some(newer) = self.replaced(ready).await?
         {
-            response = self.begin(&newer, url, limit).await?;
+            response = self.begin(&newer, url, limit, &body).await?;
         }
         let status = response.status();
-        let into = into.filter(|_| status.is_success());
+        let into = body.reader().filter(|_| status.is_success());
         let (mut body, mut length) = (Vec::new(), 0);
         loop {
             let chunk = match response.chunk().await {
@@ -265,8 +272,9 @@ impl Client {
         ready: &Ready,
         url: &str,
         limit: Duration,
+        body: &Body,
     ) -> Result<reqwest::Response, SourceFailure> {
-        let mut request = self.http(ready, url).await?.get(url).timeout(limit);
+        let mut request = body.ask(self.http(ready, url).await?.get(url).timeout(limit));
         if let (Some(login), Some(password)) = (&self.login, &ready.password) {
             request = http::logged_in(request, &login.username, &login.password, password);
         }
@@ -429,10 +437,6 @@ async fn http_client(
     }
 }
 
-fn names_a_user(url: &str) -> bool {
-    reqwest::Url::parse(url).is_ok_and(|url| !url.username().is_empty())
-}
-
 /// The reason for a 401 of the management API: `{"error":"not_authorised","reason":"Not monitor
 /// user"}`.
 fn reason(body: &str) -> Option<Shown> {
@@ -444,33 +448,6 @@ fn reason(body: &str) -> Option<Shown> {
 fn is_missing_tag(reason: &Shown) -> bool {
     let words = reason.raw();
     words.starts_with("Not ") && words.ends_with(" user")
-}
-
-/// The prefix of error messages.
-fn subject(url: &str) -> String {
-    format!("GET {}", presentable(url))
-}
-
-/// The part before the path.
-fn origin(url: &str) -> &str {
-    let path = url
-        .match_indices('/')
-        .nth(2)
-        .map_or(url.len(), |(place, _)| place);
-    url.split_at(path).0
-}
-
-/// The URL for display: without its password, and without its query, which only lists columns.
-fn presentable(url: &str) -> String {
-    match reqwest::Url::parse(url) {
-        Ok(mut parsed) => {
-            // It fails only for a URL without a host, which has no password either.
-            let _removed = parsed.set_password(None);
-            parsed.set_query(None);
-            parsed.to_string()
-        }
-        Err(error) => format!("an invalid URL ({error})"),
-    }
 }
 
 impl From<HttpFault> for SourceFailure {

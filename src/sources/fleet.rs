@@ -136,7 +136,7 @@ impl Site<'_> {
             node: node.clone(),
         };
         Some(match kind {
-            SourceKind::Management => Arc::new(NodeView(one())),
+            SourceKind::Management => Arc::new(NodeView::of(one())),
             SourceKind::Logins => Arc::new(Logins(one())),
             SourceKind::QuorumCritical => Arc::new(QuorumCheck(one())),
             SourceKind::VirtualHosts => Arc::new(VirtualHostCheck(one())),

@@ -18,6 +18,7 @@ mod resource;
 mod rows;
 #[cfg(test)]
 mod tests;
+mod versions;
 mod wire;
 
 pub(crate) use api::Api;
@@ -37,6 +38,7 @@ use crate::model::name::{HostName, NodeName};
 use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceId, SourceKind};
 use std::sync::Arc;
 use std::time::Duration;
+use versions::Versions;
 
 /// A node that has not responded within this time gets a cheaper query; after the same time again,
 /// we stop waiting for the full response.
@@ -44,7 +46,7 @@ const PATIENCE: Duration = Duration::from_millis(1500);
 /// Only the columns that are used: the complete row of a node is ten times as long.
 const NODES: &str = "nodes?columns=name,type,running,being_drained,partitions,mem_used,mem_limit,\
     mem_alarm,disk_free,disk_free_limit,disk_free_alarm,fd_used,fd_total,proc_used,proc_total,\
-    uptime,run_queue,rabbitmq_version,applications";
+    uptime,run_queue,rabbitmq_version";
 const OVERVIEW: &str = "overview?disable_stats=true";
 const CLUSTER_NAME: &str = "cluster-name";
 const VERSION: &str = "version";
@@ -75,7 +77,7 @@ impl OneNode {
 
 /// A node's own view of the cluster.
 #[derive(Debug)]
-pub(crate) struct NodeView(pub(crate) OneNode);
+pub(crate) struct NodeView(OneNode, Versions);
 
 impl AskOne for NodeView {
     fn source(&self) -> SourceId {
@@ -92,6 +94,10 @@ impl AskOne for NodeView {
 }
 
 impl NodeView {
+    pub(crate) fn of(node: OneNode) -> Self {
+        Self(node, Versions::default())
+    }
+
     /// The full view, or as much as the node can report while a peer is unresponsive: every
     /// cluster-wide query hangs until the Erlang VM gives up on that peer (`net_ticktime`, a
     /// minute).
@@ -101,13 +107,27 @@ impl NodeView {
     }
 
     async fn ask_whole(&self) -> Result<BrokerReport, SourceFailure> {
-        let (overview, nodes) = tokio::join!(self.0.get(OVERVIEW), self.0.get(NODES));
-        let (overview, nodes) = (expect_ok(overview?)?, expect_ok(nodes?)?);
-        let report = rows::broker(&overview, &nodes)?;
+        let report = self.ask_with_versions().await?;
         let OneNode { api, host, node } = &self.0;
         api.learn(host, report.answered_by.as_ref());
         api.learn_members(host, report.nodes.iter().map(|row| &row.name));
         api.accept(&report, host, node)?;
+        Ok(report)
+    }
+
+    async fn ask_with_versions(&self) -> Result<BrokerReport, SourceFailure> {
+        let ask = async |path: &str| {
+            let (overview, nodes) = tokio::join!(self.0.get(OVERVIEW), self.0.get(path));
+            rows::broker(&expect_ok(overview?)?, &expect_ok(nodes?)?)
+        };
+        if !self.1.is_new() {
+            let mut report = ask(NODES).await?;
+            if self.1.fill_in(&mut report.nodes) {
+                return Ok(report);
+            }
+        }
+        let report = ask(&format!("{NODES},applications")).await?;
+        self.1.learn(&report.nodes);
         Ok(report)
     }
 

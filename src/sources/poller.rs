@@ -1,12 +1,12 @@
 //! Owns the polling actor that all sources share: interval, timeout, back-off, "poll now", pause
 //! and shutdown. A failure never ends an actor; it is an observation like any other.
 
-use super::{Source, seen};
+use super::{Beat, Source, seen};
 use crate::model::freshness_limit;
 use crate::model::observation::{FailureKind, Observation, Payload, SourceFailure, SourceKind};
 use crate::model::queue::depths::{FEW, RARELY};
 use crate::model::queue::trouble;
-use crate::model::source::Cost;
+use crate::model::source::{Cost, Pace};
 use crate::remote::backoff::{Backoff, roll};
 use futures_util::FutureExt;
 use std::sync::Arc;
@@ -23,8 +23,6 @@ const SETTLED_INTERVAL: Duration = Duration::from_secs(60);
 const BACKOFF_CAP: Duration = Duration::from_secs(8);
 /// Time limit for a connection attempt, after an answer did not arrive in time.
 const KNOCK_LIMIT: Duration = Duration::from_secs(1);
-/// The interval of a source whose data is on screen.
-const EAGER: Duration = Duration::from_secs(5);
 /// A source may use at most 1/`IDLE_SHARE` of the server's time.
 const IDLE_SHARE: u32 = 20;
 
@@ -51,15 +49,6 @@ impl Cadence {
     }
 }
 
-/// Whether the pollers are active.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Pace {
-    Running,
-    /// Its data is on screen: while it answers quickly, it is polled every `EAGER`.
-    Eager,
-    Paused,
-}
-
 /// The control signals of a running actor.
 #[derive(Debug, Clone)]
 pub(crate) struct PollControl {
@@ -68,6 +57,7 @@ pub(crate) struct PollControl {
     /// Triggers a poll after the minimum pause, because the data has probably changed.
     pub(super) reason: Arc<Notify>,
     pub(super) pace: watch::Receiver<Pace>,
+    pub(super) beat: Beat,
     pub(super) end: CancellationToken,
     pub(super) out: mpsc::Sender<Observation>,
     /// Wakes the other sources of a host whose state changed.
@@ -98,17 +88,16 @@ impl PollControl {
     /// Waits until `until` or a `now` signal; `false` if the actor must stop. While paused, only
     /// the signal ends the wait.
     pub(super) async fn wait(&mut self, until: Instant) -> bool {
-        self.wait_between(until, until).await
+        self.wait_for(|_| until).await
     }
 
-    /// Like `wait`; while the data is on screen, the wait ends at `soon`.
-    async fn wait_between(&mut self, soon: Instant, until: Instant) -> bool {
+    /// Like `wait`, for a time that depends on the pace.
+    async fn wait_for(&mut self, until: impl Fn(Pace) -> Instant) -> bool {
         loop {
             let pace = *self.pace.borrow_and_update();
             let due = async {
                 match pace {
-                    Pace::Running => sleep_until(until).await,
-                    Pace::Eager => sleep_until(soon).await,
+                    Pace::Running | Pace::Eager | Pace::Resting => sleep_until(until(pace)).await,
                     Pace::Paused => std::future::pending().await,
                 }
             };
@@ -126,11 +115,11 @@ impl PollControl {
     }
 
     /// Like `wait`, for the pause after a poll that started at `begun`; a `reason` signal shortens
-    /// it. It is `eager` while the data is on screen.
-    async fn rest(&mut self, begun: Instant, pause: Pause, eager: Duration) -> bool {
-        let reason = Arc::clone(&self.reason);
+    /// it.
+    async fn rest(&mut self, begun: Instant, pause: Pause) -> bool {
+        let (reason, beat) = (Arc::clone(&self.reason), self.beat);
         tokio::select! {
-            goes_on = self.wait_between(begun + eager, begun + pause.usual) => return goes_on,
+            goes_on = self.wait_for(|pace| pause.end(begun, beat, pace)) => return goes_on,
             () = reason.notified() => {}
         }
         self.wait(begun + pause.least).await
@@ -174,6 +163,30 @@ struct Pause {
     least: Duration,
     /// The pause otherwise.
     usual: Duration,
+    after: After,
+}
+
+/// What a pause follows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum After {
+    /// An answer; the pause is the source's interval.
+    Answer,
+    /// An answer that cost the server so much that the pause is longer.
+    CostlyAnswer,
+    Failure,
+}
+
+impl Pause {
+    fn end(self, begun: Instant, beat: Beat, pace: Pace) -> Instant {
+        let length = match self.after {
+            After::Answer | After::CostlyAnswer if pace == Pace::Eager => {
+                Beat::LENGTH.max(self.least).min(self.usual)
+            }
+            After::Answer => self.usual,
+            After::CostlyAnswer | After::Failure => return begun + self.usual,
+        };
+        beat.next(begun, length, pace).max(begun + self.least)
+    }
 }
 
 fn pause_after(cadence: Cadence, observation: &Observation, failures: u32, roll: f64) -> Pause {
@@ -196,6 +209,7 @@ fn pause_after(cadence: Cadence, observation: &Observation, failures: u32, roll:
         return Pause {
             least: Duration::ZERO,
             usual: wait,
+            after: After::Failure,
         };
     }
     // A failed listing costs the broker as much as a successful one. A change in the cluster may
@@ -204,6 +218,7 @@ fn pause_after(cadence: Cadence, observation: &Observation, failures: u32, roll:
     Pause {
         least: times(2_u32.saturating_pow(failures).min(IDLE_SHARE)),
         usual: times(IDLE_SHARE),
+        after: After::Failure,
     }
 }
 
@@ -215,21 +230,27 @@ fn pause_after_answer(cadence: Cadence, answer: &Payload, took: Duration) -> Pau
     let polite = share.saturating_mul(sharers(answer)).min(longest);
     let usual = polite.max(cadence.interval);
     // Very long queue lists are the exception: limiting the broker's load comes first.
-    if let Some(page) = answer.try_as_queues_ref().filter(|page| page.is_long()) {
-        let least = usual.max(share);
-        // No signal tells us when a queue recovers.
-        let is_well = page.rows.iter().all(|row| trouble(row).is_none());
-        let usual = if is_well { least.max(RARELY) } else { least };
-        Pause { least, usual }
-    } else if matches!(kind, SourceKind::Depths | SourceKind::Statistics) {
-        let usual = usual.max(share);
-        Pause {
-            least: usual,
-            usual,
-        }
+    let (least, usual) =
+        if let Some(page) = answer.try_as_queues_ref().filter(|page| page.is_long()) {
+            let least = usual.max(share);
+            // No signal tells us when a queue recovers.
+            let is_well = page.rows.iter().all(|row| trouble(row).is_none());
+            let usual = if is_well { least.max(RARELY) } else { least };
+            (least, usual)
+        } else if matches!(kind, SourceKind::Depths | SourceKind::Statistics) {
+            (usual.max(share), usual.max(share))
+        } else {
+            (share.min(usual), usual)
+        };
+    let after = if usual == cadence.interval {
+        After::Answer
     } else {
-        let least = share.min(usual);
-        Pause { least, usual }
+        After::CostlyAnswer
+    };
+    Pause {
+        least,
+        usual,
+        after,
     }
 }
 
@@ -244,17 +265,6 @@ fn sharers(answer: &Payload) -> u32 {
     if has_many { 3 } else { 1 }
 }
 
-/// The time from which the pause after a poll counts. Timers fire a little late; without this,
-/// sources with the same interval would drift apart, and each would wake the process by itself.
-fn in_step(due: Instant, now: Instant) -> Instant {
-    const LATE: Duration = Duration::from_millis(100);
-    if (due..due + LATE).contains(&now) {
-        due
-    } else {
-        now
-    }
-}
-
 /// Polls `source` until it is cancelled.
 pub(super) async fn poll<S: Source + ?Sized>(source: Arc<S>, mut control: PollControl) {
     // Some sources start paused, until their data is on screen.
@@ -262,12 +272,12 @@ pub(super) async fn poll<S: Source + ?Sized>(source: Arc<S>, mut control: PollCo
         return;
     }
     let mut failures = 0_u32;
-    let (mut was_good, mut due) = (None, Instant::now());
+    let mut was_good = None;
     loop {
         // This poll satisfies all pending signals.
         let _granted = control.now.notified().now_or_never();
         let _granted = control.reason.notified().now_or_never();
-        let begun = in_step(due, Instant::now());
+        let begun = Instant::now();
         let observation = tokio::select! {
             () = control.end.cancelled() => return,
             observation = ask(&*source, Duration::MAX) => observation,
@@ -279,16 +289,10 @@ pub(super) async fn poll<S: Source + ?Sized>(source: Arc<S>, mut control: PollCo
             failures.saturating_add(1)
         };
         let pause = pause_after(source.cadence(), &observation, failures, roll());
-        let eager = if is_good {
-            EAGER.max(pause.least).min(pause.usual)
-        } else {
-            pause.usual
-        };
-        due = begun + pause.usual;
         if was_good.replace(is_good).is_some_and(|was| was != is_good) {
             control.neighbours.wake();
         }
-        if !control.report(observation).await || !control.rest(begun, pause, eager).await {
+        if !control.report(observation).await || !control.rest(begun, pause).await {
             return;
         }
     }

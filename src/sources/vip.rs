@@ -6,13 +6,14 @@ mod addresses;
 #[cfg(test)]
 mod tests;
 
-use super::poller::{Pace, PollControl};
+use super::poller::PollControl;
 use super::{HostAccess, Source, seen};
 use crate::invocation::Read;
 use crate::model::host::{AddressReport, AddressVia};
 use crate::model::observation::{
     FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
 };
+use crate::model::source::Pace;
 use crate::remote::Lines;
 use crate::remote::backoff::{Backoff, roll};
 pub(crate) use addresses::address_change;
@@ -21,7 +22,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::{Instant, interval, timeout};
+use tokio::time::{Instant, sleep_until, timeout};
 
 /// The time limit from connecting to the last line of a listing, or to an open stream.
 const LIMIT: Duration = Duration::from_secs(4);
@@ -156,14 +157,14 @@ impl Addresses {
     }
 
     async fn follow(&self, control: &mut PollControl, mut lines: Lines, mut table: Table) -> End {
-        let mut confirm = interval(CONFIRM);
-        confirm.reset();
+        let (beat, mut reported_at) = (control.beat, Instant::now());
         // The first audit follows soon: `ip monitor` may have started to listen only after the
         // listing, although its channel was opened before.
-        let mut audit = Box::pin(self.list_after(Duration::from_secs(1)));
+        let mut audit = Box::pin(self.list_at(reported_at + Duration::from_secs(1)));
         // Events that arrived during a listing are newer than that listing.
         let mut since = Vec::new();
         loop {
+            let pace = *control.pace.borrow();
             let is_due = tokio::select! {
                 () = control.end.cancelled() => return End::Over,
                 line = lines.recv() => match line {
@@ -179,15 +180,15 @@ impl Addresses {
                     None => return refusal(self.broken()),
                 },
                 listed = &mut audit => {
-                    audit = Box::pin(self.list_after(AUDIT));
+                    audit = Box::pin(self.list_at(beat.next(Instant::now(), AUDIT, pace)));
                     match listed {
                         Ok(listed) => replace(&mut table, listed, &mut since),
                         Err(failure) => return End::Failed(failure),
                     }
                 }
-                _ = confirm.tick() => true,
+                () = sleep_until(beat.next(reported_at, CONFIRM, pace)) => true,
                 () = control.now.notified() => {
-                    audit = Box::pin(self.list_after(Duration::ZERO));
+                    audit = Box::pin(self.list_at(Instant::now()));
                     true
                 }
                 changed = control.pace.changed() => {
@@ -201,8 +202,8 @@ impl Addresses {
                 }
             };
             if is_due {
-                confirm.reset();
-                if !self.report(control, &table, Instant::now()).await {
+                reported_at = Instant::now();
+                if !self.report(control, &table, reported_at).await {
                     return End::Over;
                 }
             }
@@ -214,8 +215,8 @@ impl Addresses {
         SourceFailure::new(FailureKind::Lost, text)
     }
 
-    async fn list_after(&self, pause: Duration) -> Result<Table, SourceFailure> {
-        tokio::time::sleep(pause).await;
+    async fn list_at(&self, due: Instant) -> Result<Table, SourceFailure> {
+        sleep_until(due).await;
         self.list().await
     }
 

@@ -60,11 +60,8 @@ impl Backend for Scripted {
     fn poll_now(&mut self) {
         self.note("poll");
     }
-    fn pause(&mut self) {
-        self.note("pause");
-    }
-    fn resume(&mut self) {
-        self.note("resume");
+    fn set_pace(&mut self, pace: rmqtop::model::source::Pace) {
+        self.note(format!("pace {pace:?}"));
     }
     fn look_at(&mut self, kinds: &[SourceKind]) {
         self.note(format!("look at {kinds:?}"));

@@ -127,8 +127,8 @@ async fn followed(mut news: Receiver<RunNews>, run: &RunId) -> Vec<RunEvent> {
 async fn every_follower_of_a_run_gets_the_events_of_its_journal() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
     let engine = demo.engine();
-    let (_, paused) = tokio::sync::watch::channel(false);
-    let (first, second) = (engine.follow(paused.clone()), engine.follow(paused));
+    let (_, pace) = tokio::sync::watch::channel(rmqtop::model::source::Pace::Running);
+    let (first, second) = (engine.follow(pace.clone()), engine.follow(pace));
     let mut handle = started(&engine, &restart(&engine).await);
     let run = handle.record.run.clone();
     let own = async {

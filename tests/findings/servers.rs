@@ -147,7 +147,7 @@ fn an_unread_load_balancer_does_not_count_as_seeing_the_server_down() {
     assert_eq!(title(&cluster), both_say);
     let shunned = |cluster: &Scene| {
         let seen = cluster.model.node(&node(2), cluster.now);
-        seen.known.shunned_by
+        seen.known.shunned_by.clone()
     };
     assert_eq!(shunned(&cluster), ["rabbit-node1", "rabbit-node2"]);
     cluster.fails(1, SourceKind::Haproxy, FailureKind::Unauthorized);

@@ -140,7 +140,8 @@ async fn run_stopped_during_preparation_sends_nothing() {
     let home = tempfile::tempdir().unwrap();
     let state = StateDir::at(home.path()).unwrap();
     let engine = Engine::over(&cluster, links, StatePlace::At(state.clone()));
-    let mut news = engine.follow(tokio::sync::watch::channel(false).1);
+    let mut news =
+        engine.follow(tokio::sync::watch::channel(crate::model::source::Pace::Running).1);
     let confirmation = Confirmation {
         execute: Execute::Yes,
         typed: vec!["rabbit@a".to_owned()],

@@ -216,8 +216,7 @@ fn joined(names: &[String]) -> String {
 }
 
 impl Model {
-    /// Everything that is known about `name` now.
-    pub(super) fn evidence(&self, name: &NodeName, now: Moment) -> Evidence {
+    pub(super) fn gather_evidence(&self, name: &NodeName, now: Moment) -> Evidence {
         let host = self.inventory.host_of(name);
         let mut seen = Evidence {
             host: host.map(|host| host.name.clone()),

@@ -61,6 +61,19 @@ impl SourceKind {
     }
 }
 
+/// How actively a cluster is watched.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Pace {
+    /// Everything is polled at its own interval.
+    Running,
+    /// The data of this source is on screen: while it answers quickly, it is polled at every beat.
+    Eager,
+    /// Nobody works here and all is well: nothing is polled more often than the brokers.
+    Resting,
+    /// Nothing is polled.
+    Paused,
+}
+
 /// Who needs the answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Demand {

@@ -64,8 +64,8 @@ fn service<'a>(model: &'a Model, node: &NodeName) -> &'a str {
 }
 
 pub(crate) fn accepts_clients(model: &Model, node: &NodeName, now: Moment) -> Answer {
-    let service = model.node(node, now).known.service;
-    match service.and_then(|service| service.listens) {
+    let known = model.node(node, now).known;
+    match known.service.as_ref().and_then(|service| service.listens) {
         Some(true) => yes(format!("the AMQP port of {node} is open")),
         Some(false) => no(format!("the AMQP port of {node} is not open yet")),
         None => unknown(format!("whether {node} accepts clients is not known")),

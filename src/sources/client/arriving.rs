@@ -1,12 +1,39 @@
-//! Owns streamed response bodies, so that only a few chunks of a 100,000-row list are in memory at
-//! a time.
+//! Owns how response bodies arrive. Long ones are compressed and may be streamed, so that only a few
+//! chunks of a 100,000-row list are in memory at a time.
 
 use hyper::body::Bytes;
+use reqwest::RequestBuilder;
+use reqwest::header::ACCEPT_ENCODING;
 use std::io::{self, Read};
 use tokio::sync::mpsc::{self, Receiver, Sender};
 
 /// How many chunks can be queued; a chunk is one read from the connection, about 100 kB.
 const WAITING: usize = 4;
+
+/// The response that a request expects.
+#[derive(Debug)]
+pub(super) enum Body {
+    /// A few kilobytes, which cost both sides more to compress than to send.
+    Short,
+    /// A list, and its reader if it is streamed.
+    Long(Option<Sender<Bytes>>),
+}
+
+impl Body {
+    pub(super) fn ask(&self, request: RequestBuilder) -> RequestBuilder {
+        match self {
+            Self::Short => request.header(ACCEPT_ENCODING, "identity"),
+            Self::Long(_) => request,
+        }
+    }
+
+    pub(super) fn reader(self) -> Option<Sender<Bytes>> {
+        match self {
+            Self::Short => None,
+            Self::Long(into) => into,
+        }
+    }
+}
 
 /// The reading end; it blocks its thread until there is data.
 #[derive(Debug)]

@@ -49,7 +49,7 @@ pub(super) async fn follow(
 ) {
     let mut model = Model::new(fleet.inventory.clone());
     let mut asked: BTreeMap<HostName, Instant> = BTreeMap::new();
-    let mut answers = JoinSet::new();
+    let (mut answers, mut waiting) = (JoinSet::new(), Vec::new());
     loop {
         let observation = tokio::select! {
             () = end.cancelled() => return,
@@ -59,14 +59,18 @@ pub(super) async fn follow(
                 None => return,
             },
         };
-        model.apply(observation.clone());
+        // A suspect's API refuses connections. Until something fails, the latest answers are enough.
+        let is_well =
+            observation.outcome.is_ok() && model.sources.values().all(|it| it.failure.is_none());
+        waiting.retain(|old: &Observation| !is_well || old.source != observation.source);
+        waiting.push(observation.clone());
         if out.send(observation).await.is_err() {
             return;
         }
-        // A suspect's API refuses connections.
-        if model.sources.values().all(|it| it.failure.is_none()) {
+        if is_well {
             continue;
         }
+        waiting.drain(..).for_each(|seen| model.apply(seen));
         for host in model.suspects(clock::now()) {
             let rests = asked.get(&host).is_some_and(|at| at.elapsed() < PAUSE);
             if let Some(question) = fleet.ask_node(&host).filter(|_| !rests) {

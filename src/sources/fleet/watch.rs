@@ -3,11 +3,11 @@
 
 use super::{Fleet, reasons, suspicion};
 use crate::model::observation::{Observation, SourceId, SourceKind};
-use crate::model::source::Demand;
+use crate::model::source::{Demand, Pace};
 use crate::model::subject::Subject;
 use crate::remote::Usage;
-use crate::sources::Source;
-use crate::sources::poller::{Neighbours, Pace, PollControl};
+use crate::sources::poller::{Neighbours, PollControl};
+use crate::sources::{Beat, Source};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Notify, mpsc, watch};
@@ -25,6 +25,7 @@ pub struct Watch {
     out: mpsc::Sender<Observation>,
     calls: Vec<Call>,
     pace: Pace,
+    beat: Beat,
     /// The on-demand sources that are on screen now.
     shown: Vec<SourceKind>,
     /// When the selected item last changed.
@@ -67,11 +68,17 @@ impl Call {
         self.id.kind.spec().demand == Demand::Always
     }
 
-    fn control(&self, out: &mpsc::Sender<Observation>, neighbours: Neighbours) -> PollControl {
+    fn control(
+        &self,
+        out: &mpsc::Sender<Observation>,
+        beat: Beat,
+        neighbours: Neighbours,
+    ) -> PollControl {
         PollControl {
             now: Arc::clone(&self.now),
             reason: Arc::clone(&self.reason),
             pace: self.pace.subscribe(),
+            beat,
             end: self.end.clone(),
             out: out.clone(),
             neighbours,
@@ -98,6 +105,7 @@ impl Fleet {
             out: out.clone(),
             calls: calls.collect(),
             pace: Pace::Running,
+            beat: Beat::start(),
             shown: Vec::new(),
             turned_at: None,
             end,
@@ -114,7 +122,7 @@ impl Fleet {
             } else {
                 out
             };
-            let control = call.control(out, watch.neighbours(&call.id));
+            let control = call.control(out, watch.beat, watch.neighbours(&call.id));
             watch.tasks.spawn(Arc::clone(source).watch(control));
         }
         let lists = watch
@@ -144,15 +152,9 @@ impl Watch {
         calls.for_each(|call| call.now.notify_one());
     }
 
-    /// Stops polling until `resume`; queries in flight are still reported.
-    pub fn pause(&mut self) {
-        self.pace = Pace::Paused;
-        self.steer();
-    }
-
-    /// Resumes polling.
-    pub fn resume(&mut self) {
-        self.pace = Pace::Running;
+    /// Changes the pace of all sources. A query in flight is reported even after a pause.
+    pub fn set_pace(&mut self, pace: Pace) {
+        self.pace = pace;
         self.steer();
     }
 
@@ -173,7 +175,7 @@ impl Watch {
         let wait = if scrolls { SETTLED } else { Duration::ZERO };
         for source in thing.map_or_else(Vec::new, |thing| self.fleet.about(thing)) {
             let call = Call::new(source.id(), self.end.child_token());
-            let control = call.control(&self.out, Neighbours::default());
+            let control = call.control(&self.out, self.beat, Neighbours::default());
             let settled = async move {
                 sleep(wait).await;
                 source.watch(control).await;
@@ -196,7 +198,7 @@ impl Watch {
 
     fn steer(&self) {
         self.tell_links(match self.pace {
-            Pace::Running | Pace::Eager => Usage::Polling,
+            Pace::Running | Pace::Eager | Pace::Resting => Usage::Polling,
             Pace::Paused => Usage::Occasional,
         });
         for call in &self.calls {
@@ -205,8 +207,8 @@ impl Watch {
                 call.is_always_asked() && self.shown.contains(&kind) && !kind.is_listing();
             let pace = match self.pace {
                 _ if !self.is_wanted(call) => Pace::Paused,
-                Pace::Running if is_watched => Pace::Eager,
-                pace @ (Pace::Running | Pace::Eager | Pace::Paused) => pace,
+                Pace::Running | Pace::Resting if is_watched => Pace::Eager,
+                pace @ (Pace::Running | Pace::Eager | Pace::Resting | Pace::Paused) => pace,
             };
             call.pace
                 .send_if_modified(|now| std::mem::replace(now, pace) != pace);

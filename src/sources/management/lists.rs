@@ -141,7 +141,7 @@ async fn list(api: &Api, host: &HostName, count: Count) -> Result<QueuePage, Sou
     let whole = format!("queues?columns={ROW}");
     let few = count.is_some_and(|count| count <= FEW);
     if few {
-        let mut page = read(api, host, &format!("{whole},{LOOP}"), FEW_LIMIT).await?;
+        let mut page = read_short(api, host, &format!("{whole},{LOOP}")).await?;
         if page.rows.iter().any(|row| row.figures().messages.is_none()) {
             // No statistics yet, or they are disabled: get the counts from the queues directly.
             fill_in(&mut page, api, host).await;
@@ -168,6 +168,16 @@ async fn list(api: &Api, host: &HostName, count: Count) -> Result<QueuePage, Sou
 pub(super) fn is_mirrored(row: &QueueRow) -> bool {
     let definition = row.effective.as_ref();
     definition.is_some_and(|definition| definition.raw().contains("\"ha-mode\""))
+}
+
+/// Parses a short list in place, which is less work than handing it to another thread.
+async fn read_short(api: &Api, host: &HostName, path: &str) -> Result<QueuePage, SourceFailure> {
+    let listed = api.get_within(host, path, FEW_LIMIT, None);
+    let answer = expect_ok(api.unless_held_up(host, listed).await?)?;
+    let mut known = api.take_known_queues();
+    let page = rows::queues(answer.body.as_bytes(), &mut known);
+    api.keep_known_queues(known);
+    page.map_err(|error| wire::broken(&answer.subject, answer.body, &error))
 }
 
 /// Parses a list as it streams in, without blocking other work.

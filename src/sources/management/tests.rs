@@ -128,7 +128,7 @@ impl Bench {
     }
 
     async fn broker(&self) -> Result<BrokerReport, SourceFailure> {
-        let source = NodeView(self.node1());
+        let source = NodeView::of(self.node1());
         let payload = source.observe().await.outcome?;
         let Payload::Management(report) = payload else {
             panic!("{payload:?}");

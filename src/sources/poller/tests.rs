@@ -115,6 +115,7 @@ fn run_at(cadence: Cadence, acts: impl IntoIterator<Item = Act>) -> Bench {
         now: Arc::clone(&now),
         reason: Arc::clone(&reason),
         pace: paces,
+        beat: crate::sources::Beat::start(),
         end: end.clone(),
         out,
         neighbours: Neighbours(vec![Arc::clone(&neighbour)]),
@@ -160,6 +161,27 @@ async fn source_on_screen_is_polled_at_once_and_then_often_unless_it_fails() {
     for expected in [(None, 20), (Some(refused), 25), (None, 85)] {
         assert_eq!(bench.next().await, expected);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn at_rest_a_frequent_source_keeps_to_the_beat_until_it_fails() {
+    let acts = [
+        Act::Answer,
+        Act::Answer,
+        Act::Answer,
+        Act::Answer,
+        Act::Fail(FailureKind::Lost),
+    ];
+    let mut bench = run_at(Cadence::of(SourceKind::Haproxy), acts);
+    assert_eq!((bench.next().await.1, bench.next().await.1), (0, 3));
+    bench.pace.send_replace(Pace::Resting);
+    for expected in [5, 10, 15] {
+        assert_eq!(bench.next().await.1, expected);
+    }
+    assert!(
+        bench.next().await.1 < 20,
+        "the retry does not wait for the beat"
+    );
 }
 
 #[tokio::test(start_paused = true)]

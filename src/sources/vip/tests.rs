@@ -4,9 +4,10 @@ use super::Addresses;
 use crate::invocation::Read;
 use crate::model::host::AddressVia;
 use crate::model::observation::{FailureKind, Observation, Payload};
+use crate::model::source::Pace;
 use crate::remote::outcome::RemoteError;
 use crate::sources::Source;
-use crate::sources::poller::{Neighbours, Pace, PollControl};
+use crate::sources::poller::{Neighbours, PollControl};
 use crate::sources::scripted::Script;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -35,6 +36,7 @@ fn watch_on(script: Script) -> Bench {
         now: Arc::new(Notify::new()),
         reason: Arc::default(),
         pace: paces,
+        beat: crate::sources::Beat::start(),
         end: end.clone(),
         out,
         neighbours: Neighbours::default(),
