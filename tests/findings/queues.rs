@@ -322,6 +322,7 @@ fn a_queue_whose_consumers_take_nothing_for_a_minute_is_reported() {
         None,
         "a delivery between two lists, which no rate shows"
     );
+    assert_eq!(after(5, |it| it.delivered = Some(0.2)), None, "old counts");
     assert_eq!(after(5, |it| it.deliveries = None), None, "no statistics");
     assert_eq!(after(5, |it| it.ready = Some(50)), None, "it has shrunk");
     assert_eq!(

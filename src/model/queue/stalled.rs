@@ -44,7 +44,8 @@ pub(super) fn note(known: &StalledQueues, seen: &mut QueuePage, at: Moment) -> S
         let ready = figures.ready.filter(|count| *count > 0)?;
         let is_unusable = || trouble(row).is_some_and(|it| it != Trouble::Thin);
         let deliveries = figures.deliveries?;
-        if figures.consumers? == 0 || is_unusable() {
+        // Statistics that are collected rarely repeat their counts, but also their rate.
+        if figures.consumers? == 0 || figures.delivered > Some(0.0) || is_unusable() {
             return None;
         }
         let key = (row.vhost.clone(), row.name.clone());

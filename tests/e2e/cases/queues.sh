@@ -227,7 +227,7 @@ case_a_consumer_that_acknowledges_nothing_is_reported() {
     start watch watch_stamped
     # The wait itself is a minute.
     eventually 90 "both queues are stalled" watched \
-        '.event == "finding_opened" and .finding.id == "Q7" and (.finding.evidence | length) == 2'
+        '.event == "finding_opened" and .finding.id == "Q7" and (.finding.title | contains("of 2 queues"))'
     ctl node3 close_all_connections 'the test is over'
     eventually 30 "the finding closes" watched '.event == "finding_closed" and .finding.id == "Q7"'
 }
