@@ -18,8 +18,7 @@ pub(super) struct Versions(Mutex<Option<BTreeMap<NodeName, Life>>>);
 
 #[derive(Debug)]
 struct Life {
-    /// `None` if even the applications do not say.
-    version: Option<Version>,
+    version: Version,
     uptime: Duration,
     seen_at: Instant,
 }
@@ -29,7 +28,7 @@ impl Versions {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether the applications were never listed.
+    /// Whether the applications must be listed.
     pub(super) fn is_new(&self) -> bool {
         self.known().is_none()
     }
@@ -39,7 +38,7 @@ impl Versions {
         let lives = rows.iter().filter_map(|row| {
             let stats = row.stats.as_ref()?;
             let life = Life {
-                version: stats.version.clone(),
+                version: stats.version.clone()?,
                 uptime: Duration::from_millis(stats.uptime_ms?),
                 seen_at: Instant::now(),
             };
@@ -48,10 +47,10 @@ impl Versions {
         *self.known() = Some(lives.collect());
     }
 
-    /// Adds the versions that rows lack. Returns `false` if a member may have restarted.
+    /// Adds the versions that rows lack. Returns `false` if one is unknown, or its member may have restarted.
     pub(super) fn fill_in(&self, rows: &mut [NodeRow]) -> bool {
-        let known = self.known();
-        rows.iter_mut().all(|NodeRow { name, stats, .. }| {
+        let mut known = self.known();
+        let is_complete = rows.iter_mut().all(|NodeRow { name, stats, .. }| {
             let Some(stats) = stats.as_mut().filter(|it| it.version.is_none()) else {
                 return true;
             };
@@ -61,9 +60,12 @@ impl Versions {
                 let least = life.uptime + life.seen_at.elapsed().saturating_sub(LAG);
                 uptime >= Some(least)
             });
-            stats.version = same.and_then(|life| life.version.clone());
+            stats.version = same.map(|life| life.version.clone());
             same.is_some()
-        })
+        });
+        // A slow node may have no time for two requests, so the next poll starts with the long one.
+        known.take_if(|_| !is_complete);
+        is_complete
     }
 }
 
@@ -104,6 +106,7 @@ mod tests {
         tokio::time::advance(Duration::from_secs(seconds)).await;
         let mut rows = [row(uptime_s, None)];
         assert_eq!(versions.fill_in(&mut rows), is_same);
+        assert_eq!(versions.is_new(), !is_same);
         assert_eq!(rows, [row(uptime_s, is_same.then_some("3.10.8"))]);
     }
 }
