@@ -159,8 +159,9 @@ impl App {
         self.modals.iter().rev().find_map(subject_of)
     }
 
-    /// Closes everything above the pane; nothing that was typed is lost.
+    /// Closes everything above the pane; nothing that was typed in a form is lost.
     pub(super) fn close_all(&mut self) {
+        self.filter = None;
         for modal in self.modals.drain(..) {
             if let Modal::Form(form) = modal {
                 self.drafts.insert(form.spec.name, *form);

@@ -42,7 +42,9 @@ impl App {
 
     pub(super) fn set_filter(&mut self, text: &str) {
         if let Some(Modal::Detail(_, scroll, filter)) = self.modals.last_mut() {
-            (*scroll, *filter) = (Scroll::default(), text.to_owned());
+            if filter != text {
+                (*scroll, *filter) = (Scroll::default(), text.to_owned());
+            }
         } else {
             text.clone_into(&mut self.list_state_mut().choice.filter);
         }
@@ -72,7 +74,10 @@ impl App {
                     });
                 }
             }
-            chord if !is_of_list && [key!(up), key!(down)].contains(&chord) => {
+            chord
+                if !is_of_list
+                    && [key!(up), key!(down), key!(pageup), key!(pagedown)].contains(&chord) =>
+            {
                 return self.modal_key(press, now);
             }
             key!(up) => self.step(Motion::Up, now),

@@ -459,3 +459,38 @@ fn the_action_menu_names_the_selected_queue_or_counts_the_marked_ones() {
     let text = stage.text(80, 24);
     assert!(text.contains("Actions on 2 marked rows"), "{text}");
 }
+
+#[test]
+fn a_filter_searches_bindings_that_the_details_leave_out() {
+    let binding = |number| Binding {
+        source: Shown::new("amq.topic"),
+        key: Shown::new(&format!("key.{number}")),
+        arguments: std::collections::BTreeMap::default(),
+    };
+    let report = QueueReport {
+        bindings: (0..5003).map(binding).collect(),
+        ..QueueReport::default()
+    };
+    let mut scene = Scene::healthy("4.0.5");
+    scene.sees(0, Payload::Queues(page()));
+    let report = Ok(Payload::Queue(Box::new(report)));
+    scene.sees_of(&queue("mail"), SourceKind::Queue, report);
+    let mut stage = Stage::on(&scene);
+    stage.press("3 enter");
+    stage.types(r"/~\.700$");
+    let unsearched = &["and 3 more, which the filter does not search"][..];
+    let text = stage.text(80, 24);
+    shows(
+        &text,
+        &[&["Bindings"], &["amq.topic", "key.700"], unsearched],
+    );
+    assert_eq!(text.matches("amq.topic").count(), 1, "{text}");
+    stage.press("esc");
+    stage.types("/key.5001");
+    shows(&stage.text(80, 24), &[&["no line matches"], unsearched]);
+    stage.press("esc");
+    // The heading has this word, the line does not.
+    stage.types("/!bindings");
+    stage.press("enter shift-g");
+    shows(&stage.text(80, 24), &[&["key.4999"]]);
+}

@@ -67,6 +67,11 @@ impl Filter {
         })
     }
 
+    /// Whether it keeps what fails its test.
+    pub fn is_inverse(&self) -> bool {
+        self.is_inverse
+    }
+
     /// Whether nothing is wanted yet, as after a lone `!`.
     pub fn is_empty(&self) -> bool {
         match &self.test {

@@ -33,6 +33,9 @@ use ratatui::layout::Rect;
 use ratatui::text::Span;
 use std::net::IpAddr;
 
+/// How many items of one list a filter searches; all of them are written for each frame.
+const SEARCHED: usize = 5000;
+
 /// Draws the detail.
 pub fn draw(
     buf: &mut Buffer,
@@ -125,6 +128,27 @@ impl Page<'_> {
         let row = |row| vec![Span::raw("  "), self.scene.span_raw(role, row)];
         let rows = rows.into_iter().map(row).collect();
         self.parts.push(Part::Wrapped(whole.to_owned(), rows));
+    }
+
+    /// Writes a sentence on what is missing from the details. No filter hides it.
+    pub fn caveat(&mut self, role: Role, words: &str) {
+        self.say(role, words);
+        if let Some(Part::Wrapped(_, rows)) = self.parts.pop() {
+            self.parts.push(Part::Caveat(rows));
+        }
+    }
+
+    /// Writes the first `most` items, and how many more there are. A filter searches far more.
+    pub fn some<T>(&mut self, items: &[T], most: usize, mut write: impl FnMut(&mut Self, &T)) {
+        let (most, rest) = if self.scene.app.filter_in_force().is_empty() {
+            (most, "")
+        } else {
+            (SEARCHED, ", which the filter does not search")
+        };
+        items.iter().take(most).for_each(|item| write(self, item));
+        if items.len() > most {
+            self.caveat(Role::Dim, &format!("and {} more{rest}", items.len() - most));
+        }
     }
 
     fn line(&mut self, spans: Vec<Span<'static>>) {

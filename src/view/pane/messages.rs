@@ -157,7 +157,7 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
     }
     if bytes > SHOWN as u64 {
         let words = format!("the first {} are shown", format::bytes(SHOWN as u64));
-        page.say(Role::Dim, &words);
+        page.caveat(Role::Dim, &words);
     }
 }
 

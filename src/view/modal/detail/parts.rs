@@ -16,24 +16,33 @@ pub(super) enum Part {
     Line(Vec<Span<'static>>),
     /// A text, and the rows that it takes.
     Wrapped(String, Lines),
+    /// Rows that say what is missing; every filter leaves them.
+    Caveat(Lines),
 }
 
-/// The rows of the parts that pass `filter`, each below the heading of its section. The heading counts
-/// as a part of their text, so its words find the whole section.
+/// The rows of the parts that pass `filter`, each below the heading of its section. A filter that finds a
+/// heading keeps its whole section.
 pub(super) fn lines(parts: Vec<Part>, filter: Option<&Filter>, scene: &Scene<'_>) -> Lines {
+    let passes = |text: &str| filter.is_none_or(|it| it.passes(&mut text.trim().to_owned()));
     let (mut lines, mut heading, mut is_headed) = (Lines::new(), String::new(), true);
+    let (mut is_whole, mut is_found) = (filter.is_none(), filter.is_none());
     for part in parts {
-        let (text, rows) = match part {
+        let is_caveat = matches!(part, Part::Caveat(_));
+        let (is_kept, rows) = match part {
             Part::Heading(words) => {
+                is_whole = passes(&words) && !filter.is_some_and(Filter::is_inverse);
                 (heading, is_headed) = (words, false);
-                (String::new(), Lines::new())
+                (is_whole, Lines::new())
             }
-            Part::Line(row) => (row.iter().map(|span| &*span.content).collect(), vec![row]),
-            Part::Wrapped(text, rows) => (text, rows),
+            Part::Line(row) => {
+                let text = || row.iter().map(|span| &*span.content).collect::<String>();
+                (is_whole || passes(&text()), vec![row])
+            }
+            Part::Wrapped(text, rows) => (is_whole || passes(&text), rows),
+            Part::Caveat(rows) => (false, rows),
         };
-        let passes =
-            |it: &Filter| !rows.is_empty() && it.passes(&mut format!("{} {heading}", text.trim()));
-        if !filter.is_none_or(passes) {
+        is_found |= is_kept;
+        if !is_kept && !is_caveat {
             continue;
         }
         if !std::mem::replace(&mut is_headed, true) {
@@ -42,8 +51,11 @@ pub(super) fn lines(parts: Vec<Part>, filter: Option<&Filter>, scene: &Scene<'_>
         }
         lines.extend(rows);
     }
-    if lines.is_empty() && filter.is_some() {
-        lines.push(vec![scene.span(Role::Dim, "  no line matches the filter")]);
+    if !is_found {
+        lines.insert(
+            0,
+            vec![scene.span(Role::Dim, "  no line matches the filter")],
+        );
     }
     lines
 }

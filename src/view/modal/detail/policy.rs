@@ -83,7 +83,7 @@ impl Page<'_> {
         let rows: Vec<&QueueRow> = page.rows.iter().filter(is_about).collect();
         self.heading(&format!("Queues to which it applies: {}", rows.len()));
         if let Some(gap) = page.gap("queues") {
-            self.say(Role::Warn, &format!("there may be more: {gap}"));
+            self.caveat(Role::Warn, &format!("there may be more: {gap}"));
         }
         if it.rule.is_none() || it.matching.is_none() {
             self.say(
@@ -92,12 +92,7 @@ impl Page<'_> {
                 force",
             );
         }
-        for row in rows.iter().take(LISTED) {
-            self.policy_queue(row, &policies);
-        }
-        if rows.len() > LISTED {
-            self.say(Role::Dim, &format!("and {} more", rows.len() - LISTED));
-        }
+        self.some(&rows, LISTED, |page, row| page.policy_queue(row, &policies));
     }
 
     /// A queue with the policy in force on it, as the broker reports it, and its settings.

@@ -208,10 +208,7 @@ fn consumers(page: &mut Page<'_>, report: &QueueReport) {
         );
         page.say(Role::Dim, &words);
     }
-    for consumer in consumers.iter().take(LISTED) {
-        consumes(page, consumer);
-    }
-    rest(page, consumers.len());
+    page.some(consumers, LISTED, consumes);
 }
 
 fn consumes(page: &mut Page<'_>, consumer: &Consumer) {
@@ -290,7 +287,7 @@ fn bindings(page: &mut Page<'_>, bindings: &[Binding]) {
     if made.is_empty() {
         page.say(Role::Dim, "only the default exchange, by the queue's name");
     }
-    for binding in made.iter().take(LISTED) {
+    page.some(&made, LISTED, |page, binding| {
         let arguments = if binding.arguments.is_empty() {
             Shown::default()
         } else {
@@ -298,13 +295,5 @@ fn bindings(page: &mut Page<'_>, bindings: &[Binding]) {
         };
         let words = format!("{}  {}  {arguments}", binding.source, binding.key);
         page.say(Role::Text, words.trim_end());
-    }
-    rest(page, made.len());
-}
-
-/// Writes how many entries are not listed.
-fn rest(page: &mut Page<'_>, count: usize) {
-    if let Some(more) = count.checked_sub(LISTED).filter(|more| *more > 0) {
-        page.say(Role::Dim, &format!("and {more} more"));
-    }
+    });
 }
