@@ -111,7 +111,7 @@ impl Master {
         if let Some(socket) = sockets.get(to) {
             return Ok(socket.clone());
         }
-        let socket = self.new_socket(sockets.len());
+        let socket = self.new_socket();
         let far = Socket::new(to.host.as_str(), to.port);
         self.session
             .request_port_forward(ForwardType::Local, socket.as_path(), far)

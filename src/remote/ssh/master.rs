@@ -69,6 +69,8 @@ pub(super) struct Master {
     pub(super) session: Session,
     /// The sockets of forwarded ports.
     pub(super) sockets: tokio::sync::Mutex<BTreeMap<Endpoint, PathBuf>>,
+    /// How many sockets were requested, including those whose request was cancelled.
+    requested: AtomicU32,
     dir: Directory,
 }
 
@@ -110,6 +112,7 @@ impl Master {
             Ok(Self {
                 session,
                 sockets: tokio::sync::Mutex::default(),
+                requested: AtomicU32::new(0),
                 dir,
             })
         } else {
@@ -127,8 +130,10 @@ impl Master {
         self.dir.read_log()
     }
 
-    /// The path for a new socket, which is removed with this connection.
-    pub(super) fn new_socket(&self, number: usize) -> PathBuf {
+    /// The path for a new socket, which is removed with this connection. No path is used twice: `ssh`
+    /// creates the socket even if the request is cancelled, and cannot create it again.
+    pub(super) fn new_socket(&self) -> PathBuf {
+        let number = self.requested.fetch_add(1, Ordering::Relaxed);
         self.dir.0.join(format!("port-{number}"))
     }
 }
