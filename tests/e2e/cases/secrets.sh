@@ -16,7 +16,9 @@ watch_processes() {
     done
 }
 
-seen() { [[ -s $CASE_DIR/seen ]]; }
+# The decoy is searched for like a password, and proves that the search finds one.
+decoy_seen() { grep -qasF -f "$CASE_DIR/decoy" "$CASE_DIR/seen"; }
+seen() { grep -qavxF -f "$CASE_DIR/decoy" "$CASE_DIR/seen"; }
 
 # Runs rmqtop, and checks that its output does not contain the password.
 quietly() {
@@ -31,7 +33,8 @@ with_three_secrets() {
     printf 'page-%s\n' "$(openssl rand -hex 12)" > "$CASE_DIR/page"
     printf 'canary-%s\n' "$(openssl rand -hex 12)" > "$CASE_DIR/canary"
     chmod 600 "$CASE_DIR/page" "$CASE_DIR/canary"
-    cat "$LAB_STATE/password" "$CASE_DIR/page" "$CASE_DIR/canary" > "$CASE_DIR/secrets"
+    printf 'decoy-%s\n' "$(openssl rand -hex 12)" > "$CASE_DIR/decoy"
+    cat "$LAB_STATE/password" "$CASE_DIR/page" "$CASE_DIR/canary" "$CASE_DIR/decoy" > "$CASE_DIR/secrets"
     for host in "${LAB_BALANCERS[@]}"; do
         cp "$(host_root "$host")/etc/haproxy/haproxy.cfg" "$CASE_DIR/haproxy-$host"
         sed -i "/stats uri/a\    stats auth watcher:$(< "$CASE_DIR/page")" "$(host_root "$host")/etc/haproxy/haproxy.cfg"
@@ -80,10 +83,8 @@ case_a_password_is_found_nowhere() {
     local host format
     with_three_secrets
     start processes watch_processes
-    # Proves that the search finds a password.
-    sh -c 'sleep 1 && :' sh "$(< "$CASE_DIR/canary")"
-    eventually 10 "a password in a process list is seen" seen
-    : > "$CASE_DIR/seen"
+    sh -c 'sleep 1 && :' sh "$(< "$CASE_DIR/decoy")"
+    eventually 10 "a password in a process list is seen" decoy_seen
     quietly status --format json
     expect "the pages answer with their password" shows \
         '[.sources[] | select(.source == "haproxy") | .error] | length == 2 and all(. == null)'
