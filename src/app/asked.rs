@@ -1,5 +1,5 @@
-//! Owns the polling that depends on what is on screen: the sources of a pane, the subject whose
-//! details are open, and the other clusters while the palette lists them.
+//! Owns the polling that depends on what is on screen: its pace, the sources of a pane, the subject
+//! whose details are open, and the other clusters while the palette lists them.
 
 use super::App;
 use super::effect::Effect;
@@ -9,6 +9,7 @@ use super::modal::palette::Entry;
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
 use crate::model::queue::is_stopped;
+use crate::model::source::Pace;
 use crate::model::subject::Subject;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,6 +21,7 @@ const PAUSE: Duration = Duration::from_secs(30);
 /// The current state of screen-dependent polling.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Polled {
+    pace: Pace,
     kinds: Vec<SourceKind>,
     thing: Option<Subject>,
     /// When the other clusters were last polled.
@@ -32,9 +34,21 @@ impl App {
     /// Returns the effects that adjust polling to what is now on screen.
     pub(super) fn ask_for_screen(&mut self, now: Moment) -> Vec<Effect> {
         let mut effects = self.glance_at_others(now);
+        effects.extend(self.adjust_pace(now));
         effects.extend(self.look_at_pane());
         effects.extend(self.look_into_details());
         effects
+    }
+
+    fn adjust_pace(&mut self, now: Moment) -> Option<Effect> {
+        let pace = if self.frozen.is_some() {
+            Pace::Paused
+        } else if self.rests(now) {
+            Pace::Resting
+        } else {
+            Pace::Running
+        };
+        (std::mem::replace(&mut self.asked.pace, pace) != pace).then_some(Effect::SetPace(pace))
     }
 
     /// The state of another cluster, or why polling it failed; `None` until it answers.

@@ -10,6 +10,7 @@ use crate::executor::record::RunRecord;
 use crate::guard::Confirmation;
 use crate::model::name::RunId;
 use crate::model::observation::SourceKind;
+use crate::model::source::Pace;
 use crate::model::subject::Subject;
 use crate::runbook::plan::Plan;
 
@@ -20,10 +21,8 @@ pub enum Effect {
     Quit(Leaving),
     /// Poll every source now.
     PollNow,
-    /// Stop polling; the screen is paused.
-    PausePolling,
-    /// Resume polling.
-    ResumePolling,
+    /// Poll at this pace from now on.
+    SetPace(Pace),
     /// Also poll these sources, because their data is on screen. Replaces the previous set.
     LookAt(Vec<SourceKind>),
     /// Poll the details of this subject, because they are on screen; `None` stops that polling.
@@ -103,8 +102,7 @@ impl Effect {
         match self {
             Self::Quit(_)
             | Self::PollNow
-            | Self::PausePolling
-            | Self::ResumePolling
+            | Self::SetPace(_)
             | Self::LookAt(_)
             | Self::LookInto(_)
             | Self::Glance(_)

@@ -137,9 +137,9 @@ impl App {
                     self.show_run(run.id().clone());
                 }
             }
-            Command::Pause => return self.toggle_pause(now),
-            Command::Earlier => return self.travel(Step::Earlier, now),
-            Command::Later => return self.travel(Step::Later, now),
+            Command::Pause => self.toggle_pause(now),
+            Command::Earlier => self.travel(Step::Earlier, now),
+            Command::Later => self.travel(Step::Later, now),
             Command::PollNow => {
                 self.say(Tone::Plain, "every source is asked now", now);
                 return vec![Effect::PollNow];
@@ -203,12 +203,11 @@ impl App {
         Vec::new()
     }
 
-    fn toggle_pause(&mut self, now: Moment) -> Vec<Effect> {
+    fn toggle_pause(&mut self, now: Moment) {
         if self.frozen.is_some() {
             return self.go_on(now);
         }
         self.frozen = Some(now);
-        vec![Effect::PausePolling]
     }
 
     /// The current run of any process; otherwise the last run of this session.

@@ -3,7 +3,6 @@
 
 use super::App;
 use super::changes::{Changes, Depth};
-use super::effect::Effect;
 use crate::findings::Finding;
 use crate::model::Model;
 use crate::model::moment::Moment;
@@ -119,14 +118,14 @@ impl App {
     }
 
     /// Shows the next snapshot in this direction.
-    pub(super) fn travel(&mut self, step: Step, now: Moment) -> Vec<Effect> {
+    pub(super) fn travel(&mut self, step: Step, now: Moment) {
         let was_live = self.frozen.is_none();
         let place = match (step, &self.past.away) {
             // From the present, the first step must show a difference.
             (Step::Earlier, None) if was_live => self.before(now).or_else(|| self.earlier()),
             (Step::Earlier, _) => self.earlier(),
             (Step::Later, Some(away)) => Some(away.place + 1),
-            (Step::Later, None) => return Vec::new(),
+            (Step::Later, None) => return,
         };
         let Some(kept) = place.and_then(|place| self.past.kept.get(place)).cloned() else {
             return self.go_on(now);
@@ -146,15 +145,10 @@ impl App {
         });
         self.frozen = Some(kept.at);
         self.show_anew(kept.at);
-        if was_live {
-            vec![Effect::PausePolling]
-        } else {
-            Vec::new()
-        }
     }
 
-    /// Returns to the live view and resumes polling.
-    pub(super) fn go_on(&mut self, now: Moment) -> Vec<Effect> {
+    /// Returns to the live view.
+    pub(super) fn go_on(&mut self, now: Moment) {
         if let Some(away) = self.past.away.take() {
             (self.model, self.findings, self.changes) = (away.model, away.findings, away.changes);
             self.show_anew(now);
@@ -163,7 +157,6 @@ impl App {
         self.resumed = Some(now);
         let held = std::mem::take(&mut self.held);
         self.observed(held, now);
-        vec![Effect::ResumePolling]
     }
 
     /// Whether some sources have not been polled since the pause ended.

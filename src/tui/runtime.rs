@@ -10,7 +10,6 @@ use crate::app::msg::Msg;
 use crate::app::pace::Tick;
 use crate::clock;
 use crate::model::observation::Observation;
-use crate::model::source::Pace;
 use crate::view::theme::Theme;
 use anyhow::{Context, bail};
 use crossterm::event::Event;
@@ -89,7 +88,6 @@ pub struct Runtime<T: ratatui::backend::Backend> {
     /// The earliest time for a frame that may wait.
     next_frame: Instant,
     suspends: bool,
-    pace: Pace,
     /// The observations that wait for the next tick.
     gathered: Vec<Observation>,
 }
@@ -114,7 +112,6 @@ where
             answers: mpsc::channel(256),
             next_frame: Instant::now(),
             suspends: false,
-            pace: Pace::Running,
             gathered: Vec::new(),
         }
     }
@@ -244,17 +241,7 @@ where
             self.apply(msg)?;
             redraw = Redraw::All;
         }
-        if redraw == Redraw::All && self.pace != Pace::Paused {
-            let rests = self.app.rests(clock::now());
-            self.set_pace(if rests { Pace::Resting } else { Pace::Running });
-        }
         Continue(redraw)
-    }
-
-    fn set_pace(&mut self, pace: Pace) {
-        if std::mem::replace(&mut self.pace, pace) != pace {
-            self.backend.set_pace(pace);
-        }
     }
 
     /// Holds back the observations that can wait, until the next tick or the next ones that cannot.
@@ -314,8 +301,7 @@ where
         match effect {
             Effect::Quit(leaving) => return Break(leaving),
             Effect::PollNow => self.backend.poll_now(),
-            Effect::PausePolling => self.set_pace(Pace::Paused),
-            Effect::ResumePolling => self.set_pace(Pace::Running),
+            Effect::SetPace(pace) => self.backend.set_pace(pace),
             Effect::LookAt(kinds) => self.backend.look_at(&kinds),
             Effect::LookInto(thing) => self.backend.look_into(thing.as_ref()),
             Effect::Copy(text) => self.backend.copy(&text),

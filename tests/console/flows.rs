@@ -14,6 +14,7 @@ use rmqtop::executor::record::RunNews;
 use rmqtop::guard::{Confirmation, Execute};
 use rmqtop::model::name::RunId;
 use rmqtop::model::observation::Payload;
+use rmqtop::model::source::Pace;
 use rmqtop::model::subject::Subject;
 use std::time::Duration;
 
@@ -379,7 +380,7 @@ fn view_history_goes_back_and_forward() {
 #[test]
 fn pause_freezes_the_screen_and_its_clock() {
     let mut stage = Stage::on(&healthy());
-    assert_eq!(stage.press("p"), [Effect::PausePolling]);
+    assert_eq!(stage.press("p"), [Effect::SetPace(Pace::Paused)]);
     let before = stage.text(120, 40);
     let mut cluster = healthy();
     cluster.app_stopped(2);
@@ -408,7 +409,7 @@ fn pause_freezes_the_screen_and_its_clock() {
         "no acting on a frozen picture"
     );
     stage.press("esc");
-    assert_eq!(stage.press("p"), [Effect::ResumePolling]);
+    assert_eq!(stage.press("p"), [Effect::SetPace(Pace::Running)]);
     assert_eq!(stage.app.held_back(), 0);
 }
 

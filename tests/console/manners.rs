@@ -19,6 +19,7 @@ use rmqtop::app::views::Views;
 use rmqtop::app::{App, Setup};
 use rmqtop::guard::Mode;
 use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
+use rmqtop::model::source::Pace;
 use rmqtop::model::subject::Subject;
 use rmqtop::model::vrrp::Daemon;
 use rmqtop::runbook::plan::Plan;
@@ -86,7 +87,7 @@ fn the_whole_console_goes_back_in_time_and_returns() {
     let mut stage = with_a_past();
     assert!(stage.text(120, 40).contains("nodes 2/3"));
     // It skips the snapshot that was just recorded.
-    assert_eq!(stage.press("{"), [Effect::PausePolling]);
+    assert_eq!(stage.press("{"), [Effect::SetPace(Pace::Paused)]);
     let text = stage.text(120, 40);
     shows(&text, &[&["nodes 3/3", "13s AGO"]]);
     assert!(!text.contains("app stopped"), "{text}");
@@ -107,7 +108,7 @@ fn the_whole_console_goes_back_in_time_and_returns() {
         "{text}"
     );
     stage.press("{ {");
-    assert_eq!(stage.press("p"), [Effect::ResumePolling]);
+    assert_eq!(stage.press("p"), [Effect::SetPace(Pace::Running)]);
     assert!(stage.text(120, 40).contains("nodes 2/3"));
 }
 

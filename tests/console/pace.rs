@@ -3,10 +3,12 @@
 use super::cluster::host;
 use super::scene::{Scene, Vip, addresses, balancer};
 use super::stage::Stage;
+use rmqtop::app::effect::Effect;
 use rmqtop::app::msg::Msg;
 use rmqtop::app::pace::Tick;
 use rmqtop::model::broker::MessageTotals;
 use rmqtop::model::observation::{Observation, Payload, SourceId, SourceKind};
+use rmqtop::model::source::Pace;
 use std::time::Duration;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -24,8 +26,8 @@ fn resting() -> Stage {
     let cluster = Scene::healthy("4.3.6");
     let mut stage = Stage::on(&cluster);
     assert!(!stage.app.rests(stage.now), "the first answers are news");
-    stage.passes(SECOND * 5).update(Msg::Ticked);
-    assert!(stage.app.rests(stage.now), "{:?}", stage.app.findings);
+    let effects = stage.passes(SECOND * 5).update(Msg::Ticked);
+    assert_eq!(effects, [Effect::SetPace(Pace::Resting)]);
     stage
 }
 
@@ -50,7 +52,7 @@ fn at_rest_only_new_figures_or_an_old_frame_are_drawn() {
 #[test]
 fn a_key_ends_the_rest() {
     let mut stage = resting();
-    stage.press("j");
+    assert_eq!(stage.press("j"), [Effect::SetPace(Pace::Running)]);
     let now = stage.now.later(SECOND);
     assert_eq!(stage.app.tick(&[], stage.now, now), Tick::Frame);
 }
@@ -59,11 +61,10 @@ fn a_key_ends_the_rest() {
 fn news_in_a_routine_answer_ends_the_rest() {
     let mut stage = resting();
     let same = answer(&stage, Payload::Haproxy(balancer(&[])));
-    stage.update(Msg::Gathered(vec![same]));
-    assert!(stage.app.rests(stage.now));
+    assert_eq!(stage.update(Msg::Gathered(vec![same])), []);
     let down = answer(&stage, Payload::Haproxy(balancer(&[2])));
-    stage.update(Msg::Gathered(vec![down]));
-    assert!(!stage.app.rests(stage.now));
+    let effects = stage.update(Msg::Gathered(vec![down]));
+    assert_eq!(effects, [Effect::SetPace(Pace::Running)]);
 }
 
 #[test]

@@ -62,9 +62,10 @@ impl SourceKind {
 }
 
 /// How actively a cluster is watched.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Pace {
     /// Everything is polled at its own interval.
+    #[default]
     Running,
     /// The data of this source is on screen: while it answers quickly, it is polled at every beat.
     Eager,
@@ -145,6 +146,9 @@ pub struct SourceSpec {
     pub cost: Cost,
     /// The time between two queries, if it is polled.
     pub interval: Duration,
+    /// The time between two queries while the console rests, if that is longer. Only for a source
+    /// whose news another source also notices, because that ends the rest.
+    pub resting: Option<Duration>,
     /// The time limit for the complete answer.
     pub limit: Duration,
     /// How old an answer may be and still count as current: three intervals or more, so that one
@@ -276,6 +280,10 @@ mod tests {
             assert!(
                 row.fresh >= row.interval,
                 "{kind} is old before it is asked again"
+            );
+            assert!(
+                row.resting.is_none_or(|it| it + row.limit <= row.fresh),
+                "{kind} goes stale at rest"
             );
             // Only the runbook that asked reports the result.
             assert!(

@@ -14,6 +14,7 @@ pub(super) const NODE: SourceSpec = SourceSpec {
     demand: Demand::Runbooks,
     cost: Cost::Little,
     interval: secs(15),
+    resting: None,
     limit: secs(10),
     fresh: secs(15),
     silence: None,
