@@ -31,6 +31,8 @@ const IDLE_SHARE: u32 = 20;
 pub(crate) struct Cadence {
     /// The interval between polls.
     pub(crate) interval: Duration,
+    /// The interval at rest, if it is longer.
+    pub(crate) resting: Option<Duration>,
     /// The time limit from the request to the complete response.
     pub(crate) limit: Duration,
     /// The load that the last poll caused.
@@ -43,6 +45,7 @@ impl Cadence {
         let row = kind.spec();
         Self {
             interval: row.interval,
+            resting: row.resting,
             limit: row.limit,
             cost: row.cost,
         }
@@ -163,6 +166,8 @@ struct Pause {
     least: Duration,
     /// The pause otherwise.
     usual: Duration,
+    /// The pause at rest, if it is longer.
+    resting: Option<Duration>,
     after: After,
 }
 
@@ -182,6 +187,7 @@ impl Pause {
             After::Answer | After::CostlyAnswer if pace == Pace::Eager => {
                 Beat::LENGTH.max(self.least).min(self.usual)
             }
+            After::Answer if pace == Pace::Resting => self.resting.unwrap_or(self.usual),
             After::Answer => self.usual,
             After::CostlyAnswer | After::Failure => return begun + self.usual,
         };
@@ -209,6 +215,7 @@ fn pause_after(cadence: Cadence, observation: &Observation, failures: u32, roll:
         return Pause {
             least: Duration::ZERO,
             usual: wait,
+            resting: None,
             after: After::Failure,
         };
     }
@@ -218,6 +225,7 @@ fn pause_after(cadence: Cadence, observation: &Observation, failures: u32, roll:
     Pause {
         least: times(2_u32.saturating_pow(failures).min(IDLE_SHARE)),
         usual: times(IDLE_SHARE),
+        resting: None,
         after: After::Failure,
     }
 }
@@ -250,6 +258,7 @@ fn pause_after_answer(cadence: Cadence, answer: &Payload, took: Duration) -> Pau
     Pause {
         least,
         usual,
+        resting: cadence.resting,
         after,
     }
 }

@@ -24,6 +24,7 @@ use tokio_util::sync::CancellationToken;
 
 const CADENCE: Cadence = Cadence {
     interval: Duration::from_secs(5),
+    resting: None,
     limit: Duration::from_secs(4),
     cost: Cost::Little,
 };
@@ -182,6 +183,17 @@ async fn at_rest_a_frequent_source_keeps_to_the_beat_until_it_fails() {
         bench.next().await.1 < 20,
         "the retry does not wait for the beat"
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_source_that_is_polled_less_at_rest_catches_up_when_the_rest_ends() {
+    let mut bench = run_at(Cadence::of(SourceKind::Services), []);
+    assert_eq!((bench.next().await.1, bench.next().await.1), (0, 5));
+    bench.pace.send_replace(Pace::Resting);
+    assert_eq!((bench.next().await.1, bench.next().await.1), (15, 25));
+    tokio::time::advance(Duration::from_secs(7)).await;
+    bench.pace.send_replace(Pace::Running);
+    assert_eq!((bench.next().await.1, bench.next().await.1), (32, 35));
 }
 
 #[tokio::test(start_paused = true)]
