@@ -10,7 +10,7 @@ use crate::model::broker::Policy;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName, VhostName};
 use crate::model::node::NodeState;
-use crate::model::observation::{FailureKind, SourceId};
+use crate::model::observation::{FailureKind, SourceId, SourceKey, SourceKind};
 use crate::model::policy::PolicyName;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
@@ -121,6 +121,9 @@ pub enum Change {
         /// Its new severity, if it continues.
         #[serde(skip)]
         now: Option<Severity>,
+        /// Whether it ends only because a source of its evidence has failed, or is no longer polled.
+        #[serde(skip)]
+        is_out_of_sight: bool,
     },
 }
 
@@ -150,6 +153,8 @@ pub struct Differences {
     nodes: BTreeMap<NodeName, NodeState>,
     servers: BTreeMap<(HostName, Shown, Shown), ServerStatus>,
     failing: BTreeMap<SourceId, Shown>,
+    /// The sources with a current answer.
+    current: Vec<(SourceKey, SourceKind)>,
     leaders: Leaders,
     /// The policies, with the generation of their list.
     policies: Option<(u64, Policies)>,
@@ -169,7 +174,8 @@ impl Differences {
         found.extend(self.leaders.look(model, now));
         self.look_at_policies(model, &mut found);
         self.look_at_connections(model, now, &mut found);
-        self.look_at_findings(findings, &mut found);
+        let lost = self.lost_sources(model, now);
+        self.look_at_findings(findings, &lost, &mut found);
         found
     }
 
@@ -307,7 +313,30 @@ impl Differences {
         }
     }
 
-    fn look_at_findings(&mut self, findings: &[Finding], found: &mut Vec<Change>) {
+    /// The kinds of the sources that had a current answer at the last call, and have none now.
+    fn lost_sources(&mut self, model: &Model, now: Moment) -> Vec<SourceKind> {
+        let current = model.sources.iter().filter_map(|(key, status)| {
+            let (kind, at) = (status.source.kind, status.answered_at?);
+            let is_current = status.failure.is_none() && now.since(at) <= model.spec_of(kind).fresh;
+            is_current.then(|| (key.clone(), kind))
+        });
+        let before = std::mem::replace(&mut self.current, current.collect());
+        let lost = before.into_iter().filter(|it| !self.current.contains(it));
+        // Each member reports on all of them.
+        let is_covered = |kind: &SourceKind| {
+            *kind == SourceKind::Management && self.current.iter().any(|(_, other)| other == kind)
+        };
+        lost.map(|(_, kind)| kind)
+            .filter(|kind| !is_covered(kind))
+            .collect()
+    }
+
+    fn look_at_findings(
+        &mut self,
+        findings: &[Finding],
+        lost: &[SourceKind],
+        found: &mut Vec<Change>,
+    ) {
         let key = |finding: &Finding| {
             let id = finding.id.clone();
             (id, finding.subject.clone(), finding.severity)
@@ -321,6 +350,10 @@ impl Differences {
                 found.push(Change::FindingClosed {
                     finding: finding.clone(),
                     now: same.next().map(|(_, _, severity)| *severity),
+                    is_out_of_sight: finding
+                        .evidence_ages
+                        .iter()
+                        .any(|it| lost.contains(&it.source)),
                 });
             }
         }
@@ -421,11 +454,15 @@ impl Change {
             }
             Self::Connections { from, to } => format!("{to} client connections, {from} before"),
             Self::FindingOpened { finding } => format!("{}: {}", finding.severity, finding.title),
-            Self::FindingClosed { finding, now: None } => format!("cleared: {}", finding.title),
             Self::FindingClosed {
                 finding,
-                now: Some(now),
-            } => format!("{now} now, was {}: {}", finding.severity, finding.title),
+                now,
+                is_out_of_sight,
+            } => match now {
+                Some(now) => format!("{now} now, was {}: {}", finding.severity, finding.title),
+                None if *is_out_of_sight => format!("no longer known: {}", finding.title),
+                None => format!("cleared: {}", finding.title),
+            },
         }
     }
 }

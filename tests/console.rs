@@ -16,6 +16,8 @@ mod actions;
 mod cluster;
 #[path = "console/connections.rs"]
 mod connections;
+#[path = "console/details.rs"]
+mod details;
 #[path = "console/fit.rs"]
 mod fit;
 #[path = "console/fleet.rs"]
@@ -34,6 +36,8 @@ mod manners;
 mod marks;
 #[path = "console/pace.rs"]
 mod pace;
+#[path = "console/partition.rs"]
+mod partition;
 #[path = "support/plans.rs"]
 mod plans;
 #[path = "console/policies.rs"]

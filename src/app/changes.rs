@@ -1,6 +1,7 @@
 //! Owns the timeline of this session: what changed since the console was started, with the cause where
 //! one is known, and the metrics of the last few minutes. Updated after every batch of observations.
 
+mod cause;
 pub mod depth;
 
 use crate::executor::event::RunOutcome;
@@ -12,7 +13,6 @@ use crate::model::name::{HostName, NodeName, RunId};
 use crate::model::node::NodeState;
 use crate::model::subject::Subject;
 use crate::model::vip::VipVerdict;
-use crate::model::vrrp::Daemon;
 use crate::timeline::{Change, Differences, VipState, names};
 pub use depth::Depth;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -23,12 +23,6 @@ use std::time::Duration;
 const KEPT: usize = 5000;
 /// Sources answer at different times, so a state shorter than this comes from a partial update.
 const MOMENT: Duration = Duration::from_secs(1);
-
-/// Two polls of keepalived. Anything seen later does not count as the cause of a move.
-const EXPLAINED_WITHIN: Duration = Duration::from_secs(11);
-
-/// The brokers drop the connections of the old holder after two heartbeats of 60 s.
-const DROPPED_WITHIN: Duration = Duration::from_secs(130);
 
 /// The observed changes.
 #[derive(Debug, Clone, Default)]
@@ -108,29 +102,6 @@ pub struct VipMove<'a> {
 }
 
 impl VipMove<'_> {
-    /// The host that gave the address up.
-    fn left(&self) -> Option<&HostName> {
-        self.from.iter().find(|host| !self.to.contains(host))
-    }
-
-    /// Why the address left its holder, judging by the current state of both hosts.
-    fn why(&self, model: &Model, now: Moment) -> Option<String> {
-        let from = self.left()?;
-        let report = model.keepalived(from, now)?;
-        if matches!(report.daemon, Daemon::Inactive | Daemon::Failed) {
-            return Some(format!("keepalived stopped on {from}"));
-        }
-        let instance = model.instance(from, self.address, now)?;
-        if let Some(why) = report.logged(instance).fault(instance) {
-            return Some(format!("{from} is in FAULT{why}"));
-        }
-        let (holders, _) = model.holders.get(&self.address)?;
-        let to = holders.first()?;
-        let (_, old) = model.current_priorities(from, self.address, now)?;
-        let (new, _) = model.current_priorities(to, self.address, now)?;
-        (new > old).then(|| format!("{to} has the higher priority: {new} against {old}"))
-    }
-
     /// Describes the move.
     pub fn words(&self) -> String {
         let (from, to) = (names(self.from), names(self.to));
@@ -214,7 +185,7 @@ impl Changes {
             let passed = self.forget_passing(subject, change, now);
             if !(self.is_announced(&found, subject, change) || passed) {
                 let cause = self.dropped_by_move(change, now);
-                let cause = cause.or_else(|| self::cause(subject, change, findings, run));
+                let cause = cause.or_else(|| cause::of(subject, change, findings, run));
                 let what = Event::Cluster(Box::new(change.clone()));
                 self.add(what, subject.clone(), cause, now);
             }
@@ -222,58 +193,6 @@ impl Changes {
         self.explain_move(model, run, now);
         self.explain_faults(findings, now);
         news
-    }
-
-    /// D21: many clients left at once right after a VIP moved, which breaks all connections through it.
-    fn dropped_by_move(&self, change: &Change, now: Moment) -> Option<String> {
-        let has_dropped = matches!(change, Change::Connections { from, to } if to < from);
-        let last = self.moves().next().filter(|_| has_dropped)?;
-        (now.since(last.at) < DROPPED_WITHIN).then(|| last.words())
-    }
-
-    /// Fills in the cause of the latest VIP move. A move shows up at once, but its cause only shows up
-    /// with the next poll of the hosts.
-    fn explain_move(&mut self, model: &Model, run: Option<&str>, now: Moment) {
-        let recent = self.entries.iter_mut().rev();
-        let recent = recent.take_while(|entry| now.since(entry.at) < EXPLAINED_WITHIN);
-        // A handover is often seen as two moves, with no holder or two in between.
-        let mut left =
-            recent.filter(|entry| entry.vip_move().is_some_and(|seen| seen.left().is_some()));
-        if let Some(entry) = left
-            .next()
-            .filter(|entry| self.explained != Some(entry.number))
-        {
-            let why = entry.vip_move().and_then(|seen| seen.why(model, now));
-            self.explained = why.is_some().then_some(entry.number);
-            let during = || run.map(|run| format!("during the run {run}"));
-            entry.cause = why.or(entry.cause.take()).or_else(during);
-        }
-    }
-
-    /// Replaces the first guess at the cause of a recent fault once the finding behind it is known: an API
-    /// refuses connections a moment before its host shows that the app has stopped.
-    fn explain_faults(&mut self, findings: &[Finding], now: Moment) {
-        let recent = self.entries.iter_mut().rev();
-        for entry in recent.take_while(|entry| now.since(entry.at) < EXPLAINED_WITHIN) {
-            let Event::Cluster(change) = &entry.what else {
-                continue;
-            };
-            let id = if let Change::FindingOpened { finding } = &**change {
-                finding.id.as_str()
-            } else if matches!(**change, Change::Source { error: Some(_), .. }) {
-                "S1"
-            } else {
-                continue;
-            };
-            let is_it = |it: &&Finding| it.id == id && it.subject == entry.about && !it.expected;
-            let mut roots = findings
-                .iter()
-                .filter(is_it)
-                .filter_map(|it| root(it, findings));
-            if let Some(root) = roots.next() {
-                entry.cause = Some(root.title.clone());
-            }
-        }
     }
 
     /// Removes the entry that `change` ends, if it is newer than `MOMENT`. Returns whether the state
@@ -292,10 +211,12 @@ impl Changes {
                     | Change::FindingClosed {
                         finding,
                         now: Some(_),
+                        ..
                     },
                     Change::FindingClosed {
                         finding: over,
                         now: None,
+                        ..
                     },
                 ) if finding.id == over.id => matches!(**before, Change::FindingOpened { .. }),
                 _ => return None,
@@ -443,40 +364,6 @@ fn is_seen_to_change(change: &Change) -> bool {
             | Change::Node { from: None, .. }
             | Change::Server { from: None, .. }
     )
-}
-
-/// The cause of a change: the run behind it, or else the root or cause of its subject's finding.
-fn cause(
-    subject: &Subject,
-    change: &Change,
-    findings: &[Finding],
-    run: Option<&str>,
-) -> Option<String> {
-    let same = findings.iter().find(|it| it.subject.is_about(subject));
-    let finding = change.finding().or(same)?;
-    if finding.expected {
-        return run.map(|run| format!("by the run {run}"));
-    }
-    let has_recovered = matches!(
-        change,
-        Change::Source { error: None, .. }
-            | Change::Node {
-                to: NodeState::Running,
-                ..
-            }
-    );
-    let mut causes = finding.causes.iter();
-    let root = root(finding, findings).map(|root| &root.title);
-    let cause = root.or_else(|| causes.find(|cause| !cause.starts_with("cause not known")));
-    // What is still wrong does not explain what is well again.
-    cause.filter(|_| !has_recovered).cloned()
-}
-
-/// The finding from which `finding` follows.
-fn root<'a>(finding: &Finding, all: &'a [Finding]) -> Option<&'a Finding> {
-    let root = finding.consequence_of.as_ref()?;
-    all.iter()
-        .find(|it| it.id == root.id && it.subject == root.subject)
 }
 
 #[cfg(test)]

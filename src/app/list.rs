@@ -377,6 +377,10 @@ impl ListState {
         let sorting = again.map_or(heading.sorting(), Sorting::reversed);
         self.choice.sorting = Some(sorting);
         self.is_sorting_recalled = false;
+        if self.selected() == 0 {
+            // Whoever sorts from the top wants to see the new top.
+            self.cursor = None;
+        }
     }
 
     /// Forces the index to be rebuilt, because the rows have changed.

@@ -42,7 +42,7 @@ pub(super) const CHECK: Check = Check {
 };
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
-    let mut pairs = denials(model, now);
+    let mut pairs = model.denials(now);
     if let Some(reported) = reported(model, now) {
         // Members that report a partition disagree in their views too. Only other pairs may still be
         // cut off.
@@ -68,7 +68,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
 pub(super) fn root(model: &Model, now: Moment) -> Option<Root> {
     let id = if !model.partitions(now).is_empty() {
         "N3"
-    } else if !denials(model, now).is_empty() {
+    } else if !model.denials(now).is_empty() {
         "D16"
     } else {
         return None;
@@ -79,40 +79,8 @@ pub(super) fn root(model: &Model, now: Moment) -> Option<Root> {
 /// The members on either side of a partition; empty without one.
 pub(super) fn torn(model: &Model, now: Moment) -> BTreeSet<NodeName> {
     let mut pairs = model.partitions(now);
-    pairs.extend(denials(model, now));
+    pairs.extend(model.denials(now));
     pairs.into_iter().flat_map(|(a, b)| [a, b]).collect()
-}
-
-/// Pairs in which the first member reports the second as not running, while the second answers and
-/// says that it is. A member that does not answer is skipped: it may be dead, and its peers notice
-/// that at different times.
-fn denials(model: &Model, now: Moment) -> BTreeSet<(NodeName, NodeName)> {
-    let mut pairs = BTreeSet::new();
-    for name in model.members() {
-        if !model.is_disputed(&name, now) || !says_of_itself(model, &name, now) {
-            continue;
-        }
-        for (host, report) in model.views_on(&name, now) {
-            let by = model
-                .inventory
-                .host(host)
-                .and_then(|host| host.node.as_ref());
-            let denied = report.node(&name).and_then(|row| row.running) == Some(false);
-            if let Some(by) = by.filter(|by| denied && **by != name) {
-                pairs.insert((by.clone(), name.clone()));
-            }
-        }
-    }
-    pairs
-}
-
-fn says_of_itself(model: &Model, name: &NodeName, now: Moment) -> bool {
-    let own = model
-        .inventory
-        .host_of(name)
-        .and_then(|host| model.broker(&host.name, now));
-    let row = own.and_then(|report| report.node(name));
-    row.and_then(|row| row.running) == Some(true)
 }
 
 /// One finding for the whole cluster, because all sides of a partition report it.
@@ -127,7 +95,7 @@ fn reported(model: &Model, now: Moment) -> Option<Finding> {
     let lines = pairs.iter().filter(is_first);
     let lines = lines.map(|(one, other)| format!("{one} reports that it was cut off from {other}"));
     // While only one side has noticed, the reports hide that it is the smaller one.
-    let denials = denials(model, now);
+    let denials = model.denials(now);
     let trust = model.best_side(now).filter(|trust| {
         let against = denials.iter().filter(|(_, denied)| denied == trust);
         against.count() * 2 <= model.members().len()

@@ -1,4 +1,4 @@
-//! Owns the sides of a partition that the brokers report (Mnesia): who was cut off from whom, and
+//! Owns the sides of a partition: who is cut off from whom and, if the brokers report it (Mnesia),
 //! which members would have to restart to end it.
 
 use super::Model;
@@ -19,6 +19,47 @@ impl Model {
             .flat_map(|row| row.partitions.iter().map(|other| (&row.name, other)));
         rows.map(|(one, other)| (one.clone(), other.clone()))
             .collect()
+    }
+
+    /// Pairs in which the first member reports the second as not running, while the second answers and
+    /// says that it is. A member that does not answer is skipped: it may be dead, and its peers notice
+    /// that at different times.
+    pub fn denials(&self, now: Moment) -> BTreeSet<(NodeName, NodeName)> {
+        let mut pairs = BTreeSet::new();
+        for name in self.members() {
+            if !self.is_disputed(&name, now) || !self.says_of_itself(&name, now) {
+                continue;
+            }
+            for (host, report) in self.views_on(&name, now) {
+                let by = self
+                    .inventory
+                    .host(host)
+                    .and_then(|host| host.node.as_ref());
+                let denied = report.node(&name).and_then(|row| row.running) == Some(false);
+                if let Some(by) = by.filter(|by| denied && **by != name) {
+                    pairs.insert((by.clone(), name.clone()));
+                }
+            }
+        }
+        pairs
+    }
+
+    fn says_of_itself(&self, name: &NodeName, now: Moment) -> bool {
+        let own = self
+            .inventory
+            .host_of(name)
+            .and_then(|host| self.broker(&host.name, now));
+        let row = own.and_then(|report| report.node(name));
+        row.and_then(|row| row.running) == Some(true)
+    }
+
+    /// The members on either side of a partition that is reported, or that has lasted; empty without
+    /// one. Each side counts only itself.
+    pub fn partitioned(&self, now: Moment) -> BTreeSet<NodeName> {
+        let denials = self.denials(now).into_iter();
+        let lasting = denials.filter(|(_, name)| self.is_settled(name, now));
+        let pairs = lasting.chain(self.partitions(now));
+        pairs.flat_map(|(one, other)| [one, other]).collect()
     }
 
     /// The members that keep their data if `trusted` keeps its own, and those that must then

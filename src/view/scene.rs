@@ -99,6 +99,11 @@ impl<'a> Scene<'a> {
 
     /// A member's state, marked if our own run causes it.
     pub fn node_mark(&self, view: &NodeView<'_>) -> Mark {
+        if view.state == NodeState::Running
+            && self.app.model.partitioned(self.at).contains(&view.name)
+        {
+            return words::partitioned();
+        }
         let mark = words::node(view);
         if view.state != NodeState::Running && self.expected.contains(&view.name) {
             mark.expected()

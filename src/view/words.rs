@@ -80,6 +80,11 @@ pub fn node(view: &NodeView<'_>) -> Mark {
     state(view.state)
 }
 
+/// The state of a running member on either side of a partition.
+pub fn partitioned() -> Mark {
+    Mark::new(Glyph::Broken, Role::Crit, "partitioned")
+}
+
 /// A node's state by itself.
 pub fn state(state: NodeState) -> Mark {
     let words = state.words();
@@ -196,7 +201,12 @@ pub fn change(entry: &Entry) -> Mark {
             Change::Vip { to, .. } => vip(to.verdict),
             Change::Node { to, .. } => state(*to),
             Change::Server { to, .. } => status(to),
-            Change::Source { error: Some(_), .. } => Mark::new(Glyph::Unknown, Role::Unknown, ""),
+            Change::Source { error: Some(_), .. }
+            | Change::FindingClosed {
+                now: None,
+                is_out_of_sight: true,
+                ..
+            } => Mark::new(Glyph::Unknown, Role::Unknown, ""),
             Change::FindingOpened { finding: found } => finding(found),
             Change::FindingClosed { now: None, .. } | Change::Source { .. } => {
                 Mark::new(Glyph::Well, Role::Dim, "")

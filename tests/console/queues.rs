@@ -71,6 +71,17 @@ fn sort_key_sorts_by_its_column_and_reverses_on_repeat() {
 }
 
 #[test]
+fn a_sort_keeps_the_selected_queue_except_at_the_top() {
+    let selected_after = |keys| {
+        let mut stage = pane();
+        stage.press(keys);
+        stage.app.selected(stage.now).unwrap().name()
+    };
+    assert_eq!(selected_after("down down shift-q"), "orders");
+    assert_eq!(selected_after("down up shift-y"), "paid", "the deepest");
+}
+
+#[test]
 fn the_cursor_stays_on_its_queue_when_others_come_and_go() {
     let mut stage = pane();
     stage.press("shift-q down down");
@@ -458,39 +469,4 @@ fn the_action_menu_names_the_selected_queue_or_counts_the_marked_ones() {
     stage.press("esc space j space a");
     let text = stage.text(80, 24);
     assert!(text.contains("Actions on 2 marked rows"), "{text}");
-}
-
-#[test]
-fn a_filter_searches_bindings_that_the_details_leave_out() {
-    let binding = |number| Binding {
-        source: Shown::new("amq.topic"),
-        key: Shown::new(&format!("key.{number}")),
-        arguments: std::collections::BTreeMap::default(),
-    };
-    let report = QueueReport {
-        bindings: (0..5003).map(binding).collect(),
-        ..QueueReport::default()
-    };
-    let mut scene = Scene::healthy("4.0.5");
-    scene.sees(0, Payload::Queues(page()));
-    let report = Ok(Payload::Queue(Box::new(report)));
-    scene.sees_of(&queue("mail"), SourceKind::Queue, report);
-    let mut stage = Stage::on(&scene);
-    stage.press("3 enter");
-    stage.types(r"/~\.700$");
-    let unsearched = &["and 3 more, which the filter does not search"][..];
-    let text = stage.text(80, 24);
-    shows(
-        &text,
-        &[&["Bindings"], &["amq.topic", "key.700"], unsearched],
-    );
-    assert_eq!(text.matches("amq.topic").count(), 1, "{text}");
-    stage.press("esc");
-    stage.types("/key.5001");
-    shows(&stage.text(80, 24), &[&["no line matches"], unsearched]);
-    stage.press("esc");
-    // The heading has this word, the line does not.
-    stage.types("/!bindings");
-    stage.press("enter shift-g");
-    shows(&stage.text(80, 24), &[&["key.4999"]]);
 }

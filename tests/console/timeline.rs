@@ -73,6 +73,25 @@ fn a_state_is_listed_once_with_its_cause() {
     assert_eq!(text.matches(node).count(), 1, "{text}");
 }
 
+/// The peers notice a stop before the host can say what kind of stop it was.
+#[test]
+fn a_state_gets_the_cause_that_is_found_just_after_it() {
+    let cause = |stage: &Stage| {
+        let mut entries = stage.app.changes.entries();
+        let server = entries.find(|it| it.words() == "mq-node3 on rabbit-node1: DOWN");
+        server.unwrap().cause.clone()
+    };
+    let mut stage = after(&[app_stopped()]);
+    let guess = cause(&stage);
+    assert_eq!(guess.as_deref(), Some("the app on rabbit-node3 is stopped"));
+    let mut stopped = healthy();
+    stopped.service_stopped(2);
+    stage.passes(Duration::from_secs(2)).shows(&stopped);
+    let known = Some(stage.app.findings[0].title.clone());
+    assert_ne!(known, guess);
+    assert_eq!(cause(&stage), known);
+}
+
 /// A finding that was listed when it opened is also listed when it clears, even if its node changes
 /// state at the same moment.
 #[test]
@@ -89,7 +108,9 @@ fn a_listed_finding_is_also_listed_when_it_clears() {
     let mut stage = after(&[alarm]);
     let listed: &[&[&str]] = &[&["critical: memory alarm on rabbit@rabbit-node3"]];
     shows(&stage.text(120, 40), listed);
-    stage.passes(Duration::from_secs(5)).shows(&app_stopped());
+    let mut stopped = app_stopped();
+    stopped.sees(0, Payload::Alarms(Cluster::healthy().raised()));
+    stage.passes(Duration::from_secs(5)).shows(&stopped);
     let both: &[&[&str]] = &[
         &["rabbit@rabbit-node3: app stopped"],
         &["cleared: memory alarm on rabbit@rabbit-node3"],

@@ -5,6 +5,7 @@ use rmqtop::findings::what_if::{Effect, named, what_if};
 use rmqtop::model::client::{ConnectionPage, ConnectionRow, Ends};
 use rmqtop::model::inventory::{Accepted, Thresholds};
 use rstest::rstest;
+use std::time::Duration;
 
 fn without(scene: &Scene, thing: &str) -> Vec<(Severity, String)> {
     let thing = named(&scene.model, thing).unwrap();
@@ -251,6 +252,30 @@ fn lists(scene: &mut Scene, rows: Vec<ConnectionRow>, exist: u64) {
         ..ConnectionPage::default()
     };
     scene.sees(0, Payload::Connections(page));
+}
+
+#[rstest]
+#[case::they_left(5, true, "cleared")]
+#[case::nobody_lists_them_any_more(76, false, "no longer known")]
+fn a_bypass_is_cleared_only_by_a_list_without_it(
+    #[case] seconds: u64,
+    #[case] is_listed: bool,
+    #[case] end: &str,
+) {
+    let (mut scene, mut differences) = (healthy(), rmqtop::timeline::Differences::default());
+    lists(&mut scene, vec![from("192.168.0.77:40000", "cron")], 1);
+    differences.look(&scene.model, &found(&scene), scene.now);
+    scene.passes(Duration::from_secs(seconds));
+    if is_listed {
+        lists(&mut scene, Vec::new(), 0);
+    }
+    let changes = differences.look(&scene.model, &found(&scene), scene.now);
+    let words: Vec<String> = changes
+        .iter()
+        .map(rmqtop::timeline::Change::words)
+        .collect();
+    let expected = format!("{end}: 1 client is bypassing the load balancers");
+    assert!(words.contains(&expected), "{words:#?}");
 }
 
 fn to_vip(port: u16) -> ConnectionRow {

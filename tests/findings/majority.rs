@@ -43,7 +43,7 @@ fn lost_majority_is_critical_even_without_ssh() {
         second.title,
         "rabbit@rabbit-node2 is not running (rabbit-node1 says so)"
     );
-    assert!(second.causes[0].starts_with("the reason is not known: no SSH"));
+    assert!(second.causes[0].starts_with("cause not known: no SSH"));
     assert_eq!(second.runbook, None);
     assert_eq!(findings::worst(&found), Some(Severity::Critical));
 }

@@ -30,7 +30,7 @@ fn a_finding_that_becomes_more_severe_does_not_end() {
     let changes = watcher.fold(addresses(1, Vip::Held), cluster.now);
     let mut goes_on = None;
     for change in &changes {
-        if let Change::FindingClosed { finding, now } = &change.what
+        if let Change::FindingClosed { finding, now, .. } = &change.what
             && finding.id == "H1"
         {
             goes_on = Some(now);

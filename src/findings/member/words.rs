@@ -382,7 +382,7 @@ fn unreachable(node: &NodeView<'_>, host: &str) -> String {
 fn unseen(node: &NodeView<'_>, host: &str) -> String {
     let why = match &node.known.no_service {
         _ if node.known.host.is_none() => {
-            return "the reason is not known, because its host is not declared; next: read its log, or ask \
+            return "cause not known: its host is not declared; next: read its log, or ask \
                     whoever runs it"
                 .to_owned();
         }
@@ -393,7 +393,7 @@ fn unseen(node: &NodeView<'_>, host: &str) -> String {
         None => "what its host reports does not explain it".to_owned(),
     };
     format!(
-        "the reason is not known: {why}; next: {} on {host}",
+        "cause not known: {why}; next: {} on {host}",
         asks(node, ServiceNames::status_of)
     )
 }

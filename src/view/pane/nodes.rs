@@ -4,6 +4,7 @@ use super::super::list::Listing;
 use super::super::scene::Scene;
 use super::super::table::{self, Column};
 use super::super::theme::Role;
+use super::super::words;
 use super::{PaneSpec, titled};
 use crate::app::App;
 use crate::app::command::CommandSpec;
@@ -45,6 +46,7 @@ pub static PANE: PaneSpec = PaneSpec {
 struct Member<'a> {
     view: NodeView<'a>,
     seen: Option<Duration>,
+    is_partitioned: bool,
 }
 
 impl<'a> Deref for Member<'a> {
@@ -80,6 +82,7 @@ impl Listing for Nodes {
     ];
 
     fn rows(app: &App, at: Moment) -> Cow<'_, [Member<'_>]> {
+        let partitioned = app.model.partitioned(at);
         let members = app.model.nodes(at).into_iter().map(|view| {
             let host = view.host;
             // If the node has no host of its own, use another member's report.
@@ -87,7 +90,8 @@ impl Listing for Nodes {
             let reporter = host.map(|host| &host.name).or_else(reporter);
             let report = reporter.and_then(|reporter| app.model.brokers.get(reporter));
             let seen = report.and_then(|reading| reading.age(at));
-            Member { view, seen }
+            let is_partitioned = partitioned.contains(&view.name);
+            Member { view, seen, is_partitioned }
         });
         members.collect()
     }
@@ -97,11 +101,14 @@ impl Listing for Nodes {
     }
 
     fn health(row: &Member<'_>) -> Health {
-        Health::of(row.state == NodeState::Running && row.draining != Some(true))
+        Health::of(row.state == NodeState::Running && row.draining != Some(true) && !row.is_partitioned)
     }
 
     fn text(row: &Member<'_>, text: &mut String) {
         text.extend([row.name.as_str(), " ", row.state.words()]);
+        if row.is_partitioned {
+            text.extend([" ", &words::partitioned().words]);
+        }
     }
 }
 

@@ -7,6 +7,7 @@ use crate::model::canary::CanaryPath;
 use crate::model::format;
 use crate::model::name::{HostName, NodeName};
 use crate::model::node::NodeState;
+use crate::model::node::NodeView;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
 use crate::view::glyphs::Glyph;
@@ -44,10 +45,7 @@ impl Page<'_> {
             let age = format::age(self.scene.at.since(since));
             self.figure("since", Some(format!("{age} ago")));
         }
-        let (own, host) = (view.subject(), view.host.map(|host| host.name.clone()));
-        self.findings_about(|it| {
-            *it == own || matches!(it, Subject::Host(other) if Some(other) == host.as_ref())
-        });
+        self.findings_of_node(&view);
         self.heading("Facts");
         self.figure("version", view.version.map(ToString::to_string));
         self.figure("type", view.node_type.map(|kind| kind.to_string()));
@@ -84,6 +82,23 @@ impl Page<'_> {
         if let Some(host) = host {
             self.sources(&host);
         }
+    }
+
+    /// Writes the findings about a node, and about its host.
+    fn findings_of_node(&mut self, view: &NodeView<'_>) {
+        let (own, host) = (view.subject(), view.host.map(|host| host.name.clone()));
+        // A partition is a finding about the whole cluster.
+        let is_partitioned = self
+            .scene
+            .app
+            .model
+            .partitioned(self.scene.at)
+            .contains(&view.name);
+        self.findings_about(|it| {
+            *it == own
+                || (is_partitioned && matches!(it, Subject::Cluster(_)))
+                || matches!(it, Subject::Host(other) if Some(other) == host.as_ref())
+        });
     }
 
     /// Lists the HAProxy servers that point to a member.

@@ -1,0 +1,153 @@
+//! Owns the causes in the timeline. A change is seen before its cause, so a recent entry gets a better
+//! one as the other sources answer.
+
+use super::{Changes, Entry, Event, VipMove};
+use crate::findings::Finding;
+use crate::model::Model;
+use crate::model::balancer::ServerStatus;
+use crate::model::moment::Moment;
+use crate::model::name::HostName;
+use crate::model::node::NodeState;
+use crate::model::subject::Subject;
+use crate::model::vrrp::Daemon;
+use crate::timeline::Change;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// Two polls of keepalived. Anything seen later does not count as the cause of a change.
+const EXPLAINED_WITHIN: Duration = Duration::from_secs(11);
+
+/// The brokers drop the connections of the old holder after two heartbeats of 60 s.
+const DROPPED_WITHIN: Duration = Duration::from_secs(130);
+
+impl VipMove<'_> {
+    /// The host that gave the address up.
+    fn left(&self) -> Option<&HostName> {
+        self.from.iter().find(|host| !self.to.contains(host))
+    }
+
+    /// Why the address left its holder, judging by the current state of both hosts.
+    fn why(&self, model: &Model, now: Moment) -> Option<String> {
+        let from = self.left()?;
+        let report = model.keepalived(from, now)?;
+        if matches!(report.daemon, Daemon::Inactive | Daemon::Failed) {
+            return Some(format!("keepalived stopped on {from}"));
+        }
+        let instance = model.instance(from, self.address, now)?;
+        if let Some(why) = report.logged(instance).fault(instance) {
+            return Some(format!("{from} is in FAULT{why}"));
+        }
+        let (holders, _) = model.holders.get(&self.address)?;
+        let to = holders.first()?;
+        let (_, old) = model.current_priorities(from, self.address, now)?;
+        let (new, _) = model.current_priorities(to, self.address, now)?;
+        (new > old).then(|| format!("{to} has the higher priority: {new} against {old}"))
+    }
+}
+
+impl Changes {
+    /// D21: many clients left at once right after a VIP moved, which breaks all connections through it.
+    pub(super) fn dropped_by_move(&self, change: &Change, now: Moment) -> Option<String> {
+        let has_dropped = matches!(change, Change::Connections { from, to } if to < from);
+        let last = self.moves().next().filter(|_| has_dropped)?;
+        (now.since(last.at) < DROPPED_WITHIN).then(|| last.words())
+    }
+
+    /// Fills in the cause of the latest VIP move. A move shows up at once, but its cause only shows up
+    /// with the next poll of the hosts.
+    pub(super) fn explain_move(&mut self, model: &Model, run: Option<&str>, now: Moment) {
+        let recent = self.entries.iter_mut().rev();
+        let recent = recent.take_while(|entry| now.since(entry.at) < EXPLAINED_WITHIN);
+        // A handover is often seen as two moves, with no holder or two in between.
+        let mut left =
+            recent.filter(|entry| entry.vip_move().is_some_and(|seen| seen.left().is_some()));
+        if let Some(entry) = left
+            .next()
+            .filter(|entry| self.explained != Some(entry.number))
+        {
+            let why = entry.vip_move().and_then(|seen| seen.why(model, now));
+            self.explained = why.is_some().then_some(entry.number);
+            let during = || run.map(|run| format!("during the run {run}"));
+            entry.cause = why.or(entry.cause.take()).or_else(during);
+        }
+    }
+
+    /// Replaces the first guess at the cause of a recent fault: an API refuses connections a moment
+    /// before its host shows whether the app has stopped or the process was killed.
+    pub(super) fn explain_faults(&mut self, findings: &[Finding], now: Moment) {
+        let is_recent = |entry: &&mut Entry| now.since(entry.at) < EXPLAINED_WITHIN;
+        let mut has_state = BTreeSet::new();
+        for entry in self.entries.iter_mut().rev().take_while(is_recent) {
+            let (Event::Cluster(change), about) = (&entry.what, &entry.about) else {
+                continue;
+            };
+            let all = findings.iter().filter(|it| !it.expected);
+            let named = |id: &str| all.clone().find(|it| it.id == id && it.subject == *about);
+            let cause = if let Change::FindingOpened { finding } = &**change {
+                named(&finding.id).and_then(|it| behind(it, findings))
+            } else if matches!(**change, Change::Source { error: Some(_), .. }) {
+                let silences = all.filter(|it| it.id == "S1" && it.subject == *about);
+                silences
+                    .filter_map(|it| root(it, findings))
+                    .map(|it| &it.title)
+                    .next()
+            } else if matches!(**change, Change::Node { .. } | Change::Server { .. }) {
+                // The findings explain only the latest state.
+                let is_latest = has_state.insert(about.clone()) && !has_recovered(change);
+                let same = findings.iter().find(|it| it.subject.is_about(about));
+                same.filter(|it| is_latest && !it.expected)
+                    .and_then(|it| behind(it, findings))
+            } else {
+                None
+            };
+            entry.cause = cause.cloned().or(entry.cause.take());
+        }
+    }
+}
+
+/// The cause of a change: the run behind it, or else the root or cause of its subject's finding.
+pub(super) fn of(
+    subject: &Subject,
+    change: &Change,
+    findings: &[Finding],
+    run: Option<&str>,
+) -> Option<String> {
+    let same = findings.iter().find(|it| it.subject.is_about(subject));
+    let finding = change.finding().or(same)?;
+    if finding.expected {
+        return run.map(|run| format!("by the run {run}"));
+    }
+    behind(finding, findings)
+        .filter(|_| !has_recovered(change))
+        .cloned()
+}
+
+/// Whether something is well again; what is still wrong does not explain that.
+fn has_recovered(change: &Change) -> bool {
+    matches!(
+        change,
+        Change::Source { error: None, .. }
+            | Change::Node {
+                to: NodeState::Running,
+                ..
+            }
+            | Change::Server {
+                to: ServerStatus::Up(None),
+                ..
+            }
+    )
+}
+
+/// The title of the root of `finding`, or else its first known cause.
+fn behind<'a>(finding: &'a Finding, all: &'a [Finding]) -> Option<&'a String> {
+    let mut causes = finding.causes.iter();
+    let root = root(finding, all).map(|root| &root.title);
+    root.or_else(|| causes.find(|cause| !cause.starts_with("cause not known")))
+}
+
+/// The finding from which `finding` follows.
+fn root<'a>(finding: &Finding, all: &'a [Finding]) -> Option<&'a Finding> {
+    let root = finding.consequence_of.as_ref()?;
+    all.iter()
+        .find(|it| it.id == root.id && it.subject == root.subject)
+}

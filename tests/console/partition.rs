@@ -1,0 +1,42 @@
+//! A partition: every member runs, but each side knows only itself.
+
+use super::cluster::node;
+use super::scene::{Scene, view};
+use super::stage::{Stage, shows};
+use rmqtop::model::broker::MessageTotals;
+use rmqtop::model::observation::Payload;
+
+/// The third member was cut off. Each member has ten clients, and the totals come from the first.
+fn partitioned() -> Stage {
+    let mut scene = Scene::healthy("3.10.8");
+    for (by, others) in [(0, vec![2]), (1, vec![2]), (2, vec![0, 1])] {
+        let mut report = view(by, "3.10.8", &others);
+        report.nodes[by].partitions = others.into_iter().map(node).collect();
+        report.objects.connections = Some(10);
+        scene.sees(by, Payload::Management(report));
+    }
+    let mut totals = MessageTotals::default();
+    totals.objects.connections = Some(20);
+    scene.sees(0, Payload::Totals(totals));
+    Stage::on(&scene)
+}
+
+#[test]
+fn the_clients_of_both_sides_are_counted() {
+    shows(&partitioned().text(120, 40), &[&["30 client connections"]]);
+}
+
+#[test]
+fn its_members_are_faults_and_name_the_finding() {
+    let mut stage = partitioned();
+    stage.press("2 ctrl-z");
+    assert_eq!(stage.listed().len(), 3);
+    shows(
+        &stage.text(80, 24),
+        &[&["rabbit@rabbit-node3", "✖ partitioned"]],
+    );
+    let title = stage.app.findings[0].title.clone();
+    assert!(title.contains("partition"), "{title}");
+    stage.press("enter");
+    shows(&stage.text(200, 50), &[&["Findings"], &[&title]]);
+}
