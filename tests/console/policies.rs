@@ -335,3 +335,41 @@ fn operator_policies_are_listed_below_the_others() {
         shows(&text, rows);
     }
 }
+
+#[test]
+fn a_preview_of_only_some_queues_says_so_and_marks_where_it_is_cut() {
+    let mut scene = article("3.10.8");
+    let mut page = scene.model.queues.last().unwrap().clone();
+    let row = page.rows[2].clone();
+    page.rows.resize(20_001, row);
+    (page.total, page.exist) = (Some(20_001), Some(20_001));
+    scene.sees(0, Payload::Queues(page));
+    let mut stage = pane(&scene);
+    stage.press("shift-g e");
+    let text = stage.text(80, 24);
+    let mut below = text
+        .lines()
+        .skip_while(|it| !it.contains("of the first 20000 queues"));
+    assert!(below.any(|line| line.contains('…')), "{text}");
+}
+
+#[test]
+fn a_number_replaces_a_default_of_zero() {
+    let mut stage = pane(&article("3.10.8"));
+    stage.types("/ha-all");
+    stage.press("enter e");
+    let is_at_priority = |stage: &Stage| {
+        let Some(rmqtop::app::modal::Modal::Form(form)) = stage.app.modals.last() else {
+            panic!("no form is open");
+        };
+        form.fields[form.at().0].arg.key == "priority"
+    };
+    stage.press(&"up ".repeat(6));
+    for _field in 0..6 {
+        if !is_at_priority(&stage) {
+            stage.press("down");
+        }
+    }
+    stage.types("10");
+    shows(&stage.text(120, 40), &[&["priority", " 10"]]);
+}

@@ -151,10 +151,13 @@ pub(super) fn of_priority(typing: Typing<'_>) -> Vec<Hint> {
     let Some(policies) = typing.model.policies.last().filter(|_| is_valid) else {
         return Vec::new();
     };
-    let (rows, _) = queues(typing.model);
+    let (rows, is_cut) = queues(typing.model);
     let conflicts = Policies::of(policies, &rule.vhost).conflicts(&rule, rows);
     let doubts = conflicts.iter().take(SENTENCES);
-    doubts.map(|it| Hint::Doubt(conflict(it, &rule))).collect()
+    with_extent(
+        doubts.map(|it| Hint::Doubt(conflict(it, &rule))).collect(),
+        is_cut,
+    )
 }
 
 /// Possible mistakes in the keys.
@@ -217,8 +220,17 @@ pub(super) fn foretells(asked: Asked<'_>) -> Vec<Hint> {
     }
     let more = hints.len().saturating_sub(SENTENCES);
     hints.truncate(SENTENCES);
-    if more > 0 || is_cut {
+    if more > 0 {
         hints.push(Hint::Fact("the plan shows the rest".to_owned()));
+    }
+    with_extent(hints, is_cut)
+}
+
+/// Puts first that the hints cover only some queues, so that this is the last line to be cut off.
+fn with_extent(mut hints: Vec<Hint>, is_cut: bool) -> Vec<Hint> {
+    if is_cut && !hints.is_empty() {
+        let words = format!("of the first {TRIED} queues (the plan covers all):");
+        hints.insert(0, Hint::Fact(words));
     }
     hints
 }

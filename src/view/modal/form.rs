@@ -36,9 +36,8 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, form: &Form) -> Dra
     let used = bottom.len() + usize::from(AROUND);
     let free = usize::from(body.height).saturating_sub(used);
     let least = free.saturating_sub(FEW).min(2);
-    let mut outlook = outlook(scene, form, room);
-    outlook.truncate(free.saturating_sub(answers.len()).max(least));
-    bottom.splice(0..0, outlook);
+    let most = free.saturating_sub(answers.len()).max(least);
+    bottom.splice(0..0, outlook(scene, form, room, most));
     let below = u16::try_from(bottom.len()).unwrap_or(u16::MAX);
     let height = rows.saturating_add(below).saturating_add(AROUND);
     let at = paint::middle(body, columns, height);
@@ -298,22 +297,29 @@ fn bottom(scene: &Scene<'_>, form: &Form, room: usize) -> Lines {
     lines
 }
 
-/// What a run would change.
-fn outlook(scene: &Scene<'_>, form: &Form, room: usize) -> Lines {
-    let mut lines = Lines::new();
+/// What a run would change, in at most `most` lines.
+fn outlook(scene: &Scene<'_>, form: &Form, room: usize, most: usize) -> Lines {
+    let mut rows = Vec::new();
     for hint in &form.outlook {
         let (role, words) = match hint {
             Hint::Doubt(words) => (Role::Warn, words),
             Hint::Fact(words) | Hint::Effect(words) => (Role::Text, words),
             Hint::Fault(_) => continue,
         };
-        let words = text::wrap(words, room).into_iter();
-        lines.extend(words.map(|line| vec![scene.span_raw(role, line)]));
+        rows.extend(text::wrap(words, room).into_iter().map(|row| (role, row)));
     }
-    if !lines.is_empty() {
-        lines.push(Vec::new());
+    if rows.len() > most {
+        rows.truncate(most);
+        if let Some((_, last)) = rows.last_mut() {
+            let cut = scene.theme.sign(Glyph::Ellipsis);
+            *last = text::cut_end(&format!("{last} {cut}"), room, cut);
+        }
     }
-    lines
+    let gap = (1..most).contains(&rows.len()).then(Vec::new);
+    let lines = rows
+        .into_iter()
+        .map(|(role, row)| vec![scene.span_raw(role, row)]);
+    lines.chain(gap).collect()
 }
 
 /// The equivalent command line, or the reason why it cannot be run.

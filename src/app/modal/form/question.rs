@@ -177,6 +177,12 @@ impl FormField {
     pub(super) fn key(&mut self, press: KeyPress, row: usize) {
         match &mut self.input {
             Input::Text(field) => {
+                // A number replaces a default of 0.
+                if (field.text(), field.before()) == ("0", "0")
+                    && press.typed.is_some_and(|it| it.is_ascii_digit())
+                {
+                    field.replace_before("");
+                }
                 let _edit: Edit = field.key(press);
             }
             Input::Pick { choices, at } => {
