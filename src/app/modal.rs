@@ -274,6 +274,10 @@ impl App {
             }
             Entry::Command(spec) => self.command(spec.command, now),
             Entry::Cluster(name) => self.leave(Leaving::To(name), now),
+            Entry::NoOtherCluster => {
+                self.say(Tone::Refused, palette::NO_OTHER_CLUSTER, now);
+                Vec::new()
+            }
             Entry::Runbook(spec) => self.begin_if_possible(spec, now),
         }
     }

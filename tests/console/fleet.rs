@@ -77,3 +77,16 @@ fn the_selection_stays_on_the_list_and_enter_opens_it() {
     );
     assert_eq!(fleet.press(KeyCode::Char('q')), Request::Leave);
 }
+
+#[test]
+fn with_one_cluster_the_palette_says_that_there_is_no_other() {
+    let mut stage = super::stage::Stage::on(&super::screens::healthy());
+    stage.types(":cluster");
+    assert_eq!(stage.press("enter"), []);
+    assert!(stage.app.modals.is_empty());
+    assert!(
+        stage
+            .text(80, 24)
+            .contains("no other cluster is configured")
+    );
+}

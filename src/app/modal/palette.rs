@@ -25,6 +25,9 @@ pub struct Palette {
     pub selected: usize,
 }
 
+/// Why the console cannot switch to another cluster.
+pub const NO_OTHER_CLUSTER: &str = "no other cluster is configured";
+
 /// Something the palette finds.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Entry {
@@ -34,6 +37,8 @@ pub enum Entry {
     Runbook(&'static RunbookSpec),
     /// Another configured cluster.
     Cluster(String),
+    /// Stands in for the other clusters if there are none, so that `:cluster` starts no runbook.
+    NoOtherCluster,
     /// A pane with a filter: `queues /orders`.
     Filter {
         /// The name of the pane.
@@ -51,6 +56,7 @@ impl Entry {
             Self::Runbook(spec) => spec.name.to_owned(),
             Self::Filter { pane, text } => format!("{pane} /{}", Shown::new(text)),
             Self::Cluster(name) => format!("cluster {name}"),
+            Self::NoOtherCluster => "cluster".to_owned(),
         }
     }
 }
@@ -113,6 +119,10 @@ impl Palette {
         });
         let mut found: Vec<(u8, Entry)> = commands.chain(clusters).chain(runbooks).collect();
         found.extend(self.filters(&wanted));
+        if self.clusters.is_empty() && wanted.starts_with("clu") && "clusters".starts_with(&wanted)
+        {
+            found.insert(0, (0, Entry::NoOtherCluster));
+        }
         let used = |entry: &Entry| {
             let place = self.recent.iter().position(|known| known == entry);
             place.unwrap_or(usize::MAX)

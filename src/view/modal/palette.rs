@@ -12,7 +12,7 @@ use super::super::words;
 use super::{indented, width};
 use crate::app::availability::Availability;
 use crate::app::keymap::chord_words;
-use crate::app::modal::palette::{Entry, Palette};
+use crate::app::modal::palette::{Entry, NO_OTHER_CLUSTER, Palette};
 use crate::model::text::Shown;
 use crate::runbook::arg::Asking;
 use ratatui::buffer::Buffer;
@@ -108,10 +108,13 @@ fn entry_row(
             "Opens the pane with this filter.",
             Availability::Enabled,
         ),
+        Entry::NoOtherCluster => (None, NO_OTHER_CLUSTER, Availability::Enabled),
         Entry::Cluster(name) => return cluster_row(scene, entry, name),
     };
     let known_as = match entry {
-        Entry::Command(_) | Entry::Cluster(_) | Entry::Filter { .. } => None,
+        Entry::Command(_) | Entry::Cluster(_) | Entry::NoOtherCluster | Entry::Filter { .. } => {
+            None
+        }
         Entry::Runbook(spec) => spec.known_as.first().copied(),
     };
     let cut = scene.theme.sign(Glyph::Ellipsis);
