@@ -10,6 +10,7 @@ use super::super::text;
 use super::super::theme::Role;
 use super::super::words::{self, Mark};
 use super::{PaneSpec, say, titled, unanswered};
+use crate::action::Action;
 use crate::app::App;
 use crate::app::command::CommandSpec;
 use crate::app::focus::Pane;
@@ -21,6 +22,7 @@ use crate::model::format;
 use crate::model::moment::Moment;
 use crate::model::name::RunId;
 use crate::model::subject::Subject;
+use crate::model::words::count;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
@@ -65,11 +67,17 @@ impl<'a> RunRow<'a> {
     /// The thing that the run changes.
     fn on(&self) -> Option<String> {
         let action = &self.record()?.plan.action;
-        Some(
+        Some(if let Some((_, name)) = action.acts_on().named() {
+            name.to_owned()
+        } else if let Action::QueuePurge { queues, .. } | Action::QueueDelete { queues, .. } =
             action
-                .node()
-                .map_or_else(|| "the cluster".to_owned(), ToString::to_string),
-        )
+        {
+            count(queues.len(), "queue")
+        } else if let Action::ConnectionClose { connections, .. } = action {
+            count(connections.len(), "connection")
+        } else {
+            "the cluster".to_owned()
+        })
     }
 }
 
