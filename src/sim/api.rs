@@ -198,7 +198,7 @@ fn get(world: &World, at: usize, path: &[&str], query: &str) -> Answer {
         ["vhosts"] => Answer::of(&listed::vhosts(world, at).into()),
         ["users"] => Answer::of(&listed::users().into()),
         ["permissions"] => Answer::of(&listed::permissions().into()),
-        ["consumers"] => Answer::of(&listed::consumers(world).into()),
+        ["consumers"] => Answer::of(&listed::consumers(world, |_| true).into()),
         ["definitions"] => Answer::of(&listed::definitions(world)),
         ["vhost-limits" | "operator-policies"] => Answer::of(&json!([])),
         ["connections"] => Answer::of(&asked.page(match asked.stats {

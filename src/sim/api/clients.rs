@@ -1,7 +1,7 @@
 //! Owns the rows of connections and channels. Together they carry the cluster's traffic: half of the
 //! clients publish, the others consume.
 
-use crate::sim::world::{Client, Queue, World};
+use crate::sim::world::{Client, World};
 use serde_json::{Value, json};
 
 /// The applications: user, name, library, and its version.
@@ -225,25 +225,4 @@ pub(super) fn channels(world: &World) -> Vec<Value> {
         })
     };
     rows(world).map(row).collect()
-}
-
-/// The consumers of the queue at index `place`, spread over the consuming clients.
-pub(super) fn consumers(world: &World, place: usize, queue: &Queue) -> Vec<Value> {
-    let rows: Vec<Row<'_>> = rows(world)
-        .filter(|row| row.task == Task::Consumes)
-        .collect();
-    let count = usize::try_from(queue.consumers).unwrap_or(usize::MAX);
-    let spread = rows.iter().cycle().skip(place).take(count);
-    let consumer = |(number, row): (usize, &Row<'_>)| {
-        let [user, name, ..] = row.app();
-        json!({
-            "consumer_tag": format!("{name}-{}", number + 1), "prefetch_count": 50,
-            "ack_required": true, "active": true, "exclusive": false, "arguments": {},
-            "channel_details": {
-                "name": format!("{} (1)", row.name()), "connection_name": row.name(), "number": 1,
-                "node": row.node(), "user": user,
-            },
-        })
-    };
-    spread.enumerate().map(consumer).collect()
 }

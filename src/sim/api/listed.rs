@@ -113,8 +113,8 @@ pub(super) fn definitions(world: &World) -> Value {
     })
 }
 
-/// Every consumer, pairing the queues' consumers with the consuming channels.
-pub(super) fn consumers(world: &World) -> Vec<Value> {
+/// The consumers of the wanted queues, pairing all consumers with the consuming channels.
+pub(super) fn consumers(world: &World, is_wanted: impl Fn(&Queue) -> bool) -> Vec<Value> {
     let channels = clients::channels(world);
     let channels = channels.iter().flat_map(|channel| {
         let count = channel["consumer_count"].as_u64().unwrap_or(0);
@@ -129,12 +129,17 @@ pub(super) fn consumers(world: &World) -> Vec<Value> {
             "consumer_tag": format!("ctag-{number}"), "active": true, "ack_required": true,
             "exclusive": false, "prefetch_count": channel["prefetch_count"],
             "channel_details": {
+                "name": name, "number": 1,
                 "connection_name": name.trim_end_matches(" (1)"), "user": channel["user"],
                 "node": channel["node"],
             },
         })
     };
-    queues.enumerate().zip(channels).map(row).collect()
+    let pairs = queues.enumerate().zip(channels);
+    pairs
+        .filter(|((_, queue), _)| is_wanted(queue))
+        .map(row)
+        .collect()
 }
 
 /// Two of the features that RabbitMQ 4 lists as deprecated.

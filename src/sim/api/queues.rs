@@ -1,7 +1,7 @@
 //! Owns the queue rows. They are generated in chunks, because there may be 100,000 of them and they
 //! need not all be in memory at once.
 
-use super::clients;
+use super::listed;
 use crate::sim::world::{Kind, Queue, Seats, World};
 use serde_json::{Map, Value, json};
 use std::cell::OnceCell;
@@ -69,7 +69,13 @@ impl Listing {
         row.insert("policy".to_owned(), json!(rule.map(|rule| rule.name.raw())));
         let effective = rule.map(|rule| rule.definition.keys()).unwrap_or_default();
         row.insert("effective_policy_definition".to_owned(), json!(effective));
-        if self.figures != Figures::None {
+        // A queue without a process reports no figures.
+        let figures = if ready.state(queue) == "down" {
+            Figures::None
+        } else {
+            self.figures
+        };
+        if figures != Figures::None {
             let depth = [
                 ("messages", queue.messages),
                 ("messages_ready", queue.messages - queue.unacknowledged),
@@ -77,7 +83,7 @@ impl Listing {
             ];
             row.extend(depth.map(|(key, count)| (key.to_owned(), json!(count))));
         }
-        if self.figures == Figures::All {
+        if figures == Figures::All {
             row.insert("consumers".to_owned(), json!(queue.consumers));
             row.insert("message_bytes".to_owned(), json!(queue.messages * BYTES));
             if queue.consumers > 0 {
@@ -99,8 +105,7 @@ impl Listing {
 
 /// A single queue, including the details that listings omit.
 pub(super) fn one(world: &World, viewer: usize, name: &str) -> Option<Value> {
-    let mut queues = world.queues().iter().enumerate();
-    let (place, queue) = queues.find(|(_, queue)| queue.name.0.raw() == name)?;
+    let queue = world.queues().iter().find(|it| it.name.0.raw() == name)?;
     let listing = Listing {
         viewer,
         columns: None,
@@ -118,13 +123,13 @@ pub(super) fn one(world: &World, viewer: usize, name: &str) -> Option<Value> {
         ("messages_details".to_owned(), json!({ "samples": samples })),
         (
             "consumer_details".to_owned(),
-            Value::Array(clients::consumers(world, place, queue)),
+            Value::Array(listed::consumers(world, |it| it.name == queue.name)),
         ),
     ]);
     Some(Value::Object(row))
 }
 
-/// Every queue is bound by name to the default exchange and to the topic exchange.
+/// Every queue is bound by name to the default exchange and to the applications' exchange.
 pub(super) fn bindings(name: &str) -> Value {
     let binding = |source: &str| {
         json!({
@@ -132,7 +137,7 @@ pub(super) fn bindings(name: &str) -> Value {
             "routing_key": name, "arguments": {},
         })
     };
-    json!([binding(""), binding("amq.topic")])
+    json!([binding(""), binding("events")])
 }
 
 /// Values shared by all rows of a chunk.
