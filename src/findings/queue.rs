@@ -72,7 +72,7 @@ pub(super) const CHECK: Check = Check {
         Explanation {
             id: "Q7",
             title: "the consumers of a queue take no more messages",
-            means: "Its ready messages wait. The consumers hold as many as their prefetch limit allows, \
+            means: "Ready messages wait. The consumers hold as many as their prefetch limit allows, \
                 and acknowledge none.",
             needs: "The statistics of at most 2000 queues, and an rmqtop that keeps watching: \
                 `check` sees only one moment.",

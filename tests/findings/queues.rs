@@ -290,7 +290,7 @@ fn a_queue_that_only_redelivers_for_half_a_minute_is_reported() {
 fn a_queue_whose_consumers_take_nothing_for_a_minute_is_reported() {
     let truth = Cluster::healthy().with_queue("orders", QueueType::Classic, &[0]);
     // Thirteen lists, `seconds` apart; `change` gets the figures of the seventh.
-    let after = |seconds, change: fn(&mut QueueFigures)| {
+    let listed = |seconds, change: fn(&mut QueueFigures)| {
         let mut cluster = healthy();
         for number in 0..13 {
             let mut figures = QueueFigures {
@@ -309,8 +309,18 @@ fn a_queue_whose_consumers_take_nothing_for_a_minute_is_reported() {
             cluster.passes(Duration::from_secs(seconds));
             cluster.sees(0, Payload::Queues(page));
         }
-        found(&cluster).into_iter().find(|it| it.id == "Q7")
+        cluster
     };
+    let stalled = |cluster: &Scene| found(cluster).into_iter().find(|it| it.id == "Q7");
+    let blames_alarm =
+        |cluster: &Scene| format!("{:?}", stalled(cluster).unwrap()).contains("the alarm blocks");
+    let mut cluster = listed(5, |_| ());
+    assert!(!blames_alarm(&cluster));
+    let mut report = view(1, crate::VERSION, &[]);
+    report.nodes[1].stats.as_mut().unwrap().memory_alarm = Some(true);
+    cluster.sees(1, Payload::Management(report));
+    assert!(blames_alarm(&cluster));
+    let after = |seconds, change: fn(&mut QueueFigures)| stalled(&listed(seconds, change));
     let found = after(5, |_| ()).unwrap();
     assert_eq!(found.title, "the consumers of orders take no more messages");
     let evidence = "orders: 10 unacknowledged, 112 ready, no delivery seen for 1m";

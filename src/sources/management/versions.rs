@@ -90,6 +90,14 @@ mod tests {
         }
     }
 
+    #[test]
+    fn a_version_that_the_applications_lacked_is_requested_again() {
+        let versions = Versions::default();
+        versions.learn(&[row(100, None)]);
+        assert!(!versions.fill_in(&mut [row(105, None)]));
+        assert!(versions.is_new());
+    }
+
     #[rstest]
     #[case::statistics_lag(5, 100, true)]
     #[case::much_later(3600, 3695, true)]

@@ -114,28 +114,30 @@ impl Page<'_> {
 
     /// Writes a sentence.
     pub fn say(&mut self, role: Role, words: &str) {
-        let rows = text::wrap(words, self.columns.saturating_sub(2));
-        self.indented(role, words, rows);
+        let rows = self.wrapped(role, words);
+        self.parts.push(Part::Wrapped(words.to_owned(), rows));
+    }
+
+    /// Writes a sentence on what is missing from the details. No filter hides it.
+    pub fn caveat(&mut self, role: Role, words: &str) {
+        self.parts.push(Part::Caveat(self.wrapped(role, words)));
     }
 
     /// Writes a line as it is; one that is too long continues on the next row.
     pub fn verbatim(&mut self, line: &Shown) {
         let rows = text::folded(line.as_str(), self.columns.saturating_sub(2));
-        self.indented(Role::Text, line.as_str(), rows);
+        let rows = self.indented(Role::Text, rows);
+        self.parts
+            .push(Part::Wrapped(line.as_str().to_owned(), rows));
     }
 
-    fn indented(&mut self, role: Role, whole: &str, rows: Vec<String>) {
+    fn wrapped(&self, role: Role, words: &str) -> Vec<Vec<Span<'static>>> {
+        self.indented(role, text::wrap(words, self.columns.saturating_sub(2)))
+    }
+
+    fn indented(&self, role: Role, rows: Vec<String>) -> Vec<Vec<Span<'static>>> {
         let row = |row| vec![Span::raw("  "), self.scene.span_raw(role, row)];
-        let rows = rows.into_iter().map(row).collect();
-        self.parts.push(Part::Wrapped(whole.to_owned(), rows));
-    }
-
-    /// Writes a sentence on what is missing from the details. No filter hides it.
-    pub fn caveat(&mut self, role: Role, words: &str) {
-        self.say(role, words);
-        if let Some(Part::Wrapped(_, rows)) = self.parts.pop() {
-            self.parts.push(Part::Caveat(rows));
-        }
+        rows.into_iter().map(row).collect()
     }
 
     /// Writes the first `most` items, and how many more there are. A filter searches far more.
