@@ -18,6 +18,8 @@ mod cluster;
 mod connections;
 #[path = "console/details.rs"]
 mod details;
+#[path = "console/figures.rs"]
+mod figures;
 #[path = "console/fit.rs"]
 mod fit;
 #[path = "console/fleet.rs"]

@@ -89,6 +89,9 @@ const RETURNS: Duration = Duration::from_secs(60);
 /// Consumers that work through requeued messages acknowledge one within this time.
 const LOOPS: Duration = Duration::from_secs(30);
 
+/// An alarm is noticed within this time.
+const ALARM_LAG: Duration = Duration::from_secs(20);
+
 /// How many queues the evidence names.
 const NAMED: usize = 5;
 
@@ -207,19 +210,26 @@ fn stalled(model: &Model, now: Moment) -> Option<Finding> {
         let (held, ready, long) = (it.unacknowledged, it.ready, age(it.lasted()));
         format!("{name}: {held} unacknowledged, {ready} ready, no delivery seen for {long}")
     });
-    let cause = if model.alarms(now).is_empty() {
-        Cause::suspected(
-            "a consumer hangs, or does not acknowledge what it has finished",
-            "its messages take this long to process",
-        )
-    } else {
-        Cause::suspected(
-            "the alarm blocks the connections of the consumers, and with them their acknowledgements",
-            "those connections do not publish",
-        )
-    };
+    // An alarm does not explain a stall that is older.
+    let raised = model.alarm_check.changed_at();
+    let began_with_it = |since: Moment| raised.is_none_or(|at| at.since(since) <= ALARM_LAG);
+    let is_blocked =
+        !model.alarms(now).is_empty() && stalled.iter().any(|(_, it)| began_with_it(it.since));
+    let blocked = is_blocked.then(|| Cause::suspected(
+        "the alarm blocks the connections of the consumers, and with them their acknowledgements",
+        "those connections do not publish",
+    ));
+    let hangs = Cause::suspected(
+        "a consumer hangs, or does not acknowledge what it has finished",
+        "its messages take this long to process",
+    );
     let finding = Finding::new("Q7", Severity::Warning, subject, title);
-    Some(finding.evidence([some(lines)]).causes([cause]))
+    Some(
+        finding
+            .evidence([some(lines)])
+            .causes(blocked)
+            .causes([hangs]),
+    )
 }
 
 fn finding(

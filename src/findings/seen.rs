@@ -36,6 +36,9 @@ pub struct Known {
     begun: Vec<Timestamp>,
     /// Whether the last check still found it, or missed it only briefly.
     is_open: bool,
+    /// Whether the last check missed it.
+    #[serde(default)]
+    was_missed: bool,
     /// Whether it raised an alarm: it was not accepted, and not a consequence of another finding.
     counted: bool,
 }
@@ -56,9 +59,11 @@ impl Seen {
                 last_seen: now,
                 begun: Vec::new(),
                 is_open: false,
+                was_missed: false,
                 counted: false,
             });
-            if !known.is_open {
+            // What returns with another title is another fault.
+            if !known.is_open || (known.was_missed && known.title != finding.title) {
                 known.begun.push(now);
             }
             known.is_open = true;
@@ -76,6 +81,7 @@ impl Seen {
         self.0.retain(|_, known| {
             let missing = now.duration_since(known.last_seen);
             known.is_open &= missing <= GAP;
+            known.was_missed = missing.is_positive();
             // Always keep the latest start time, which an open finding needs.
             let is_recent = |begun: &Timestamp| now.duration_since(*begun) <= KEPT;
             let last = known.begun.last().copied();
@@ -138,5 +144,30 @@ mod tests {
         }
         look(&mut seen, 3000, false);
         assert_eq!(seen, Seen::default(), "forgotten after a day");
+    }
+
+    #[test]
+    fn another_fault_soon_after_a_recovery_has_its_own_age() {
+        let begun = |titles: [Option<&str>; 3]| {
+            let (mut seen, mut found) = (Seen::default(), Vec::new());
+            for (second, title) in [0, 10, 20].into_iter().zip(titles) {
+                let finding =
+                    |title| Finding::new("N1", Severity::Critical, Subject::Clients, title);
+                found = Vec::from_iter(title.map(finding));
+                seen.note(&mut found, at(0) + SignedDuration::from_secs(second));
+            }
+            found[0].first_seen.unwrap().as_second()
+        };
+        assert_eq!(begun([Some("stopped"), None, Some("dead")]), 20);
+        assert_eq!(
+            begun([Some("stopped"), None, Some("stopped")]),
+            0,
+            "a late answer"
+        );
+        assert_eq!(
+            begun([Some("stopped"), Some("stopped"), Some("dead")]),
+            0,
+            "it got worse"
+        );
     }
 }

@@ -229,6 +229,12 @@ impl Model {
         found
     }
 
+    /// The resources for which `node` has raised an alarm.
+    pub fn alarms_on(&self, node: &NodeName, now: Moment) -> Vec<Resource> {
+        let own = self.alarms(now).into_iter().filter(|it| it.node == *node);
+        own.map(|it| it.resource).collect()
+    }
+
     /// A limit that would end a memory alarm for a while: 60 percent (the default is 40), and 80
     /// from 4.0 on (the default is 60). `None` for other alarms: how full a disk may get must not
     /// be guessed.

@@ -23,7 +23,13 @@ fn partitioned() -> Stage {
 
 #[test]
 fn the_clients_of_both_sides_are_counted() {
-    shows(&partitioned().text(120, 40), &[&["30 client connections"]]);
+    shows(
+        &partitioned().text(120, 40),
+        &[
+            &["30 client connections"],
+            &["Messages", "of one side of the partition"],
+        ],
+    );
 }
 
 #[test]

@@ -289,8 +289,9 @@ fn a_queue_that_only_redelivers_for_half_a_minute_is_reported() {
 #[test]
 fn a_queue_whose_consumers_take_nothing_for_a_minute_is_reported() {
     let truth = Cluster::healthy().with_queue("orders", QueueType::Classic, &[0]);
-    // Thirteen lists, `seconds` apart; `change` gets the figures of the seventh.
-    let listed = |seconds, change: fn(&mut QueueFigures)| {
+    // Thirteen lists, `seconds` apart, with an alarm from one of them on; `change` gets the figures of
+    // the seventh.
+    let listed = |seconds, alarm_from, change: fn(&mut QueueFigures)| {
         let mut cluster = healthy();
         for number in 0..13 {
             let mut figures = QueueFigures {
@@ -308,19 +309,27 @@ fn a_queue_whose_consumers_take_nothing_for_a_minute_is_reported() {
             page.rows[0].count(figures);
             cluster.passes(Duration::from_secs(seconds));
             cluster.sees(0, Payload::Queues(page));
+            let alarms = Vec::from_iter((number >= alarm_from).then_some(1));
+            cluster.sees(
+                0,
+                Payload::Alarms(
+                    Cluster {
+                        alarms,
+                        ..Cluster::healthy()
+                    }
+                    .raised(),
+                ),
+            );
         }
         cluster
     };
     let stalled = |cluster: &Scene| found(cluster).into_iter().find(|it| it.id == "Q7");
     let blames_alarm =
         |cluster: &Scene| format!("{:?}", stalled(cluster).unwrap()).contains("the alarm blocks");
-    let mut cluster = listed(5, |_| ());
-    assert!(!blames_alarm(&cluster));
-    let mut report = view(1, crate::VERSION, &[]);
-    report.nodes[1].stats.as_mut().unwrap().memory_alarm = Some(true);
-    cluster.sees(1, Payload::Management(report));
-    assert!(blames_alarm(&cluster));
-    let after = |seconds, change: fn(&mut QueueFigures)| stalled(&listed(seconds, change));
+    assert!(!blames_alarm(&listed(5, 99, |_| ())));
+    assert!(blames_alarm(&listed(5, 2, |_| ())));
+    assert!(!blames_alarm(&listed(5, 10, |_| ())), "the stall is older");
+    let after = |seconds, change: fn(&mut QueueFigures)| stalled(&listed(seconds, 99, change));
     let found = after(5, |_| ()).unwrap();
     assert_eq!(found.title, "the consumers of orders take no more messages");
     let evidence = "orders: 10 unacknowledged, 112 ready, no delivery seen for 1m";

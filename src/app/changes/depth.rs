@@ -2,11 +2,12 @@
 //! are scanned only after the queue list is refreshed.
 
 use crate::model::Model;
-use crate::model::broker::QueueRow;
+use crate::model::broker::{QueuePage, QueueRow};
 use crate::model::freshness_limit;
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
 use crate::model::observation::SourceKind;
+use crate::model::queue::{Trouble, trouble};
 use std::collections::HashMap;
 use std::time::Duration;
 
@@ -27,11 +28,11 @@ pub struct Ranked {
     pub figure: f64,
 }
 
-/// The message counts of the non-empty queues, by queue fingerprint.
+/// The message counts of the non-empty queues, by queue fingerprint; `None` if a queue had no count.
 #[derive(Debug, Clone)]
 struct Levels {
     at: Moment,
-    messages: HashMap<u64, u64>,
+    messages: HashMap<u64, Option<u64>>,
 }
 
 /// The deepest queues, and those that grow fastest.
@@ -43,6 +44,8 @@ pub struct Depth {
     pub growing: Vec<Ranked>,
     /// Whether the queue list includes message counts; very long lists do not.
     pub is_counted: bool,
+    /// How many queues have no count because they are unavailable. The broker's totals lack them too.
+    pub unavailable: usize,
     /// Whether there is a baseline for measuring growth yet.
     pub is_measured: bool,
     /// When messages were last counted, if there are too many queues to count on every poll.
@@ -62,6 +65,7 @@ impl Depth {
             deepest: self.deepest.clone(),
             growing: self.growing.clone(),
             is_counted: self.is_counted,
+            unavailable: self.unavailable,
             is_measured: self.is_measured,
             swept_at: self.swept_at,
             ..Self::default()
@@ -92,8 +96,19 @@ impl Depth {
             };
             return;
         };
-        self.is_counted = page.is_counted();
         self.swept_at = model.counts_apart.then_some(now);
+        self.scan(page, now);
+    }
+
+    /// Ranks the queues, whose messages were counted at `now`.
+    fn scan(&mut self, page: &QueuePage, now: Moment) {
+        self.is_counted = page.is_counted();
+        let uncounted = page
+            .rows
+            .iter()
+            .filter(|row| row.figures().messages.is_none());
+        let is_unavailable = |row: &&QueueRow| trouble(row).is_some_and(|it| it != Trouble::Thin);
+        self.unavailable = uncounted.clone().filter(is_unavailable).count();
         // A new list with the counts from the same sweep says nothing about growth.
         let is_earlier = |base: &Levels| Some(base.at) != self.swept_at;
         self.is_measured = self.base.as_ref().is_some_and(is_earlier);
@@ -105,11 +120,9 @@ impl Depth {
         let (mut deepest, mut growing) = (Top::default(), Top::default());
         for (row, messages, fingerprint) in &filled {
             deepest.offer(row, *messages);
-            let before = self
-                .base
-                .as_ref()
-                .map(|base| base.messages.get(fingerprint));
-            let before = before.map(|known| known.copied().unwrap_or(0));
+            let base = self.base.as_ref();
+            let before =
+                base.and_then(|it| it.messages.get(fingerprint).copied().unwrap_or(Some(0)));
             let more = before.and_then(|before| messages.checked_sub(before));
             if let Some(more) = more.filter(|more| *more > 0) {
                 growing.offer(row, more);
@@ -124,10 +137,12 @@ impl Depth {
         let is_due = |levels: &Levels| now.since(levels.at) >= WINDOW;
         if self.next.as_ref().is_none_or(is_due) {
             let messages = filled.iter();
-            let messages = messages.map(|(_, messages, fingerprint)| (*fingerprint, *messages));
+            let messages =
+                messages.map(|(_, messages, fingerprint)| (*fingerprint, Some(*messages)));
+            let unknown = uncounted.map(|row| (row.fingerprint(), None));
             let new = Levels {
                 at: now,
-                messages: messages.collect(),
+                messages: messages.chain(unknown).collect(),
             };
             let before = self.next.replace(new.clone());
             self.base = before.or(Some(new));

@@ -1,9 +1,9 @@
-//! Owns the triggers for refreshing a very long queue list: a change in the number of queues, a
-//! member's state or the policies. It detects them in other sources' observations and sends no
-//! queries itself.
+//! Owns the triggers for refreshing the queue list early: a change in the number of queues, a member's
+//! state or the policies. It detects them in other sources' observations and sends no queries itself.
 
 use crate::model::broker::{NodeRow, Policy};
 use crate::model::observation::{Observation, Payload, SourceKey, SourceKind};
+use crate::model::queue::depths::FEW;
 use crate::sources::poller::Neighbours;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -42,13 +42,23 @@ impl Basis {
         });
         Some(Self::View(report.objects.queues, members.collect()))
     }
+
+    /// Whether the members of a cluster with few queues have changed.
+    fn has_cheap_news(&self, before: &Self) -> bool {
+        matches!((before, self), (Self::View(_, old), Self::View(Some(queues), new))
+            if *queues <= FEW && old != new)
+    }
 }
 
 /// Forwards observations, and wakes `lists` after a change and again once it has settled.
+///
+/// `figures` end their pause at once if that is cheap. An answer that waited for a dead member looks like
+/// a costly one, and the pause after it would hide the recovery for a minute.
 pub(super) async fn follow(
     mut seen: mpsc::Receiver<Observation>,
     out: mpsc::Sender<Observation>,
     lists: Neighbours,
+    figures: Neighbours,
 ) {
     let mut known: BTreeMap<SourceKey, Basis> = BTreeMap::new();
     let mut settled_at = None;
@@ -66,9 +76,12 @@ pub(super) async fn follow(
         };
         if let Some(basis) = observation.outcome.as_ref().ok().and_then(Basis::of) {
             let key = observation.source.key();
-            if known.get(&key).is_some_and(|before| *before != basis) {
+            if let Some(before) = known.get(&key).filter(|before| **before != basis) {
                 settled_at = Some(Instant::now() + SETTLES);
                 lists.wake();
+                if basis.has_cheap_news(before) {
+                    figures.wake();
+                }
             }
             known.insert(key, basis);
         }
@@ -111,23 +124,27 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn change_triggers_a_refresh_now_and_again_after_settling() {
         let ((tell, told), (out, mut passed)) = (mpsc::channel(1), mpsc::channel(1));
-        let list = Arc::new(Notify::new());
-        tokio::spawn(follow(told, out, Neighbours(vec![Arc::clone(&list)])));
-        for (answer, is_reason) in [
-            (view(3000, Some(true), 1), false),
-            (Payload::Policies(Vec::new()), false),
-            (view(3000, Some(true), 2), false),
-            (view(3001, Some(true), 3), true),
-            (view(3001, Some(false), 4), true),
+        let (list, figures) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
+        let bell = |it: &Arc<Notify>| Neighbours(vec![Arc::clone(it)]);
+        tokio::spawn(follow(told, out, bell(&list), bell(&figures)));
+        for (answer, is_reason, is_urgent) in [
+            (view(3000, Some(true), 1), false, false),
+            (Payload::Policies(Vec::new()), false, false),
+            (view(3000, Some(true), 2), false, false),
+            (view(3001, Some(true), 3), true, false),
+            (view(3001, Some(false), 4), true, false),
+            (view(30, Some(false), 5), true, false),
+            (view(30, Some(true), 6), true, true),
         ] {
             let source = SourceId::new(SourceKind::from(&answer), HostName::parse("h").unwrap());
             tell.send(seen(source, Instant::now(), Ok(answer)))
                 .await
                 .unwrap();
             let answer = passed.recv().await.unwrap();
+            let rang = |bell: &Notify| bell.notified().now_or_never().is_some();
             assert_eq!(
-                list.notified().now_or_never().is_some(),
-                is_reason,
+                (rang(&list), rang(&figures)),
+                (is_reason, is_urgent),
                 "{answer:?}"
             );
         }

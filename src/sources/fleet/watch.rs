@@ -125,12 +125,18 @@ impl Fleet {
             let control = call.control(out, watch.beat, watch.neighbours(&call.id));
             watch.tasks.spawn(Arc::clone(source).watch(control));
         }
-        let lists = watch
-            .calls
-            .iter()
-            .filter(|call| call.id.kind == SourceKind::Queues);
-        let lists = Neighbours(lists.map(Call::bell).collect());
-        let follow = reasons::follow(told, suspicious, lists);
+        let of = |kinds: &[SourceKind], bell: fn(&Call) -> Arc<Notify>| {
+            let calls = watch
+                .calls
+                .iter()
+                .filter(|call| kinds.contains(&call.id.kind));
+            Neighbours(calls.map(bell).collect())
+        };
+        let lists = of(&[SourceKind::Queues], Call::bell);
+        let figures = of(&[SourceKind::Queues, SourceKind::Totals], |call| {
+            Arc::clone(&call.now)
+        });
+        let follow = reasons::follow(told, suspicious, lists, figures);
         watch
             .tasks
             .spawn(watch.end.clone().run_until_cancelled_owned(follow));

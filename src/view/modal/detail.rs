@@ -9,6 +9,7 @@ mod policy;
 mod reach;
 
 use super::super::Drawn;
+use super::super::glyphs::Glyph;
 use super::super::paint;
 use super::super::pane;
 use super::super::scene::Scene;
@@ -171,11 +172,16 @@ impl Page<'_> {
     }
 
     fn server_line(&mut self, host: &HostName, server: &ServerRow) {
-        let mut spans = self.scene.mark(&self.scene.server_mark(host, server));
+        let is_outdated = self.scene.app.model.balancer(host, self.scene.at).is_none();
+        let mut mark = self.scene.server_mark(host, server);
+        if is_outdated {
+            (mark.glyph, mark.role) = (Glyph::Unknown, Role::Unknown);
+        }
+        let mut spans = self.scene.mark(&mark);
         if let Some(check) = words::check(server) {
             spans.push(self.scene.span_raw(Role::Dim, format!("  {check}")));
         }
-        if self.scene.app.model.balancer(host, self.scene.at).is_none() {
+        if is_outdated {
             spans.push(
                 self.scene
                     .span(Role::Unknown, "  outdated: the last answer is too old"),
@@ -221,9 +227,12 @@ impl Page<'_> {
                 "check says",
                 server.check_text.as_ref().map(ToString::to_string),
             );
-            let since = server
-                .last_change_s
-                .map(|s| format!("{} ago", format::age(std::time::Duration::from_secs(s))));
+            let reading = self.scene.app.model.balancers.get(&host);
+            let age = reading
+                .and_then(|it| it.age(self.scene.at))
+                .unwrap_or_default();
+            let since = server.last_change_s.map(std::time::Duration::from_secs);
+            let since = since.map(|since| format!("{} ago", format::age(since + age)));
             self.figure("last up or down", since);
         }
         self.findings_about(|it| it.is_about(subject));

@@ -10,6 +10,7 @@ use crate::app::App;
 use crate::app::command::CommandSpec;
 use crate::app::focus::Pane;
 use crate::app::list::{Health, Value};
+use crate::model::alarm::Resource;
 use crate::model::format;
 use crate::model::moment::Moment;
 use crate::model::node::{NodeState, NodeView};
@@ -47,6 +48,7 @@ struct Member<'a> {
     view: NodeView<'a>,
     seen: Option<Duration>,
     is_partitioned: bool,
+    alarms: Vec<Resource>,
 }
 
 impl<'a> Deref for Member<'a> {
@@ -90,8 +92,9 @@ impl Listing for Nodes {
             let reporter = host.map(|host| &host.name).or_else(reporter);
             let report = reporter.and_then(|reporter| app.model.brokers.get(reporter));
             let seen = report.and_then(|reading| reading.age(at));
+            let alarms = app.model.alarms_on(&view.name, at);
             let is_partitioned = partitioned.contains(&view.name);
-            Member { view, seen, is_partitioned }
+            Member { view, seen, is_partitioned, alarms }
         });
         members.collect()
     }
@@ -101,7 +104,7 @@ impl Listing for Nodes {
     }
 
     fn health(row: &Member<'_>) -> Health {
-        Health::of(row.state == NodeState::Running && row.draining != Some(true) && !row.is_partitioned)
+        Health::of(row.state == NodeState::Running && row.draining != Some(true) && !row.is_partitioned && row.alarms.is_empty())
     }
 
     fn text(row: &Member<'_>, text: &mut String) {
@@ -156,17 +159,27 @@ fn version(view: &Member<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
     }]
 }
 
-fn loud(scene: &Scene<'_>, text: String) -> Vec<Span<'static>> {
+/// An amount of a resource, which stands out during its alarm, even without statistics.
+fn amount(
+    view: &Member<'_>,
+    scene: &Scene<'_>,
+    of: &Resource,
+    bytes: Option<u64>,
+) -> Vec<Span<'static>> {
+    let words = bytes.map(format::bytes);
+    if view.state != NodeState::Running || !view.alarms.contains(of) {
+        return vec![scene.figure(words)];
+    }
     let style = scene.style(Role::Crit).add_modifier(Modifier::BOLD);
-    vec![Span::styled(text, style)]
+    vec![Span::styled(
+        format!("! {}", words.as_deref().unwrap_or("alarm")),
+        style,
+    )]
 }
 
 fn memory(view: &Member<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
     let used = view.stats.and_then(|stats| stats.memory_used);
-    match (used, view.stats.and_then(|stats| stats.memory_alarm)) {
-        (Some(used), Some(true)) => loud(scene, format!("! {}", format::bytes(used))),
-        (used, _) => vec![scene.figure(used.map(format::bytes))],
-    }
+    amount(view, scene, &Resource::Memory, used)
 }
 
 fn memory_limit(view: &Member<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
@@ -193,10 +206,7 @@ fn drained(view: &Member<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
 
 fn disk(view: &Member<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
     let free = view.stats.and_then(|stats| stats.disk_free);
-    match (free, view.stats.and_then(|stats| stats.disk_alarm)) {
-        (Some(free), Some(true)) => loud(scene, format!("! {}", format::bytes(free))),
-        (free, _) => vec![scene.figure(free.map(format::bytes))],
-    }
+    amount(view, scene, &Resource::Disk, free)
 }
 
 fn descriptors(view: &Member<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {

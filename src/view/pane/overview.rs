@@ -130,7 +130,12 @@ fn messages(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let model = &scene.app.model;
     let mut title = vec![paint::title(scene, "Messages", Focused::No)];
     if model.current_totals(scene.at).is_none() || model.keeps_no_statistics(scene.at) {
-        title.extend(why_no_totals(scene));
+        title.extend(doubt(scene, &why_no_totals(scene)));
+    } else if !model.partitioned(scene.at).is_empty() {
+        title.extend(doubt(scene, "of one side of the partition"));
+    } else if let missing @ 1.. = scene.app.changes.depth.unavailable {
+        let queues = crate::model::words::count(missing, "unavailable queue");
+        title.extend(doubt(scene, &format!("without {queues}")));
     }
     let body = paint::section(buf, area, scene, title, Focused::No);
     let totals = model.figures(scene.at);
@@ -179,16 +184,20 @@ fn messages(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     }
 }
 
-fn why_no_totals(scene: &Scene<'_>) -> Vec<Span<'static>> {
+fn why_no_totals(scene: &Scene<'_>) -> String {
     let reading = &scene.app.model.totals;
-    let words = match reading.failure() {
+    match reading.failure() {
         Some(failure) => failure.to_string(),
         None if scene.app.model.keeps_no_statistics(scene.at) => {
             "the broker is configured to keep no statistics".to_owned()
         }
         None if reading.seen_at().is_some() => "the last figures are too old".to_owned(),
         None => "not answered yet".to_owned(),
-    };
+    }
+}
+
+/// A note for a title, on what its figures lack.
+fn doubt(scene: &Scene<'_>, words: &str) -> Vec<Span<'static>> {
     vec![
         Span::raw("  "),
         scene.sign(Role::Unknown, Glyph::Unknown),

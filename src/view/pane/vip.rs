@@ -56,6 +56,11 @@ pub static PANE: PaneSpec = PaneSpec {
 };
 
 fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
+    if scene.app.model.inventory.vips.is_empty() {
+        let title = vec![paint::title(scene, "VIP", Focused::Yes)];
+        let body = paint::section(buf, area, scene, title, Focused::Yes);
+        return super::say(buf, body, scene, Role::Dim, "your configuration has no VIP");
+    }
     let mut rest = area;
     for vip in scene.app.model.vips(scene.at) {
         rest = verdict(buf, rest, scene, &vip);
@@ -68,7 +73,12 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         height: height.min(body.height),
         ..body
     };
-    table::draw::<VipHosts>(buf, table_area, scene);
+    if VipHosts::rows(scene.app, scene.at).is_empty() {
+        let words = "your configuration names no host with keepalived";
+        super::say(buf, table_area, scene, Role::Dim, words);
+    } else {
+        table::draw::<VipHosts>(buf, table_area, scene);
+    }
     moves(buf, paint::below(body, height.saturating_add(1)), scene);
 }
 

@@ -143,20 +143,24 @@ fn queue_row(row: &Queue<'_>, known: &mut Known) -> Option<QueueRow> {
     let flow: Flow<'_> = wire::object(row.message_stats);
     let consumers = wire::count(row.consumers);
     let delivered = rate(flow.deliver);
+    let facts = known.facts(row)?;
+    // A quorum queue reports 0 even while its consumers take everything at once (seen on 4.3).
+    let is_measured = |share: &f64| *share > 0.0 || facts.queue_type != Some(QueueType::Quorum);
     let figures = QueueFigures {
         synced: wire::count(row.sync_messages),
         messages: wire::count(row.messages),
         ready: wire::count(row.messages_ready),
         unacknowledged: wire::count(row.messages_unacknowledged),
         consumers,
-        capacity: wire::float(row.consumer_capacity).filter(|_| consumers > Some(0)),
+        capacity: wire::float(row.consumer_capacity)
+            .filter(|it| consumers > Some(0) && is_measured(it)),
         bytes: wire::count(row.message_bytes),
         published: rate(flow.publish),
         delivered,
         deliveries: wire::count(flow.deliveries),
         only_redelivers: only_redelivers(delivered, rate(flow.redeliver), rate(flow.ack)),
     };
-    Some(QueueRow::new(name, known.facts(row)?).counted(figures))
+    Some(QueueRow::new(name, facts).counted(figures))
 }
 
 fn facts(row: &Queue<'_>) -> Option<QueueFacts> {

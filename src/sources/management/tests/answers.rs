@@ -353,6 +353,18 @@ async fn the_replicas_of_a_new_queue_are_unknown() {
     assert_eq!(members, [1, 0, 0]);
 }
 
+/// Seen on 4.3, while the consumer of the quorum queue took every message at once.
+#[tokio::test]
+async fn a_quorum_queues_capacity_of_zero_is_no_measurement() {
+    let body = r#"[
+        {"name":"c","type":"classic","vhost":"/","consumers":1,"consumer_capacity":0.0},
+        {"name":"q","type":"quorum","vhost":"/","consumers":1,"consumer_capacity":0.0}]"#;
+    let server = serve("/api/queues", json(200, body)).await;
+    let page = bench(&[&server.uri()]).queues().await;
+    let shares: Vec<_> = page.rows.iter().map(|row| row.figures().capacity).collect();
+    assert_eq!(shares, [Some(0.0), None]);
+}
+
 /// A queue of 3.10.8 while its mirrors are being created, shortened.
 #[tokio::test]
 async fn a_queue_with_a_repeated_field_is_still_read() {

@@ -22,7 +22,11 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let depth = &scene.app.changes.depth;
     let halves = Layout::horizontal([Constraint::Fill(1); 2]).spacing(2);
     let [left, right]: [Rect; 2] = area.layout(&halves);
-    let deepest = ("Deepest queues", "all queues are empty");
+    let none = match depth.unavailable {
+        0 => "all queues are empty",
+        _ => "the available queues are empty",
+    };
+    let deepest = ("Deepest queues", none);
     ranking(buf, left, scene, (deepest, &depth.deepest, format::amount));
     let none = if depth.is_measured {
         "no queue grows"

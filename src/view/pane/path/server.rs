@@ -11,6 +11,7 @@ use crate::model::format;
 use crate::model::name::{HostName, NodeName};
 use crate::model::node::NodeState;
 use crate::model::path::{MatchBasis, Placed};
+use crate::model::words::and;
 use ratatui::style::{Modifier, Style};
 use ratatui::text::Span;
 
@@ -185,23 +186,14 @@ fn node_words(
             spans.push(scene.span(Role::Dim, format!("  {}", format::bytes(used))));
         }
     }
-    if let Some(alarm) = alarm_words(&view) {
+    let alarms = scene.app.model.alarms_on(node, scene.at);
+    if view.state == NodeState::Running && !alarms.is_empty() {
         spans.push(Span::styled(
-            format!("  {alarm}"),
+            format!("  {} alarm", and(alarms)),
             scene.style(Role::Crit).add_modifier(Modifier::BOLD),
         ));
     }
     spans
-}
-
-fn alarm_words(view: &crate::model::node::NodeView<'_>) -> Option<&'static str> {
-    let stats = view.stats?;
-    match (stats.memory_alarm, stats.disk_alarm) {
-        (Some(true), Some(true)) => Some("memory and disk alarm"),
-        (Some(true), _) => Some("memory alarm"),
-        (_, Some(true)) => Some("disk alarm"),
-        _ => None,
-    }
 }
 
 /// A node that no load balancer points to.

@@ -1,0 +1,81 @@
+//! Figures that a fault makes incomplete say so.
+
+use super::cluster::Cluster;
+use super::scene::{Scene, view};
+use super::stage::{Stage, shows};
+use rmqtop::model::broker::{MessageTotals, QueueFigures, QueueType};
+use rmqtop::model::observation::Payload;
+use rmqtop::model::text::Shown;
+use std::time::Duration;
+
+/// Lists `mail` with this many messages, or as down, after some seconds.
+fn lists(scene: &mut Scene, stage: &mut Stage, messages: Option<u64>) {
+    let cluster = Cluster::healthy()
+        .with_queue("mail", QueueType::Classic, &[2])
+        .with_queue("idle", QueueType::Classic, &[1]);
+    let mut page = cluster.queue_page();
+    for (row, messages) in page.rows.iter_mut().zip([messages, Some(0)]) {
+        row.count(QueueFigures {
+            messages,
+            ..QueueFigures::default()
+        });
+        if messages.is_none() {
+            row.facts_mut().state = Some(Shown::new("down"));
+        }
+    }
+    let seconds = Duration::from_secs(2);
+    scene.passes(seconds).sees(0, Payload::Queues(page));
+    scene.sees(0, Payload::Totals(MessageTotals::default()));
+    stage.passes(seconds).shows(scene);
+}
+
+#[test]
+fn a_queue_that_is_down_is_not_empty_and_has_not_grown_when_it_returns() {
+    let mut scene = Scene::healthy("4.3.6");
+    let mut stage = Stage::on(&scene);
+    stage.app.changes = rmqtop::app::changes::Changes::default();
+    lists(&mut scene, &mut stage, None);
+    shows(
+        &stage.text(200, 50),
+        &[
+            &["Messages", "without 1 unavailable queue"],
+            &["the available queues are empty"],
+        ],
+    );
+    lists(&mut scene, &mut stage, Some(900));
+    let depth = &stage.app.changes.depth;
+    assert_eq!((depth.deepest.len(), depth.growing.len()), (1, 0));
+    assert!(!stage.text(200, 50).contains("unavailable"));
+}
+
+#[test]
+fn an_alarm_marks_its_node_without_statistics_too() {
+    let mut scene = Scene::healthy("4.3.6");
+    for by in 0..3 {
+        let mut report = view(by, "4.3.6", &[]);
+        report.nodes.iter_mut().for_each(|row| row.stats = None);
+        scene.sees(by, Payload::Management(report));
+    }
+    let raised = Cluster {
+        alarms: vec![1],
+        ..Cluster::healthy()
+    };
+    scene.sees(0, Payload::Alarms(raised.raised()));
+    let mut stage = Stage::on(&scene);
+    shows(
+        &stage.text(200, 50),
+        &[&["mq-node2", "running", "memory alarm"]],
+    );
+    stage.press("2 ctrl-z");
+    assert_eq!(stage.listed().len(), 1);
+    shows(&stage.text(120, 40), &[&["rabbit@rabbit-node2", "! alarm"]]);
+}
+
+#[test]
+fn the_vip_pane_says_if_there_is_no_vip() {
+    let mut scene = Scene::healthy("4.3.6");
+    scene.model.inventory.vips.clear();
+    let mut stage = Stage::on(&scene);
+    stage.press("7");
+    shows(&stage.text(80, 24), &[&["your configuration has no VIP"]]);
+}
