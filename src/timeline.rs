@@ -122,7 +122,7 @@ pub enum Change {
         #[serde(skip)]
         now: Option<Severity>,
         /// Whether it ends only because a source of its evidence has failed, or is no longer polled.
-        #[serde(skip)]
+        #[serde(rename = "out_of_sight", skip_serializing_if = "std::ops::Not::not")]
         is_out_of_sight: bool,
     },
 }

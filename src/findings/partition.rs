@@ -41,6 +41,13 @@ pub(super) const CHECK: Check = Check {
     ],
 };
 
+impl Finding {
+    /// Whether it reports a partition.
+    pub fn is_partition(&self) -> bool {
+        CHECK.finds.iter().any(|it| it.id == self.id)
+    }
+}
+
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let mut pairs = model.denials(now);
     if let Some(reported) = reported(model, now) {

@@ -89,9 +89,6 @@ const RETURNS: Duration = Duration::from_secs(60);
 /// Consumers that work through requeued messages acknowledge one within this time.
 const LOOPS: Duration = Duration::from_secs(30);
 
-/// An alarm is noticed within this time.
-const ALARM_LAG: Duration = Duration::from_secs(20);
-
 /// How many queues the evidence names.
 const NAMED: usize = 5;
 
@@ -210,11 +207,7 @@ fn stalled(model: &Model, now: Moment) -> Option<Finding> {
         let (held, ready, long) = (it.unacknowledged, it.ready, age(it.lasted()));
         format!("{name}: {held} unacknowledged, {ready} ready, no delivery seen for {long}")
     });
-    // An alarm does not explain a stall that is older.
-    let raised = model.alarm_check.changed_at();
-    let began_with_it = |since: Moment| raised.is_none_or(|at| at.since(since) <= ALARM_LAG);
-    let is_blocked =
-        !model.alarms(now).is_empty() && stalled.iter().any(|(_, it)| began_with_it(it.since));
+    let is_blocked = !model.alarms(now).is_empty();
     let blocked = is_blocked.then(|| Cause::suspected(
         "the alarm blocks the connections of the consumers, and with them their acknowledgements",
         "those connections do not publish",
@@ -227,8 +220,8 @@ fn stalled(model: &Model, now: Moment) -> Option<Finding> {
     Some(
         finding
             .evidence([some(lines)])
-            .causes(blocked)
-            .causes([hangs]),
+            .causes([hangs])
+            .causes(blocked),
     )
 }
 

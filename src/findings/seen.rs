@@ -36,9 +36,9 @@ pub struct Known {
     begun: Vec<Timestamp>,
     /// Whether the last check still found it, or missed it only briefly.
     is_open: bool,
-    /// Whether the last check missed it.
+    /// The time of the last check, if that missed it.
     #[serde(default)]
-    was_missed: bool,
+    missed_at: Option<Timestamp>,
     /// Whether it raised an alarm: it was not accepted, and not a consequence of another finding.
     counted: bool,
 }
@@ -59,14 +59,16 @@ impl Seen {
                 last_seen: now,
                 begun: Vec::new(),
                 is_open: false,
-                was_missed: false,
+                missed_at: None,
                 counted: false,
             });
             // What returns with another title is another fault.
-            if !known.is_open || (known.was_missed && known.title != finding.title) {
+            if !known.is_open
+                || (known.missed_at.is_some() && !says_the_same(&known.title, &finding.title))
+            {
                 known.begun.push(now);
             }
-            known.is_open = true;
+            (known.is_open, known.missed_at) = (true, None);
             known.last_seen = now;
             known.severity = finding.severity;
             known.counted = finding.counts();
@@ -81,7 +83,7 @@ impl Seen {
         self.0.retain(|_, known| {
             let missing = now.duration_since(known.last_seen);
             known.is_open &= missing <= GAP;
-            known.was_missed = missing.is_positive();
+            known.missed_at = missing.is_positive().then_some(now);
             // Always keep the latest start time, which an open finding needs.
             let is_recent = |begun: &Timestamp| now.duration_since(*begun) <= KEPT;
             let last = known.begun.last().copied();
@@ -101,6 +103,12 @@ impl Seen {
         over.sort_by_key(|known| std::cmp::Reverse(known.last_seen));
         over
     }
+}
+
+/// Whether two titles differ in nothing but their numbers.
+fn says_the_same(one: &str, other: &str) -> bool {
+    let words = |title: &str| title.replace(|it: char| it.is_ascii_digit(), "");
+    words(one) == words(other)
 }
 
 #[cfg(test)]
@@ -160,7 +168,7 @@ mod tests {
         };
         assert_eq!(begun([Some("stopped"), None, Some("dead")]), 20);
         assert_eq!(
-            begun([Some("stopped"), None, Some("stopped")]),
+            begun([Some("9 down"), None, Some("12 down")]),
             0,
             "a late answer"
         );

@@ -103,7 +103,12 @@ fn uncounted(model: &Model, most: u64) -> Finding {
 }
 
 fn connections(model: &Model, most: u64, now: Moment) -> Option<Finding> {
-    let open = model.connection_count(now).filter(|open| *open > most)?;
+    // One side of a partition may exceed the limit by itself.
+    let of_one_side = || model.current_totals(now)?.objects.connections;
+    let open = model
+        .connection_count(now)
+        .or_else(of_one_side)
+        .filter(|open| *open > most)?;
     let title = format!("{open} client connections are open");
     Some(beyond(model.subject(), title, "connections", most))
 }

@@ -89,6 +89,12 @@ impl Model {
         totals
     }
 
+    /// The messages in all queues; `None` during a partition, when each side counts only its own.
+    pub fn message_count(&self, now: Moment) -> Option<u64> {
+        let messages = self.figures(now).messages;
+        messages.filter(|_| self.partitioned(now).is_empty())
+    }
+
     /// Whether the broker is configured to keep no statistics.
     pub fn keeps_no_statistics(&self, now: Moment) -> bool {
         let totals = self.current_totals(now);

@@ -4,7 +4,7 @@
 use crate::cluster::{Cluster, Life};
 use crate::scene::{Scene, view};
 use crate::{found, healthy, ids, is};
-use rmqtop::findings::Severity;
+use rmqtop::findings::{Finding, Severity};
 use rmqtop::model::broker::{QueueFigures, QueueType};
 use rmqtop::model::host::{ServiceReport, UnitState};
 use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
@@ -286,50 +286,53 @@ fn a_queue_that_only_redelivers_for_half_a_minute_is_reported() {
     }
 }
 
+/// Thirteen lists, `seconds` apart, with an alarm from one of them on; `change` gets the figures of the
+/// seventh.
+fn stalls(seconds: u64, alarm_from: u64, change: fn(&mut QueueFigures)) -> Option<Finding> {
+    let truth = Cluster::healthy().with_queue("orders", QueueType::Classic, &[0]);
+    let mut cluster = healthy();
+    for number in 0..13 {
+        let mut figures = QueueFigures {
+            ready: Some(100 + number),
+            unacknowledged: Some(10),
+            consumers: Some(1),
+            delivered: Some(0.0),
+            deliveries: Some(10),
+            ..QueueFigures::default()
+        };
+        if number == 6 {
+            change(&mut figures);
+        }
+        let mut page = truth.queue_page();
+        page.rows[0].count(figures);
+        cluster.passes(Duration::from_secs(seconds));
+        cluster.sees(0, Payload::Queues(page));
+        let alarms = Vec::from_iter((number >= alarm_from).then_some(1));
+        cluster.sees(
+            0,
+            Payload::Alarms(
+                Cluster {
+                    alarms,
+                    ..Cluster::healthy()
+                }
+                .raised(),
+            ),
+        );
+    }
+    found(&cluster).into_iter().find(|it| it.id == "Q7")
+}
+
+#[test]
+fn an_alarm_is_a_second_possible_cause_of_a_stall() {
+    let causes = |alarm_from| stalls(5, alarm_from, |_| ()).unwrap().causes;
+    let (usual, during) = (causes(99), causes(2));
+    assert_eq!(usual, during[..1]);
+    assert!(during[1].starts_with("the alarm blocks"), "{during:?}");
+}
+
 #[test]
 fn a_queue_whose_consumers_take_nothing_for_a_minute_is_reported() {
-    let truth = Cluster::healthy().with_queue("orders", QueueType::Classic, &[0]);
-    // Thirteen lists, `seconds` apart, with an alarm from one of them on; `change` gets the figures of
-    // the seventh.
-    let listed = |seconds, alarm_from, change: fn(&mut QueueFigures)| {
-        let mut cluster = healthy();
-        for number in 0..13 {
-            let mut figures = QueueFigures {
-                ready: Some(100 + number),
-                unacknowledged: Some(10),
-                consumers: Some(1),
-                delivered: Some(0.0),
-                deliveries: Some(10),
-                ..QueueFigures::default()
-            };
-            if number == 6 {
-                change(&mut figures);
-            }
-            let mut page = truth.queue_page();
-            page.rows[0].count(figures);
-            cluster.passes(Duration::from_secs(seconds));
-            cluster.sees(0, Payload::Queues(page));
-            let alarms = Vec::from_iter((number >= alarm_from).then_some(1));
-            cluster.sees(
-                0,
-                Payload::Alarms(
-                    Cluster {
-                        alarms,
-                        ..Cluster::healthy()
-                    }
-                    .raised(),
-                ),
-            );
-        }
-        cluster
-    };
-    let stalled = |cluster: &Scene| found(cluster).into_iter().find(|it| it.id == "Q7");
-    let blames_alarm =
-        |cluster: &Scene| format!("{:?}", stalled(cluster).unwrap()).contains("the alarm blocks");
-    assert!(!blames_alarm(&listed(5, 99, |_| ())));
-    assert!(blames_alarm(&listed(5, 2, |_| ())));
-    assert!(!blames_alarm(&listed(5, 10, |_| ())), "the stall is older");
-    let after = |seconds, change: fn(&mut QueueFigures)| stalled(&listed(seconds, 99, change));
+    let after = |seconds, change: fn(&mut QueueFigures)| stalls(seconds, 99, change);
     let found = after(5, |_| ()).unwrap();
     assert_eq!(found.title, "the consumers of orders take no more messages");
     let evidence = "orders: 10 unacknowledged, 112 ready, no delivery seen for 1m";

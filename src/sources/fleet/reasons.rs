@@ -43,10 +43,9 @@ impl Basis {
         Some(Self::View(report.objects.queues, members.collect()))
     }
 
-    /// Whether the members of a cluster with few queues have changed.
-    fn has_cheap_news(&self, before: &Self) -> bool {
-        matches!((before, self), (Self::View(_, old), Self::View(Some(queues), new))
-            if *queues <= FEW && old != new)
+    /// Whether the members have changed.
+    fn has_other_members(&self, before: &Self) -> bool {
+        matches!((before, self), (Self::View(_, old), Self::View(_, new)) if old != new)
     }
 }
 
@@ -62,6 +61,8 @@ pub(super) async fn follow(
 ) {
     let mut known: BTreeMap<SourceKey, Basis> = BTreeMap::new();
     let mut settled_at = None;
+    // Mnesia does not count the queues that are down, but lists them.
+    let mut most_queues = None;
     loop {
         let observation = tokio::select! {
             () = sleep_until(settled_at.unwrap_or_else(Instant::now)), if settled_at.is_some() => {
@@ -76,10 +77,13 @@ pub(super) async fn follow(
         };
         if let Some(basis) = observation.outcome.as_ref().ok().and_then(Basis::of) {
             let key = observation.source.key();
+            if let Basis::View(queues, _) = basis {
+                most_queues = most_queues.max(queues);
+            }
             if let Some(before) = known.get(&key).filter(|before| **before != basis) {
                 settled_at = Some(Instant::now() + SETTLES);
                 lists.wake();
-                if basis.has_cheap_news(before) {
+                if basis.has_other_members(before) && most_queues.is_some_and(|most| most <= FEW) {
                     figures.wake();
                 }
             }
@@ -128,13 +132,13 @@ mod tests {
         let bell = |it: &Arc<Notify>| Neighbours(vec![Arc::clone(it)]);
         tokio::spawn(follow(told, out, bell(&list), bell(&figures)));
         for (answer, is_reason, is_urgent) in [
-            (view(3000, Some(true), 1), false, false),
+            (view(30, Some(false), 1), false, false),
             (Payload::Policies(Vec::new()), false, false),
-            (view(3000, Some(true), 2), false, false),
-            (view(3001, Some(true), 3), true, false),
-            (view(3001, Some(false), 4), true, false),
-            (view(30, Some(false), 5), true, false),
-            (view(30, Some(true), 6), true, true),
+            (view(30, Some(false), 2), false, false),
+            (view(30, Some(true), 3), true, true),
+            (view(31, Some(true), 4), true, false),
+            (view(3001, Some(true), 5), true, false),
+            (view(30, Some(false), 6), true, false),
         ] {
             let source = SourceId::new(SourceKind::from(&answer), HostName::parse("h").unwrap());
             tell.send(seen(source, Instant::now(), Ok(answer)))

@@ -235,7 +235,7 @@ impl Page<'_> {
             let since = since.map(|since| format!("{} ago", format::age(since + age)));
             self.figure("last up or down", since);
         }
-        self.findings_about(|it| it.is_about(subject));
+        self.findings_about(|it| it.subject.is_about(subject));
         self.without(subject);
     }
 
@@ -263,7 +263,7 @@ impl Page<'_> {
             );
         }
         self.canary(&[("through the VIP", CanaryPath::Vip(address))]);
-        self.findings_about(|it| *it == Subject::Vip(address));
+        self.findings_about(|it| it.subject == Subject::Vip(address));
         self.lints_about(&Subject::Vip(address));
         self.without(&Subject::Vip(address));
     }
@@ -301,7 +301,7 @@ impl Page<'_> {
         ]);
         self.findings_about(|it| {
             matches!(
-                it,
+                &it.subject,
                 Subject::Host(on) | Subject::Balancer(on) | Subject::Proxy { balancer: on, .. }
                     if on == host
             )

@@ -73,13 +73,13 @@ impl Page<'_> {
         }
     }
 
-    pub(super) fn findings_about(&mut self, is_it: impl Fn(&Subject) -> bool) {
+    pub(super) fn findings_about(&mut self, is_it: impl Fn(&Finding) -> bool) {
         let found: Vec<Finding> = self
             .scene
             .app
             .findings
             .iter()
-            .filter(|finding| is_it(&finding.subject))
+            .filter(|finding| is_it(finding))
             .cloned()
             .collect();
         if found.is_empty() {

@@ -95,9 +95,9 @@ impl Page<'_> {
             .partitioned(self.scene.at)
             .contains(&view.name);
         self.findings_about(|it| {
-            *it == own
-                || (is_partitioned && matches!(it, Subject::Cluster(_)))
-                || matches!(it, Subject::Host(other) if Some(other) == host.as_ref())
+            it.subject == own
+                || (is_partitioned && it.is_partition())
+                || matches!(&it.subject, Subject::Host(other) if Some(other) == host.as_ref())
         });
     }
 
