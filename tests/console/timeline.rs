@@ -90,6 +90,8 @@ fn a_state_gets_the_cause_that_is_found_just_after_it() {
     let known = Some(stage.app.findings[0].title.clone());
     assert_ne!(known, guess);
     assert_eq!(cause(&stage), known);
+    stage.passes(Duration::from_secs(2)).shows(&app_stopped());
+    assert_eq!(cause(&stage), known, "what happens later is no cause");
 }
 
 /// A finding that was listed when it opened is also listed when it clears, even if its node changes

@@ -17,6 +17,10 @@ use std::time::Duration;
 /// Two polls of keepalived. Anything seen later does not count as the cause of a change.
 const EXPLAINED_WITHIN: Duration = Duration::from_secs(11);
 
+/// A change wakes the other sources of its host, and they answer within this time. What differs later is
+/// news, and no better cause.
+const CORRECTED_WITHIN: Duration = Duration::from_secs(3);
+
 /// The brokers drop the connections of the old holder after two heartbeats of 60 s.
 const DROPPED_WITHIN: Duration = Duration::from_secs(130);
 
@@ -94,8 +98,9 @@ impl Changes {
             } else if matches!(**change, Change::Node { .. } | Change::Server { .. }) {
                 // The findings explain only the latest state.
                 let is_latest = has_state.insert(about.clone()) && !has_recovered(change);
+                let is_open = entry.cause.is_none() || now.since(entry.at) < CORRECTED_WITHIN;
                 let same = findings.iter().find(|it| it.subject.is_about(about));
-                same.filter(|it| is_latest && !it.expected)
+                same.filter(|it| is_latest && is_open && !it.expected)
                     .and_then(|it| behind(it, findings))
             } else {
                 None
@@ -127,6 +132,7 @@ fn has_recovered(change: &Change) -> bool {
     matches!(
         change,
         Change::Source { error: None, .. }
+            | Change::FindingClosed { now: None, .. }
             | Change::Node {
                 to: NodeState::Running,
                 ..
