@@ -183,7 +183,8 @@ impl Changes {
                 self.states.insert(node.clone(), now);
             }
             let passed = self.forget_passing(subject, change, now);
-            if !(self.is_announced(&found, subject, change) || passed) {
+            if !(self.is_announced(&found, subject, change) || passed || goes_on(change, findings))
+            {
                 let cause = self.dropped_by_move(change, now);
                 let cause = cause.or_else(|| cause::of(subject, change, findings, run));
                 let what = Event::Cluster(Box::new(change.clone()));
@@ -353,6 +354,13 @@ impl Changes {
     pub fn last_move(&self, address: IpAddr) -> Option<VipMove<'_>> {
         self.moves().find(|seen| seen.address == address)
     }
+}
+
+/// Whether a finding ends only because another rule now reports it, as with a partition whose sides meet
+/// again.
+fn goes_on(change: &Change, findings: &[Finding]) -> bool {
+    matches!(change, Change::FindingClosed { finding, now: None, .. }
+        if findings.iter().any(|it| it.title == finding.title))
 }
 
 /// Leaves out first sightings, which are no changes, and `VipMoved`, because `Vip` says the same.

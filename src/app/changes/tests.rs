@@ -74,3 +74,24 @@ fn timeline_lists_a_findings_start_escalation_and_end() {
     let passing = [(0, warning), (500, None)];
     assert_eq!(listed(&passing), [""; 0]);
 }
+
+#[test]
+fn a_fault_that_another_rule_takes_over_has_not_cleared() {
+    let (model, mut changes) = (Model::new(Inventory::default()), Changes::default());
+    for (seconds, id) in [(0, "D16"), (60, "N3")] {
+        let found = [Finding::new(
+            id,
+            Severity::Critical,
+            Subject::Clients,
+            "a partition",
+        )];
+        changes.look(
+            &model,
+            &found,
+            None,
+            Moment::ORIGIN.later(Duration::from_secs(seconds)),
+        );
+    }
+    let words: Vec<String> = changes.entries().map(super::Entry::words).collect();
+    assert_eq!(words, ["critical: a partition"; 2]);
+}
