@@ -184,7 +184,7 @@ fn get(world: &World, at: usize, path: &[&str], query: &str) -> Answer {
                 },
             }),
         },
-        ["queues", "/", name] => match queues::one(world, at, name) {
+        ["queues", "/", name] => match queues::one(world, at, name, asked.columns.as_ref()) {
             Some(row) => Answer::of(&asked.only(row)),
             None => Answer::fault(404, "Object Not Found", "Not Found"),
         },

@@ -104,7 +104,12 @@ impl Listing {
 }
 
 /// A single queue, including the details that listings omit.
-pub(super) fn one(world: &World, viewer: usize, name: &str) -> Option<Value> {
+pub(super) fn one(
+    world: &World,
+    viewer: usize,
+    name: &str,
+    columns: Option<&BTreeSet<String>>,
+) -> Option<Value> {
     let queue = world.queues().iter().find(|it| it.name.0.raw() == name)?;
     let listing = Listing {
         viewer,
@@ -121,11 +126,12 @@ pub(super) fn one(world: &World, viewer: usize, name: &str) -> Option<Value> {
             json!({ "x-queue-type": queue.kind.to_string() }),
         ),
         ("messages_details".to_owned(), json!({ "samples": samples })),
-        (
-            "consumer_details".to_owned(),
-            Value::Array(listed::consumers(world, |it| it.name == queue.name)),
-        ),
     ]);
+    // Pairing the consumers with their channels scans all queues, and a list asks for each of its rows.
+    if columns.is_none_or(|it| it.contains("consumer_details")) {
+        let consumers = listed::consumers(world, |it| it.name == queue.name);
+        row.insert("consumer_details".to_owned(), Value::Array(consumers));
+    }
     Some(Value::Object(row))
 }
 
