@@ -167,6 +167,11 @@ pub fn absent(row: &QueueRow) -> Vec<&NodeName> {
     absent
 }
 
+/// Whether clients cannot use the queue.
+pub fn is_unavailable(row: &QueueRow) -> bool {
+    trouble(row).is_some_and(|it| it != Trouble::Thin)
+}
+
 #[cfg(test)]
 mod tests {
     use super::{Trouble, absent, trouble};

@@ -7,7 +7,7 @@ use crate::model::freshness_limit;
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
 use crate::model::observation::SourceKind;
-use crate::model::queue::{Trouble, trouble};
+use crate::model::queue::is_unavailable;
 use std::collections::HashMap;
 use std::time::Duration;
 
@@ -107,8 +107,7 @@ impl Depth {
             .rows
             .iter()
             .filter(|row| row.figures().messages.is_none());
-        let is_unavailable = |row: &&QueueRow| trouble(row).is_some_and(|it| it != Trouble::Thin);
-        self.unavailable = uncounted.clone().filter(is_unavailable).count();
+        self.unavailable = uncounted.clone().filter(|row| is_unavailable(row)).count();
         // A new list with the counts from the same sweep says nothing about growth.
         let is_earlier = |base: &Levels| Some(base.at) != self.swept_at;
         self.is_measured = self.base.as_ref().is_some_and(is_earlier);

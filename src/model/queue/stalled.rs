@@ -1,7 +1,7 @@
 //! Owns the record of queues whose consumers hold messages and take no more, while others wait. A
 //! single list cannot show that: every consumer is like that while it works on a message.
 
-use super::{Trouble, trouble};
+use super::is_unavailable;
 use crate::model::broker::{Backlog, QueuePage};
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
@@ -42,10 +42,9 @@ pub(super) fn note(known: &StalledQueues, seen: &mut QueuePage, at: Moment) -> S
         let figures = row.figures();
         let unacknowledged = figures.unacknowledged.filter(|count| *count > 0)?;
         let ready = figures.ready.filter(|count| *count > 0)?;
-        let is_unusable = || trouble(row).is_some_and(|it| it != Trouble::Thin);
         let deliveries = figures.deliveries?;
         // Statistics that are collected rarely repeat their counts, but also their rate.
-        if figures.consumers? == 0 || figures.delivered > Some(0.0) || is_unusable() {
+        if figures.consumers? == 0 || figures.delivered > Some(0.0) || is_unavailable(row) {
             return None;
         }
         let key = (row.vhost.clone(), row.name.clone());
