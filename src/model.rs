@@ -25,7 +25,7 @@ pub mod moment;
 pub mod name;
 pub mod node;
 pub mod observation;
-mod partition;
+pub mod partition;
 pub mod path;
 pub mod policy;
 pub mod queue;

@@ -13,6 +13,13 @@ use std::sync::Arc;
 /// The name of the pane that shows them.
 pub const MESSAGES: &str = "messages";
 
+impl Looked {
+    /// The queue that holds the messages.
+    pub(super) fn home(&self) -> Subject {
+        Subject::queue(&self.vhost, &self.queue)
+    }
+}
+
 impl App {
     /// Shows newly fetched messages in place of the run that fetched them.
     pub(super) fn show_messages(&mut self, looked: Arc<Looked>) {
@@ -49,10 +56,7 @@ impl App {
     /// The thing that an action on `subject` applies to. For a message, that is its queue.
     pub(super) fn home_of(&self, subject: &Subject) -> Subject {
         match (subject, &self.looked) {
-            (Subject::Message(_), Some(looked)) => Subject::Queue {
-                vhost: looked.vhost.clone(),
-                name: looked.queue.clone(),
-            },
+            (Subject::Message(_), Some(looked)) => looked.home(),
             _ => subject.clone(),
         }
     }

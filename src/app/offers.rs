@@ -3,9 +3,11 @@
 
 use super::App;
 use super::availability::Availability;
+use super::looked::MESSAGES;
 use super::modal::form::Form;
 use crate::action::{Action, Runbook, Tier};
 use crate::guard::Mode;
+use crate::model::message::Looked;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::subject::Subject;
@@ -47,6 +49,9 @@ impl App {
         let has_messages = matches!(chosen.first(), Some(Subject::Message(_)));
         let mut chosen: Vec<Subject> = chosen.iter().map(|it| self.home_of(it)).collect();
         chosen.dedup();
+        if chosen.is_empty() && self.list().id() == MESSAGES {
+            chosen.extend(self.looked.as_deref().map(Looked::home));
+        }
         let model = &self.model;
         let nodes: Vec<NodeName> = chosen.iter().filter_map(|it| model.node_of(it)).collect();
         let connections = chosen.iter().filter_map(|it| model.connection_of(it));

@@ -14,6 +14,7 @@ use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::node::NodeState;
 use crate::model::observation::{SourceId, SourceKey, SourceKind};
+use crate::model::partition::PARTITIONED;
 use crate::model::source::Demand;
 use crate::model::vip::VipVerdict;
 use clap::{Args, ValueEnum};
@@ -202,11 +203,13 @@ fn nodes(model: &Model, now: Moment, out: &Out) -> Vec<String> {
         "node", "state", "type", "memory", "limit", "disk free", "uptime"
     );
     let mut lines = vec![String::new(), out.dim(head)];
+    let partitioned = model.partitioned(now);
     for view in views {
         let figure = |value: Option<u64>| value.map_or_else(|| "–".to_owned(), bytes);
         let state = match (view.state, view.draining) {
-            (NodeState::Running, Some(true)) => "drained".to_owned(),
-            (state, _) => state.words().to_owned(),
+            (NodeState::Running, _) if partitioned.contains(&view.name) => PARTITIONED,
+            (NodeState::Running, Some(true)) => "drained",
+            (state, _) => state.words(),
         };
         let uptime = view.stats.and_then(|stats| stats.uptime_ms);
         lines.push(format!(

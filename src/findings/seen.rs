@@ -105,10 +105,11 @@ impl Seen {
     }
 }
 
-/// Whether two titles differ in nothing but their numbers.
+/// Whether two titles differ in nothing but their figures. The digit in `node1` is part of a name.
 fn says_the_same(one: &str, other: &str) -> bool {
-    let words = |title: &str| title.replace(|it: char| it.is_ascii_digit(), "");
-    words(one) == words(other)
+    let is_word = |word: &&str| !word.starts_with(|it: char| it.is_ascii_digit());
+    let words = |title| str::split(title, [' ', '(']).filter(is_word);
+    words(one).eq(words(other))
 }
 
 #[cfg(test)]
@@ -167,6 +168,7 @@ mod tests {
             found[0].first_seen.unwrap().as_second()
         };
         assert_eq!(begun([Some("stopped"), None, Some("dead")]), 20);
+        assert_eq!(begun([Some("node1 down"), None, Some("node2 down")]), 20);
         assert_eq!(
             begun([Some("9 down"), None, Some("12 down")]),
             0,

@@ -8,6 +8,9 @@ use super::name::NodeName;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+/// The state of a running member on either side of a partition.
+pub const PARTITIONED: &str = "partitioned";
+
 impl Model {
     /// Each member that reports a partition, with the member it was cut off from. They notice it as
     /// soon as they reach each other again, and remember it until all of one side have stopped

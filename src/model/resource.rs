@@ -122,6 +122,8 @@ pub struct ResourceField {
 pub enum Shape {
     /// Names and words.
     Words,
+    /// A state for each node: `running` if it is on all, or else the other nodes with their states.
+    States,
     /// Whole numbers, aligned right. A list shows its length.
     Figures,
     /// A rate per second.
@@ -155,6 +157,11 @@ impl ResourceField {
 
     const fn figures(mut self) -> Self {
         self.shape = Shape::Figures;
+        self
+    }
+
+    const fn states(mut self) -> Self {
+        self.shape = Shape::States;
         self
     }
 
@@ -218,7 +225,7 @@ pub static RESOURCES: [ResourceSpec; <Resource as strum::EnumCount>::COUNT] = [
             field("unacked", "UNACKED", 'U', "/messages_unacknowledged").figures().drops(5),
             field("queue_type", "QUEUE TYPE", 'Q', "/default_queue_type").drops(2),
             field("tracing", "TRACING", 'T', "/tracing").drops(3),
-            field("state", "STATE", 'S', "/cluster_state").drops(1),
+            field("state", "STATE", 'S', "/cluster_state").states(),
             field("description", "DESCRIPTION", 'D', "/description").drops(6),
         ],
     },
@@ -425,7 +432,7 @@ impl ResourceSpec {
         match self.well {
             Well::Always => true,
             Well::In(id, states) => {
-                // `running`, or `rabbit@a running, rabbit@b stopped`.
+                // `running`, or `rabbit@a nodedown, rabbit@b stopped`.
                 let parts = self.cell(row, id).word().split(", ");
                 let mut found = parts.filter_map(|part| part.rsplit(' ').next());
                 found.all(|state| states.contains(&state))

@@ -71,9 +71,18 @@ impl Model {
             .current(now, freshness_limit(SourceKind::Totals))
     }
 
+    /// The figures of the whole cluster. During a partition nothing is known: each side counts only itself.
+    pub fn figures(&self, now: Moment) -> MessageTotals {
+        if self.partitioned(now).is_empty() {
+            self.figures_of_one_side(now)
+        } else {
+            MessageTotals::default()
+        }
+    }
+
     /// Like `current_totals`, but if the broker keeps no statistics, uses the queues' own message
     /// counts. Unknown values are missing.
-    pub fn figures(&self, now: Moment) -> MessageTotals {
+    pub fn figures_of_one_side(&self, now: Moment) -> MessageTotals {
         let mut totals = self.current_totals(now).cloned().unwrap_or_default();
         if totals.messages.is_none()
             && !self.counts_apart
@@ -87,12 +96,6 @@ impl Model {
             totals.unacknowledged = sum(|row| row.figures().unacknowledged);
         }
         totals
-    }
-
-    /// The messages in all queues; `None` during a partition, when each side counts only its own.
-    pub fn message_count(&self, now: Moment) -> Option<u64> {
-        let messages = self.figures(now).messages;
-        messages.filter(|_| self.partitioned(now).is_empty())
     }
 
     /// Whether the broker is configured to keep no statistics.
@@ -117,11 +120,7 @@ impl Model {
     /// Client connections to the cluster, from the statistics, or else summed over the members' own
     /// counts. During a partition the statistics cover only one side.
     pub fn connection_count(&self, now: Moment) -> Option<u64> {
-        let counted = self
-            .current_totals(now)
-            .filter(|_| self.partitioned(now).is_empty());
-        let counted = counted.and_then(|totals| totals.objects.connections);
-        counted.or_else(|| {
+        self.figures(now).objects.connections.or_else(|| {
             let members = self.members();
             let own = members
                 .iter()

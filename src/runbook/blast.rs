@@ -67,7 +67,7 @@ pub(super) fn of_whole_stop(model: &Model, now: Moment) -> Vec<String> {
         "the whole cluster is down until start-cluster; queues: {}, messages in them: {}; classic \
         queues lose their non-persistent messages",
         known(model.queue_count(now)),
-        known(model.message_count(now))
+        known(model.figures(now).messages)
     )];
     let (rows, gap) = model.queue_rows(now);
     let gone = rows
@@ -237,7 +237,7 @@ fn on_the_vip(target: Target<'_>) -> Vec<String> {
 /// 3.10.8).
 fn messages(tally: Tally, target: Target<'_>) -> String {
     let words = tally.of("message");
-    match (tally.whole(), target.model.message_count(target.now)) {
+    match (tally.whole(), target.model.figures(target.now).messages) {
         (None, Some(all)) => {
             format!("{words} (a few seconds ago all queues together held {all})")
         }

@@ -14,6 +14,7 @@ use crate::model::inventory::{HostEntry, Keepalived};
 use crate::model::log::Level;
 use crate::model::moment::Moment;
 use crate::model::node::{NodeState, NodeView};
+use crate::model::partition::PARTITIONED;
 use crate::model::policy::usage::Standing;
 use crate::model::vip::VipVerdict;
 use crate::model::vrrp::Daemon;
@@ -82,7 +83,7 @@ pub fn node(view: &NodeView<'_>) -> Mark {
 
 /// The state of a running member on either side of a partition.
 pub fn partitioned() -> Mark {
-    Mark::new(Glyph::Broken, Role::Crit, "partitioned")
+    Mark::new(Glyph::Broken, Role::Crit, PARTITIONED)
 }
 
 /// A node's state by itself.

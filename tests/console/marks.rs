@@ -111,6 +111,16 @@ fn messages_are_cleared_once_a_run_changes_their_queue(#[case] queue: &str, #[ca
 }
 
 #[test]
+fn replay_stays_with_the_queue_when_no_message_is_listed() {
+    let mut stage = messages("paid", 1);
+    stage.types("/nothing");
+    stage.press("enter");
+    let asking = stage.app.asking(None, stage.now);
+    let names: Vec<&str> = asking.queues.iter().map(|it| it.name.0.raw()).collect();
+    assert_eq!(names, ["paid"]);
+}
+
+#[test]
 fn replay_is_refused_if_the_queue_is_gone() {
     let why = refusal(&messages("gone", 1), "queue-replay");
     assert_eq!(why.as_deref(), Some("gone is no longer listed"));

@@ -3,6 +3,7 @@
 use super::cluster::node;
 use super::scene::{Scene, view};
 use super::stage::{Stage, shows};
+use rmqtop::app::fleet::ClusterLine;
 use rmqtop::model::broker::MessageTotals;
 use rmqtop::model::observation::Payload;
 
@@ -17,6 +18,7 @@ fn partitioned() -> Stage {
     }
     let mut totals = MessageTotals::default();
     totals.objects.connections = Some(20);
+    (totals.messages, totals.ready) = (Some(777), Some(777));
     scene.sees(0, Payload::Totals(totals));
     Stage::on(&scene)
 }
@@ -30,6 +32,19 @@ fn the_clients_of_both_sides_are_counted() {
             &["Messages", "of one side of the partition"],
         ],
     );
+}
+
+#[test]
+fn the_messages_of_one_side_are_not_those_of_the_cluster() {
+    let mut stage = partitioned();
+    shows(&stage.text(120, 40), &[&["ready", "777"]]);
+    let (app, now) = (&stage.app, stage.now);
+    assert_eq!(
+        ClusterLine::of(&app.model, &app.findings, now).messages,
+        None
+    );
+    let last = app.changes.history.samples().back().unwrap();
+    assert_eq!((last.ready, last.connections), (None, Some(30.0)));
 }
 
 #[test]

@@ -179,11 +179,7 @@ fn pane(kind: Resource, cells: &str) -> (Scene, Stage) {
     "u|running|x||/|mq1|",
     "u|error|x||/|mq2|refused"
 )]
-#[case(
-    Resource::Vhosts,
-    "/||||||mq1 running, mq2 running",
-    "/||||||mq1 stopped, mq2 running"
-)]
+#[case(Resource::Vhosts, "/||||||running", "/||||||mq1 stopped, mq2 nodedown")]
 #[case(Resource::Streams, "s|/|mq1|3|3", "s|/|mq2|3|2")]
 fn failed_resource_is_a_fault_and_keeps_its_identity(
     #[case] kind: Resource,

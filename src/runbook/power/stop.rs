@@ -154,7 +154,7 @@ fn record(asked: Asked<'_>, order: &[Target<'_>]) -> WholeStop {
         order: order.iter().map(|target| target.node.clone()).collect(),
         running: running(order).map(|target| target.node.clone()).collect(),
         durable_queues: rows.map(|rows| rows.iter().filter(survives).count() as u64),
-        messages: model.message_count(now),
+        messages: model.figures(now).messages,
         single: single.collect(),
     }
 }

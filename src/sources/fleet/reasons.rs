@@ -14,6 +14,14 @@ use tokio::time::{Instant, sleep_until};
 /// listing made right after the change may not show that yet.
 const SETTLES: Duration = Duration::from_secs(60);
 
+/// The sources that gather figures from all members, and so wait for one that has just died.
+pub(super) const FIGURES: &[SourceKind] = &[
+    SourceKind::Queues,
+    SourceKind::Totals,
+    SourceKind::Connections,
+    SourceKind::Channels,
+];
+
 /// The kinds of observations that can trigger a refresh.
 pub(super) fn feeds(kind: SourceKind) -> bool {
     matches!(
@@ -51,13 +59,13 @@ impl Basis {
 
 /// Forwards observations, and wakes `lists` after a change and again once it has settled.
 ///
-/// `figures` end their pause at once if that is cheap. An answer that waited for a dead member looks like
+/// `hurry` ends the pause of the `FIGURES` if that is cheap. An answer that waited for a dead member looks like
 /// a costly one, and the pause after it would hide the recovery for a minute.
 pub(super) async fn follow(
     mut seen: mpsc::Receiver<Observation>,
     out: mpsc::Sender<Observation>,
     lists: Neighbours,
-    figures: Neighbours,
+    hurry: impl Fn(),
 ) {
     let mut known: BTreeMap<SourceKey, Basis> = BTreeMap::new();
     let mut settled_at = None;
@@ -84,7 +92,7 @@ pub(super) async fn follow(
                 settled_at = Some(Instant::now() + SETTLES);
                 lists.wake();
                 if basis.has_other_members(before) && most_queues.is_some_and(|most| most <= FEW) {
-                    figures.wake();
+                    hurry();
                 }
             }
             known.insert(key, basis);
@@ -129,8 +137,8 @@ mod tests {
     async fn change_triggers_a_refresh_now_and_again_after_settling() {
         let ((tell, told), (out, mut passed)) = (mpsc::channel(1), mpsc::channel(1));
         let (list, figures) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
-        let bell = |it: &Arc<Notify>| Neighbours(vec![Arc::clone(it)]);
-        tokio::spawn(follow(told, out, bell(&list), bell(&figures)));
+        let (lists, urgent) = (Neighbours(vec![Arc::clone(&list)]), Arc::clone(&figures));
+        tokio::spawn(follow(told, out, lists, move || urgent.notify_one()));
         for (answer, is_reason, is_urgent) in [
             (view(30, Some(false), 1), false, false),
             (Payload::Policies(Vec::new()), false, false),

@@ -64,6 +64,16 @@ impl Call {
         Arc::clone(if is_listing { &self.reason } else { &self.now })
     }
 
+    /// Ends its pause at once, unless nobody wants its answer.
+    fn urgent_bell(&self) -> impl Fn() + use<> {
+        let (now, pace) = (Arc::clone(&self.now), self.pace.subscribe());
+        move || {
+            if *pace.borrow() != Pace::Paused {
+                now.notify_one();
+            }
+        }
+    }
+
     fn is_always_asked(&self) -> bool {
         self.id.kind.spec().demand == Demand::Always
     }
@@ -125,18 +135,14 @@ impl Fleet {
             let control = call.control(out, watch.beat, watch.neighbours(&call.id));
             watch.tasks.spawn(Arc::clone(source).watch(control));
         }
-        let of = |kinds: &[SourceKind], bell: fn(&Call) -> Arc<Notify>| {
-            let calls = watch
-                .calls
-                .iter()
-                .filter(|call| kinds.contains(&call.id.kind));
-            Neighbours(calls.map(bell).collect())
+        let of = |kinds: &'static [SourceKind]| {
+            let calls = watch.calls.iter();
+            calls.filter(move |call| kinds.contains(&call.id.kind))
         };
-        let lists = of(&[SourceKind::Queues], Call::bell);
-        let figures = of(&[SourceKind::Queues, SourceKind::Totals], |call| {
-            Arc::clone(&call.now)
-        });
-        let follow = reasons::follow(told, suspicious, lists, figures);
+        let lists = Neighbours(of(&[SourceKind::Queues]).map(Call::bell).collect());
+        let figures: Vec<_> = of(reasons::FIGURES).map(Call::urgent_bell).collect();
+        let hurry = move || figures.iter().for_each(|ring| ring());
+        let follow = reasons::follow(told, suspicious, lists, hurry);
         watch
             .tasks
             .spawn(watch.end.clone().run_until_cancelled_owned(follow));

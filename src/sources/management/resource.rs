@@ -14,7 +14,7 @@ use crate::model::subject::Subject;
 use crate::model::text::Shown;
 use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
 /// All resources of one kind.
@@ -132,11 +132,26 @@ fn cell(row: &Value, field: &ResourceField) -> Cell {
     if let Some(list) = value.as_array().filter(|_| is_counted) {
         return Cell::Figure(list.len() as f64);
     }
+    if let Some(states) = value.as_object().filter(|_| field.shape == Shape::States) {
+        return exceptions(states);
+    }
     match value.as_f64() {
         Some(0.0) if field.shape == Shape::Times => Cell::Unknown,
         Some(figure) => Cell::Figure(figure),
         None if value.is_null() || value == "undefined" => Cell::Unknown,
         None => Cell::Word(Shown::new(&words(value))),
+    }
+}
+
+/// The nodes on which something does not run. Naming the others too would push them out of sight.
+fn exceptions(states: &Map<String, Value>) -> Cell {
+    const RUNNING: &str = "running";
+    let mut others = states.clone();
+    others.retain(|_, state| state != RUNNING);
+    match (states.len(), others.len()) {
+        (0, _) => Cell::Unknown,
+        (_, 0) => Cell::Word(Shown::new(RUNNING)),
+        _ => Cell::Word(Shown::new(&words(&others.into()))),
     }
 }
 
@@ -163,6 +178,22 @@ mod tests {
     use crate::model::resource::{Cell, RESOURCES, Resource};
     use serde_json::json;
     use std::collections::BTreeMap;
+
+    #[test]
+    fn a_vhost_names_only_the_nodes_on_which_it_does_not_run() {
+        let mut fields = Resource::Vhosts.spec().fields.iter();
+        let field = fields.find(|field| field.id == "state").unwrap();
+        let state = |states| cell(&json!({ "cluster_state": states }), field);
+        assert_eq!(
+            state(json!({"a": "running", "b": "running"})).word(),
+            "running"
+        );
+        assert_eq!(
+            state(json!({"a": "running", "b": "stopped"})).word(),
+            "b stopped"
+        );
+        assert_eq!(state(json!({})), Cell::Unknown);
+    }
 
     #[test]
     fn values_are_shown_as_text_and_missing_ones_are_unknown() {

@@ -354,17 +354,11 @@ impl Page<'_> {
         let model = &self.scene.app.model;
         self.heading("Totals");
         let at = self.scene.at;
-        let objects = model.current_totals(at).map(|totals| totals.objects);
+        let objects = model.figures(at).objects;
         let (connections, queues) = (model.connection_count(at), model.queue_count(at));
         self.figure("connections", connections.map(format::count));
-        self.figure(
-            "channels",
-            objects.and_then(|o| o.channels).map(format::count),
-        );
-        self.figure(
-            "consumers",
-            objects.and_then(|o| o.consumers).map(format::count),
-        );
+        self.figure("channels", objects.channels.map(format::count));
+        self.figure("consumers", objects.consumers.map(format::count));
         self.figure("queues", queues.map(format::count));
         self.heading("Redundancy");
         for it in self.scene.app.redundancy() {

@@ -62,9 +62,9 @@ impl Listing for Logs {
     const COLUMNS: &'static [Column<Self>] = &[
         Column::<Self>::new("time", "TIME", 'T', |it| Value::text(format!("{:.6}", it.entry.at)), time).names(8, 12),
         Column::<Self>::new("host", "HOST", 'H', |it| Value::text(it.host.as_str()), |it, scene| scene.word(Role::Dim, Some(it.host.as_str()))).names(4, 20),
-        Column::<Self>::new("program", "PROGRAM", 'P', |it| Value::text(it.entry.program.to_string()), |it, scene| scene.word(Role::Dim, Some(&it.entry.program.to_string()))).words(10).drops(2),
-        Column::<Self>::new("level", "LEVEL", 'L', |it| Value::Ranked(it.entry.level as u8, it.entry.level.into()), level).words(8).drops(1),
-        Column::<Self>::new("message", "MESSAGE", 'M', |it| Value::text(it.entry.text.as_str()), message).rest(20, 50),
+        Column::<Self>::new("program", "PROGRAM", 'P', |it| Value::text(it.entry.program.to_string()), |it, scene| scene.word(Role::Dim, Some(&it.entry.program.to_string()))).words(10).drops(1),
+        Column::<Self>::new("level", "LEVEL", 'L', |it| Value::Ranked(it.entry.level as u8, it.entry.level.into()), level).words(8).drops(2),
+        Column::<Self>::new("message", "MESSAGE", 'M', |it| Value::text(it.entry.text.as_str()), message).rest(20, 38),
     ];
 
     fn rows(app: &App, _at: Moment) -> Cow<'_, [Arc<LogRow>]> {

@@ -138,7 +138,7 @@ fn messages(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         title.extend(doubt(scene, &format!("without {queues}")));
     }
     let body = paint::section(buf, area, scene, title, Focused::No);
-    let totals = model.figures(scene.at);
+    let totals = model.figures_of_one_side(scene.at);
     let count = |value: Option<u64>| scene.figure(value.map(format::count));
     let rate = |value: Option<f64>| scene.figure(value.map(format::rate));
     let Churn {

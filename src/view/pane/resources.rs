@@ -74,7 +74,7 @@ const fn column<const R: usize, const C: usize>() -> Column<Of<R>> {
     #[expect(clippy::cast_possible_truncation, reason = "a heading has few letters")]
     let heading = field.title.len() as u16;
     let (width, align) = match field.shape {
-        Shape::Words => (
+        Shape::Words | Shape::States => (
             Width::Names {
                 min: heading,
                 max: 60,
@@ -126,7 +126,7 @@ fn value(cell: &Cell, shape: Shape) -> Value<'_> {
         (Cell::Figure(count), Shape::Figures) => Value::Signed(whole(*count)),
         // Keep all digits, so that the texts sort in time order.
         (Cell::Figure(ms), Shape::Times) => time(*ms).map(|at| format!("{at:.3}")).into(),
-        (Cell::Figure(figure), Shape::Rates | Shape::Words) => Some(*figure).into(),
+        (Cell::Figure(figure), Shape::Rates | Shape::Words | Shape::States) => Some(*figure).into(),
     }
 }
 

@@ -174,6 +174,9 @@ case_a_partition_is_reported_and_ended() {
     [[ $RELEASE != 4.3 ]] || return 0
     part_ways
     eventually 30 "the brokers report a partition" status_shows '.broker.partitions != []'
+    expect "no side's messages pass for the cluster's" shows '.broker.totals.messages == null'
+    rmqtop status
+    expect "the table marks the member" says "$NODE3  partitioned"
     rmqtop check
     expect_code 2
     expect "a finding says it" says partition
