@@ -43,6 +43,8 @@ pub(crate) struct Api {
     queues: Mutex<KnownQueues>,
     /// Whether the last long list had mirrored queues.
     pub(super) has_mirrors: AtomicBool,
+    /// Whether the user is known to have a tag with which the broker counts everything.
+    is_monitor: AtomicBool,
     /// How many queues the last list lacked.
     pub(super) hidden_queues: AtomicU64,
     /// How long a node may take before it gets a cheaper query.
@@ -105,9 +107,25 @@ impl Api {
             company: Mutex::default(),
             queues: Mutex::default(),
             has_mirrors: AtomicBool::new(false),
+            is_monitor: AtomicBool::new(false),
             hidden_queues: AtomicU64::new(0),
             patience,
         }
+    }
+
+    /// Whether the broker counts only this user's own queues and clients. No answer says so by itself
+    /// (`rabbit_mgmt_wm_overview`; seen on 4.0.5).
+    pub(super) async fn shows_only_own(&self, host: &HostName) -> bool {
+        if self.is_monitor.load(Ordering::Relaxed) {
+            return false;
+        }
+        let Ok(answer) = self.get(host, OWN_WORD).await else {
+            return false;
+        };
+        let user = super::expect_ok(answer).and_then(|answer| super::rows::user(&answer));
+        let is_own = user.is_ok_and(|user| !user.has_any(&["monitoring", "administrator"]));
+        self.is_monitor.store(!is_own, Ordering::Relaxed);
+        is_own
     }
 
     /// Allows a rejected password to be retried.

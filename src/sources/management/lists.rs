@@ -46,6 +46,7 @@ pub(super) type Count = Option<u64>;
 pub(super) async fn count(api: &Api, host: &HostName) -> Result<Count, SourceFailure> {
     let answer = api.unless_held_up(host, api.get(host, COUNT)).await?;
     match expect_ok(answer) {
+        Ok(_) if api.shows_only_own(host).await => Ok(None),
         Ok(answer) => rows::queue_count(&answer),
         Err(failure) if matches!(failure.kind, FailureKind::Absent | FailureKind::Forbidden) => {
             Ok(None)

@@ -51,3 +51,17 @@ case_lists_say_what_the_cluster_says() {
             '(.[0].memory_free / 1024 / $kb) | if . > 0.8 and . < 1.25 then 1 else . end' "$out"
     )"
 }
+
+# The broker tells such a user only about its own share, and calls that the total.
+case_a_user_of_few_rights_is_told_that_there_may_be_more() {
+    expect "a queue that it may not see" declare_queue orders classic
+    jq -n --rawfile password "$LAB_STATE/password" '{password: ($password | rtrimstr("\n")), tags: "management"}' |
+        api rabbit-node1 users/tenant -X PUT --data-binary @-
+    sed -i 's/^username = "rmqtop"$/username = "tenant"/' "$(config_file)"
+    local list
+    for list in queues connections channels; do
+        rmqtop "$list"
+        expect "$list are not said to be complete" says 'there may be more'
+    done
+    api rabbit-node1 users/tenant -X DELETE
+}

@@ -12,6 +12,7 @@ use wiremock::Mock;
 use wiremock::matchers::{any, basic_auth, path, query_param, query_param_is_missing};
 
 const COUNT: &str = "/api/overview";
+const WHOAMI: &str = "/api/whoami";
 
 /// A broker with this many queues.
 async fn counting(exist: usize) -> MockServer {
@@ -101,7 +102,31 @@ async fn many_queues_are_listed_in_one_request() {
     assert!(page.is_whole());
     assert_eq!(page.rows.len(), 3000);
     assert!(page.rows.iter().all(|row| row.figures().messages.is_none()));
-    assert_eq!(asked(&server).await[1..], [COUNT, QUEUES]);
+    assert_eq!(asked(&server).await[1..], [COUNT, WHOAMI, QUEUES]);
+}
+
+#[rstest::rstest]
+#[case::sees_the_cluster("monitoring", Some(2), 0)]
+#[case::sees_its_own("management", None, 1)]
+#[tokio::test]
+async fn the_count_is_only_trusted_for_a_user_who_monitors(
+    #[case] tag: &str,
+    #[case] exist: Option<u64>,
+    #[case] questions: usize,
+) {
+    let server = counting(2).await;
+    with_statistics(&server, &rows(2, r#","messages":0"#)).await;
+    without_statistics(&server, &rows(2, "")).await;
+    let user = format!(r#"{{"name":"monitor","tags":["{tag}"]}}"#);
+    let answer = Mock::given(path(WHOAMI)).respond_with(json(200, &user));
+    answer.mount(&server).await;
+    let bench = bench(&[&server.uri()]);
+    bench.queues().await;
+    let before = asked(&server).await.len();
+    assert_eq!(bench.queues().await.exist, exist);
+    let later = asked(&server).await.split_off(before);
+    let again = later.iter().filter(|it| *it == WHOAMI).count();
+    assert_eq!(again, questions, "a missing tag may be granted at any time");
 }
 
 /// Only the statistics show mirrors.
