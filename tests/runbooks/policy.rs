@@ -69,6 +69,30 @@ fn planned(cluster: &Cluster, action: &Action) -> Result<Plan, Refusal> {
     runbook::plan(action, &cluster.model(now), now)
 }
 
+/// The queue holds 40 messages.
+#[rstest::rstest]
+#[case(r#"{"max-length":10}"#, Some("30 messages will be dropped"))]
+#[case(r#"{"max-length":40}"#, None)]
+#[case(r#"{"max-length":10,"overflow":"reject-publish"}"#, None)]
+#[case(r#"{"max-length-bytes":5}"#, Some("whatever exceeds 5 B in orders"))]
+#[case(
+    r#"{"expires":60000}"#,
+    Some("orders will be deleted with all messages")
+)]
+fn a_plan_says_what_a_limit_destroys(#[case] definition: &str, #[case] loss: Option<&str>) {
+    let action = set(rule("limit", "^orders", 0, definition));
+    let said = planned(&with_queues(), &action)
+        .unwrap()
+        .blast_radius
+        .join("\n");
+    assert!(said.contains(loss.unwrap_or_default()), "{said}");
+    assert_eq!(
+        said.contains("does not bring these"),
+        loss.is_some(),
+        "{said}"
+    );
+}
+
 #[test]
 fn plans_say_which_queues_gain_and_lose_which_keys() {
     let mut outlines = Outlines::default();

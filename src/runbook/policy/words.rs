@@ -3,6 +3,7 @@
 
 use crate::invocation::quoted;
 use crate::model::broker::Policy;
+use crate::model::format::{age, bytes};
 use crate::model::list::Tally;
 use crate::model::policy::effect::{Policies, Preview, Shift};
 use crate::model::policy::{ApplyTo, PolicyName, PolicyRule};
@@ -16,7 +17,7 @@ pub(super) fn of_set(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -
         sentences
             .push("no existing queue changes; it may apply to queues declared later".to_owned());
     }
-    sentences.extend(dropped(target, rule, preview));
+    sentences.extend(losses(target, rule, preview));
     sentences.extend(not_listed(target));
     let exchanges = match rule.apply_to {
         ApplyTo::All => {
@@ -31,32 +32,77 @@ pub(super) fn of_set(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -
     sentences
 }
 
-/// The messages lost at once if the new limit is below the current length of queues.
-fn dropped(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -> Option<String> {
+/// What the limits of `rule` destroy in the queues that come under it.
+fn losses(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -> Vec<String> {
     let keys = rule.definition.keys();
-    let limit = keys.get("max-length")?.as_u64()?;
-    let is_kept = keys.get("overflow").is_some_and(|it| it != "drop-head");
     let coming = preview.shifts.iter();
     let coming = coming.filter(|(shift, _)| shift.to.contains(&rule.name));
     let coming: BTreeSet<&QueueName> = coming.flat_map(|(_, queues)| queues).collect();
     let (rows, _) = target.model.queue_rows(target.now);
-    let coming = |row: &&QueueRow| row.vhost == rule.vhost && coming.contains(&row.name);
-    let deep = rows.iter().filter(coming);
-    let is_deep = |row: &&QueueRow| row.figures().messages.is_none_or(|all| all > limit);
-    let deep: Vec<&QueueRow> = deep.filter(is_deep).collect();
-    if is_kept || deep.is_empty() {
-        return None;
+    let is_coming = |row: &&QueueRow| row.vhost == rule.vhost && coming.contains(&row.name);
+    let rows: Vec<&QueueRow> = rows.iter().filter(is_coming).collect();
+    let drops = keys.get("overflow").is_none_or(|it| it == "drop-head");
+    let limit = |key: &str| keys.get(key).and_then(Value::as_u64);
+    let losses = [
+        limit("max-length")
+            .filter(|_| drops)
+            .and_then(|limit| too_long(&rows, limit)),
+        limit("max-length-bytes")
+            .filter(|_| drops)
+            .and_then(|limit| too_large(&rows, limit)),
+        limit("expires").and_then(|ms| unused(&rows, ms)),
+    ];
+    let mut losses: Vec<String> = losses.into_iter().flatten().collect();
+    if !losses.is_empty() {
+        losses.push("undoing the policy does not bring these messages back".to_owned());
     }
-    let lost: Tally = deep
+    losses
+}
+
+fn too_long(rows: &[&QueueRow], limit: u64) -> Option<String> {
+    let is_deep = |row: &&&QueueRow| row.figures().messages.is_none_or(|all| all > limit);
+    let deep: Vec<_> = rows.iter().filter(is_deep).collect();
+    let lost = deep
         .iter()
-        .map(|row| row.figures().messages.map(|all| all - limit))
-        .collect();
-    let names = some(deep.iter().map(|row| &row.name));
-    Some(format!(
+        .map(|row| row.figures().messages.map(|all| all - limit));
+    let (lost, names) = (
+        lost.collect::<Tally>(),
+        some(deep.iter().map(|row| &row.name)),
+    );
+    (!deep.is_empty()).then(|| format!(
         "{} will be dropped or dead-lettered at once, the oldest first, because {names} may hold only \
          {limit} then",
         lost.of("message")
     ))
+}
+
+fn too_large(rows: &[&QueueRow], limit: u64) -> Option<String> {
+    let is_large = |row: &&&QueueRow| {
+        let figures = row.figures();
+        figures.messages != Some(0) && figures.bytes.is_none_or(|all| all > limit)
+    };
+    let large: Vec<_> = rows.iter().filter(is_large).map(|row| &row.name).collect();
+    (!large.is_empty()).then(|| {
+        format!(
+            "whatever exceeds {} in {} will be dropped or dead-lettered at once, the oldest first",
+            bytes(limit),
+            some(large.iter())
+        )
+    })
+}
+
+fn unused(rows: &[&QueueRow], ms: u64) -> Option<String> {
+    let unused = rows
+        .iter()
+        .filter(|row| row.figures().consumers.unwrap_or(0) == 0);
+    let unused: Vec<_> = unused.map(|row| &row.name).collect();
+    (!unused.is_empty()).then(|| {
+        format!(
+            "{} will be deleted with all messages after {} without a consumer",
+            some(unused.iter()),
+            age(Duration::from_millis(ms))
+        )
+    })
 }
 
 /// The effect on the queues that are listed.
