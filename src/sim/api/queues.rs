@@ -176,14 +176,10 @@ impl Ready {
 
     /// A queue's share of the traffic equals its share of the consumers.
     fn rates(&self, world: &World, queue: &Queue) -> Value {
-        let all = || {
-            world
-                .queues()
-                .iter()
-                .map(|queue| f64::from(queue.consumers))
-                .sum()
-        };
-        let share = f64::from(queue.consumers) / self.consumers.get_or_init(all);
+        let up = world.leading();
+        let working = |it: &Queue| f64::from(if it.is_served(up) { it.consumers } else { 0 });
+        let all = || world.queues().iter().map(working).sum();
+        let share = working(queue) / self.consumers.get_or_init(all).max(1.0);
         let (traffic, rate) = (
             world.traffic(),
             |whole: f64| json!({ "rate": whole * share }),

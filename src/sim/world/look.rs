@@ -178,7 +178,7 @@ impl World {
 
     /// The members of the demo's cluster that can lead queues: the largest connected group, minus
     /// drained members.
-    pub(super) fn leading(&self) -> Seats {
+    pub(in crate::sim) fn leading(&self) -> Seats {
         let is_kin = |at: &usize| self.host(*at).is_some_and(|h| h.broker.data.kin == 0);
         let parts = self
             .works()
@@ -266,14 +266,17 @@ impl World {
             .count();
         let blocked = self.is_blocked();
         let swing = 0.9 + self.chance.below(200) as f64 / 1000.0;
-        let flow = served as f64 * RATE * swing;
+        let up = self.leading();
+        let used = || {
+            self.queues
+                .iter()
+                .take(LIVELY)
+                .filter(|it| it.consumers > 0)
+        };
+        let working = used().filter(|queue| queue.is_served(up)).count();
+        let flow = served as f64 * RATE * swing * working as f64 / used().count().max(1) as f64;
         // Without publishers, consumers only get the messages that are still in the queues.
-        let lively = self
-            .queues
-            .iter()
-            .take(LIVELY)
-            .filter(|queue| queue.consumers > 0);
-        let left: u64 = lively.map(|queue| queue.messages).sum();
+        let left: u64 = used().map(|queue| queue.messages).sum();
         let out = if blocked {
             flow.min(left as f64 / 10.0)
         } else {
@@ -284,7 +287,6 @@ impl World {
             delivered: out * 0.97,
             acknowledged: out * 0.96,
         };
-        let up = self.leading();
         for queue in self
             .queues
             .iter_mut()
