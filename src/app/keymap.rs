@@ -83,7 +83,7 @@ pub fn rebound(
                 chord: chord.clone(),
             });
         }
-        let chords = chords.iter().map(|chord| &*chord.clone().leak());
+        let chords = chords.iter().map(|chord| &*spelled(chord).leak());
         *spec = Box::leak(Box::new(CommandSpec {
             chords: chords.collect::<Vec<&'static str>>().leak(),
             ..**spec
@@ -111,6 +111,14 @@ pub fn rebound(
         }
     }
     Ok(commands)
+}
+
+/// A key as crokey needs it. The console shows `shift-r` as `R`, which crokey would take for `r`.
+fn spelled(chord: &str) -> String {
+    match chord.as_bytes() {
+        [letter] if letter.is_ascii_uppercase() => format!("shift-{}", chord.to_lowercase()),
+        _ => chord.to_owned(),
+    }
 }
 
 /// The first list that `key` sorts, with the heading of the column.
@@ -210,6 +218,7 @@ mod tests {
             fault(rule("pause", "r")),
             "`poll` and `pause` have the same key, `r`; change one of them in [keys]"
         );
+        assert!(fault(rule("pause", "R")).starts_with("`run` and `pause` have the same key"));
         assert!(fault(rule("puase", "f5")).ends_with("did you mean `pause`?"));
         assert!(fault(rule("pause", "hyper-9")).contains("`hyper-9`, which does not exist"));
     }

@@ -73,9 +73,14 @@ pub async fn run(args: &DemoArgs, common: &Common, out: &Out) -> anyhow::Result<
         }
         return Ok(0);
     }
+    let commands = super::select::own_commands(common)?;
     let demo = Demo::begin(args).await?;
+    let setup = Setup {
+        commands,
+        ..demo.setup(common)
+    };
     let ended = |id: &RunId| say(format_args!("the run {id} ended with the demo"));
-    console::show(demo.engine(), demo.setup(common), common, &ended).await?;
+    console::show(demo.engine(), setup, common, &ended).await?;
     demo.print_summary();
     Ok(0)
 }

@@ -2,6 +2,7 @@
 
 use super::Common;
 use crate::app::Setup;
+use crate::app::command::CommandSpec;
 use crate::app::keymap::rebound;
 use crate::config::secret::{SecretSource, Typed};
 use crate::config::{self, AccessRule, Amqp, Cluster, Config, Management, Scheme};
@@ -118,16 +119,28 @@ pub fn setup(common: &Common, cluster: &Cluster, mode: Mode) -> anyhow::Result<S
         ..Setup::new(&cluster.name, mode)
     };
     if let Some(config) = config(common)? {
+        setup.commands = Some(commands(common, &config)?);
         let others = config.clusters.into_keys();
         setup.others = others.filter(|name| *name != cluster.name).collect();
-        let panes = panes();
-        let lists: Vec<_> = panes.lists().collect();
-        let commands = rebound(panes.commands(), &lists, &config.keys);
-        let path = path(common)?;
-        let commands = commands.with_context(|| format!("in {}", path.display()))?;
-        setup.commands = Some(commands);
     }
     Ok(setup)
+}
+
+/// The commands with the operator's keys, for a console that needs nothing else from the configuration.
+/// It also opens if the default file is broken.
+pub fn own_commands(common: &Common) -> anyhow::Result<Option<Vec<&'static CommandSpec>>> {
+    let config = match config(common) {
+        Err(_broken) if common.config.is_none() => None,
+        read => read?,
+    };
+    config.map(|config| commands(common, &config)).transpose()
+}
+
+fn commands(common: &Common, config: &Config) -> anyhow::Result<Vec<&'static CommandSpec>> {
+    let (panes, path) = (panes(), path(common)?);
+    let lists: Vec<_> = panes.lists().collect();
+    let commands = rebound(panes.commands(), &lists, &config.keys);
+    commands.with_context(|| format!("in {}", path.display()))
 }
 
 /// Like `cluster`, for commands that query the cluster: prompts once for each password whose
