@@ -289,6 +289,7 @@ impl App {
             self.model.apply(observation);
         }
         self.judge(now);
+        let was_paused = self.resumed.is_some();
         if self.catches_up(now) {
             // Values that are outdated only because of the pause are not changes.
             return;
@@ -298,6 +299,9 @@ impl App {
             .map(|run| run.record.plan.action.to_string());
         let (model, findings) = (&self.model, &self.findings);
         let news = model.remembering(|| self.changes.look(model, findings, run.as_deref(), now));
+        if was_paused {
+            self.changes.follow_pause(now);
+        }
         self.news = if is_awaited { News::Some } else { news };
         if self.news == News::Some {
             self.stirred = Some(now);

@@ -12,6 +12,8 @@
 
 #[path = "console/actions.rs"]
 mod actions;
+#[path = "console/caveats.rs"]
+mod caveats;
 #[path = "support/cluster.rs"]
 mod cluster;
 #[path = "console/connections.rs"]

@@ -8,6 +8,9 @@ use super::past::Step;
 use crate::model::moment::Moment;
 use crate::model::subject::Subject;
 
+/// Why nothing can be asked or changed during a pause.
+pub(super) const PAUSED: &str = "the console is paused; <pause> continues";
+
 /// Whether something can be used now.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Availability {
@@ -91,9 +94,7 @@ impl App {
             Command::Later => {
                 Availability::when(self.can_travel(Step::Later), "this is the present")
             }
-            Command::PollNow => {
-                Availability::when(self.frozen.is_none(), "the console is paused; p continues")
-            }
+            Command::PollNow => Availability::when(self.frozen.is_none(), &self.with_keys(PAUSED)),
             Command::Actions
             | Command::Logs
             | Command::Save

@@ -59,6 +59,8 @@ pub struct Entry {
     pub about: Subject,
     /// The cause, if known.
     pub cause: Option<String>,
+    /// Whether it was first seen after a pause, and so may have happened long before `at`.
+    pub follows_pause: bool,
 }
 
 /// The kind of a timeline entry: a cluster change, or one of our runs.
@@ -99,13 +101,18 @@ pub struct VipMove<'a> {
     pub to: &'a [HostName],
     /// The cause, if known.
     pub cause: Option<&'a str>,
+    /// What to append if `at` may be far too late; otherwise empty.
+    pub caveat: &'static str,
 }
 
 impl VipMove<'_> {
     /// Describes the move.
     pub fn words(&self) -> String {
         let (from, to) = (names(self.from), names(self.to));
-        format!("VIP {} moved from {from} to {to}", self.address)
+        format!(
+            "VIP {} moved from {from} to {to}{}",
+            self.address, self.caveat
+        )
     }
 }
 
@@ -130,14 +137,23 @@ impl Entry {
             from,
             to: &to.holders,
             cause: self.cause.as_deref(),
+            caveat: self.caveat(),
         })
+    }
+
+    fn caveat(&self) -> &'static str {
+        if self.follows_pause {
+            " (seen after a pause)"
+        } else {
+            ""
+        }
     }
 
     /// Describes the entry.
     pub fn words(&self) -> String {
         match (&self.what, self.vip_move()) {
             (_, Some(seen)) => seen.words(),
-            (Event::Cluster(change), None) => change.words(),
+            (Event::Cluster(change), None) => change.words() + self.caveat(),
             (
                 Event::Run {
                     action, outcome, ..
@@ -194,6 +210,14 @@ impl Changes {
         self.explain_move(model, run, now);
         self.explain_faults(findings, now);
         news
+    }
+
+    /// Notes that the changes seen at `now` were the first after a pause.
+    pub(super) fn follow_pause(&mut self, now: Moment) {
+        let latest = self.entries.iter_mut().rev();
+        for entry in latest.take_while(|entry| entry.at == now) {
+            entry.follows_pause = true;
+        }
     }
 
     /// Removes the entry that `change` ends, if it is newer than `MOMENT`. Returns whether the state
@@ -307,6 +331,7 @@ impl Changes {
             what,
             about,
             cause,
+            follows_pause: false,
         });
         self.count += 1;
         if self.entries.len() > KEPT {

@@ -91,6 +91,7 @@ impl App {
         if let Some((action, outcome)) = ended {
             self.note_run(id, &action, Some(outcome), now);
             self.forget_taken_messages(id);
+            self.unmark_done(id);
             if self
                 .runs
                 .get(id)
@@ -106,7 +107,10 @@ impl App {
         let is_shown = matches!(self.modals.last(), Some(Modal::Run(..)));
         let run = self.runs.get(id).filter(|_| !is_shown);
         if let Some((run, outcome)) = run.and_then(|run| Some((run, run.ended()?))) {
+            // With its arguments, a long action would push the outcome off the screen.
             let action = &run.record.plan.action;
+            let whole = Some(action.to_string()).filter(|words| words.len() <= 40);
+            let action = whole.as_deref().unwrap_or(action.spec().name);
             let words = format!("{action}: {outcome}; {}", self.with_keys("<run> shows it"));
             self.say(Tone::News, words, now);
         }

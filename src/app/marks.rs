@@ -1,7 +1,10 @@
 //! Owns marking rows, and what an action then applies to.
 
 use super::App;
+use crate::action::Tier;
+use crate::executor::event::RunOutcome;
 use crate::model::moment::Moment;
+use crate::model::name::RunId;
 use crate::model::subject::Subject;
 
 impl App {
@@ -33,6 +36,21 @@ impl App {
                 .collect()
         };
         self.list_state_mut().marked.extend(range);
+    }
+
+    /// Unmarks what the run `id` has purged or deleted, so that the next action does not go there too.
+    pub(super) fn unmark_done(&mut self, id: &RunId) {
+        let run = self.runs.get(id);
+        let done = run.filter(|run| run.ended() == Some(&RunOutcome::Done));
+        let action = done.map(|run| &run.record.plan.action);
+        let Some(action) = action.filter(|action| action.tier() == Tier::Destroy) else {
+            return;
+        };
+        for subject in (action.spec().looks_into)(action) {
+            for list in self.lists.values_mut() {
+                list.marked.remove(&subject);
+            }
+        }
     }
 
     /// The targets of an action: everything marked in the focused list, or else the selected thing.

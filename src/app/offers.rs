@@ -2,7 +2,7 @@
 //! now. Reasons that are visible in the current state are given at once; the plan checks the rest.
 
 use super::App;
-use super::availability::Availability;
+use super::availability::{Availability, PAUSED};
 use super::looked::MESSAGES;
 use super::modal::form::Form;
 use crate::action::{Action, Runbook, Tier};
@@ -81,6 +81,7 @@ impl App {
         let judged = action.as_ref().filter(|_| !is_open);
         let reason = self
             .forbids_any()
+            .or_else(|| runbook::rights::lacks_ssh(spec, &self.model))
             .or_else(|| judged.and_then(|it| runbook::rights::denied(it, &self.model)))
             .or_else(|| judged.and_then(|it| runbook::forbids(it, &self.model, asking.now)))
             .or(usual.unanswerable);
@@ -118,7 +119,7 @@ impl App {
         } else if self.under_way().is_some() {
             Some("another run is under way".to_owned())
         } else if self.frozen.is_some() {
-            Some("the console is paused; p continues".to_owned())
+            Some(self.with_keys(PAUSED))
         } else {
             None
         }

@@ -65,6 +65,8 @@ impl App {
                 self.filter = None;
                 self.set_filter("");
             }
+            // The footer says what is wrong. Keeping it would show every row as if it matched.
+            key!(enter) if self.filter_fault().is_some() => {}
             key!(enter) => {
                 let typed = self.filter.take().filter(|field| !field.text().is_empty());
                 if let Some(typed) = typed.filter(|_| is_of_list) {

@@ -30,6 +30,13 @@ impl App {
         matches!(self.list().about(self), Some(Subject::Queues(_)))
     }
 
+    /// Whether the focused list is filtered or sorted by figures that were not counted yet.
+    pub fn awaits_count(&self) -> bool {
+        let asked = self.list().asks(self);
+        (asked.contains(&SourceKind::Depths) && self.model.depths.last().is_none())
+            || (asked.contains(&SourceKind::Statistics) && self.model.statistics.last().is_none())
+    }
+
     /// Whether there is anything to count for this pane.
     pub(super) fn may_count(&self) -> Availability {
         let reason = if !self.model.counts_apart {

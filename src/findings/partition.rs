@@ -61,6 +61,11 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         pairs.retain(|(one, other)| !met.contains(one) || !met.contains(other));
         let apart = (!pairs.is_empty()).then(|| apart(model, &pairs, now));
         let apart = apart.filter(|apart| apart.title != reported.title);
+        // Both would begin alike, and look like one finding twice.
+        let apart = apart.map(|mut apart| {
+            apart.title = apart.title.replacen("network partition", "still apart", 1);
+            apart
+        });
         return std::iter::once(reported).chain(apart).collect();
     }
     if pairs.is_empty() {

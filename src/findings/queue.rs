@@ -120,7 +120,10 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     found.extend(stalled(model, now));
     // A list of very many queues may be minutes old.
     let usual = freshness_limit(SourceKind::Queues);
-    let old = model.queues.age(now).filter(|old| *old > usual);
+    let old = model
+        .queues
+        .age(now)
+        .filter(|old| page.is_long() || *old > usual);
     let listed = old.map(|old| format!("the queues were listed {} ago", age(old)));
     let dated = found.into_iter().map(|it| it.evidence(listed.clone()));
     dated.collect()

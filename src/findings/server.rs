@@ -303,7 +303,7 @@ fn unexplained(model: &Model, seen: &Seen<'_>, now: Moment) -> Finding {
         Severity::Critical
     };
     let why = if is_shut && !is_drained {
-        ": the node runs, but has closed its ports"
+        ": the node runs, but its ports are closed"
     } else {
         ", but the node runs"
     };
@@ -472,6 +472,8 @@ fn line(sight: &Sight<'_>) -> String {
         (None, _) | (_, ServerStatus::Drain(_) | ServerStatus::DrainByAgent) => String::new(),
         _ if server.weight == Some(0) => String::new(),
         (Some(s), _) if server.status.is_set_aside() => format!(", not up for {s} s"),
+        // In `DOWN 1/2` the latest check has passed, but only just.
+        (Some(s), _) if server.state().starts_with("DOWN ") => format!(", down for {s} s"),
         (Some(s), _) => format!(", for {s} s"),
     };
     format!("{}: {}{check}{since}", sight.on, server.state())

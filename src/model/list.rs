@@ -37,6 +37,11 @@ impl<T> Page<T> {
         self.gap("rows").is_none()
     }
 
+    /// Whether the user's rights may hide rows.
+    pub fn may_hide(&self) -> bool {
+        self.exist.is_none() || self.exist > self.total
+    }
+
     /// Why the list of `things` is incomplete, with counts; `None` if it is complete. The only
     /// place that decides this.
     pub fn gap(&self, things: &str) -> Option<String> {

@@ -84,12 +84,13 @@ impl Model {
         let hosts = self.vips(now).into_iter().map(|vip| {
             let able = (!matches!(vip.verdict, VipVerdict::Unknown | VipVerdict::Split))
                 .then(|| vip.holders.len() + vip.standbys.len());
-            (able, vip.address)
+            (able, vip.address, vip.holders.len())
         });
-        let (able, address) = hosts.min()?;
+        let (able, address, holders) = hosts.min()?;
         let why = match able {
             Some(able) => format!("{} can hold {address}", count(able, "host")),
-            None => format!("{address} has several holders, or a host cannot be read"),
+            None if holders > 1 => format!("{address} has several holders"),
+            None => format!("not every host that may hold {address} can be read"),
         };
         Some(Redundancy::new(Layer::Vip, able, 1, &why))
     }
@@ -110,8 +111,8 @@ impl Model {
         (!all.is_empty()).then_some(layer)
     }
 
-    /// A second load balancer is of no use if the VIP does not follow.
-    fn stuck_vip(&self, now: Moment) -> Option<String> {
+    /// A second load balancer is of no use if the VIP does not follow: says so, if that is the case.
+    pub fn stuck_vip(&self, now: Moment) -> Option<String> {
         self.vips(now).into_iter().find_map(|vip| {
             let (holder, address) = (vip.holders.first()?, vip.address);
             let takeover = self.takeover(holder, address, Failing::Haproxy, now);
@@ -137,7 +138,8 @@ impl Model {
         } else {
             ""
         };
-        let why = format!("{running} of {all} running, a majority is {majority}{shared}");
+        let seen = if is_known { "running" } else { "seen running" };
+        let why = format!("{running} of {all} {seen}, a majority is {majority}{shared}");
         (all > 0).then(|| Redundancy::new(Layer::Members, is_known.then_some(machines), 1, &why))
     }
 

@@ -181,6 +181,8 @@ pub struct Readings {
     pub queues: Reading<QueuePage>,
     /// Whether no listed queue has a problem. Cached, because findings are computed many times per list.
     pub queues_are_well: bool,
+    /// How many working queues of a very long list the last sweep did not cover.
+    pub queues_uncounted: usize,
     /// Queues whose last consumer left while rmqtop was watching.
     pub deserted: DesertedQueues,
     /// Queues that only redeliver, as of the last list.

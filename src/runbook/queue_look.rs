@@ -32,6 +32,10 @@ pub(super) static LOOK: RunbookSpec = RunbookSpec {
             key: "from",
             takes: Takes::Text(|text| fault(Start::parse(text))),
             value: "START",
+            ask: Some(|asking| match asking.queues.as_slice() {
+                [row] if row.queue_type != Some(QueueType::Stream) => Prompt::Settled,
+                _ => Prompt::Text("last".to_owned()),
+            }),
             help: "where to start in a stream: first, last, or an offset; other queues ignore it",
             default: Some("last"),
             ..OPTION

@@ -128,8 +128,9 @@ fn effects(source: &QueueRow, sink: &QueueRow, moved: u64) -> Vec<String> {
             source.vhost
         ),
         format!(
-            "if this run is killed, no message is lost, but up to {WINDOW} may be in both queues: \
-             the run reports how many; a new run moves the rest"
+            "if this run is killed, no message is lost, but up to {} may be in both queues: \
+             the run reports how many; a new run moves the rest",
+            moved.min(WINDOW as u64)
         ),
     ];
     if sink.figures().consumers > Some(0) {

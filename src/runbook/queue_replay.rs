@@ -96,8 +96,9 @@ fn effects(row: &QueueRow, into: ReplayInto, moved: u64) -> Vec<String> {
          attempts"
             .to_owned(),
         format!(
-            "if this run is killed, no message is lost, but up to {WINDOW} may be in both places: \
-             the run reports how many; a new run continues"
+            "if this run is killed, no message is lost, but up to {} may be in both places: \
+             the run reports how many; a new run continues",
+            moved.min(WINDOW as u64)
         ),
     ]
 }

@@ -1,13 +1,13 @@
 //! Owns the rights that each family of runbooks needs, and why a runbook is out of reach for this login.
 
-use super::spec::Group;
+use super::spec::{Group, RunbookSpec};
 use crate::action::{Action, Runbook};
 use crate::invocation::api::{ADMINISTRATORS, POLICYMAKERS};
 use crate::invocation::journals::JournalPart;
 use crate::invocation::keep::{HostLock, UnitName};
 use crate::invocation::{Change, CtlVerb, QueuesVerb, ServiceVerb, UpgradeVerb};
 use crate::model::Model;
-use crate::model::inventory::HostEntry;
+use crate::model::inventory::{Access, HostEntry};
 use crate::model::name::RunId;
 use crate::model::words::and;
 use std::collections::BTreeSet;
@@ -23,6 +23,13 @@ pub fn denied(action: &Action, model: &Model) -> Option<String> {
         let host = model.inventory.host_of(action.node()?)?;
         lacks_sudo(action.spec().group, host, model)
     })
+}
+
+/// A reason if no host takes commands. Even a write to the API needs one, for the lock and the journal.
+pub fn lacks_ssh(spec: &RunbookSpec, model: &Model) -> Option<String> {
+    let mut hosts = model.inventory.hosts.iter();
+    let is_out_of_reach = !spec.is_advice && hosts.all(|host| host.access == Access::None);
+    is_out_of_reach.then(|| "your configuration names no SSH destination".to_owned())
 }
 
 fn lacks_tag(action: &Action, model: &Model) -> Option<String> {

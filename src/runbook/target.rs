@@ -10,6 +10,7 @@ use crate::model::inventory::{Access, HostEntry};
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::node::NodeState;
+use crate::model::observation::FailureKind;
 use crate::model::reading::Reading;
 
 /// An action, and what is known about the cluster.
@@ -182,6 +183,16 @@ impl<'a> Asked<'a> {
         if let Some((host, _)) = others.find(|(it, _)| model.broker(&it.name, now).is_some()) {
             // Even a write to the API needs a host, which keeps the lock and the journal.
             self.reached(host)?;
+        }
+        let failures = model.brokers.values().filter_map(Reading::failure);
+        let mut denied = failures
+            .filter(|it| matches!(it.kind, FailureKind::Unauthorized | FailureKind::Forbidden));
+        if let Some(why) = denied.next().filter(|_| model.views(now).next().is_none()) {
+            let reason = format!("no member tells this user about the cluster: {why}");
+            return checks.refuse(
+                reason,
+                "check the password, and that the user has the tag monitoring",
+            );
         }
         checks.refuse(
             format!(

@@ -29,7 +29,8 @@ pub fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) -> Drawn {
         if let Some(fault) = scene.app.filter_fault() {
             paint::fitted(buf, room, scene, vec![scene.span(Role::Warn, fault)]);
         } else {
-            let has_columns = scene.app.filter_of_details().is_none();
+            let has_columns =
+                scene.app.filter_of_details().is_none() && !scene.app.list().headings().is_empty();
             let columns = if has_columns {
                 "  column:text  column:>9"
             } else {
@@ -118,7 +119,8 @@ fn hint(scene: &Scene<'_>, spec: &CommandSpec) -> Vec<Span<'static>> {
 fn narrowed(scene: &Scene<'_>) -> Vec<Span<'static>> {
     let (app, mut words) = (scene.app, Vec::new());
     if !app.filter_in_force().is_empty() {
-        words.push(format!("/{}", Shown::new(app.filter_in_force())));
+        let unused = app.filter_fault().map_or("", |_| " is invalid");
+        words.push(format!("/{}{unused}", Shown::new(app.filter_in_force())));
     }
     if app.list_state().choice.faults == Faults::Only && app.filter_of_details().is_none() {
         words.push("faults only".to_owned());

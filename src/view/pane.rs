@@ -187,6 +187,9 @@ fn draw_listed<L: Listing, T>(
     let (role, words) = unanswered::<L>(scene).unwrap_or_else(|| {
         let is_empty = page.last().is_none_or(|page| page.rows.is_empty());
         let words = match page.last().and_then(|page| page.gap(things)) {
+            _ if !is_empty && scene.app.awaits_count() => {
+                format!("which {things} match is not known until they are counted")
+            }
             _ if !is_empty => table::none_left(things, &scene.app.state_of(L::ID).choice),
             // The title says why: the rows may be hidden from this user.
             Some(_gap) => format!("no {things} are shown"),

@@ -32,6 +32,8 @@ pub struct Scene<'a> {
     pub expected: BTreeSet<NodeName>,
     /// The rows drawn so far, with their places on screen.
     pub(super) rows: RefCell<Vec<(Rect, PlacedRow)>>,
+    /// The columns of the list in focus for which there was no room.
+    pub(super) crowded_out: RefCell<Vec<&'static str>>,
 }
 
 impl<'a> Scene<'a> {
@@ -44,6 +46,7 @@ impl<'a> Scene<'a> {
             now,
             expected: app.expects(now).nodes,
             rows: RefCell::default(),
+            crowded_out: RefCell::default(),
         }
     }
 
@@ -89,11 +92,11 @@ impl<'a> Scene<'a> {
         ]
     }
 
-    /// The state of a service on a host, or that the host has none.
+    /// The state of a service on a host, or that the configuration names none there.
     pub fn service(&self, mark: Option<&Mark>) -> Vec<Span<'static>> {
         match mark {
             Some(mark) => self.mark(mark),
-            None => vec![self.span(Role::Dim, "none here")],
+            None => vec![self.span(Role::Dim, "not declared")],
         }
     }
 

@@ -1,6 +1,10 @@
 //! Owns the one table that draws every list of columns. Columns are data; they are dropped by priority,
 //! and numbers are never cut. Only the rows on screen are requested.
 
+mod fit;
+
+pub use fit::Width;
+
 use super::glyphs::Glyph;
 use super::list::Listing;
 use super::paint::{self, Focused};
@@ -8,7 +12,8 @@ use super::scene::Scene;
 use super::text;
 use super::theme::Role;
 use crate::app::App;
-use crate::app::list::{Choice, Heading, ListState, Order, Sorting, Value};
+use crate::app::list::{Choice, Heading, Order, Sorting, Value};
+use fit::{fitting, wanted, widths};
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 use ratatui::text::Span;
@@ -17,9 +22,6 @@ use ratatui::text::Span;
 const GAP: u16 = 2;
 /// The column for the cursor.
 const MARGIN: u16 = 2;
-
-/// The maximum width of a widened column: the maximum length of an AMQP name.
-const WIDEST: u16 = 255;
 
 /// One column of a list.
 pub struct Column<L: Listing> {
@@ -127,43 +129,6 @@ impl<L: Listing> std::fmt::Debug for Column<L> {
     }
 }
 
-/// How wide a column is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Width {
-    /// Always this wide; for numbers.
-    Fixed(u16),
-    /// As wide as the names on screen, within these limits; longer names are cut in the middle.
-    Names {
-        /// The minimum width.
-        min: u16,
-        /// The maximum width.
-        max: u16,
-    },
-    /// Like `Names`, but for sentences, which are cut at the end.
-    Sentence {
-        /// The minimum width.
-        min: u16,
-        /// The maximum width.
-        max: u16,
-    },
-    /// Whatever the other columns leave; for texts of any length, which are cut at their end.
-    Rest {
-        /// The minimum width.
-        min: u16,
-        /// Other columns are dropped to make this much room, and no more.
-        readable: u16,
-    },
-}
-
-impl Width {
-    fn least(self) -> u16 {
-        match self {
-            Self::Fixed(width) => width,
-            Self::Names { min, .. } | Self::Sentence { min, .. } | Self::Rest { min, .. } => min,
-        }
-    }
-}
-
 /// The alignment of a column's cells.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Align {
@@ -229,6 +194,11 @@ pub fn draw<L: Listing>(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let kept = fitting(wanted.collect(), area.width, state);
     let widths = widths(&kept, area.width);
     let kept: Vec<&Column<L>> = kept.into_iter().map(|(column, _)| column).collect();
+    if focus::<L>(scene) == Focused::Yes {
+        let all = L::COLUMNS.iter().map(|column| column.id);
+        let out = all.filter(|id| kept.iter().all(|column| column.id != *id));
+        scene.crowded_out.replace(out.collect());
+    }
     let places = places(&widths, area);
     for (column, at) in kept.iter().zip(&places) {
         heading(buf, *at, scene, column, state.choice.sorting);
@@ -354,83 +324,6 @@ fn heading<L: Listing>(
     };
     let arrow = vec![scene.sign(Role::Accent, arrow)];
     paint::left(buf, after.intersection(buf.area), arrow);
-}
-
-/// The preferred width of a column for the rows on screen.
-fn wanted<L: Listing>(column: &Column<L>, shown: &[&L::Row<'_>], scene: &Scene<'_>) -> u16 {
-    let is_wide = scene.app.state_of(L::ID).columns.is_wide(column.id);
-    match column.width {
-        Width::Fixed(width) => width,
-        Width::Rest { .. } if is_wide => WIDEST,
-        Width::Rest { readable, .. } => readable,
-        Width::Names { min, max } | Width::Sentence { min, max } => shown
-            .iter()
-            .map(|row| paint::spans_width(&(column.cell)(row, scene)))
-            .max()
-            .unwrap_or(min)
-            .clamp(min, if is_wide { WIDEST } else { max }),
-    }
-}
-
-/// The columns that fit, in their order, with their preferred widths. Columns are dropped before a
-/// name is cut, except those that the operator sorts by, filters by or has widened.
-fn fitting<L: Listing>(
-    mut kept: Vec<(&'static Column<L>, u16)>,
-    width: u16,
-    state: &ListState,
-) -> Vec<(&'static Column<L>, u16)> {
-    let headings: Vec<Heading> = L::COLUMNS.iter().map(Column::heading).collect();
-    let used = state.choice.uses(&headings);
-    let priority = |column: &Column<L>| {
-        let is_wanted = used.contains(&column.id) || state.columns.is_wide(column.id);
-        if is_wanted { 0 } else { column.priority }
-    };
-    let needs = |kept: &[(&Column<L>, u16)]| {
-        let columns: u16 = kept.iter().map(|(_, wanted)| wanted + GAP).sum();
-        MARGIN + columns.saturating_sub(GAP)
-    };
-    while needs(&kept) > width {
-        let Some(last) = kept.iter().map(|(column, _)| priority(column)).max() else {
-            break;
-        };
-        if last == 0 {
-            break;
-        }
-        let at = kept
-            .iter()
-            .rposition(|(column, _)| priority(column) == last);
-        if let Some(at) = at {
-            kept.remove(at);
-        }
-    }
-    kept
-}
-
-/// Names get their preferred width from left to right, as far as there is room.
-fn widths<L: Listing>(kept: &[(&Column<L>, u16)], width: u16) -> Vec<u16> {
-    let least: u16 = kept
-        .iter()
-        .map(|(column, _)| column.width.least() + GAP)
-        .sum();
-    let mut spare = (width + GAP).saturating_sub(MARGIN + least);
-    let mut widths: Vec<u16> = kept
-        .iter()
-        .map(|(column, wanted)| {
-            let least = column.width.least();
-            let more = wanted.saturating_sub(least).min(spare);
-            spare -= more;
-            least + more
-        })
-        .collect();
-    let is_rest = |(column, _): &(&Column<L>, u16)| matches!(column.width, Width::Rest { .. });
-    if let Some(rest) = kept
-        .iter()
-        .position(is_rest)
-        .and_then(|at| widths.get_mut(at))
-    {
-        *rest += spare;
-    }
-    widths
 }
 
 /// Writes one cell.

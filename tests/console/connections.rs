@@ -187,7 +187,8 @@ fn shows_how_long_a_connection_has_been_blocked_if_known() {
     }
     let mut stage = Stage::on(&scene);
     stage.press("4");
-    shows(&stage.text(120, 40), &[&["shop", "✖ blocked 12s"]]);
+    // Until the second list; it may have been released since.
+    shows(&stage.text(120, 40), &[&["shop", "✖ blocked 5s"]]);
 
     // Connections were not being polled, but alarms always are.
     let mut scene = Scene::healthy("4.0.5");

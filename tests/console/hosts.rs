@@ -72,7 +72,13 @@ fn hosts_are_listed_with_services_load_disk_and_clock() {
             "right",
         ],
         &["rabbit-node2", "● active", "1.00 GB", "-1m 30s"],
-        &["rabbit-node3", "● active", "none here", "none here", "–"],
+        &[
+            "rabbit-node3",
+            "● active",
+            "not declared",
+            "not declared",
+            "–",
+        ],
     ];
     let buf = stage.draw(120, 40);
     shows(&super::stage::text(&buf), rows);
@@ -91,8 +97,8 @@ fn hosts_are_listed_with_services_load_disk_and_clock() {
     stage.press("esc down enter");
     let services: &[&[&str]] = &[
         &["rabbitmq-server", "● active"],
-        &["haproxy", "none here"],
-        &["keepalived", "none here"],
+        &["haproxy", "not declared"],
+        &["keepalived", "not declared"],
     ];
     shows(&stage.text(120, 50), services);
 }
@@ -160,7 +166,7 @@ fn host_details_show_name_resolution_and_port_checks() {
     let rows: &[&[&str]] = &[
         &["Other hosts"],
         &["name", "epmd", "Erlang", "AMQP", "API"],
-        &["to", "rabbit-node2", "right", "25672"],
+        &["to", "rabbit-node2", "resolves", "25672"],
         &["from", "rabbit-node2", "other IP", "silent"],
         &["to", "rabbit-node3", "not found"],
     ];

@@ -105,7 +105,10 @@ fn long_message_hides_other_columns_only_on_a_narrow_screen() {
     let mut stage = pane();
     comes(&mut stage, vec![entry(9, Level::Error, &"x".repeat(400))]);
     let cut = |length: usize| format!("✖ {}…", "x".repeat(length));
-    shows(&stage.text(80, 24), &[&["rabbit-node1", &cut(51)]]);
+    shows(
+        &stage.text(80, 24),
+        &[&["rabbit-node1", "broker", &cut(39)]],
+    );
     shows(&stage.text(120, 40), &[&["broker", "error", &cut(69)]]);
 }
 

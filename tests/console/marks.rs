@@ -111,6 +111,35 @@ fn messages_are_cleared_once_a_run_changes_their_queue(#[case] queue: &str, #[ca
 }
 
 #[test]
+fn a_purged_queue_is_no_longer_marked() {
+    let mut stage = queues::pane();
+    stage.press("space");
+    stage.types(":queue-purge");
+    let effects = stage.press("enter enter");
+    let action = Action::QueuePurge {
+        vhost: VhostName::new("/"),
+        queues: vec![QueueName::new("mail")],
+    };
+    let plan = Plan { action, ..plan() };
+    let (ticket, answer) = (asked(&effects).ticket, Box::new(Ok(plan)));
+    stage.update(Msg::Planned { ticket, answer });
+    stage.passes(Duration::from_secs(1)).types("mail");
+    stage.press("enter");
+    stage.types("prod");
+    stage.press("enter");
+    assert_eq!(stage.app.list_state().marked.len(), 1);
+    for event in run_events(12).into_iter().skip(1) {
+        stage.ran(event);
+    }
+    assert_eq!(
+        stage.app.list_state().marked.len(),
+        0,
+        "{}",
+        stage.text(120, 40)
+    );
+}
+
+#[test]
 fn replay_stays_with_the_queue_when_no_message_is_listed() {
     let mut stage = messages("paid", 1);
     stage.types("/nothing");

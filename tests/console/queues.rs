@@ -326,7 +326,7 @@ fn sweep_sorts_a_long_list_and_newer_counts_do_not_reorder_it() {
     shows(
         &stage.text(120, 40),
         &[
-            &["all counted 2s ago by Prometheus"],
+            &["all but 2998 counted 2s ago by Prometheus"],
             &["q002999", "777"],
             &["q000007", "888"],
         ],

@@ -169,3 +169,18 @@ fn a_long_title_gives_way_to_the_position_in_the_list() {
     stage.passes(Duration::from_secs(20)).shows(&scene);
     shows(&stage.text(80, 24), &[&["Queues 3000", "… 1-18 of 3000"]]);
 }
+
+#[test]
+fn a_filter_by_depth_finds_nothing_only_after_a_count() {
+    let mut scene = many(3000);
+    let mut stage = Stage::on(&scene);
+    stage.press("3");
+    stage.types("/ready:>0");
+    shows(
+        &stage.text(120, 40),
+        &[&["not known until they are counted"]],
+    );
+    stage.shows(scene.sees(0, swept(0)));
+    let partly = ["all but 2999 counted"];
+    shows(&stage.text(120, 40), &[&partly, &["no queues match"]]);
+}

@@ -39,7 +39,8 @@ impl Filter {
     pub fn parse(typed: &str, headings: &[Heading]) -> Result<Self, String> {
         let (column, wanted) = split(typed, headings);
         let figure = |than: fn(&f64, &f64) -> bool, digits: &str| {
-            let limit = figure(digits.trim()).ok_or_else(|| format!("{digits:?} is not a number"));
+            let limit =
+                figure(digits.trim(), column).ok_or_else(|| format!("{digits:?} is not a number"));
             limit.map(|limit| Test::Figure(than, limit))
         };
         let inverse = wanted.strip_prefix('!');
@@ -178,9 +179,23 @@ fn pattern(typed: &str) -> Result<Regex, String> {
     insensitive.map_err(|_too_large| "this pattern is too large".to_owned())
 }
 
-/// Parses a number as typed: `500`, `1.5k`, `2G`.
-fn figure(digits: &str) -> Option<f64> {
-    let factors = [("k", 1e3), ("K", 1e3), ("M", 1e6), ("G", 1e9), ("T", 1e12)];
+/// Parses a number as typed or as a column shows it: `500`, `1.5k`, `2 GB`, `10/s`, `80%`, `3h`.
+fn figure(digits: &str, column: Option<&str>) -> Option<f64> {
+    const AMOUNTS: [(&str, f64); 5] = [("k", 1e3), ("K", 1e3), ("M", 1e6), ("G", 1e9), ("T", 1e12)];
+    const TIMES: [(&str, f64); 5] = [
+        ("ms", 1.0),
+        ("s", 1e3),
+        ("m", 6e4),
+        ("h", 3.6e6),
+        ("d", 8.64e7),
+    ];
+    // Only in a column of times is `1m` a minute, and not a slip for a million.
+    let (digits, factors) = if column.is_some_and(|id| id.ends_with("_ms")) {
+        (digits, TIMES)
+    } else {
+        let digits = digits.strip_suffix("/s").unwrap_or(digits);
+        (digits.strip_suffix(['B', '%']).unwrap_or(digits), AMOUNTS)
+    };
     let scaled = factors
         .iter()
         .find_map(|(unit, factor)| Some((digits.strip_suffix(unit)?, *factor)));
@@ -223,4 +238,27 @@ pub(super) fn kept(rows: &dyn Rows, filter: Option<&Filter>, choice: &Choice) ->
     }
     kept.reverse();
     kept
+}
+
+#[cfg(test)]
+mod tests {
+    use super::figure;
+    use rstest::rstest;
+
+    #[rstest]
+    #[case("400kB", "bytes", Some(400_000.0))]
+    #[case("1.5 GB", "memory_used", Some(1_500_000_000.0))]
+    #[case("2k/s", "in", Some(2000.0))]
+    #[case("80%", "memory_percent", Some(80.0))]
+    #[case("2m", "uptime_ms", Some(120_000.0))]
+    #[case("1d", "uptime_ms", Some(86_400_000.0))]
+    #[case("2m", "ready", None)]
+    #[case("2GB", "uptime_ms", None)]
+    fn a_figure_may_have_the_unit_that_its_column_shows(
+        #[case] typed: &str,
+        #[case] column: &str,
+        #[case] meant: Option<f64>,
+    ) {
+        assert_eq!(figure(typed, Some(column)), meant);
+    }
 }

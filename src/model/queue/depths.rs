@@ -74,10 +74,19 @@ impl Readings {
             }
         }
         seen.keep(&mut self.queues, Payload::try_as_queues);
+        self.note_uncounted();
+    }
+
+    fn note_uncounted(&mut self) {
+        let page = self.queues.last().filter(|_| self.counts_apart);
+        let rows = page.into_iter().flat_map(|page| &page.rows);
+        let uncounted = rows.filter(|row| !row.is_counted() && trouble(row).is_none());
+        self.queues_uncounted = uncounted.count();
     }
 
     /// Adds message counts to the queue list. The other metrics stay while they are fresh.
     pub(in crate::model) fn keep_depths(&mut self, seen: Observation) {
+        let seen = from_its_start(seen);
         if !self.counts_apart && seen.outcome.is_ok() {
             return;
         }
@@ -92,10 +101,12 @@ impl Readings {
             self.queues.amend(|page| page.count_like(&sweep.page, copy));
         }
         seen.keep(&mut self.depths, |it| Some(it.try_as_depths()?.by));
+        self.note_uncounted();
     }
 
     /// Adds all metrics to the queue list.
     pub(in crate::model) fn keep_statistics(&mut self, seen: Observation) {
+        let seen = from_its_start(seen);
         if let Ok(Payload::Statistics(counted)) = &seen.outcome {
             self.queues
                 .amend(|page| page.count_like(counted, QueueRow::count_like));
@@ -104,6 +115,7 @@ impl Readings {
         seen.keep(&mut self.statistics, |it| {
             it.try_as_statistics().and(Some(SweptBy::Api))
         });
+        self.note_uncounted();
     }
 
     /// A listed queue as it was just seen on screen, if it is one of very many.
@@ -121,6 +133,12 @@ impl Readings {
             listed.backlog == Some(Backlog::Deserted) && seen.figures().consumers == Some(0);
         (!is_overtaken && !is_deserted).then_some(seen)
     }
+}
+
+/// A sweep may take many seconds, and the broker reads the figures at its start.
+fn from_its_start(seen: Observation) -> Observation {
+    let at = seen.at.earlier(seen.took);
+    Observation { at, ..seen }
 }
 
 fn is_same(one: &QueueRow, other: &QueueRow) -> bool {

@@ -35,6 +35,8 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, menu: ColumnMenu) -
         let is_hidden = scene.app.list_state().columns.is_hidden(heading.column);
         let (glyph, role, word) = if is_hidden {
             (Glyph::Resting, Role::Dim, "hidden")
+        } else if scene.crowded_out.borrow().contains(&heading.column) {
+            (Glyph::Resting, Role::Text, "no room; w makes room")
         } else if scene.app.list_state().columns.is_wide(heading.column) {
             (Glyph::Well, Role::Text, "wide: always shown, and in full")
         } else {

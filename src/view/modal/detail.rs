@@ -350,6 +350,13 @@ impl Page<'_> {
         }
     }
 
+    /// Says what a key would change, unless the console is read-only.
+    pub(in crate::view) fn offer(&mut self, words: &str) {
+        if self.scene.app.may_change() {
+            self.say(Role::Dim, words);
+        }
+    }
+
     fn clients(&mut self) {
         let model = &self.scene.app.model;
         self.heading("Totals");

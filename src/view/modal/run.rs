@@ -74,7 +74,7 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, run: &Run, scroll: 
         buf,
         last,
         scene,
-        vec![scene.span(Role::Dim, hint(scene, run))],
+        vec![scene.span(Role::Dim, scene.app.with_keys(hint(scene, run)))],
     );
     inside.height = inside.height.saturating_sub(2);
     Drawn {
@@ -96,7 +96,7 @@ fn followed(steps: &[Lines], current: usize, rows: usize) -> usize {
 fn hint(scene: &Scene<'_>, run: &Run) -> &'static str {
     match (run.writer, run.stop) {
         (Writer::Here, StopAsked::No) => {
-            "ctrl-c stops after this step   esc leaves it running, R comes back"
+            "ctrl-c stops after this step   esc leaves it running, <run> comes back"
         }
         (Writer::Here, StopAsked::AfterStep) => {
             "stopping after this step   ctrl-c again quits; the run can be resumed"
@@ -105,8 +105,8 @@ fn hint(scene: &Scene<'_>, run: &Run) -> &'static str {
             "another process runs it and can stop it   esc leaves it running"
         }
         (Writer::Elsewhere | Writer::Gone, _) => match scene.app.can_be_resumed(run.id()) {
-            Availability::Enabled => "a resumes it or closes it   esc closes",
-            Availability::Disabled(_) => "esc closes   R shows it again",
+            Availability::Enabled => "<actions> resumes it or closes it   esc closes",
+            Availability::Disabled(_) => "esc closes   <run> shows it again",
         },
     }
 }

@@ -24,6 +24,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
 use std::borrow::Cow;
+use std::time::Duration;
 
 /// The pane.
 pub static PANE: PaneSpec = PaneSpec {
@@ -157,11 +158,22 @@ fn state(row: &ConnectionRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
         return scene.word(Role::Dim, word(row.state.as_ref()));
     };
     let mut spans = scene.mark(&mark);
-    if let Some(since) = row.held_since {
-        let age = format::short_age(scene.at.since(since));
+    if let Some(age) = held_for(row, scene).map(format::short_age) {
         spans.push(scene.span(Role::Dim, format!(" {age}")));
     }
     spans
+}
+
+/// How long it had been blocked when it was listed. It may have been released since.
+fn held_for(row: &ConnectionRow, scene: &Scene<'_>) -> Option<Duration> {
+    Some(
+        scene
+            .app
+            .model
+            .connections
+            .seen_at()?
+            .since(row.held_since?),
+    )
 }
 
 fn flow(rate: Option<f64>, scene: &Scene<'_>) -> Vec<Span<'static>> {
@@ -207,7 +219,7 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
     page.heading("State");
     page.figure("state", text(&row.state));
     if row.is_held() {
-        let since = row.held_since.map(|since| page.scene.at.since(since));
+        let since = held_for(row, &page.scene);
         page.figure("blocked for", since.map(format::age));
         page.say(
             Role::Warn,

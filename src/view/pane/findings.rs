@@ -16,6 +16,7 @@ use crate::model::SourceStatus;
 use crate::model::format;
 use crate::model::moment::Moment;
 use crate::model::node::NodeState;
+use crate::model::observation::FailureKind;
 use crate::model::source::Demand;
 use crate::model::subject::Subject;
 use crate::model::vip::VipVerdict;
@@ -305,7 +306,10 @@ fn nothing(buf: &mut Buffer, body: Rect, scene: &Scene<'_>) {
     // The other sources are not polled all the time, so their answers may be old.
     let is_always_asked =
         |status: &&SourceStatus| status.source.kind.spec().demand == Demand::Always;
-    let sources: Vec<&SourceStatus> = all.filter(is_always_asked).collect();
+    let is_configured = |status: &&SourceStatus| {
+        status.failure.as_ref().map(|it| it.kind) != Some(FailureKind::NotConfigured)
+    };
+    let sources: Vec<&SourceStatus> = all.filter(is_always_asked).filter(is_configured).collect();
     let answering = sources
         .iter()
         .filter(|status| status.failure.is_none() && status.answered_at.is_some())
@@ -348,4 +352,19 @@ fn nothing(buf: &mut Buffer, body: Rect, scene: &Scene<'_>) {
     );
     let spans = vec![scene.span(Role::Dim, words)];
     paint::fitted(buf, paint::line(body, 1), scene, spans);
+    stuck_vip(buf, paint::below(body, 2), scene);
+}
+
+/// A VIP that would not fail over is no finding, because it works now. But it must not pass for sound.
+fn stuck_vip(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
+    let Some(words) = scene.app.model.stuck_vip(scene.at) else {
+        return;
+    };
+    let lines = text::wrap(
+        &format!("but {words}"),
+        usize::from(area.width.saturating_sub(5)),
+    );
+    for (line, at) in lines.into_iter().zip(paint::lines(area)) {
+        paint::left(buf, at, vec![scene.span(Role::Warn, format!("    {line}"))]);
+    }
 }

@@ -7,12 +7,12 @@ use super::super::glyphs::Glyph;
 use super::super::list::{self, Listing, Loaded};
 use super::super::paint;
 use super::super::scene::Scene;
-use super::super::table::{first_shown, focus, mark};
+use super::super::table::{first_shown, focus, mark, none_left};
 use super::super::text;
 use super::super::theme::Role;
 use super::super::words::{self, Mark};
 use super::path::tree::{Branch, server, server_label};
-use super::{PaneSpec, titled};
+use super::{PaneSpec, say, titled};
 use crate::app::App;
 use crate::app::command::CommandSpec;
 use crate::app::focus::Pane;
@@ -26,6 +26,7 @@ use crate::model::path::MatchBasis;
 use crate::model::reading::Freshness;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
+use crate::model::words::count;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
@@ -115,9 +116,31 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let (rows, selected) = list::shown::<Servers>(scene);
     let balancers = scene.app.model.inventory.balancers();
     let hosts: Vec<&HostName> = balancers.map(|(host, _)| &host.name).collect();
-    let on = scene.span(Role::Dim, format!(" on {} hosts", hosts.len()));
-    let body = titled::<Servers>(buf, area, scene, vec![on]);
-    let lead = lead_width(scene, &rows);
+    let on = (!hosts.is_empty()).then(|| format!(" on {}", count(hosts.len(), "host")));
+    let on = on.map(|words| scene.span(Role::Dim, words));
+    let body = titled::<Servers>(buf, area, scene, Vec::from_iter(on));
+    if hosts.is_empty() {
+        let words = "your configuration has no load balancer";
+        return say(buf, body, scene, Role::Dim, words);
+    }
+    if rows.is_empty() && !Servers::rows(scene.app, scene.at).is_empty() {
+        let words = none_left("servers", &scene.app.state_of(Servers::ID).choice);
+        say(buf, body, scene, Role::Dim, &words);
+        return traffic::draw(buf, paint::below(body, 2), scene);
+    }
+    servers(buf, body, scene, &rows, selected, &hosts);
+}
+
+/// The load balancers side by side if they fit, and the traffic below them.
+fn servers(
+    buf: &mut Buffer,
+    body: Rect,
+    scene: &Scene<'_>,
+    rows: &[Branch],
+    selected: usize,
+    hosts: &[&HostName],
+) {
+    let lead = lead_width(scene, rows);
     let count = u16::try_from(hosts.len().max(1)).unwrap_or(u16::MAX);
     let share = body.width.saturating_sub(lead) / count;
     if share >= GROUP.1 {
@@ -131,9 +154,9 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
             buf,
             Rect { height, ..body },
             scene,
-            &rows,
+            rows,
             selected,
-            &hosts,
+            hosts,
             plan,
         );
         traffic::draw(buf, paint::below(body, height + 1), scene);
@@ -148,7 +171,7 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         group: body.width.saturating_sub(lead).min(GROUP.0 + 4),
     };
     let mut rest = body;
-    for host in &hosts {
+    for host in hosts {
         let needed = u16::try_from(rows.len())
             .unwrap_or(u16::MAX)
             .saturating_add(2);
@@ -157,7 +180,7 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
             ..rest
         };
         let hosts = std::slice::from_ref(host);
-        block(buf, at, scene, &rows, selected, hosts, plan);
+        block(buf, at, scene, rows, selected, hosts, plan);
         rest = paint::below(rest, needed.saturating_add(1));
     }
     traffic::draw(buf, rest, scene);

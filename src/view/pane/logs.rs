@@ -113,13 +113,10 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         let words = "  paused: new entries are read afterwards";
         notes.push(scene.span(Role::Warn, words));
     }
-    match state.unseen() {
-        0 => {}
-        1 => notes.push(scene.span(Role::Accent, "  1 more came since, G shows it")),
-        more => notes.push(scene.span(
-            Role::Accent,
-            format!("  {more} more came since, G shows them"),
-        )),
+    if let more @ 1.. = state.unseen() {
+        let them = if more == 1 { "it" } else { "them" };
+        let words = format!("  {more} more came since, <bottom> shows {them}");
+        notes.push(scene.span(Role::Accent, scene.app.with_keys(&words)));
     }
     let mut body = titled::<Logs>(buf, area, scene, notes);
     for words in remarks(scene) {

@@ -115,7 +115,9 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         return;
     }
     let words = match &scene.app.looked {
-        None => "select a queue, press a, and choose queue-look".to_owned(),
+        None => scene
+            .app
+            .with_keys("select a queue, press <actions>, and choose queue-look"),
         Some(looked) if looked.messages.is_empty() => "there was no message".to_owned(),
         Some(_) => table::none_left("messages", &scene.app.state_of(MESSAGES).choice),
     };

@@ -61,7 +61,7 @@ impl Listing for PolicyList {
         Column::<Self>::new("under", "UNDER IT", 'U', |it| Value::Number(it.in_force as u64), in_force).figures(8).drops(4),
         Column::<Self>::new("pattern", "PATTERN", 'T', |it| Value::text(it.policy.pattern.as_str()), pattern).names(7, 40),
         Column::<Self>::new("applies", "APPLIES TO", 'A', |it| it.policy.apply_to.as_ref().map(Shown::as_str).into(), apply_to).names(10, 15).drops(6),
-        Column::<Self>::new("definition", "DEFINITION", 'D', |it| Value::text(it.policy.definition.as_str()), definition).names(12, 90).drops(3),
+        Column::<Self>::new("definition", "DEFINITION", 'D', |it| Value::text(it.policy.definition.as_str()), definition).sentence(12, 90).drops(3),
         Column::<Self>::new("standing", "STANDING", 'S', |it| Value::text(own_standing(it)), standing).names(8, 60),
     ];
 

@@ -168,7 +168,11 @@ fn ages(scene: &Scene<'_>) -> Vec<Span<'static>> {
         .or(model.on_screen.failure());
     match sweep.last().zip(sweep.age(scene.at)) {
         Some((by, age)) if asked.is_some() || !are_seen => {
-            let words = format!("  all counted {} ago by {by}", format::short_age(age));
+            let which = match model.queues_uncounted {
+                0 => "all".to_owned(),
+                newer => format!("all but {newer}"),
+            };
+            let words = format!("  {which} counted {} ago by {by}", format::short_age(age));
             notes.push(scene.span(Role::Dim, words));
         }
         None if asked.is_some() && failure.is_none() => {
@@ -176,7 +180,14 @@ fn ages(scene: &Scene<'_>) -> Vec<Span<'static>> {
         }
         Some(_) | None => {}
     }
-    notes.extend(failure.map(|why| scene.span(Role::Unknown, format!("  not counted: {why}"))));
+    let again = sweep.last().map_or("", |_| " again");
+    let failure = failure.map(|why| format!("  not counted{again}: {why}"));
+    let existed = model.queues.last().and_then(|page| page.exist);
+    let unlisted = model.queue_count(scene.at).zip(existed);
+    let unlisted = unlisted.and_then(|(now, then)| now.checked_sub(then).filter(|more| *more > 0));
+    let unlisted = unlisted.map(|more| format!("  {more} more are not listed yet"));
+    let doubts = failure.into_iter().chain(unlisted);
+    notes.extend(doubts.map(|words| scene.span(Role::Unknown, words)));
     notes
 }
 
@@ -236,15 +247,21 @@ fn state_word(row: &QueueRow) -> Option<&str> {
     }
 }
 
-fn state(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
-    let leader = row
-        .leader
-        .as_ref()
-        .and_then(|node| scene.app.model.presence.get(node));
-    let listed_at = scene.app.model.queues.seen_at();
+/// A node on which the list shows this queue as working, but that has stopped since.
+fn stopped_since<'r>(row: &'r QueueRow, scene: &Scene<'_>) -> Option<&'r NodeName> {
+    let model = &scene.app.model;
     // Until the members give up on a dead node, they list its queues without a state.
-    let is_outdated = |since| since >= listed_at || row.state.is_none();
-    if trouble(row).is_none() && leader.is_some_and(|(runs, since)| !runs && is_outdated(*since)) {
+    let is_outdated = |since| since >= model.queues.seen_at() || row.state.is_none();
+    let has_stopped = |node: &&NodeName| {
+        let presence = model.presence.get(*node);
+        presence.is_some_and(|(runs, since)| !runs && is_outdated(*since))
+    };
+    let mut nodes = row.leader.iter().chain(row.online.iter());
+    nodes.find(has_stopped).filter(|_| trouble(row).is_none())
+}
+
+fn state(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
+    if stopped_since(row, scene).is_some() {
         return vec![scene.span(Role::Unknown, "outdated")];
     }
     let role = match trouble(row) {

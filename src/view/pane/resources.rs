@@ -16,12 +16,13 @@ use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
 use crate::model::reading::Reading;
 use crate::model::resource::{
-    Cell, RESOURCES, ResourcePage, ResourceRow, ResourceSpec, Shape, Well,
+    Cell, RESOURCES, Resource, ResourcePage, ResourceRow, ResourceSpec, Shape, Well,
 };
 use crate::model::subject::Subject;
 use jiff::Timestamp;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
+use ratatui::text::Span;
 use std::borrow::Cow;
 
 /// The width of a number like `12.3k`.
@@ -202,13 +203,22 @@ fn reading<const R: usize>(app: &App) -> Option<&Reading<ResourcePage>> {
     app.model.resources.of(&Subject::Resources(kind))
 }
 
+/// The broker lists only what is in the user's virtual hosts. Hidden queues show that there are others.
+fn hidden(spec: &ResourceSpec, scene: &Scene<'_>) -> Option<Span<'static>> {
+    let is_in_vhost = spec.key.contains(&"vhost") && spec.kind != Resource::Permissions;
+    let queues = scene.app.model.queues.last()?;
+    let words = "  only of the vhosts that this user may use";
+    let is_all = spec.kind == Resource::Vhosts && queues.exist.is_some();
+    (is_in_vhost && !is_all && queues.may_hide()).then(|| scene.span(Role::Unknown, words))
+}
+
 fn draw<const R: usize>(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let nothing = Reading::default();
     let list = Listed {
         page: reading::<R>(scene.app).unwrap_or(&nothing),
         kind: SourceKind::Resources,
         things: Of::<R>::SPEC.name,
-        notes: Vec::new(),
+        notes: Vec::from_iter(hidden(Of::<R>::SPEC, scene)),
     };
     draw_listed::<Of<R>, _>(buf, area, scene, list);
 }

@@ -139,8 +139,8 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         return;
     }
     if runs.is_empty() {
-        let words = "  nothing was run on this machine yet: press a on a node";
-        paint::left(buf, body, vec![scene.span(Role::Dim, words)]);
+        let words = "nothing was run on this machine yet: press <actions> on a node";
+        say(buf, body, scene, Role::Dim, &scene.app.with_keys(words));
         return;
     }
     let upper = Rect {
@@ -239,7 +239,7 @@ fn summary(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, row: RunRow<'_>) {
         },
     };
     let hint = if row.run.as_ref().is_ok_and(Run::is_left) {
-        "enter shows the whole run   a resumes it or closes it"
+        "enter shows the whole run   <actions> resumes it or closes it"
     } else {
         "enter shows the whole run"
     };
@@ -256,7 +256,10 @@ fn summary(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, row: RunRow<'_>) {
         paint::left(buf, at, spans);
     }
     let last = paint::line(area, area.height.saturating_sub(1));
-    let spans = vec![Span::raw("  "), scene.span(Role::Dim, hint)];
+    let spans = vec![
+        Span::raw("  "),
+        scene.span(Role::Dim, scene.app.with_keys(hint)),
+    ];
     paint::left(buf, last, spans);
 }
 

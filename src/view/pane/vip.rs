@@ -23,7 +23,7 @@ use crate::model::name::HostName;
 use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
-use crate::model::vip::takeover::Failing;
+use crate::model::vip::takeover::{Failing, Takeover};
 use crate::model::vip::{VipVerdict, VipView};
 use crate::model::vrrp::{VrrpInstance, VrrpReport};
 use crate::timeline::names;
@@ -50,7 +50,7 @@ pub static PANE: PaneSpec = PaneSpec {
     },
     draw,
     detail: |page, thing| {
-        page.say(Role::Dim, "enter lets another host take the VIP");
+        page.offer("enter lets another host take the VIP");
         page.part(thing);
     },
 };
@@ -68,7 +68,7 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let count = scene.app.state_of(VipHosts::ID).index().len();
     let title = vec![paint::title(scene, "Hosts", Focused::Yes)];
     let body = paint::section(buf, rest, scene, title, Focused::Yes);
-    let height = u16::try_from(count).unwrap_or(u16::MAX).saturating_add(1);
+    let height = u16::try_from(count.max(1) + 1).unwrap_or(u16::MAX);
     let table_area = Rect {
         height: height.min(body.height),
         ..body
@@ -113,7 +113,13 @@ fn verdict(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, vip: &VipView) -> Re
     };
     let foretold = vip.holders.first().filter(balances).map(|holder| {
         let takeover = model.takeover(holder, vip.address, Failing::Haproxy, scene.at);
-        format!("if HAProxy failed on {holder}: {takeover}")
+        let but = match &takeover {
+            Takeover::By(next, _) if model.haproxy_runs(next, scene.at) == Some(false) => {
+                ", but would serve no client: its own HAProxy does not run"
+            }
+            Takeover::By(..) | Takeover::Never(_) | Takeover::Unknown(_) => "",
+        };
+        format!("if HAProxy failed on {holder}: {takeover}{but}")
     });
     let lines = vip.evidence.iter().chain(&foretold);
     let lines = lines.flat_map(|why| text::wrap(why, room));
@@ -235,11 +241,15 @@ impl Listing for VipHosts {
 
     fn health(row: &HostRow<'_>) -> Health {
         let is_up = row.vrrp.is_some_and(|report| report.daemon.is_up());
-        Health::of(row.addresses.is_some() && is_up)
+        let serves = row.haproxy().is_none_or(|mark| mark.role == Role::Dim);
+        Health::of(row.addresses.is_some() && is_up && serves)
     }
 
     fn text(row: &HostRow<'_>, text: &mut String) {
-        text.push_str(row.entry.name.as_str());
+        text.extend([row.entry.name.as_str(), " ", &row.keepalived().words]);
+        if let Some(mark) = row.haproxy() {
+            text.extend([" ", &mark.words]);
+        }
     }
 }
 
@@ -345,12 +355,7 @@ fn moves(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         }
         any = true;
         let zone = scene.app.setup.zone.clone();
-        let wall = seen
-            .at
-            .wall
-            .to_zoned(zone)
-            .strftime("%H:%M:%S%.3f")
-            .to_string();
+        let wall = seen.at.wall.to_zoned(zone).strftime("%H:%M:%S%.3f");
         let side = |hosts: &[HostName]| {
             let is_well = hosts.len() == 1;
             let role = if is_well { Role::Text } else { Role::Crit };
@@ -361,9 +366,10 @@ fn moves(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
             format::age(scene.at.since(seen.at)),
             width = usize::from(format::AGE_WIDTH)
         );
-        paint::left(
+        paint::fitted(
             buf,
             at,
+            scene,
             vec![
                 Span::raw("  "),
                 scene.span(Role::Dim, format!("{wall}  {age}  ")),
@@ -373,6 +379,7 @@ fn moves(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
                 scene.sign(Role::Dim, Glyph::Arrow),
                 Span::raw(" "),
                 side(seen.to),
+                scene.span(Role::Dim, seen.caveat),
             ],
         );
     }

@@ -19,7 +19,7 @@ impl Page<'_> {
             self.say(Role::Text, "there is no such policy any more");
             return;
         };
-        self.say(Role::Dim, "enter edits it");
+        self.offer("enter edits it");
         self.heading("What it sets");
         self.figure("vhost", Some(it.policy.vhost.to_string()));
         self.figure("pattern", Some(it.policy.pattern.to_string()));

@@ -86,7 +86,7 @@ impl Page<'_> {
                 .collect();
         };
         let name = match report.finds(node, &host.addresses) {
-            Found::There(_) => scene.span(Role::Ok, "right"),
+            Found::There(_) => scene.span(Role::Ok, "resolves"),
             Found::Elsewhere(_) => scene.span(Role::Warn, "other IP"),
             Found::Nowhere => scene.span(Role::Crit, "not found"),
         };

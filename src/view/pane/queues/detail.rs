@@ -37,6 +37,10 @@ pub(super) fn detail(page: &mut Page<'_>, thing: &Subject) {
     let latest = reading.and_then(|reading| reading.current(page.scene.at, limit));
     let latest = latest.map(|report| report.row(&listed.name));
     let row = latest.as_ref().unwrap_or(listed);
+    if let Some(node) = super::stopped_since(row, &page.scene).filter(|_| latest.is_none()) {
+        let words = format!("outdated: this is from before {node} stopped running");
+        page.say(Role::Unknown, &words);
+    }
     state(page, row, report);
     let has_consumers = row.figures().consumers != Some(0);
     match listed.backlog {

@@ -1,0 +1,134 @@
+//! What a screen leaves out or cannot know, it says.
+
+use super::cluster::Cluster;
+use super::scene::{Scene, Vip, addresses, services};
+use super::screens::healthy;
+use super::stage::{Stage, shows};
+use super::{policies, queues};
+use rmqtop::app::availability::Availability;
+use rmqtop::model::broker::QueueType;
+use rmqtop::model::host::UnitState;
+use rmqtop::model::inventory::Access;
+use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
+use std::time::Duration;
+
+#[test]
+fn a_standby_without_haproxy_is_a_fault_in_the_vip_pane() {
+    let mut scene = healthy();
+    let mut report = services(1);
+    report.haproxy = Some(UnitState::Failed);
+    scene.sees(1, Payload::Services(report));
+    scene.fails(1, SourceKind::Haproxy, FailureKind::Refused);
+    let mut stage = Stage::on(&scene);
+    stage.press("7 ctrl-z");
+    assert_eq!(stage.listed().len(), 1);
+    shows(&stage.text(200, 50), &[&["rabbit-node2", "✖ failed"]]);
+}
+
+#[test]
+fn a_list_that_a_filter_empties_says_so() {
+    for (pane, words) in [("6", "no servers match"), ("7", "no rows match")] {
+        let mut stage = Stage::on(&healthy());
+        stage.press(pane);
+        stage.types("/nowhere");
+        shows(&stage.text(80, 24), &[&[words]]);
+    }
+}
+
+#[test]
+fn an_invalid_filter_cannot_be_kept() {
+    let mut stage = queues::pane();
+    stage.types("/ready:>many");
+    stage.press("enter");
+    shows(&stage.text(80, 24), &[&["/ready:>many", "is not a number"]]);
+    stage.press("esc");
+    stage.types(":queues /ready:>many");
+    stage.press("enter");
+    shows(&stage.text(80, 24), &[&["/ready:>many is invalid"]]);
+}
+
+#[test]
+fn the_column_chooser_names_the_columns_without_room() {
+    let mut stage = queues::pane();
+    stage.press("ctrl-w");
+    shows(&stage.text(80, 24), &[&["vhost", "no room"]]);
+    assert!(!stage.text(250, 50).contains("no room"));
+}
+
+#[test]
+fn a_long_definition_is_cut_and_not_left_out() {
+    let scene = policies::article("3.10.8");
+    let text = policies::pane(&scene).text(120, 40);
+    shows(
+        &text,
+        &[&["POLICY", "DEFINITION"], &["ha-two", "ha-mode", "…"]],
+    );
+}
+
+#[test]
+fn a_change_during_a_pause_is_not_dated_as_new() {
+    let mut stage = Stage::on(&healthy());
+    stage.press("p");
+    let mut moved = healthy();
+    stage.passes(Duration::from_secs(1)).press("p");
+    moved.now = stage.now;
+    for status in moved.model.sources.values_mut() {
+        status.attempted_at = stage.now;
+    }
+    moved.sees(0, Payload::Vip(addresses(0, Vip::Absent)));
+    moved.sees(1, Payload::Vip(addresses(1, Vip::Held)));
+    stage.shows(&moved);
+    stage.press("7");
+    shows(
+        &stage.text(120, 40),
+        &[&["→ rabbit-node2 (seen after a pause)"]],
+    );
+}
+
+#[test]
+fn a_queue_is_outdated_if_any_replica_has_stopped_since_the_list() {
+    let cluster = Cluster::healthy().with_queue("paid", QueueType::Quorum, &[0, 1, 2]);
+    let mut scene = Scene::healthy("4.0.5");
+    scene.sees(0, Payload::Queues(cluster.queue_page()));
+    scene.now = scene.now.later(Duration::from_secs(1));
+    scene.app_stopped(2);
+    let mut stage = Stage::on(&scene);
+    stage.press("3");
+    shows(&stage.text(120, 40), &[&["paid", "outdated"]]);
+    stage.press("enter");
+    shows(
+        &stage.text(120, 40),
+        &[&["from before rabbit@rabbit-node3 stopped"]],
+    );
+}
+
+#[test]
+fn resources_are_incomplete_where_queues_are_hidden() {
+    let mut page = Cluster::healthy().queue_page();
+    page.exist = Some(5);
+    let mut scene = Scene::healthy("4.0.5");
+    scene.sees(0, Payload::Queues(page));
+    for (name, is_partial) in [("exchanges", true), ("vhosts", false), ("users", false)] {
+        let mut stage = Stage::on(&scene);
+        stage.types(&format!(":{name}"));
+        stage.press("enter");
+        let says = stage.text(120, 40).contains("only of the vhosts");
+        assert_eq!(says, is_partial, "{name}");
+    }
+}
+
+#[test]
+fn without_ssh_the_menu_says_why_nothing_can_run() {
+    let mut stage = Stage::on(&healthy());
+    for host in &mut stage.app.model.inventory.hosts {
+        host.access = Access::None;
+    }
+    let why = Availability::Disabled("your configuration names no SSH destination".to_owned());
+    for offer in stage.app.offers(None, stage.now) {
+        if ["lb-server", "vip-move", "rolling-restart"].contains(&offer.spec.name) {
+            assert_eq!(offer.availability, why);
+        } else if offer.spec.is_advice {
+            assert_ne!(offer.availability, why);
+        }
+    }
+}
