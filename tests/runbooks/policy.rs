@@ -79,6 +79,7 @@ fn planned(cluster: &Cluster, action: &Action) -> Result<Plan, Refusal> {
     r#"{"expires":60000}"#,
     Some("orders will be deleted with all messages")
 )]
+#[case(r#"{"message-ttl":5000}"#, Some("wait in orders for more than 5s"))]
 fn a_plan_says_what_a_limit_destroys(#[case] definition: &str, #[case] loss: Option<&str>) {
     let action = set(rule("limit", "^orders", 0, definition));
     let said = planned(&with_queues(), &action)

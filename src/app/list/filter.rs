@@ -179,7 +179,7 @@ fn pattern(typed: &str) -> Result<Regex, String> {
     insensitive.map_err(|_too_large| "this pattern is too large".to_owned())
 }
 
-/// Parses a number as typed or as a column shows it: `500`, `1.5k`, `2 GB`, `10/s`, `80%`, `3h`.
+/// Parses a number with at most one unit: `500`, `1.5k`, `2 GB`, `10/s`, `80%`, `3h`.
 fn figure(digits: &str, column: Option<&str>) -> Option<f64> {
     const AMOUNTS: [(&str, f64); 5] = [("k", 1e3), ("K", 1e3), ("M", 1e6), ("G", 1e9), ("T", 1e12)];
     const TIMES: [(&str, f64); 5] = [

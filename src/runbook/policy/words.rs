@@ -40,7 +40,9 @@ fn losses(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -> Vec<Strin
     let coming: BTreeSet<&QueueName> = coming.flat_map(|(_, queues)| queues).collect();
     let (rows, _) = target.model.queue_rows(target.now);
     let is_coming = |row: &&QueueRow| row.vhost == rule.vhost && coming.contains(&row.name);
-    let rows: Vec<&QueueRow> = rows.iter().filter(is_coming).collect();
+    // Streams ignore these keys, or apply them to whole segments later.
+    let is_queue = |row: &&QueueRow| row.queue_type != Some(QueueType::Stream);
+    let rows: Vec<&QueueRow> = rows.iter().filter(is_coming).filter(is_queue).collect();
     let drops = keys.get("overflow").is_none_or(|it| it == "drop-head");
     let limit = |key: &str| keys.get(key).and_then(Value::as_u64);
     let losses = [
@@ -50,6 +52,7 @@ fn losses(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -> Vec<Strin
         limit("max-length-bytes")
             .filter(|_| drops)
             .and_then(|limit| too_large(&rows, limit)),
+        limit("message-ttl").and_then(|ms| too_old(&rows, ms)),
         limit("expires").and_then(|ms| unused(&rows, ms)),
     ];
     let mut losses: Vec<String> = losses.into_iter().flatten().collect();
@@ -91,6 +94,18 @@ fn too_large(rows: &[&QueueRow], limit: u64) -> Option<String> {
     })
 }
 
+fn too_old(rows: &[&QueueRow], ms: u64) -> Option<String> {
+    let filled = rows.iter().filter(|row| row.figures().messages != Some(0));
+    let filled: Vec<_> = filled.map(|row| &row.name).collect();
+    (!filled.is_empty()).then(|| {
+        format!(
+            "messages that wait in {} for more than {} may be dropped or dead-lettered",
+            some(filled.iter()),
+            age(Duration::from_millis(ms))
+        )
+    })
+}
+
 fn unused(rows: &[&QueueRow], ms: u64) -> Option<String> {
     let unused = rows
         .iter()
@@ -98,7 +113,7 @@ fn unused(rows: &[&QueueRow], ms: u64) -> Option<String> {
     let unused: Vec<_> = unused.map(|row| &row.name).collect();
     (!unused.is_empty()).then(|| {
         format!(
-            "{} will be deleted with all messages after {} without a consumer",
+            "{} will be deleted with all messages if left unused for {}",
             some(unused.iter()),
             age(Duration::from_millis(ms))
         )

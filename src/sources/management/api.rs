@@ -3,6 +3,7 @@
 use super::rows::KnownQueues;
 use crate::config::{Cluster, Management};
 use crate::model::broker::BrokerReport;
+use crate::model::list::Page;
 use crate::model::name::{HostName, NodeName};
 use crate::model::observation::{FailureKind, SourceFailure, SourceKind};
 use crate::remote::Observe;
@@ -43,8 +44,8 @@ pub(crate) struct Api {
     queues: Mutex<KnownQueues>,
     /// Whether the last long list had mirrored queues.
     pub(super) has_mirrors: AtomicBool,
-    /// Whether the user is known to have a tag with which the broker counts everything.
-    is_monitor: AtomicBool,
+    /// Whether the user has a tag with which the broker counts everything; `None` until it has said.
+    is_monitor: Mutex<Option<bool>>,
     /// How many queues the last list lacked.
     pub(super) hidden_queues: AtomicU64,
     /// How long a node may take before it gets a cheaper query.
@@ -107,25 +108,31 @@ impl Api {
             company: Mutex::default(),
             queues: Mutex::default(),
             has_mirrors: AtomicBool::new(false),
-            is_monitor: AtomicBool::new(false),
+            is_monitor: Mutex::default(),
             hidden_queues: AtomicU64::new(0),
             patience,
         }
     }
 
-    /// Whether the broker counts only this user's own queues and clients. No answer says so by itself
-    /// (`rabbit_mgmt_wm_overview`; seen on 4.0.5).
-    pub(super) async fn shows_only_own(&self, host: &HostName) -> bool {
-        if self.is_monitor.load(Ordering::Relaxed) {
-            return false;
-        }
-        let Ok(answer) = self.get(host, OWN_WORD).await else {
-            return false;
+    /// Drops the total of a list unless the user monitors. The broker tells others only of their own
+    /// queues and clients, and calls that the total (`rabbit_mgmt_wm_overview`; seen on 4.0.5).
+    pub(super) async fn bounded<T>(&self, host: &HostName, mut page: Page<T>) -> Page<T> {
+        let known = || {
+            self.is_monitor
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
         };
-        let user = super::expect_ok(answer).and_then(|answer| super::rows::user(&answer));
-        let is_own = user.is_ok_and(|user| !user.has_any(&["monitoring", "administrator"]));
-        self.is_monitor.store(!is_own, Ordering::Relaxed);
-        is_own
+        let before = *known();
+        if before != Some(true) {
+            let answer = self.get(host, OWN_WORD).await.and_then(super::expect_ok);
+            let user = answer.and_then(|answer| super::rows::user(&answer)).ok();
+            let monitors = user.map(|user| user.has_any(&["monitoring", "administrator"]));
+            *known() = monitors.or(before);
+        }
+        if *known() == Some(false) {
+            page.exist = None;
+        }
+        page
     }
 
     /// Allows a rejected password to be retried.

@@ -3,7 +3,6 @@
 //! requested without statistics.
 
 use super::{Api, expect_ok, rows, wire};
-use crate::model::list::Page;
 use crate::model::name::HostName;
 use crate::model::observation::{Payload, SourceFailure, SourceKind};
 use crate::sources::client::Answer;
@@ -44,22 +43,14 @@ pub(super) async fn connections(
     };
     let answer = list(api, host, path).await?;
     let page = rows::connections(&answer)?;
-    Ok(Payload::Connections(bounded(api, host, page).await))
+    Ok(Payload::Connections(api.bounded(host, page).await))
 }
 
 /// All channels that the node of `host` shows this user.
 pub(super) async fn channels(api: &Api, host: &HostName) -> Result<Payload, SourceFailure> {
     let answer = list(api, host, CHANNELS).await?;
     let page = rows::channels(&answer)?;
-    Ok(Payload::Channels(bounded(api, host, page).await))
-}
-
-/// A user who sees only its own clients cannot know how many there are.
-async fn bounded<T>(api: &Api, host: &HostName, mut page: Page<T>) -> Page<T> {
-    if api.shows_only_own(host).await {
-        page.exist = None;
-    }
-    page
+    Ok(Payload::Channels(api.bounded(host, page).await))
 }
 
 async fn list(api: &Api, host: &HostName, path: &str) -> Result<Answer, SourceFailure> {

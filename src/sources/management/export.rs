@@ -93,6 +93,7 @@ pub(super) async fn queues(
         // Queues that were deleted in the meantime are not missing.
         export.extent.exist = super::lists::count(api, host).await?.min(Some(count));
     }
+    export.extent = api.bounded(host, export.extent).await;
     Ok(export)
 }
 

@@ -46,7 +46,6 @@ pub(super) type Count = Option<u64>;
 pub(super) async fn count(api: &Api, host: &HostName) -> Result<Count, SourceFailure> {
     let answer = api.unless_held_up(host, api.get(host, COUNT)).await?;
     match expect_ok(answer) {
-        Ok(_) if api.shows_only_own(host).await => Ok(None),
         Ok(answer) => rows::queue_count(&answer),
         Err(failure) if matches!(failure.kind, FailureKind::Absent | FailureKind::Forbidden) => {
             Ok(None)
@@ -80,7 +79,7 @@ pub(super) async fn queues(
         let is_confirmed = api.hidden_queues.swap(missing, Ordering::Relaxed) == missing;
         let are_hidden = later == count && (is_confirmed || missing > SHORT_LIVED);
         if missing == 0 || are_hidden || looks >= LOOKS {
-            return Ok(page);
+            return Ok(api.bounded(host, page).await);
         }
         (count, looks) = (later, looks + 1);
     }

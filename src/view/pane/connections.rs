@@ -166,14 +166,8 @@ fn state(row: &ConnectionRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
 
 /// How long it had been blocked when it was listed. It may have been released since.
 fn held_for(row: &ConnectionRow, scene: &Scene<'_>) -> Option<Duration> {
-    Some(
-        scene
-            .app
-            .model
-            .connections
-            .seen_at()?
-            .since(row.held_since?),
-    )
+    let listed_at = scene.app.model.connections.seen_at()?;
+    Some(listed_at.since(row.held_since?)).filter(|held| held.as_secs() > 0)
 }
 
 fn flow(rate: Option<f64>, scene: &Scene<'_>) -> Vec<Span<'static>> {

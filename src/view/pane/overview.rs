@@ -129,16 +129,16 @@ fn below_path(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
 fn messages(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let model = &scene.app.model;
     let mut title = vec![paint::title(scene, "Messages", Focused::No)];
-    if model.current_totals(scene.at).is_none() || model.keeps_no_statistics(scene.at) {
-        title.extend(doubt(scene, &why_no_totals(scene)));
-    } else if !model.partitioned(scene.at).is_empty() {
+    let totals = model.figures_of_one_side(scene.at);
+    if totals.messages.is_some() && !model.partitioned(scene.at).is_empty() {
         title.extend(doubt(scene, "of one side of the partition"));
+    } else if model.current_totals(scene.at).is_none() || model.keeps_no_statistics(scene.at) {
+        title.extend(doubt(scene, &why_no_totals(scene)));
     } else if let missing @ 1.. = scene.app.changes.depth.unavailable {
         let queues = crate::model::words::count(missing, "unavailable queue");
         title.extend(doubt(scene, &format!("without {queues}")));
     }
     let body = paint::section(buf, area, scene, title, Focused::No);
-    let totals = model.figures_of_one_side(scene.at);
     let count = |value: Option<u64>| scene.figure(value.map(format::count));
     let rate = |value: Option<f64>| scene.figure(value.map(format::rate));
     let Churn {

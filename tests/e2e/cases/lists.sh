@@ -57,11 +57,17 @@ case_a_user_of_few_rights_is_told_that_there_may_be_more() {
     expect "a queue that it may not see" declare_queue orders classic
     jq -n --rawfile password "$LAB_STATE/password" '{password: ($password | rtrimstr("\n")), tags: "management"}' |
         api rabbit-node1 users/tenant -X PUT --data-binary @-
+    ctl node1 add_vhost shop
+    ctl node1 set_permissions -p shop tenant '.*' '.*' '.*'
+    ctl node1 set_permissions -p shop "$LAB_USER" '.*' '.*' '.*'
+    api rabbit-node1 queues/shop/own -X PUT --data-binary '{"durable":true}'
     sed -i 's/^username = "rmqtop"$/username = "tenant"/' "$(config_file)"
+    eventually 20 "its own queue, with figures" lists queues 'map([.queue, .ready, .consumers]) == [["own", 0, 0]]'
     local list
     for list in queues connections channels; do
         rmqtop "$list"
         expect "$list are not said to be complete" says 'there may be more'
     done
     api rabbit-node1 users/tenant -X DELETE
+    ctl node1 delete_vhost shop
 }

@@ -102,7 +102,7 @@ async fn many_queues_are_listed_in_one_request() {
     assert!(page.is_whole());
     assert_eq!(page.rows.len(), 3000);
     assert!(page.rows.iter().all(|row| row.figures().messages.is_none()));
-    assert_eq!(asked(&server).await[1..], [COUNT, WHOAMI, QUEUES]);
+    assert_eq!(asked(&server).await[1..], [COUNT, QUEUES, WHOAMI]);
 }
 
 #[rstest::rstest]
@@ -116,14 +116,14 @@ async fn the_count_is_only_trusted_for_a_user_who_monitors(
 ) {
     let server = counting(2).await;
     with_statistics(&server, &rows(2, r#","messages":0"#)).await;
-    without_statistics(&server, &rows(2, "")).await;
     let user = format!(r#"{{"name":"monitor","tags":["{tag}"]}}"#);
     let answer = Mock::given(path(WHOAMI)).respond_with(json(200, &user));
     answer.mount(&server).await;
     let bench = bench(&[&server.uri()]);
     bench.queues().await;
     let before = asked(&server).await.len();
-    assert_eq!(bench.queues().await.exist, exist);
+    let page = bench.queues().await;
+    assert_eq!((page.exist, page.is_counted()), (exist, true));
     let later = asked(&server).await.split_off(before);
     let again = later.iter().filter(|it| *it == WHOAMI).count();
     assert_eq!(again, questions, "a missing tag may be granted at any time");

@@ -23,15 +23,6 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let halves = Layout::horizontal([Constraint::Fill(1); 2]).spacing(2);
     let [left, right]: [Rect; 2] = area.layout(&halves);
     let none = match depth.unavailable {
-        0 if scene
-            .app
-            .model
-            .queues
-            .last()
-            .is_some_and(|it| !it.is_whole()) =>
-        {
-            "the listed queues are empty"
-        }
         0 => "all queues are empty",
         _ => "the available queues are empty",
     };
