@@ -59,7 +59,7 @@ case_a_user_of_few_rights_is_told_that_there_may_be_more() {
         api rabbit-node1 users/tenant -X PUT --data-binary @-
     ctl node1 add_vhost shop
     ctl node1 set_permissions -p shop tenant '.*' '.*' '.*'
-    ctl node1 set_permissions -p shop "$LAB_USER" '.*' '.*' '.*'
+    ctl node1 set_permissions -p shop guest '.*' '.*' '.*'
     api rabbit-node1 queues/shop/own -X PUT --data-binary '{"durable":true}'
     sed -i 's/^username = "rmqtop"$/username = "tenant"/' "$(config_file)"
     eventually 20 "its own queue, with figures" lists queues 'map([.queue, .ready, .consumers]) == [["own", 0, 0]]'
