@@ -180,7 +180,8 @@ impl App {
         let Some(mut top) = self.modals.pop() else {
             return Vec::new();
         };
-        let page = self.page();
+        // A confirmation shows four lines fewer than a list, and paging must skip none of them.
+        let page = self.page().saturating_sub(4).max(1);
         match &mut top {
             Modal::Confirm(confirm) => {
                 let answer = confirm.key(press, moving(&self.keymap, press), page, now);

@@ -387,3 +387,17 @@ fn overview_names_a_load_balancer_with_an_uneven_share() {
     let words = "HAProxy on rabbit-node1 has 100% more clients than its share";
     shows(&Stage::on(&scene).text(200, 50), &[&["Load", words]]);
 }
+
+#[test]
+fn the_details_of_a_connection_say_when_its_list_is_old() {
+    let mut stage = Stage::on(&scene());
+    stage.press("4 enter");
+    let says = |stage: &mut Stage| {
+        let text = stage.text(120, 40);
+        text.lines()
+            .any(|line| line.contains('│') && line.contains("listed 32s ago"))
+    };
+    assert!(!says(&mut stage));
+    stage.passes(Duration::from_secs(30));
+    assert!(says(&mut stage), "{}", stage.text(120, 40));
+}

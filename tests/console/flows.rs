@@ -90,6 +90,27 @@ fn an_action_is_surveyed_shown_confirmed_and_only_then_run() {
 }
 
 #[test]
+fn paging_through_a_plan_skips_no_line() {
+    let seen = |key: &str| {
+        let mut stage = confirming();
+        stage.update(Msg::Resized {
+            width: 80,
+            height: 20,
+        });
+        let mut lines = std::collections::BTreeSet::new();
+        for _ in 0..100 {
+            lines.extend(stage.body(80, 20).lines().map(str::to_owned));
+            stage.press(key);
+        }
+        lines.retain(|line| !line.contains("more lines below"));
+        lines
+    };
+    let by_line = seen("down");
+    assert!(by_line.len() > 20, "the plan must not fit on one page");
+    assert_eq!(seen("pagedown"), by_line);
+}
+
+#[test]
 fn only_typing_the_name_confirms() {
     let mut stage = confirming();
     stage.update(Msg::Paste("rabbit@rabbit-node3".to_owned()));

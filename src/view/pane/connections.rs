@@ -189,6 +189,11 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
     let Some(row) = found else {
         return page.say(Role::Text, "this connection is closed");
     };
+    let scene = &page.scene;
+    let age = super::aged(scene, &scene.app.model.connections, SourceKind::Connections);
+    if let Some(note) = age.first() {
+        page.say(Role::Unknown, note.content.trim_start());
+    }
     page.heading("Client");
     let text = |word: &Option<Shown>| word.as_ref().map(ToString::to_string);
     page.figure("user", text(&row.user));
@@ -214,7 +219,8 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
     page.figure("state", text(&row.state));
     if row.is_held() {
         let since = held_for(row, &page.scene);
-        page.figure("blocked for", since.map(format::age));
+        let least = since.map(|held| format!("at least {}", format::age(held)));
+        page.figure("blocked for", least);
         page.say(
             Role::Warn,
             "a member has an alarm: nobody can publish until it clears",
