@@ -120,7 +120,12 @@ impl Model {
     /// Client connections to the cluster, from the statistics, or else summed over the members' own
     /// counts. During a partition the statistics cover only one side.
     pub fn connection_count(&self, now: Moment) -> Option<u64> {
-        self.figures(now).objects.connections.or_else(|| {
+        // Not through `figures`, which may add up all queues.
+        let counted = self
+            .current_totals(now)
+            .filter(|_| self.partitioned(now).is_empty());
+        let counted = counted.and_then(|totals| totals.objects.connections);
+        counted.or_else(|| {
             let members = self.members();
             let own = members
                 .iter()

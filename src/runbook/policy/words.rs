@@ -2,7 +2,7 @@
 //! they gain and lose.
 
 use crate::invocation::quoted;
-use crate::model::broker::Policy;
+use crate::model::broker::{Policy, QueueFigures};
 use crate::model::format::{age, bytes};
 use crate::model::list::Tally;
 use crate::model::policy::effect::{Policies, Preview, Shift};
@@ -80,44 +80,36 @@ fn too_long(rows: &[&QueueRow], limit: u64) -> Option<String> {
 }
 
 fn too_large(rows: &[&QueueRow], limit: u64) -> Option<String> {
-    let is_large = |row: &&&QueueRow| {
-        let figures = row.figures();
-        figures.messages != Some(0) && figures.bytes.is_none_or(|all| all > limit)
-    };
-    let large: Vec<_> = rows.iter().filter(is_large).map(|row| &row.name).collect();
-    (!large.is_empty()).then(|| {
-        format!(
-            "whatever exceeds {} in {} will be dropped or dead-lettered at once, the oldest first",
-            bytes(limit),
-            some(large.iter())
-        )
-    })
+    let names = names(rows, |it| {
+        it.messages != Some(0) && it.bytes.is_none_or(|all| all > limit)
+    })?;
+    let limit = bytes(limit);
+    Some(format!(
+        "whatever exceeds {limit} in {names} will be dropped or dead-lettered at once, the oldest first"
+    ))
 }
 
 fn too_old(rows: &[&QueueRow], ms: u64) -> Option<String> {
-    let filled = rows.iter().filter(|row| row.figures().messages != Some(0));
-    let filled: Vec<_> = filled.map(|row| &row.name).collect();
-    (!filled.is_empty()).then(|| {
-        format!(
-            "messages that wait in {} for more than {} may be dropped or dead-lettered",
-            some(filled.iter()),
-            age(Duration::from_millis(ms))
-        )
-    })
+    let names = names(rows, |it| it.messages != Some(0))?;
+    let limit = age(Duration::from_millis(ms));
+    Some(format!(
+        "messages that wait in {names} for more than {limit} may be dropped or dead-lettered"
+    ))
 }
 
 fn unused(rows: &[&QueueRow], ms: u64) -> Option<String> {
-    let unused = rows
-        .iter()
-        .filter(|row| row.figures().consumers.unwrap_or(0) == 0);
-    let unused: Vec<_> = unused.map(|row| &row.name).collect();
-    (!unused.is_empty()).then(|| {
-        format!(
-            "{} will be deleted with all messages if left unused for {}",
-            some(unused.iter()),
-            age(Duration::from_millis(ms))
-        )
-    })
+    let names = names(rows, |it| it.consumers.unwrap_or(0) == 0)?;
+    let limit = age(Duration::from_millis(ms));
+    Some(format!(
+        "{names} will be deleted with all messages if left unused for {limit}"
+    ))
+}
+
+/// The queues whose figures pass the test; `None` if there is none.
+fn names(rows: &[&QueueRow], test: impl Fn(QueueFigures) -> bool) -> Option<String> {
+    let found = rows.iter().filter(|row| test(row.figures()));
+    let found: Vec<_> = found.map(|row| &row.name).collect();
+    (!found.is_empty()).then(|| some(found.iter()))
 }
 
 /// The effect on the queues that are listed.
