@@ -48,6 +48,9 @@ impl Finding {
     }
 }
 
+/// How the title of a partition begins.
+const PARTITION: &str = "network partition";
+
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let mut pairs = model.denials(now);
     if let Some(reported) = reported(model, now) {
@@ -59,19 +62,16 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             .map(|(it, _)| it)
             .collect();
         pairs.retain(|(one, other)| !met.contains(one) || !met.contains(other));
-        let apart = (!pairs.is_empty()).then(|| apart(model, &pairs, now));
-        let apart = apart.filter(|apart| apart.title != reported.title);
-        // Both would begin alike, and look like one finding twice.
-        let apart = apart.map(|mut apart| {
-            apart.title = apart.title.replacen("network partition", "still apart", 1);
-            apart
-        });
+        let is_other =
+            !pairs.is_empty() && sides(model, &pairs) != sides(model, &model.partitions(now));
+        // With the same beginning, both would look like one finding twice.
+        let apart = is_other.then(|| apart("still apart", model, &pairs, now));
         return std::iter::once(reported).chain(apart).collect();
     }
     if pairs.is_empty() {
         doubts(model, now)
     } else {
-        vec![apart(model, &pairs, now)]
+        vec![apart(PARTITION, model, &pairs, now)]
     }
 }
 
@@ -112,7 +112,7 @@ fn reported(model: &Model, now: Moment) -> Option<Finding> {
         let against = denials.iter().filter(|(_, denied)| denied == trust);
         against.count() * 2 <= model.members().len()
     });
-    let finding = found("N3", Severity::Critical, model, &pairs)
+    let finding = found("N3", Severity::Critical, PARTITION, model, &pairs)
         .evidence(lines)
         .causes([
             "the network between them was cut, or one of them paused; they have reconnected, but \
@@ -124,7 +124,12 @@ fn reported(model: &Model, now: Moment) -> Option<Finding> {
     })
 }
 
-fn apart(model: &Model, pairs: &BTreeSet<(NodeName, NodeName)>, now: Moment) -> Finding {
+fn apart(
+    what: &str,
+    model: &Model,
+    pairs: &BTreeSet<(NodeName, NodeName)>,
+    now: Moment,
+) -> Finding {
     let lasting = pairs.iter().any(|(_, name)| model.is_settled(name, now));
     let severity = if lasting {
         Severity::Critical
@@ -139,7 +144,7 @@ fn apart(model: &Model, pairs: &BTreeSet<(NodeName, NodeName)>, now: Moment) -> 
         .filter_map(|(_, name)| Some(model.disagreements.get(name)?.since))
         .min();
     let age = since.map_or(0, |since| now.since(since).as_secs());
-    let mut finding = found("D16", severity, model, pairs);
+    let mut finding = found("D16", severity, what, model, pairs);
     if !lasting {
         let doubted: BTreeSet<&NodeName> = pairs.iter().map(|(_, name)| name).collect();
         finding.title = match Vec::from_iter(doubted).as_slice() {
@@ -169,10 +174,11 @@ fn apart(model: &Model, pairs: &BTreeSet<(NodeName, NodeName)>, now: Moment) -> 
 fn found(
     id: &str,
     severity: Severity,
+    what: &str,
     model: &Model,
     pairs: &BTreeSet<(NodeName, NodeName)>,
 ) -> Finding {
-    let title = format!("network partition: {}", sides(model, pairs));
+    let title = format!("{what}: {}", sides(model, pairs));
     Finding::new(id, severity, model.subject(), title)
 }
 
