@@ -5,7 +5,7 @@
 use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
-use crate::model::vip::VipVerdict;
+use crate::model::vip::{VipVerdict, VipView};
 use crate::model::vrrp::{Preempts, VrrpInstance};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -57,6 +57,27 @@ fn skew(instance: &VrrpInstance, priority: i32) -> Duration {
 }
 
 impl Model {
+    /// What a failure of HAProxy on the holder of `vip` would do, as a sentence; `None` if there is
+    /// nothing to foretell.
+    pub fn without_haproxy(&self, vip: &VipView, now: Moment) -> Option<String> {
+        // With two holders, neither would take the VIP over from the other.
+        let [holder] = vip.holders.as_slice() else {
+            return None;
+        };
+        let is_down = |host| self.haproxy_runs(host, now) == Some(false);
+        if self.inventory.host(holder)?.balancer.is_none() || is_down(holder) {
+            return None;
+        }
+        let takeover = self.takeover(holder, vip.address, Failing::Haproxy, now);
+        let but = match &takeover {
+            Takeover::By(next, _) if is_down(next) => {
+                ", but would serve no client: its own HAProxy does not run"
+            }
+            Takeover::By(..) | Takeover::Never(_) | Takeover::Unknown(_) => "",
+        };
+        Some(format!("if HAProxy failed on {holder}: {takeover}{but}"))
+    }
+
     /// What happens to `address` if this fails on `holder`, which has it.
     pub fn takeover(
         &self,

@@ -23,7 +23,6 @@ use crate::model::name::HostName;
 use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
-use crate::model::vip::takeover::{Failing, Takeover};
 use crate::model::vip::{VipVerdict, VipView};
 use crate::model::vrrp::{VrrpInstance, VrrpReport};
 use crate::timeline::names;
@@ -103,24 +102,7 @@ fn verdict(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, vip: &VipView) -> Re
     };
     let room = usize::from(body.width.saturating_sub(4));
     let mut used = 0;
-    let model = &scene.app.model;
-    let balances = |holder: &&HostName| {
-        let entry = model.inventory.host(holder);
-        // If HAProxy has already failed, the outcome is on screen.
-        let has_failed = model.haproxy_runs(holder, scene.at) == Some(false);
-        // With two holders, neither would take the VIP over from the other.
-        vip.holders.len() == 1 && !has_failed && entry.is_some_and(|entry| entry.balancer.is_some())
-    };
-    let foretold = vip.holders.first().filter(balances).map(|holder| {
-        let takeover = model.takeover(holder, vip.address, Failing::Haproxy, scene.at);
-        let but = match &takeover {
-            Takeover::By(next, _) if model.haproxy_runs(next, scene.at) == Some(false) => {
-                ", but would serve no client: its own HAProxy does not run"
-            }
-            Takeover::By(..) | Takeover::Never(_) | Takeover::Unknown(_) => "",
-        };
-        format!("if HAProxy failed on {holder}: {takeover}{but}")
-    });
+    let foretold = scene.app.model.without_haproxy(vip, scene.at);
     let lines = vip.evidence.iter().chain(&foretold);
     let lines = lines.flat_map(|why| text::wrap(why, room));
     for (line, at) in lines.zip(paint::lines(body)) {
