@@ -2,7 +2,7 @@
 
 use super::rows::KnownQueues;
 use crate::config::{Cluster, Management};
-use crate::model::broker::BrokerReport;
+use crate::model::broker::{ApiUser, BrokerReport};
 use crate::model::list::Page;
 use crate::model::name::{HostName, NodeName};
 use crate::model::observation::{FailureKind, SourceFailure, SourceKind};
@@ -12,7 +12,7 @@ use crate::sources::client::{Answer, Client, Limits};
 use hyper::body::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::mpsc::Sender;
 use tokio::time::timeout;
@@ -117,22 +117,27 @@ impl Api {
     /// Drops the total of a list unless the user monitors. The broker tells others only of their own
     /// queues and clients, and calls that the total (`rabbit_mgmt_wm_overview`; seen on 4.0.5).
     pub(super) async fn bounded<T>(&self, host: &HostName, mut page: Page<T>) -> Page<T> {
-        let known = || {
-            self.is_monitor
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-        };
-        let before = *known();
-        if before != Some(true) {
+        if *self.monitors() != Some(true) {
             let answer = self.get(host, OWN_WORD).await.and_then(super::expect_ok);
-            let user = answer.and_then(|answer| super::rows::user(&answer)).ok();
-            let monitors = user.map(|user| user.has_any(&["monitoring", "administrator"]));
-            *known() = monitors.or(before);
+            if let Ok(user) = answer.and_then(|answer| super::rows::user(&answer)) {
+                self.learn_user(&user);
+            }
         }
-        if *known() == Some(false) {
+        if *self.monitors() == Some(false) {
             page.exist = None;
         }
         page
+    }
+
+    /// Remembers whether the user monitors; a tag can be taken away at any time.
+    pub(super) fn learn_user(&self, user: &ApiUser) {
+        *self.monitors() = Some(user.has_any(&["monitoring", "administrator"]));
+    }
+
+    fn monitors(&self) -> MutexGuard<'_, Option<bool>> {
+        self.is_monitor
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Allows a rejected password to be retried.

@@ -362,6 +362,9 @@ impl Source for ClusterView {
             } else {
                 self.ask_for_list().await
             };
+            if let Ok(Payload::User(user)) = &outcome {
+                self.api.learn_user(user);
+            }
             seen(SourceId::new(self.kind, host), begun, outcome)
         }
         .boxed()

@@ -129,6 +129,23 @@ async fn the_count_is_only_trusted_for_a_user_who_monitors(
     assert_eq!(again, questions, "a missing tag may be granted at any time");
 }
 
+#[tokio::test]
+async fn the_count_is_no_longer_trusted_once_the_tag_is_gone() {
+    let server = counting(2).await;
+    with_statistics(&server, &rows(2, r#","messages":0"#)).await;
+    let user = |tags: &str| {
+        let user = format!(r#"{{"name":"monitor","tags":[{tags}]}}"#);
+        Mock::given(path(WHOAMI)).respond_with(json(200, &user))
+    };
+    let tagged = user(r#""monitoring""#).mount_as_scoped(&server).await;
+    let bench = bench(&[&server.uri()]);
+    assert_eq!(bench.queues().await.exist, Some(2));
+    drop(tagged);
+    user(r#""management""#).mount(&server).await;
+    bench.ask(SourceKind::User).await.outcome.unwrap();
+    assert_eq!(bench.queues().await.exist, None);
+}
+
 /// Only the statistics show mirrors.
 #[tokio::test]
 async fn many_queues_with_mirrors_are_listed_with_statistics() {
