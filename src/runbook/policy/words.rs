@@ -57,6 +57,12 @@ fn losses(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -> Vec<Strin
     ];
     let mut losses: Vec<String> = losses.into_iter().flatten().collect();
     if !losses.is_empty() {
+        if drops && (limit("max-length").is_some() || limit("max-length-bytes").is_some()) {
+            // The list of queues has no arguments.
+            let own =
+                "a queue declared with x-overflow reject-publish refuses new messages instead";
+            losses.push(own.to_owned());
+        }
         losses.push("undoing the policy does not bring these messages back".to_owned());
     }
     losses
