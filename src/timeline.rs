@@ -427,14 +427,7 @@ impl Change {
                 to,
                 ..
             } => format!("{server} on {balancer}: {to}"),
-            Self::Source {
-                source,
-                error: Some(error),
-            } => format!("{source} fails: {error}"),
-            Self::Source {
-                source,
-                error: None,
-            } => format!("{source} answers"),
+            Self::Source { source, error } => readable(source, error.as_ref()),
             Self::Leaders { from, to, queues } => {
                 let leaders = if *queues == 1 { "leader" } else { "leaders" };
                 format!("{queues} queue {leaders} moved from {from} to {to}")
@@ -465,6 +458,15 @@ impl Change {
             },
         }
     }
+}
+
+fn readable(source: &SourceId, error: Option<&Shown>) -> String {
+    let Some(error) = error.map(Shown::as_str) else {
+        return format!("can read {source} again");
+    };
+    // Some failures begin with their source.
+    let own = error.strip_prefix(&format!("{source}: "));
+    format!("cannot read {source}: {}", own.unwrap_or(error))
 }
 
 fn in_haproxys_word<S: Serializer>(status: &ServerStatus, out: S) -> Result<S::Ok, S::Error> {
