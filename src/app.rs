@@ -57,7 +57,7 @@ use loss::Loss;
 use modal::Modal;
 use modal::form::Form;
 use modal::palette::Entry;
-use msg::{Msg, Ticket};
+use msg::{Fit, Msg, Ticket};
 use notice::{Notice, Tone};
 use past::Past;
 use runs::Runs;
@@ -126,6 +126,7 @@ pub struct App {
     drafts: BTreeMap<&'static str, Form>,
     tickets: u64,
     size: (u16, u16),
+    fit: Fit,
     news: News,
     /// When the operator last did something, or news last came.
     stirred: Option<Moment>,
@@ -173,6 +174,7 @@ impl App {
             resumed: None,
             drafts: BTreeMap::new(),
             tickets: 0,
+            fit: Fit::default(),
             size: (80, 24),
             news: News::None,
             stirred: None,
@@ -289,7 +291,7 @@ impl App {
             self.model.apply(observation);
         }
         self.judge(now);
-        let was_paused = self.resumed.is_some();
+        let resumed = self.resumed;
         if self.catches_up(now) {
             // Values that are outdated only because of the pause are not changes.
             return;
@@ -299,8 +301,8 @@ impl App {
             .map(|run| run.record.plan.action.to_string());
         let (model, findings) = (&self.model, &self.findings);
         let news = model.remembering(|| self.changes.look(model, findings, run.as_deref(), now));
-        if was_paused {
-            self.changes.follow_pause(now);
+        if let Some(resumed) = resumed {
+            self.changes.follow_pause(&self.model, resumed, now);
         }
         self.news = if is_awaited { News::Some } else { news };
         if self.news == News::Some {

@@ -213,6 +213,7 @@ impl Model {
     pub fn take_lists(&mut self, earlier: &Self) {
         self.queues = earlier.queues.clone();
         self.queues_are_well = earlier.queues_are_well;
+        self.queues_uncounted = earlier.queues_uncounted;
         self.counts_apart = earlier.counts_apart;
         self.depths = earlier.depths.clone();
         self.statistics = earlier.statistics.clone();
@@ -359,6 +360,12 @@ impl Model {
     pub fn is_back_for(&self, name: &NodeName, now: Moment) -> Option<Duration> {
         let (runs, changed) = self.presence.get(name)?;
         runs.then_some(now.since((*changed)?))
+    }
+
+    /// Whether a member was last seen not to run. Until the others give up on it, they list its queues
+    /// and clients as they last were.
+    pub fn is_absent(&self, name: &NodeName) -> bool {
+        self.presence.get(name).is_some_and(|(runs, _)| !runs)
     }
 
     /// When the holders of `address` last changed, if that was seen.

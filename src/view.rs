@@ -26,7 +26,7 @@ pub mod theme;
 pub mod words;
 
 use crate::app::App;
-use crate::app::msg::PlacedRow;
+use crate::app::msg::{Fit, PlacedRow};
 use crate::model::moment::Moment;
 use ratatui::Frame;
 use ratatui::buffer::Buffer;
@@ -41,8 +41,8 @@ pub const SMALLEST: (u16, u16) = (60, 20);
 /// Facts that are only known after drawing.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Drawn {
-    /// How many lines the topmost content can be scrolled.
-    pub scroll_limit: usize,
+    /// What keys depend on.
+    pub fit: Fit,
     /// The position of the terminal's cursor; `None` without one.
     pub cursor: Option<(u16, u16)>,
     /// The rows that can be clicked, with their places on screen.
@@ -75,12 +75,11 @@ pub fn draw_on(buf: &mut Buffer, area: Rect, app: &App, theme: &Theme, now: Mome
     let mut drawn = footer::draw(buf, foot, &scene);
     match modal::draw(buf, body, &scene) {
         // The filter of details is typed in the footer.
-        Some(on_top) if app.filter_of_details().is_some() => {
-            drawn.scroll_limit = on_top.scroll_limit;
-        }
+        Some(on_top) if app.filter_of_details().is_some() => drawn.fit = on_top.fit,
         Some(on_top) => drawn = on_top,
         None => drawn.rows = scene.rows.take(),
     }
+    drawn.fit.lacks_rankings = scene.lacks_rankings.get();
     drawn
 }
 

@@ -11,6 +11,7 @@ use crate::model::history::History;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName, RunId};
 use crate::model::node::NodeState;
+use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;
 use crate::model::vip::VipVerdict;
 use crate::timeline::{Change, Differences, VipState, names};
@@ -40,6 +41,8 @@ pub struct Changes {
     answered: usize,
     /// The number of the latest move whose cause is settled.
     explained: Option<u64>,
+    /// The lists that have not been read since the last pause, and when they were read before it.
+    unread: Vec<(SourceKind, Option<Moment>)>,
     /// The metrics of the last few minutes.
     pub history: History,
     /// The deepest queues, and those that grow fastest.
@@ -167,6 +170,25 @@ impl Entry {
     }
 }
 
+/// When a source for the whole cluster last answered.
+fn answered_at(model: &Model, kind: SourceKind) -> Option<Moment> {
+    model.sources.get(&(kind, None))?.answered_at
+}
+
+/// Whether a list of this kind shows the change.
+fn stems_from(change: &Change, kind: SourceKind) -> bool {
+    let ages = change
+        .finding()
+        .into_iter()
+        .flat_map(|it| &it.evidence_ages);
+    ages.map(|age| age.source).any(|source| source == kind)
+        || matches!(
+            (change, kind),
+            (Change::Leaders { .. }, SourceKind::Queues)
+                | (Change::Policy { .. }, SourceKind::Policies)
+        )
+}
+
 impl Changes {
     /// Compares the model with its previous state. `run` is the run in progress on this cluster.
     pub fn look(
@@ -176,8 +198,8 @@ impl Changes {
         run: Option<&str>,
         now: Moment,
     ) -> News {
-        self.history.look(model, now);
         self.depth.look(model, now);
+        self.history.look(model, self.depth.unavailable, now);
         let found = self.last.look(model, findings, now);
         let answered = model.sources.values();
         let answered = answered.filter(|status| status.answered_at.is_some());
@@ -207,17 +229,41 @@ impl Changes {
                 self.add(what, subject.clone(), cause, now);
             }
         }
+        self.follow_late_lists(model, now);
         self.explain_move(model, run, now);
         self.explain_faults(findings, now);
         news
     }
 
-    /// Notes that the changes seen at `now` were the first after a pause.
-    pub(super) fn follow_pause(&mut self, now: Moment) {
-        let latest = self.entries.iter_mut().rev();
-        for entry in latest.take_while(|entry| entry.at == now) {
-            entry.follows_pause = true;
+    /// Notes that the changes seen at `now` were the first after a pause that ended at `resumed`.
+    pub(super) fn follow_pause(&mut self, model: &Model, resumed: Moment, now: Moment) {
+        self.seen_at(now)
+            .for_each(|entry| entry.follows_pause = true);
+        let lists = [SourceKind::Queues, SourceKind::Policies].into_iter();
+        let lists = lists.map(|kind| (kind, answered_at(model, kind)));
+        self.unread = lists
+            .filter(|(_, at)| at.is_some_and(|at| at < resumed))
+            .collect();
+    }
+
+    /// A slow list brings its changes from the pause later than the other sources.
+    fn follow_late_lists(&mut self, model: &Model, now: Moment) {
+        let has_come = |(kind, before): &mut (SourceKind, _)| answered_at(model, *kind) != *before;
+        let come: Vec<SourceKind> = self
+            .unread
+            .extract_if(.., has_come)
+            .map(|it| it.0)
+            .collect();
+        for entry in self.seen_at(now) {
+            if let Event::Cluster(change) = &entry.what {
+                entry.follows_pause |= come.iter().any(|kind| stems_from(change, *kind));
+            }
         }
+    }
+
+    fn seen_at(&mut self, now: Moment) -> impl Iterator<Item = &mut Entry> {
+        let latest = self.entries.iter_mut().rev();
+        latest.take_while(move |entry| entry.at == now)
     }
 
     /// Removes the entry that `change` ends, if it is newer than `MOMENT`. Returns whether the state
@@ -355,6 +401,7 @@ impl Changes {
             known: self.known.clone(),
             announced: self.announced.clone(),
             answered: self.answered,
+            unread: Vec::new(),
             history: self.history.until(at),
             depth,
         }

@@ -13,7 +13,7 @@ use super::command::{Command, Motion};
 use super::effect::{Effect, Leaving};
 use super::field::Edit;
 use super::keymap::Keymap;
-use super::msg::{KeyPress, Stroke, Ticket};
+use super::msg::{Fit, KeyPress, Stroke, Ticket};
 use super::notice::Tone;
 use super::run::Run;
 use crate::action::Action;
@@ -180,8 +180,8 @@ impl App {
         let Some(mut top) = self.modals.pop() else {
             return Vec::new();
         };
-        // A confirmation shows four lines fewer than a list, and paging must skip none of them.
-        let page = self.page().saturating_sub(4).max(1);
+        // Before its first frame, a short step skips no line.
+        let page = self.fit.page.unwrap_or(1).max(1);
         match &mut top {
             Modal::Confirm(confirm) => {
                 let answer = confirm.key(press, moving(&self.keymap, press), page, now);
@@ -354,9 +354,11 @@ impl App {
         }
     }
 
-    /// Clamps the scroll offset to a limit that is only known after drawing. Otherwise a key held too
-    /// long would need as many presses to scroll back.
-    pub fn settle(&mut self, scroll_limit: usize) {
+    /// Takes note of what is only known after drawing. The scroll offset is clamped; otherwise a key
+    /// held too long would need as many presses to scroll back.
+    pub fn settle(&mut self, fit: Fit) {
+        self.fit = fit;
+        let scroll_limit = fit.scroll_limit;
         match self.modals.last_mut() {
             Some(
                 Modal::Help(scroll)

@@ -97,6 +97,17 @@ pub enum Stroke {
     Held,
 }
 
+/// How the last frame was laid out, as far as keys depend on it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Fit {
+    /// How many lines the topmost content can be scrolled.
+    pub scroll_limit: usize,
+    /// How many lines of it are on screen; `None` if it does not scroll.
+    pub page: Option<usize>,
+    /// Whether the Overview had no room for the deepest queues.
+    pub lacks_rankings: bool,
+}
+
 /// A row of a list on screen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PlacedRow {

@@ -9,7 +9,7 @@ use super::field::Field;
 use super::focus::Side;
 use super::list::{Choice, Faults, List, ListState};
 use super::modal::columns::ColumnMenu;
-use super::modal::palette::Palette;
+use super::modal::palette::{Entry, Palette};
 use super::modal::{Modal, Scroll};
 use super::msg::{KeyPress, PlacedRow, Stroke, Turn};
 use super::notice::Tone;
@@ -106,7 +106,7 @@ impl App {
             Command::HistoryBack => self.trail.back(),
             Command::HistoryForward => self.trail.forward(),
             Command::Palette => self.find(""),
-            Command::Save => self.find("save-"),
+            Command::Save => self.offer_to_save(now),
             Command::SaveAs(form) => return vec![Effect::Save(form)],
             Command::Suspend => return vec![Effect::Suspend],
             Command::Help => self.modals.push(Modal::Help(Scroll::default())),
@@ -170,6 +170,14 @@ impl App {
     /// Opens the palette with this text.
     fn find(&mut self, typed: &str) {
         let palette = Palette::new(&self.commands, &self.setup.others, &self.recent, typed);
+        self.modals.push(Modal::Palette(palette));
+    }
+
+    /// Lists the formats, with the cursor on the first that this view can be saved in.
+    fn offer_to_save(&mut self, now: Moment) {
+        let mut palette = Palette::new(&self.commands, &self.setup.others, &self.recent, "save-");
+        let is_possible = |entry: &Entry| matches!(entry, Entry::Command(it) if self.availability(it.command, now) == Availability::Enabled);
+        palette.selected = palette.matches().iter().position(is_possible).unwrap_or(0);
         self.modals.push(Modal::Palette(palette));
     }
 

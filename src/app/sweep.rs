@@ -43,6 +43,8 @@ impl App {
             "only very many queues need counting"
         } else if self.pane() != self.panes.home && !self.lists_very_many() {
             "this view shows no messages of queues"
+        } else if self.pane() == self.panes.home && self.fit.lacks_rankings && !self.is_counting() {
+            "there is no room for the deepest queues here; sort the Queues pane by READY"
         } else {
             return Availability::Enabled;
         };

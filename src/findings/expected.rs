@@ -8,8 +8,9 @@ use crate::model::moment::Moment;
 use crate::model::subject::Subject;
 
 /// What follows from stopping, starting, draining or removing a member.
-const OF_A_MEMBER: [&str; 15] = [
+const OF_A_MEMBER: [&str; 16] = [
     "N1", "N2", "N4", "D1", "D2", "D3", "D15", "D16", "S1", "S2", "S3", "S4", "Q1", "Q2", "Q6",
+    "Q8",
 ];
 
 /// Whether it counts, though a run could have caused it.
@@ -55,6 +56,8 @@ fn is_caused(model: &Model, finding: &Finding, now: Moment) -> bool {
         }
         ("H1" | "D20", Subject::Balancer(host)) => expected.balancers.contains(host),
         ("V1" | "V2", _) => expected.moves_vips,
+        // A member that stops leaves its mirrors to others, and comes back with empty ones.
+        ("Q8", _) => !expected.nodes.is_empty(),
         ("N5", _) => {
             let mut away = model.nodes(now).into_iter().filter(|it| it.state.is_away());
             away.all(|it| expected.nodes.contains(&it.name))

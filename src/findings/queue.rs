@@ -1,7 +1,7 @@
 //! Owns Q1 (queues that no client can use), Q2 (queues that one more fault would stop), Q3 (queues
 //! hidden from this user), Q4 (queues that have grown since their consumers left), Q5 (queues
-//! that only redeliver) and Q7 (queues whose consumers take no more). Queues with the same problem and
-//! the same missing nodes share one finding, however many there are.
+//! that only redeliver), Q7 (queues whose consumers take no more) and Q8 (mirrors that lag). Queues with
+//! the same problem and the same missing nodes share one finding, however many there are.
 
 use super::{Cause, Check, Explanation, Finding, Root, Severity, vhost};
 use crate::model::broker::{Backlog, QueuePage, QueueRow};
@@ -11,7 +11,7 @@ use crate::model::name::NodeName;
 use crate::model::node::NodeState;
 use crate::model::observation::SourceKind;
 use crate::model::queue::stalled::STALLS;
-use crate::model::queue::{Trouble, absent, trouble};
+use crate::model::queue::{Trouble, absent, is_unsynchronised, trouble};
 use crate::model::subject::Subject;
 use crate::model::words::{and, some};
 use crate::model::{Model, freshness_limit};
@@ -80,6 +80,16 @@ pub(super) const CHECK: Check = Check {
                 requeues what they hold. If a message may take this long, accept the finding.",
             origin: "RabbitMQ documentation, Consumer Acknowledgements: channel prefetch.",
         },
+        Explanation {
+            id: "Q8",
+            title: "a mirrored queue has no mirror in sync",
+            means: "Only the leader has the older messages. If its node stops, the queue stops \
+                too; if it crashes, a mirror takes over and those messages are lost.",
+            needs: "The management API with statistics, and a release before 4.0.",
+            next: "Run `mirror-sync` at a quiet time: the queue is blocked while it copies. The \
+                mirrors also catch up once consumers have taken the older messages.",
+            origin: "RabbitMQ 3.13 documentation, Classic Queue Mirroring: unsynchronised mirrors.",
+        },
     ],
 };
 
@@ -112,6 +122,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         .iter()
         .map(|((trouble, nodes), rows)| finding(model, trouble, nodes, rows, now))
         .collect();
+    found.extend(unsynchronised(model, suspects));
     // S5 reports rows that could not be read.
     let gap = gap.filter(|_| page.skipped_rows == 0);
     found.extend(gap.map(|gap| unseen(model, &gap)));
@@ -226,6 +237,23 @@ fn stalled(model: &Model, now: Moment) -> Option<Finding> {
             .causes([hangs])
             .causes(blocked),
     )
+}
+
+/// Q8.
+fn unsynchronised(model: &Model, rows: &[QueueRow]) -> Option<Finding> {
+    let rows: Vec<&QueueRow> = rows.iter().filter(|row| is_unsynchronised(row)).collect();
+    let (subject, which) = match rows.as_slice() {
+        [] => return None,
+        [row] => (
+            Subject::queue(&row.vhost, &row.name),
+            format!("{} has", row.name),
+        ),
+        several => (model.subject(), format!("{} queues have", several.len())),
+    };
+    let title = format!("{which} no mirror in sync");
+    let cause = "the mirrors are younger than some messages, and ha-sync-mode is manual";
+    let finding = Finding::new("Q8", Severity::Warning, subject, title);
+    Some(finding.evidence([names(&rows)]).causes([cause]))
 }
 
 fn finding(

@@ -28,6 +28,8 @@ pub struct Sample {
     pub unacknowledged: Option<f64>,
     /// Client connections.
     pub connections: Option<f64>,
+    /// Whether the messages of unavailable queues are missing from the counts.
+    pub lacks_queues: bool,
 }
 
 /// The metrics of the last few minutes, the latest last.
@@ -38,8 +40,9 @@ pub struct History {
 }
 
 impl History {
-    /// Takes a sample if the totals were queried again, successfully or not.
-    pub fn look(&mut self, model: &Model, now: Moment) {
+    /// Takes a sample if the totals were queried again, successfully or not. They lack the messages
+    /// of `unavailable` queues.
+    pub fn look(&mut self, model: &Model, unavailable: usize, now: Moment) {
         let seen_at = model.totals.seen_at();
         if seen_at.is_none() || seen_at == self.seen_at {
             return;
@@ -55,6 +58,7 @@ impl History {
             ready: count(figures.ready),
             unacknowledged: count(figures.unacknowledged),
             connections: count(model.connection_count(now)),
+            lacks_queues: unavailable > 0,
         });
         while self
             .samples

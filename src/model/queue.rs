@@ -110,6 +110,18 @@ impl Model {
             .ok_or(gap.map_or(NoQueue::Absent, NoQueue::Unknown))
     }
 
+    /// A member on which the list shows this queue as working, but that has gone away since.
+    pub fn outdated_by<'r>(&self, row: &'r QueueRow) -> Option<&'r NodeName> {
+        // Until the members give up on a dead node, they list its queues without a state.
+        let is_outdated = |since| since >= self.queues.seen_at() || row.state.is_none();
+        let has_left = |node: &&NodeName| {
+            let presence = self.presence.get(*node);
+            presence.is_some_and(|(runs, since)| !runs && is_outdated(*since))
+        };
+        let mut nodes = row.leader.iter().chain(row.online.iter());
+        nodes.find(has_left).filter(|_| trouble(row).is_none())
+    }
+
     /// The row of the queue that `subject` names, as it was last listed.
     pub fn queue_row(&self, subject: &Subject) -> Option<&QueueRow> {
         let Subject::Queue { vhost, name } = subject else {
@@ -144,6 +156,35 @@ pub fn trouble(row: &QueueRow) -> Option<Trouble> {
     } else {
         None
     }
+}
+
+/// Whether nothing is wrong with the queue or its replicas.
+pub fn is_well(row: &QueueRow) -> bool {
+    trouble(row).is_none() && !is_unsynchronised(row)
+}
+
+/// Whether a policy gives the queue mirrors.
+pub fn is_mirrored(row: &QueueRow) -> bool {
+    is_in_force(row, r#""ha-mode""#)
+}
+
+/// Whether the queue's leader alone has its older messages, and no mirror will copy them unasked
+/// (RabbitMQ 3.13 documentation, Classic Queue Mirroring: unsynchronised mirrors).
+pub fn is_unsynchronised(row: &QueueRow) -> bool {
+    let figures = row.figures();
+    row.members.len() > 1
+        && row.online.len() == 1
+        && row.queue_type == Some(QueueType::Classic)
+        && figures.messages > Some(0)
+        && figures.synced.is_none()
+        && !is_in_force(row, r#""automatic""#)
+        && !is_stopped(row)
+}
+
+/// Whether the queue's effective policy has this key or value, written as JSON.
+fn is_in_force(row: &QueueRow, word: &str) -> bool {
+    let definition = row.effective.as_ref();
+    definition.is_some_and(|definition| definition.raw().contains(word))
 }
 
 /// Whether the queue's process does not run.
@@ -221,7 +262,7 @@ mod tests {
     #[case(QueueType::Quorum, "running", 2, 1, Some(Trouble::NoMajority))]
     // New: its replicas are not known yet.
     #[case(QueueType::Quorum, "running", 0, 0, None)]
-    // Runbooks wait for unsynchronised mirrors; they are not a fault.
+    // Clients can use a queue whose mirrors lag.
     #[case(QueueType::Classic, "running", 2, 1, None)]
     fn a_queue_is_judged_by_the_first_matching_row(
         #[case] kind: QueueType,

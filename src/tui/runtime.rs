@@ -150,7 +150,7 @@ where
         if (width, height) != self.app.size() {
             let _goes_on = self.apply(Msg::Resized { width, height });
         }
-        self.app.settle(self.screen.drawn.scroll_limit);
+        self.app.settle(self.screen.drawn.fit);
         self.next_frame = Instant::now() + FRAME;
         Ok(())
     }

@@ -16,6 +16,7 @@ use super::paint;
 use super::scene::Scene;
 use super::theme::Role;
 use crate::app::modal::{Modal, Scroll};
+use crate::app::msg::Fit;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Modifier;
@@ -66,14 +67,14 @@ pub fn indented(row: Rect) -> Rect {
     }
 }
 
-/// Draws lines that may exceed the area; returns how far they can be scrolled.
+/// Draws lines that may exceed the area.
 pub fn scrolled(
     buf: &mut Buffer,
     area: Rect,
     scene: &Scene<'_>,
     lines: Lines,
     scroll: Scroll,
-) -> usize {
+) -> Fit {
     let total = lines.len();
     let fits = total <= usize::from(area.height);
     // The last row says how much is below, so that nothing is silently cut off.
@@ -89,5 +90,9 @@ pub fn scrolled(
         let words = format!("{below} more lines below, PgDn ");
         paint::right(buf, at, vec![scene.span(Role::Accent, words)]);
     }
-    total.saturating_sub(height)
+    Fit {
+        scroll_limit: total.saturating_sub(height),
+        page: Some(height),
+        ..Fit::default()
+    }
 }

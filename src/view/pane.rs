@@ -31,6 +31,7 @@ use crate::app::focus::{Pane, Panes};
 use crate::app::list::Faults;
 use crate::model::format;
 use crate::model::list::Page as Rows;
+use crate::model::name::NodeName;
 use crate::model::observation::SourceKind;
 use crate::model::reading::{Freshness, Reading};
 use crate::model::subject::Subject;
@@ -154,6 +155,21 @@ pub(in crate::view) fn unasked(scene: &Scene<'_>) -> String {
     } else {
         format!("asking {}", scene.theme.sign(Glyph::Ellipsis))
     }
+}
+
+/// The state of a row that stems from a member that has gone away.
+fn outdated(scene: &Scene<'_>) -> Vec<Span<'static>> {
+    vec![scene.span(Role::Unknown, "outdated")]
+}
+
+/// Explains `outdated` in the details of that row.
+fn say_outdated(page: &mut Page<'_>, node: &NodeName) {
+    let state = page.scene.app.model.node(node, page.scene.at).state;
+    let words = format!(
+        "outdated: this is from before {node} went away ({})",
+        state.words()
+    );
+    page.say(Role::Unknown, &words);
 }
 
 /// A list as its source reports it.

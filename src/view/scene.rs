@@ -8,13 +8,14 @@ use crate::app::App;
 use crate::app::msg::PlacedRow;
 use crate::model::balancer::ServerRow;
 use crate::model::format;
+use crate::model::front::BalancerState;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
 use crate::model::node::{NodeState, NodeView};
 use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};
 use ratatui::text::Span;
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 
 /// State, theme and time.
@@ -34,6 +35,8 @@ pub struct Scene<'a> {
     pub(super) rows: RefCell<Vec<(Rect, PlacedRow)>>,
     /// The columns of the list in focus for which there was no room.
     pub(super) crowded_out: RefCell<Vec<&'static str>>,
+    /// Whether the Overview is on screen without the deepest queues.
+    pub(super) lacks_rankings: Cell<bool>,
 }
 
 impl<'a> Scene<'a> {
@@ -47,6 +50,7 @@ impl<'a> Scene<'a> {
             expected: app.expects(now).nodes,
             rows: RefCell::default(),
             crowded_out: RefCell::default(),
+            lacks_rankings: Cell::default(),
         }
     }
 
@@ -126,6 +130,28 @@ impl<'a> Scene<'a> {
             return mark.expected();
         }
         mark
+    }
+
+    /// Why the HAProxy of `host` serves nobody, if that is known.
+    pub fn balancer_fault(&self, host: &HostName) -> Option<Mark> {
+        let model = &self.app.model;
+        let words = match model.balancer_state(model.inventory.host(host)?, self.at) {
+            BalancerState::Down => "down",
+            BalancerState::Unreachable => "no answer",
+            BalancerState::Unknown if model.balancer_hangs(host, self.at) => "hangs",
+            BalancerState::Up | BalancerState::Unknown => return None,
+        };
+        Some(Mark {
+            glyph: Glyph::Broken,
+            role: Role::Crit,
+            words: words.to_owned(),
+        })
+    }
+
+    /// The sessions of a server. They ended with a HAProxy that is down, whatever it last reported.
+    pub fn sessions(&self, on: &HostName, server: &ServerRow) -> Span<'static> {
+        let may_run = self.app.model.haproxy_runs(on, self.at) != Some(false);
+        self.figure(server.sessions.filter(|_| may_run).map(format::count))
     }
 
     /// A number, or the placeholder for a missing value.

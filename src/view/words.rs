@@ -130,9 +130,9 @@ pub fn status(status: &ServerStatus) -> Mark {
     }
 }
 
-/// The last check of a server as text, followed by HAProxy's code. Codes: HAProxy management guide
-/// 9.1, `check_status`.
-pub fn check(server: &ServerRow) -> Option<String> {
+/// The last check of a server as text, followed by HAProxy's code if both fit in `room` columns.
+/// Codes: HAProxy management guide 9.1, `check_status`.
+pub fn check(server: &ServerRow, room: usize) -> Option<String> {
     let status = &server.status;
     if let ServerStatus::MaintVia(tracked) = status {
         return Some(format!("via {tracked}"));
@@ -166,7 +166,12 @@ pub fn check(server: &ServerRow) -> Option<String> {
         "UNK" => "unknown",
         other => return Some(other.to_owned()),
     };
-    Some(format!("{words} ({bare})"))
+    let both = format!("{words} ({bare})");
+    Some(if both.len() <= room {
+        both
+    } else {
+        words.to_owned()
+    })
 }
 
 /// `L4CON` covers every failed connection; only the text gives the reason.
@@ -383,9 +388,14 @@ mod tests {
             ("NEWCODE", "", "NEWCODE"),
         ];
         for (code, text, words) in cases {
-            assert_eq!(check(&row(code, text)).as_deref(), Some(words), "{code}");
+            assert_eq!(
+                check(&row(code, text), 40).as_deref(),
+                Some(words),
+                "{code}"
+            );
         }
-        assert_eq!(check(&ServerRow::default()), None);
+        assert_eq!(check(&ServerRow::default(), 40), None);
+        assert_eq!(check(&row("L4CON", ""), 17).unwrap(), "no connection");
         let kept_out = [
             ("MAINT (resolution)", "unresolved (DNS)"),
             ("MAINT (via px/a)", "via px/a"),
@@ -396,7 +406,7 @@ mod tests {
                 status: ServerStatus::parse(status),
                 ..row("L4OK", "")
             };
-            assert_eq!(check(&server).as_deref(), Some(words));
+            assert_eq!(check(&server, 40).as_deref(), Some(words));
         }
     }
 }

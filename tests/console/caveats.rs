@@ -1,6 +1,6 @@
 //! What a screen leaves out or cannot know, it says.
 
-use super::cluster::Cluster;
+use super::cluster::{Cluster, host};
 use super::scene::{Scene, Vip, addresses, services};
 use super::screens::healthy;
 use super::stage::{Stage, shows};
@@ -9,7 +9,11 @@ use rmqtop::app::availability::Availability;
 use rmqtop::model::broker::QueueType;
 use rmqtop::model::host::UnitState;
 use rmqtop::model::inventory::Access;
-use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
+use rmqtop::model::observation::{
+    FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
+};
+use rmqtop::model::queue::depths::FEW;
+use rmqtop::model::text::Shown;
 use std::time::Duration;
 
 #[test]
@@ -23,6 +27,96 @@ fn a_standby_without_haproxy_is_a_fault_in_the_vip_pane() {
     stage.press("7 ctrl-z");
     assert_eq!(stage.listed().len(), 1);
     shows(&stage.text(200, 50), &[&["rabbit-node2", "✖ failed"]]);
+}
+
+#[test]
+fn a_haproxy_that_is_down_says_so_and_has_no_sessions() {
+    let mut scene = healthy();
+    let sessions = |scene: &Scene, pane| {
+        let mut stage = Stage::on(scene);
+        stage.press(pane);
+        let text = stage.text(200, 50);
+        let row = text
+            .lines()
+            .find(|row| row.contains("mq-node1 ") && row.contains("UP"));
+        let after = row.unwrap().split_once("UP").unwrap().1;
+        after.split_whitespace().next().unwrap().parse::<u64>().ok()
+    };
+    assert!(sessions(&scene, "1").is_some() && sessions(&scene, "6").is_some());
+    let mut report = services(0);
+    report.haproxy = Some(UnitState::Failed);
+    scene.sees(0, Payload::Services(report));
+    scene.fails(0, SourceKind::Haproxy, FailureKind::Refused);
+    assert_eq!((sessions(&scene, "1"), sessions(&scene, "6")), (None, None));
+    let mut stage = Stage::on(&scene);
+    stage.press("6");
+    shows(&stage.text(200, 50), &[&["rabbit-node1", "✖ down, rows "]]);
+}
+
+#[test]
+fn the_timeline_names_a_failing_source_once() {
+    let mut scene = healthy();
+    let mut stage = Stage::on(&scene);
+    let failure = SourceFailure::new(FailureKind::Timeout, "totals of rabbit-node1: too slow");
+    scene.model.apply(Observation {
+        source: SourceId::new(SourceKind::Totals, host(0)),
+        at: scene.now,
+        took: Duration::ZERO,
+        outcome: Err(failure),
+    });
+    stage.shows(&scene);
+    stage.press("0");
+    shows(
+        &stage.text(200, 50),
+        &[&["cannot read totals of rabbit-node1: too slow"]],
+    );
+}
+
+#[test]
+fn a_slow_list_brings_its_changes_after_a_pause_too() {
+    let led_by = |leader| {
+        let cluster = Cluster::healthy().with_queue("mail", QueueType::Classic, &[leader]);
+        let mut page = cluster.queue_page();
+        // A long list is not awaited after a pause.
+        page.total = Some(FEW + 1);
+        page.exist = page.total;
+        page.rows.resize(2001, page.rows[0].clone());
+        Payload::Queues(page)
+    };
+    let mut scene = healthy();
+    scene.sees(0, led_by(0));
+    let mut stage = Stage::on(&scene);
+    stage.press("p");
+    stage.passes(Duration::from_secs(1)).press("p");
+    scene.now = stage.now;
+    for status in scene.model.sources.values_mut() {
+        status.attempted_at = stage.now;
+    }
+    stage.shows(&scene);
+    for (leader, is_late) in [(1, true), (2, false)] {
+        let second = Duration::from_secs(1);
+        stage
+            .passes(second)
+            .shows(scene.passes(second).sees(0, led_by(leader)));
+        let mut entries = stage.app.changes.entries();
+        let moved = entries.find(|it| it.words().contains("leaders moved"));
+        assert_eq!(moved.unwrap().follows_pause, is_late);
+    }
+}
+
+#[test]
+fn a_queue_whose_policy_has_no_effect_yet_says_so() {
+    let cluster = Cluster::healthy().with_queue("mail", QueueType::Classic, &[0]);
+    let mut page = cluster.queue_page();
+    page.rows[0].facts_mut().effective = Some(Shown::new(r#"{"ha-mode":"all"}"#));
+    let mut scene = Scene::healthy("3.10.8");
+    scene.sees(0, Payload::Queues(page));
+    let mut stage = Stage::on(&scene);
+    stage.press("3 enter");
+    shows(
+        &stage.text(120, 40),
+        &[&["sets ha-mode, but the broker lists no mirror"]],
+    );
 }
 
 #[test]
@@ -98,7 +192,7 @@ fn a_queue_is_outdated_if_any_replica_has_stopped_since_the_list() {
     stage.press("enter");
     shows(
         &stage.text(120, 40),
-        &[&["from before rabbit@rabbit-node3 stopped"]],
+        &[&["from before rabbit@rabbit-node3 went away (app stopped)"]],
     );
 }
 

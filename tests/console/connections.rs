@@ -401,3 +401,18 @@ fn the_details_of_a_connection_say_when_its_list_is_old() {
     stage.passes(Duration::from_secs(30));
     assert!(says(&mut stage), "{}", stage.text(120, 40));
 }
+
+#[test]
+fn a_connection_to_a_member_that_has_stopped_is_outdated() {
+    let mut scene = scene();
+    scene.app_stopped(2);
+    let mut stage = Stage::on(&scene);
+    stage.press("4");
+    shows(
+        &stage.text(200, 50),
+        &[&["mail", "outdated"], &["cron", "running"]],
+    );
+    stage.types("/mail");
+    stage.press("enter enter");
+    shows(&stage.text(200, 50), &[&["rabbit@rabbit-node3 went away"]]);
+}

@@ -45,7 +45,9 @@ fn a_queue_that_is_down_is_not_empty_and_has_not_grown_when_it_returns() {
     lists(&mut scene, &mut stage, Some(900));
     let depth = &stage.app.changes.depth;
     assert_eq!((depth.deepest.len(), depth.growing.len()), (1, 0));
-    assert!(!stage.text(200, 50).contains("unavailable"));
+    let text = stage.text(200, 50);
+    assert!(!text.contains("unavailable"));
+    shows(&text, &[&["In queues", "dips while a queue is down"]]);
 }
 
 #[test]

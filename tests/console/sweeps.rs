@@ -2,7 +2,7 @@
 //! shows the age of the data.
 
 use super::queues::many;
-use super::scene::Scene;
+use super::scene::{Scene, view};
 use super::stage::{Stage, shows};
 use rmqtop::app::command::SavedAs;
 use rmqtop::app::effect::Effect;
@@ -111,7 +111,10 @@ fn overview_counts_on_demand_and_shows_the_age_of_the_counts() {
         .shows(scene.passes(pause).sees(0, swept(460)));
     shows(
         &stage.text(200, 50),
-        &[&["q000007", "460", "q000007", "12"]],
+        &[
+            &["Fastest growing over 29s"],
+            &["q000007", "460", "q000007", "12"],
+        ],
     );
     assert_eq!(stage.press("2"), [asks(&[])]);
     assert_eq!(stage.press("1"), [], "coming back does not count again");
@@ -183,4 +186,46 @@ fn a_filter_by_depth_finds_nothing_only_after_a_count() {
     stage.shows(scene.sees(0, swept(0)));
     let partly = ["all but 2999 counted"];
     shows(&stage.text(120, 40), &[&partly, &["no queues match"]]);
+}
+
+#[test]
+fn an_overview_without_room_for_the_counts_does_not_count() {
+    let mut stage = Stage::on(&many(3000));
+    for (width, height) in [(80, 24), (120, 24)] {
+        stage.draw(width, height);
+        assert_eq!(stage.types("#"), []);
+        shows(&stage.text(width, height), &[&["no room for the deepest"]]);
+    }
+}
+
+#[test]
+fn the_formats_begin_at_one_that_is_possible() {
+    let mut stage = Stage::on(&many(3));
+    stage.press("3");
+    stage.types(":save-csv");
+    assert!(stage.press("enter").contains(&Effect::Save(SavedAs::Csv)));
+    assert!(
+        stage
+            .press("ctrl-s enter")
+            .contains(&Effect::Save(SavedAs::Csv))
+    );
+    stage.press("1");
+    assert!(
+        stage
+            .press("ctrl-s enter")
+            .contains(&Effect::Save(SavedAs::Text))
+    );
+}
+
+#[test]
+fn queues_that_are_newer_than_a_long_list_are_counted() {
+    let mut scene = many(3000);
+    for member in 0..3 {
+        let mut report = view(member, "4.0.5", &[]);
+        report.objects.queues = Some(3007);
+        scene.sees(member, Payload::Management(report));
+    }
+    let mut stage = Stage::on(&scene);
+    stage.press("3");
+    shows(&stage.text(200, 50), &[&["7 more are not listed yet"]]);
 }

@@ -353,3 +353,32 @@ fn a_queue_whose_consumers_take_nothing_for_a_minute_is_reported() {
         "an acknowledgement"
     );
 }
+
+#[rstest::rstest]
+#[case::lags("manual", 1, 5, true)]
+#[case::catches_up_by_itself("automatic", 1, 5, false)]
+#[case::one_mirror_is_in_sync("manual", 2, 5, false)]
+#[case::nothing_to_lose("manual", 1, 0, false)]
+fn messages_that_only_the_leader_has_are_reported(
+    #[case] mode: &str,
+    #[case] in_sync: usize,
+    #[case] messages: u64,
+    #[case] is_reported: bool,
+) {
+    let truth = Cluster::healthy().with_queue("mail", QueueType::Classic, &[0, 1, 2]);
+    let mut page = truth.queue_page();
+    let row = &mut page.rows[0];
+    row.count(QueueFigures {
+        messages: Some(messages),
+        ..QueueFigures::default()
+    });
+    let facts = row.facts_mut();
+    facts.online.truncate(in_sync);
+    let policy = format!(r#"{{"ha-mode":"all","ha-sync-mode":"{mode}"}}"#);
+    facts.effective = Some(Shown::new(&policy));
+    let mut cluster = healthy();
+    cluster.sees(0, Payload::Queues(page));
+    let titles: Vec<String> = found(&cluster).into_iter().map(|it| it.title).collect();
+    let expected = is_reported.then_some("mail has no mirror in sync");
+    assert_eq!(titles, Vec::from_iter(expected));
+}

@@ -154,7 +154,7 @@ impl Stage {
         let area = Rect::new(0, 0, width, height);
         let mut buf = Buffer::empty(area);
         let drawn: Drawn = draw_on(&mut buf, area, &self.app, &self.theme, self.now);
-        self.app.settle(drawn.scroll_limit);
+        self.app.settle(drawn.fit);
         buf
     }
 

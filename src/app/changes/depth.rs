@@ -46,8 +46,8 @@ pub struct Depth {
     pub is_counted: bool,
     /// How many queues have no count because they are unavailable. The broker's totals lack them too.
     pub unavailable: usize,
-    /// Whether there is a baseline for measuring growth yet.
-    pub is_measured: bool,
+    /// The time over which growth was measured; `None` until there is a baseline.
+    pub measured_over: Option<Duration>,
     /// When messages were last counted, if there are too many queues to count on every poll.
     pub swept_at: Option<Moment>,
     /// Identifies the last list scanned: when it was read, and how often it had changed.
@@ -66,7 +66,7 @@ impl Depth {
             growing: self.growing.clone(),
             is_counted: self.is_counted,
             unavailable: self.unavailable,
-            is_measured: self.is_measured,
+            measured_over: self.measured_over,
             swept_at: self.swept_at,
             ..Self::default()
         }
@@ -109,8 +109,11 @@ impl Depth {
             .filter(|row| row.figures().messages.is_none());
         self.unavailable = uncounted.clone().filter(|row| is_unavailable(row)).count();
         // A new list with the counts from the same sweep says nothing about growth.
-        let is_earlier = |base: &Levels| Some(base.at) != self.swept_at;
-        self.is_measured = self.base.as_ref().is_some_and(is_earlier);
+        let earlier = self
+            .base
+            .as_ref()
+            .filter(|base| Some(base.at) != self.swept_at);
+        self.measured_over = earlier.map(|base| now.since(base.at));
         let messages = |row: &QueueRow| row.figures().messages.filter(|messages| *messages > 0);
         let filled = page.rows.iter();
         let filled: Vec<(&QueueRow, u64, u64)> = filled
@@ -128,10 +131,7 @@ impl Depth {
             }
         }
         self.deepest = deepest.ranked(|messages| messages);
-        let span = self
-            .base
-            .as_ref()
-            .map_or(Duration::ZERO, |base| now.since(base.at));
+        let span = self.measured_over.unwrap_or_default();
         self.growing = growing.ranked(|more| more / span.as_secs_f64().max(1.0));
         let is_due = |levels: &Levels| now.since(levels.at) >= WINDOW;
         if self.next.as_ref().is_none_or(is_due) {

@@ -2,7 +2,7 @@
 //! seconds to collect them. A sweep's metrics stay in the list until the next sweep; those of the queues
 //! on screen are newer, and are kept separately so that the row order stays stable.
 
-use super::{deserted, looping, stalled, trouble};
+use super::{deserted, is_well, looping, stalled, trouble};
 use crate::model::broker::{Backlog, QueueFigures, QueuePage, QueueRow};
 use crate::model::freshness_limit;
 use crate::model::moment::Moment;
@@ -63,7 +63,7 @@ impl Readings {
             }
             self.looping = looping::note(&self.looping, page, seen.at);
             self.stalled = stalled::note(&self.stalled, page, seen.at);
-            self.queues_are_well = page.rows.iter().all(|row| trouble(row).is_none());
+            self.queues_are_well = page.rows.iter().all(is_well);
             self.counts_apart = page.is_long() && !page.rows.is_empty();
             if self.counts_apart && page.is_counted() {
                 // Mirrored queues are listed with their statistics, which is as good as a sweep.

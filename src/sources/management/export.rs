@@ -2,7 +2,7 @@
 //! temporary file at the broker's pace, so a slow reader delays nobody and no time limit ends it; the rows
 //! are then parsed from there, a page at a time.
 
-use super::lists::{PLAIN, ROW, is_mirrored};
+use super::lists::{PLAIN, ROW};
 use super::prometheus::{self, Counts};
 use super::{Api, expect_ok, rows, wire};
 use crate::model::broker::{QueuePage, QueueRow};
@@ -10,6 +10,7 @@ use crate::model::list::Page;
 use crate::model::name::HostName;
 use crate::model::observation::{FailureKind, SourceFailure, SourceKind};
 use crate::model::queue::depths::FEW;
+use crate::model::queue::is_mirrored;
 use crate::model::text::Shown;
 use crate::sources::client::arriving;
 use std::fs::File;

@@ -5,10 +5,11 @@
 //! single request without statistics.
 
 use super::{Api, expect_ok, prometheus, rows, wire};
-use crate::model::broker::{QueueFigures, QueuePage, QueueRow};
+use crate::model::broker::{QueueFigures, QueuePage};
 use crate::model::name::HostName;
 use crate::model::observation::{FailureKind, SourceFailure, SourceKind};
 use crate::model::queue::depths::{FEW, Sweep, SweptBy};
+use crate::model::queue::is_mirrored;
 use crate::model::text::Shown;
 use crate::sources::client::arriving;
 use std::collections::BTreeMap;
@@ -162,12 +163,6 @@ async fn list(api: &Api, host: &HostName, count: Count) -> Result<QueuePage, Sou
     let has_mirrors = page.rows.iter().any(is_mirrored);
     api.has_mirrors.store(has_mirrors, Ordering::Relaxed);
     Ok(page)
-}
-
-/// Whether a policy gives the queue mirrors.
-pub(super) fn is_mirrored(row: &QueueRow) -> bool {
-    let definition = row.effective.as_ref();
-    definition.is_some_and(|definition| definition.raw().contains("\"ha-mode\""))
 }
 
 /// Parses a short list in place, which is less work than handing it to another thread.

@@ -44,12 +44,12 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, confirm: &Confirm) 
         height: inside.height.saturating_sub(bottom),
         ..inside
     };
-    let scroll_limit = scrolled(buf, upper, scene, lines, confirm.scroll);
+    let fit = scrolled(buf, upper, scene, lines, confirm.scroll);
     let lower = paint::below(inside, upper.height);
     paint::rule(buf, lower, scene, Role::Faint);
     let cursor = ask(buf, paint::below(lower, 1), scene, confirm);
     Drawn {
-        scroll_limit,
+        fit,
         cursor,
         ..Drawn::default()
     }

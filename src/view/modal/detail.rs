@@ -72,7 +72,7 @@ pub fn draw(
         scene,
     );
     Drawn {
-        scroll_limit: scrolled(buf, inside, scene, lines, scroll),
+        fit: scrolled(buf, inside, scene, lines, scroll),
         ..Drawn::default()
     }
 }
@@ -178,7 +178,7 @@ impl Page<'_> {
             (mark.glyph, mark.role) = (Glyph::Unknown, Role::Unknown);
         }
         let mut spans = self.scene.mark(&mark);
-        if let Some(check) = words::check(server) {
+        if let Some(check) = words::check(server, usize::MAX) {
             spans.push(self.scene.span_raw(Role::Dim, format!("  {check}")));
         }
         if is_outdated {

@@ -26,7 +26,7 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, scroll: Scroll) -> 
     let inside = paint::frame(buf, at, scene, Role::Frame, title);
     let lines = lines(scene, usize::from(inside.width));
     Drawn {
-        scroll_limit: scrolled(buf, inside, scene, lines, scroll),
+        fit: scrolled(buf, inside, scene, lines, scroll),
         ..Drawn::default()
     }
 }

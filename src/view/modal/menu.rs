@@ -12,6 +12,7 @@ use crate::action::Tier;
 use crate::app::availability::Availability;
 use crate::app::modal::Surveying;
 use crate::app::modal::menu::{ActionMenu, MenuRow};
+use crate::app::msg::Fit;
 use crate::app::offers::Offer;
 use crate::model::format;
 use crate::model::text::Shown;
@@ -56,6 +57,10 @@ pub fn actions(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, menu: &ActionMen
     paint::fitted(buf, hint_row, scene, vec![scene.span(Role::Dim, hint)]);
     Drawn {
         cursor: Some(cursor),
+        fit: Fit {
+            page: Some(usize::from(list.height)),
+            ..Fit::default()
+        },
         ..Drawn::default()
     }
 }

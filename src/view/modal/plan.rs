@@ -155,7 +155,7 @@ pub fn refusal(
     paint::left(buf, last, vec![scene.span(Role::Dim, hint)]);
     inside.height = inside.height.saturating_sub(1);
     Drawn {
-        scroll_limit: scrolled(buf, inside, scene, lines, scroll),
+        fit: scrolled(buf, inside, scene, lines, scroll),
         ..Drawn::default()
     }
 }

@@ -78,7 +78,7 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, run: &Run, scroll: 
     );
     inside.height = inside.height.saturating_sub(2);
     Drawn {
-        scroll_limit: scrolled(buf, inside, scene, lines, scroll),
+        fit: scrolled(buf, inside, scene, lines, scroll),
         ..Drawn::default()
     }
 }

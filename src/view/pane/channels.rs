@@ -61,7 +61,7 @@ impl Listing for Channels {
         Column::<Self>::new("through", "THROUGH", 'T', |it| through(it.route.as_ref()).into(), |it, scene| route(it.route.as_ref(), scene)).names(7, 24).drops(6),
         Column::<Self>::new("node", "NODE", 'N', |it| it.node.as_ref().map(NodeName::as_str).into(), node).names(4, 30).drops(4),
         Column::<Self>::new("vhost", "VHOST", 'V', |it| it.vhost.as_ref().map(|vhost| vhost.0.as_str()).into(), vhost).names(5, 20).drops(6),
-        Column::<Self>::new("state", "STATE", 'S', |it| state(it).into(), |it, scene| scene.word(if it.is_stuck() { Role::Warn } else { Role::Dim }, state(it))).words(8).drops(5),
+        Column::<Self>::new("state", "STATE", 'S', |it| state(it).into(), state_cell).words(8).drops(5),
         Column::<Self>::new("consumers", "CONSUMERS", 'O', |it| it.consumers.into(), |it, scene| scene.count(it.consumers)).figures(9).drops(2),
         Column::<Self>::new("prefetch", "PREFETCH", 'P', |it| it.limit().into(), prefetch).figures(8),
         Column::<Self>::new("unacked", "UNACKED", 'K', |it| it.unacknowledged.into(), unacknowledged).figures(7),
@@ -124,6 +124,23 @@ fn state(row: &ChannelRow) -> Option<&str> {
     }
 }
 
+fn state_cell(row: &ChannelRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
+    if absent(row.node.as_ref(), scene).is_some() {
+        return super::outdated(scene);
+    }
+    let role = if row.is_stuck() {
+        Role::Warn
+    } else {
+        Role::Dim
+    };
+    scene.word(role, state(row))
+}
+
+/// The node of a client, if it has gone away.
+pub(super) fn absent<'r>(node: Option<&'r NodeName>, scene: &Scene<'_>) -> Option<&'r NodeName> {
+    node.filter(|node| scene.app.model.is_absent(node))
+}
+
 fn node(row: &ChannelRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
     scene.word(Role::Dim, row.node.as_ref().map(|node| scene.short(node)))
 }
@@ -167,6 +184,9 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
     let Some(row) = found else {
         return page.say(Role::Text, "this channel is closed");
     };
+    if let Some(node) = absent(row.node.as_ref(), &page.scene) {
+        super::say_outdated(page, node);
+    }
     page.heading("Channel");
     page.figure("connection", Some(Shown::new(row.connection()).to_string()));
     page.figure("user", row.user.as_ref().map(ToString::to_string));

@@ -7,7 +7,7 @@ use super::super::scene::Scene;
 use super::super::table::Column;
 use super::super::theme::Role;
 use super::super::words;
-use super::channels::{route, through};
+use super::channels::{absent, route, through};
 use super::{Listed, PaneSpec, channels, draw_listed};
 use crate::app::App;
 use crate::app::command::CommandSpec;
@@ -154,6 +154,9 @@ fn vhost(row: &ConnectionRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
 
 /// The connection's state, and how long it has been blocked.
 fn state(row: &ConnectionRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
+    if absent(row.node.as_ref(), scene).is_some() {
+        return super::outdated(scene);
+    }
     let Some(mark) = words::held(row) else {
         return scene.word(Role::Dim, word(row.state.as_ref()));
     };
@@ -193,6 +196,9 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
     let age = super::aged(scene, &scene.app.model.connections, SourceKind::Connections);
     if let Some(note) = age.first() {
         page.say(Role::Unknown, note.content.trim_start());
+    }
+    if let Some(node) = absent(row.node.as_ref(), &page.scene) {
+        super::say_outdated(page, node);
     }
     page.heading("Client");
     let text = |word: &Option<Shown>| word.as_ref().map(ToString::to_string);

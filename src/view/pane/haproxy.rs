@@ -316,11 +316,13 @@ fn head(buf: &mut Buffer, at: Rect, scene: &Scene<'_>, host: &HostName) {
             spans.push(scene.span(Role::Dim, format!("{via}{age} old")));
         }
         Some(Freshness::Stale) => {
-            let words = format!(
-                "? stale, {} old",
-                format::short_age(age.unwrap_or_default())
-            );
-            spans.push(scene.span(Role::Unknown, words));
+            let age = format::short_age(age.unwrap_or_default());
+            if let Some(fault) = scene.balancer_fault(host) {
+                spans.extend(scene.mark(&fault));
+                spans.push(scene.span(Role::Unknown, format!(", rows {age} old")));
+            } else {
+                spans.push(scene.span(Role::Unknown, format!("? stale, {age} old")));
+            }
         }
         Some(Freshness::Failed) => {
             let why = reading
@@ -395,7 +397,7 @@ fn group(buf: &mut Buffer, at: Rect, scene: &Scene<'_>, host: &HostName, subject
             words: server.status.short().to_owned(),
         }
     };
-    let mut spans = cells(scene, server, &mark, at.width);
+    let mut spans = cells(scene, host, server, &mark, at.width);
     if !is_current {
         for span in spans.iter_mut().skip(1) {
             span.style = scene.theme.stale();
@@ -404,8 +406,14 @@ fn group(buf: &mut Buffer, at: Rect, scene: &Scene<'_>, host: &HostName, subject
     paint::left(buf, at, spans);
 }
 
-fn cells(scene: &Scene<'_>, server: &ServerRow, mark: &Mark, width: u16) -> Vec<Span<'static>> {
-    let sessions = scene.figure(server.sessions.map(format::count));
+fn cells(
+    scene: &Scene<'_>,
+    host: &HostName,
+    server: &ServerRow,
+    mark: &Mark,
+    width: u16,
+) -> Vec<Span<'static>> {
+    let sessions = scene.sessions(host, server);
     let gap = 6usize.saturating_sub(text::width(&sessions.content));
     let mut spans = vec![
         scene.sign(mark.sign_role(), mark.glyph),
@@ -426,7 +434,7 @@ fn cells(scene: &Scene<'_>, server: &ServerRow, mark: &Mark, width: u16) -> Vec<
         } else {
             mark.role
         };
-        let words = words::check(server).unwrap_or_default();
+        let words = words::check(server, check_width(width)).unwrap_or_default();
         spans.push(scene.span_raw(role, format!("  {words}")));
     }
     spans

@@ -47,6 +47,7 @@ pub static PANE: PaneSpec = PaneSpec {
 fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let (rows, selected) = list::shown::<Path>(scene);
     let path_rows = u16::try_from(rows.len()).unwrap_or(u16::MAX);
+    scene.lacks_rankings.set(true);
     if area.width >= SIDE_BY_SIDE {
         let right = (u32::from(area.width) * 38 / 100).clamp(42, 76);
         let right = u16::try_from(right).unwrap_or(42);
@@ -105,6 +106,7 @@ fn below_path(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let has_members = take(members);
     let has_charts = take(CHARTS.0);
     let has_queues = take(depth::HEIGHT);
+    scene.lacks_rankings.set(!has_queues);
     // Client churn is part of the messages section, if there is room.
     let messages_height = MESSAGES + if take(CHURN) { CHURN } else { 0 };
     let charts = (CHARTS.0 + room).min(CHARTS.1);

@@ -233,33 +233,20 @@ fn balancer(scene: &Scene<'_>, host: &HostName, spans: &mut Vec<Span<'static>>) 
     spans.push(scene.span(Role::Dim, "HAProxy "));
     spans.push(scene.span_raw(name_role, host.as_str()));
     spans.push(Span::raw("  "));
-    let state = model
-        .inventory
-        .host(host)
-        .map(|entry| model.balancer_state(entry, scene.at));
-    match state {
-        Some(BalancerState::Up) => {
-            spans.extend(sessions(scene, host, model.balancer(host, scene.at)));
-            if traffic == Traffic::Standby {
-                spans.push(scene.span(Role::Dim, "  standby"));
-            }
-        }
-        Some(BalancerState::Down) => spans.extend(gone(scene, host, "down")),
-        Some(BalancerState::Unreachable) => spans.extend(gone(scene, host, "no answer")),
-        Some(BalancerState::Unknown) if model.balancer_hangs(host, scene.at) => {
-            spans.extend(gone(scene, host, "hangs"));
-        }
-        Some(BalancerState::Unknown) | None => spans.extend(not_known(scene, host)),
+    if let Some(mut fault) = scene.balancer_fault(host) {
+        fault.words.push_str(&why(scene, host));
+        spans.extend(broken(scene, &fault));
+        return;
     }
-}
-
-fn gone(scene: &Scene<'_>, host: &HostName, what: &str) -> Vec<Span<'static>> {
-    let mark = Mark {
-        glyph: Glyph::Broken,
-        role: Role::Crit,
-        words: format!("{what}{}", why(scene, host)),
-    };
-    broken(scene, &mark)
+    let entry = model.inventory.host(host);
+    if entry.is_none_or(|entry| model.balancer_state(entry, scene.at) != BalancerState::Up) {
+        spans.extend(not_known(scene, host));
+        return;
+    }
+    spans.extend(sessions(scene, host, model.balancer(host, scene.at)));
+    if traffic == Traffic::Standby {
+        spans.push(scene.span(Role::Dim, "  standby"));
+    }
 }
 
 fn not_known(scene: &Scene<'_>, host: &HostName) -> Vec<Span<'static>> {

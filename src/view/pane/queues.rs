@@ -17,7 +17,7 @@ use crate::model::format;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::observation::SourceKind;
-use crate::model::queue::{Trouble, trouble};
+use crate::model::queue::{Trouble, is_well, trouble};
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
 use ratatui::buffer::Buffer;
@@ -78,7 +78,7 @@ impl Listing for Queues {
     }
 
     fn health(row: &QueueRow) -> Health {
-        Health::of(trouble(row).is_none() && row.backlog.is_none())
+        Health::of(is_well(row) && row.backlog.is_none())
     }
 
     fn loaded(app: &App) -> Loaded {
@@ -247,22 +247,9 @@ fn state_word(row: &QueueRow) -> Option<&str> {
     }
 }
 
-/// A node on which the list shows this queue as working, but that has stopped since.
-fn stopped_since<'r>(row: &'r QueueRow, scene: &Scene<'_>) -> Option<&'r NodeName> {
-    let model = &scene.app.model;
-    // Until the members give up on a dead node, they list its queues without a state.
-    let is_outdated = |since| since >= model.queues.seen_at() || row.state.is_none();
-    let has_stopped = |node: &&NodeName| {
-        let presence = model.presence.get(*node);
-        presence.is_some_and(|(runs, since)| !runs && is_outdated(*since))
-    };
-    let mut nodes = row.leader.iter().chain(row.online.iter());
-    nodes.find(has_stopped).filter(|_| trouble(row).is_none())
-}
-
 fn state(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
-    if stopped_since(row, scene).is_some() {
-        return vec![scene.span(Role::Unknown, "outdated")];
+    if scene.app.model.outdated_by(row).is_some() {
+        return super::outdated(scene);
     }
     let role = match trouble(row) {
         None if row.backlog.is_none() => Role::Dim,

@@ -94,7 +94,7 @@ impl Listing for Runs {
         Column::<Self>::new("runbook", "RUNBOOK", 'B', |it| it.record().map(|r| r.plan.action.runbook()).into(), runbook).names(9, 18),
         Column::<Self>::new("on", "ON", 'O', |it| it.on().into(), on).names(8, 40),
         Column::<Self>::new("started", "STARTED", 'T', |it| Value::text(it.id.to_string()), started).words(16).drops(2),
-        Column::<Self>::new("took", "TOOK", 'K', |it| it.record().map(|r| r.elapsed).into(), took).figures(format::AGE_WIDTH).drops(1),
+        Column::<Self>::new("took_ms", "TOOK", 'K', |it| it.record().map(|r| r.elapsed).into(), took).figures(format::AGE_WIDTH).drops(1),
         Column::<Self>::new("by", "BY", 'Y', |it| it.record().map(|r| r.who.as_str()).into(), by).names(4, 24).drops(3),
         Column::<Self>::new("cluster", "CLUSTER", 'C', |it| it.record().map(|r| r.plan.cluster.as_str()).into(), cluster).names(7, 20).drops(5),
         Column::<Self>::new("run", "RUN", 'U', |it| Value::text(it.id.to_string()), id).names(20, 20).drops(4),

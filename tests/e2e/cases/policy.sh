@@ -86,6 +86,11 @@ case_a_policy_is_set_proved_and_cleared() {
     expect_not "the password in the journal" grep -rqF "$(< "$LAB_STATE/password")" "$CASE_DIR/state"
 }
 
+lags() {
+    rmqtop check
+    says 'orders has no mirror in sync'
+}
+
 case_mirrors_follow_the_release() {
     declare_queue orders classic
     declare_queue paid quorum
@@ -120,6 +125,7 @@ case_mirrors_follow_the_release() {
     expect_code 0
     expect_same "the policy by rabbitmqctl" "[\"^\",$HA_TWO,0,\"queues\"]" "$(policy_by_ctl node2 mirror-majority)"
     expect "two copies" has_copies orders 2
+    eventually 30 "check reports the mirror that lags" lags
     rmqtop plan mirror-sync orders
     expect_code 0
     expect "what it does to the queue" says 'accepts and delivers nothing'
@@ -128,6 +134,7 @@ case_mirrors_follow_the_release() {
     expect "every copy is in sync" says 'copies of orders are in sync'
     expect_same "mirrors in sync by rabbitmqctl" 1 \
         "$(ctl node2 list_queues name synchronised_slave_pids --formatter json | jq '.[] | select(.name == "orders") | .synchronised_slave_pids | length')"
+    expect_not "a mirror that lags" lags
     rmqtop run mirror-sync orders --execute
     expect_code 0
     expect "that there was nothing to do" says 'nothing to do'

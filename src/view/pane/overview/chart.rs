@@ -27,12 +27,15 @@ struct Chart {
     title: &'static str,
     format: fn(f64) -> String,
     series: &'static [Series],
+    /// Whether a sample is too low, because it lacks some queues.
+    dips: fn(&Sample) -> bool,
 }
 
 const CHARTS: [Chart; 2] = [
     Chart {
         title: "Rates",
         format: format::rate,
+        dips: |_| false,
         series: &[
             Series {
                 name: "publish",
@@ -51,6 +54,7 @@ const CHARTS: [Chart; 2] = [
     Chart {
         title: "In queues",
         format: format::amount,
+        dips: |sample| sample.lacks_queues,
         series: &[
             Series {
                 name: "ready",
@@ -71,17 +75,20 @@ const LABELS: u16 = 16;
 pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let halves = Layout::horizontal([Constraint::Fill(1); 2]).spacing(2);
     let halves: [Rect; 2] = area.layout(&halves);
-    for (chart, at) in CHARTS.iter().zip(halves) {
-        let title = vec![paint::title(scene, chart.title, Focused::No)];
-        let body = paint::section(buf, at, scene, title, Focused::No);
-        one(buf, body, scene, chart);
-    }
-}
-
-fn one(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, chart: &Chart) {
     let samples = scene.app.changes.history.samples().iter();
     let is_shown = |sample: &&Sample| scene.at.since(sample.at) <= SPAN;
     let samples: Vec<&Sample> = samples.filter(is_shown).collect();
+    for (chart, at) in CHARTS.iter().zip(halves) {
+        let mut title = vec![paint::title(scene, chart.title, Focused::No)];
+        if samples.iter().copied().any(chart.dips) {
+            title.extend(super::doubt(scene, "dips while a queue is down"));
+        }
+        let body = paint::section(buf, at, scene, title, Focused::No);
+        one(buf, body, scene, chart, &samples);
+    }
+}
+
+fn one(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, chart: &Chart, samples: &[&Sample]) {
     let values = |series: &Series| samples.iter().copied().filter_map(series.value);
     let top = chart.series.iter().flat_map(values).fold(0.0, f64::max);
     let plot = Rect {

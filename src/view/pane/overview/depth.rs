@@ -28,21 +28,21 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     };
     let deepest = ("Deepest queues", none);
     ranking(buf, left, scene, (deepest, &depth.deepest, format::amount));
-    let none = if depth.is_measured {
+    let none = if depth.measured_over.is_some() {
         "no queue grows"
     } else {
         "not measured yet"
     };
-    let growing = ("Fastest growing", none);
+    let title = match depth.measured_over.filter(|_| !depth.growing.is_empty()) {
+        Some(span) => format!("Fastest growing over {}", format::short_age(span)),
+        None => "Fastest growing".to_owned(),
+    };
+    let growing = (title.as_str(), none);
     ranking(buf, right, scene, (growing, &depth.growing, format::rate));
 }
 
 /// A title with the text for an empty list, the queues, and the format of their values.
-type Ranking<'a> = (
-    (&'static str, &'static str),
-    &'a [Ranked],
-    fn(f64) -> String,
-);
+type Ranking<'a> = ((&'a str, &'static str), &'a [Ranked], fn(f64) -> String);
 
 fn ranking(
     buf: &mut Buffer,

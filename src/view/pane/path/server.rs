@@ -54,14 +54,17 @@ pub(super) fn server(
     }
     spans.extend(edge);
     if widths.room == Room::Wide {
-        let check = words::check(row).filter(|_| !row.takes_clients());
-        let text = padded(&check.unwrap_or_default(), 17, cut);
+        let check = words::check(row, CHECK).filter(|_| !row.takes_clients());
+        let text = padded(&check.unwrap_or_default(), CHECK, cut);
         spans.push(Span::raw(" "));
         spans.push(scene.span_raw(if is_current { mark.role } else { Role::Unknown }, text));
     }
     spans.push(Span::raw("  "));
     behind(scene, host, row, widths, spans, is_quiet);
 }
+
+/// The width of the last check.
+const CHECK: usize = 17;
 
 /// How many `edge` spans precede the session count.
 const EDGE_WITHOUT_SESSIONS: usize = 3;
@@ -92,8 +95,7 @@ fn edge(
             scene.theme.stale()
         },
     );
-    let sessions = row.sessions.map(format::count);
-    let mut figure = scene.figure(sessions);
+    let mut figure = scene.sessions(on, row);
     let gap = usize::from(format::COUNT_WIDTH).saturating_sub(text::width(&figure.content));
     if !is_current {
         figure.style = scene.theme.stale();

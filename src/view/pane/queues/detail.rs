@@ -11,12 +11,12 @@ use crate::model::freshness_limit;
 use crate::model::observation::{FailureKind, SourceKind};
 use crate::model::queue::report::{Binding, Consumer, QueueReport, SAMPLE};
 use crate::model::queue::settings::{Origin, Setting};
-use crate::model::queue::{is_stopped, trouble};
+use crate::model::queue::{is_mirrored, is_stopped, trouble};
 use crate::model::reading::{Freshness, Reading};
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
 use crate::view::list::Listing;
-use crate::view::pane::unasked;
+use crate::view::pane::{say_outdated, unasked};
 
 /// The maximum number of consumers and bindings listed; there may be thousands.
 const LISTED: usize = 50;
@@ -37,9 +37,8 @@ pub(super) fn detail(page: &mut Page<'_>, thing: &Subject) {
     let latest = reading.and_then(|reading| reading.current(page.scene.at, limit));
     let latest = latest.map(|report| report.row(&listed.name));
     let row = latest.as_ref().unwrap_or(listed);
-    if let Some(node) = super::stopped_since(row, &page.scene).filter(|_| latest.is_none()) {
-        let words = format!("outdated: this is from before {node} stopped running");
-        page.say(Role::Unknown, &words);
+    if let Some(node) = app.model.outdated_by(row).filter(|_| latest.is_none()) {
+        say_outdated(page, node);
     }
     state(page, row, report);
     let has_consumers = row.figures().consumers != Some(0);
@@ -88,7 +87,7 @@ pub(super) fn detail(page: &mut Page<'_>, thing: &Subject) {
 fn state(page: &mut Page<'_>, row: &QueueRow, report: Option<&QueueReport>) {
     page.heading("State");
     page.figure("state", row.state.as_ref().map(ToString::to_string));
-    if let Some(trouble) = trouble(row) {
+    if let Some(trouble) = trouble(row).filter(|_| !is_stopped(row)) {
         page.figure("trouble", Some(trouble.words()));
     }
     page.figure("type", kind(row).map(ToOwned::to_owned));
@@ -117,6 +116,10 @@ fn replicas(page: &mut Page<'_>, row: &QueueRow) {
         let label = if is_classic { "mirror" } else { "replica" };
         let words = page.scene.span_raw(role, format!("{member}  {word}"));
         page.fact(label, vec![words]);
+    }
+    if is_classic && is_mirrored(row) && row.members.len() < 2 {
+        let words = "its policy sets ha-mode, but the broker lists no mirror now";
+        page.say(Role::Warn, words);
     }
     if let Some((synced, all)) = row.figures().synced.zip(row.figures().messages) {
         let (synced, all) = (format::count(synced), format::count(all));
