@@ -73,7 +73,11 @@ fn planned(cluster: &Cluster, action: &Action) -> Result<Plan, Refusal> {
 #[rstest::rstest]
 #[case(r#"{"max-length":10}"#, Some("30 messages will be dropped"))]
 #[case(r#"{"max-length":40}"#, None)]
-#[case(r#"{"max-length":10,"overflow":"reject-publish"}"#, None)]
+#[case(r#"{"max-length":40,"overflow":"reject-publish"}"#, None)]
+#[case(
+    r#"{"max-length":10,"overflow":"reject-publish"}"#,
+    Some("declared with x-overflow drop-head loses")
+)]
 #[case(r#"{"max-length-bytes":5}"#, Some("whatever exceeds 5 B in orders"))]
 #[case(
     r#"{"expires":60000}"#,

@@ -43,26 +43,26 @@ fn losses(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -> Vec<Strin
     // Streams ignore these keys, or apply them to whole segments later.
     let is_queue = |row: &&QueueRow| row.queue_type != Some(QueueType::Stream);
     let rows: Vec<&QueueRow> = rows.iter().filter(is_coming).filter(is_queue).collect();
-    let drops = keys.get("overflow").is_none_or(|it| it == "drop-head");
     let limit = |key: &str| keys.get(key).and_then(Value::as_u64);
-    let losses = [
-        limit("max-length")
-            .filter(|_| drops)
-            .and_then(|limit| too_long(&rows, limit)),
-        limit("max-length-bytes")
-            .filter(|_| drops)
-            .and_then(|limit| too_large(&rows, limit)),
-        limit("message-ttl").and_then(|ms| too_old(&rows, ms)),
-        limit("expires").and_then(|ms| unused(&rows, ms)),
-    ];
-    let mut losses: Vec<String> = losses.into_iter().flatten().collect();
+    let cut = |rows: &[&QueueRow]| -> Vec<String> {
+        let long = limit("max-length").and_then(|limit| too_long(rows, limit));
+        let large = limit("max-length-bytes").and_then(|limit| too_large(rows, limit));
+        long.into_iter().chain(large).collect()
+    };
+    // The list has no arguments, and the x-overflow of a classic queue wins over a policy.
+    let is_classic = |row: &&QueueRow| row.queue_type == Some(QueueType::Classic);
+    let classic: Vec<&QueueRow> = rows.iter().copied().filter(is_classic).collect();
+    let drops = keys.get("overflow").is_none_or(|it| it == "drop-head");
+    let mut losses = if drops { cut(&rows) } else { Vec::new() };
+    let exception = if drops {
+        "a classic queue that was declared with x-overflow reject-publish keeps them"
+    } else {
+        "a classic queue that was declared with x-overflow drop-head loses what exceeds the limit"
+    };
+    losses.extend((!cut(&classic).is_empty()).then(|| exception.to_owned()));
+    losses.extend(limit("message-ttl").and_then(|ms| too_old(&rows, ms)));
+    losses.extend(limit("expires").and_then(|ms| unused(&rows, ms)));
     if !losses.is_empty() {
-        if drops && (limit("max-length").is_some() || limit("max-length-bytes").is_some()) {
-            // The list of queues has no arguments.
-            let own =
-                "a queue declared with x-overflow reject-publish refuses new messages instead";
-            losses.push(own.to_owned());
-        }
         losses.push("undoing the policy does not bring these messages back".to_owned());
     }
     losses
