@@ -25,6 +25,8 @@ const BACKOFF_CAP: Duration = Duration::from_secs(8);
 const KNOCK_LIMIT: Duration = Duration::from_secs(1);
 /// A source may use at most 1/`IDLE_SHARE` of the server's time.
 const IDLE_SHARE: u32 = 20;
+/// Three times the most that a queue's statistics were measured to cost the broker.
+const PER_QUEUE: Duration = Duration::from_millis(1);
 
 /// How often a source is polled, and how long a poll may take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -232,7 +234,7 @@ fn pause_after(cadence: Cadence, observation: &Observation, failures: u32, roll:
 
 fn pause_after_answer(cadence: Cadence, answer: &Payload, took: Duration) -> Pause {
     let kind = SourceKind::from(answer);
-    let share = took.saturating_mul(IDLE_SHARE);
+    let share = work(answer, took).saturating_mul(IDLE_SHARE);
     // However slow the server is, an answer must not go stale before the next one.
     let longest = freshness_limit(kind).mul_f64(0.8);
     let polite = share.saturating_mul(sharers(answer)).min(longest);
@@ -260,6 +262,18 @@ fn pause_after_answer(cadence: Cadence, answer: &Payload, took: Duration) -> Pau
         usual,
         resting: cadence.resting,
         after,
+    }
+}
+
+/// How long the server worked on an answer. While queues fail over, a short list mostly waits for them,
+/// and their recovery must be seen soon.
+fn work(answer: &Payload, took: Duration) -> Duration {
+    match answer.try_as_queues_ref().filter(|page| !page.is_long()) {
+        Some(page) if page.rows.iter().any(|row| trouble(row).is_some()) => {
+            let rows = page.total.and_then(|rows| u32::try_from(rows).ok());
+            rows.map_or(took, |rows| took.min(PER_QUEUE * rows))
+        }
+        Some(_) | None => took,
     }
 }
 
