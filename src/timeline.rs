@@ -152,7 +152,8 @@ pub struct Differences {
     holders: VipMoves,
     nodes: BTreeMap<NodeName, NodeState>,
     servers: BTreeMap<(HostName, Shown, Shown), ServerStatus>,
-    failing: BTreeMap<SourceId, Shown>,
+    /// The sources that fail, as they were reported.
+    failing: BTreeMap<SourceKey, SourceId>,
     /// The sources with a current answer.
     current: Vec<(SourceKey, SourceKind)>,
     leaders: Leaders,
@@ -250,30 +251,28 @@ impl Differences {
     }
 
     fn look_at_sources(&mut self, model: &Model, found: &mut Vec<Change>) {
-        let statuses = model.sources.values();
         // A source that is not configured was never queried, so its failure is not a change.
-        let failing: BTreeMap<SourceId, Shown> = statuses
-            .filter_map(|status| {
-                let failure = status.failure.as_ref();
-                let failure = failure.filter(|it| it.kind != FailureKind::NotConfigured)?;
-                Some((status.source.clone(), failure.message.clone()))
-            })
-            .collect();
-        // A cluster-wide query is listed under whichever host handles it, so a failure that
-        // disappears from the list has been resolved too.
-        let over = self.failing.keys().filter(|it| !failing.contains_key(it));
-        found.extend(over.map(|source| Change::Source {
-            source: source.clone(),
-            error: None,
-        }));
-        let begun = failing
-            .iter()
-            .filter(|(it, _)| !self.failing.contains_key(it));
-        found.extend(begun.map(|(source, error)| Change::Source {
-            source: source.clone(),
-            error: Some(error.clone()),
-        }));
-        self.failing = failing;
+        let failure = |key: &SourceKey| {
+            let failure = model.sources.get(key)?.failure.as_ref();
+            failure.filter(|it| it.kind != FailureKind::NotConfigured)
+        };
+        // A cluster-wide query goes on failing when another host handles it no better.
+        let before = std::mem::take(&mut self.failing).into_iter();
+        let over: BTreeMap<_, _>;
+        (self.failing, over) = before.partition(|(key, _)| failure(key).is_some());
+        for source in over.into_values() {
+            let error = None;
+            found.push(Change::Source { source, error });
+        }
+        for (key, status) in &model.sources {
+            if let Some(failure) = failure(key).filter(|_| !self.failing.contains_key(key)) {
+                self.failing.insert(key.clone(), status.source.clone());
+                found.push(Change::Source {
+                    source: status.source.clone(),
+                    error: Some(failure.message.clone()),
+                });
+            }
+        }
     }
 
     fn look_at_policies(&mut self, model: &Model, found: &mut Vec<Change>) {
@@ -461,12 +460,16 @@ impl Change {
 }
 
 fn readable(source: &SourceId, error: Option<&Shown>) -> String {
-    let Some(error) = error.map(Shown::as_str) else {
-        return format!("can read {source} again");
-    };
-    // Some failures begin with their source.
-    let own = error.strip_prefix(&format!("{source}: "));
-    format!("cannot read {source}: {}", own.unwrap_or(error))
+    match error.map(Shown::as_str) {
+        // Another host may have answered.
+        None if source.kind.is_of_cluster() => format!("can read {} again", source.kind.words()),
+        None => format!("can read {source} again"),
+        Some(error) => {
+            // Some failures begin with their source.
+            let own = error.strip_prefix(&format!("{source}: "));
+            format!("cannot read {source}: {}", own.unwrap_or(error))
+        }
+    }
 }
 
 fn in_haproxys_word<S: Serializer>(status: &ServerStatus, out: S) -> Result<S::Ok, S::Error> {
