@@ -362,10 +362,13 @@ impl Model {
         runs.then_some(now.since((*changed)?))
     }
 
-    /// Whether a member was last seen not to run. Until the others give up on it, they list its queues
-    /// and clients as they last were.
-    pub fn is_absent(&self, name: &NodeName) -> bool {
-        self.presence.get(name).is_some_and(|(runs, _)| !runs)
+    /// Whether a member has gone away with its clients; a mute management API alone does not show
+    /// that. Until the others give up on it, they list its queues and clients as they last were.
+    pub fn is_absent(&self, name: &NodeName, now: Moment) -> bool {
+        self.presence.get(name).is_some_and(|(runs, _)| !runs) && {
+            let view = self.node(name, now);
+            view.state.is_away() && (view.state != NodeState::Hung || view.known.is_denied())
+        }
     }
 
     /// When the holders of `address` last changed, if that was seen.

@@ -239,6 +239,8 @@ impl Changes {
     pub(super) fn follow_pause(&mut self, model: &Model, resumed: Moment, now: Moment) {
         self.seen_at(now)
             .for_each(|entry| entry.follows_pause = true);
+        // It is not known since when these members are in their state.
+        self.states.retain(|_, since| *since != now);
         let lists = [SourceKind::Queues, SourceKind::Policies].into_iter();
         let lists = lists.map(|kind| (kind, answered_at(model, kind)));
         self.unread = lists

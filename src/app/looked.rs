@@ -53,10 +53,16 @@ impl App {
         }
     }
 
-    /// The thing that an action on `subject` applies to. For a message, that is its queue.
+    /// The thing that an action on `subject` applies to. For a message or a finding about a queue,
+    /// that is the queue.
     pub(super) fn home_of(&self, subject: &Subject) -> Subject {
         match (subject, &self.looked) {
             (Subject::Message(_), Some(looked)) => looked.home(),
+            (Subject::Finding { about, .. } | Subject::Change { about, .. }, _)
+                if matches!(**about, Subject::Queue { .. } | Subject::Policy { .. }) =>
+            {
+                Subject::clone(about)
+            }
             _ => subject.clone(),
         }
     }

@@ -10,6 +10,7 @@ use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::node::{Liveness, NodeState};
 use crate::model::observation::{FailureKind, SourceId, SourceKind};
+use crate::model::reading::Reading;
 use crate::model::source::{Demand, System};
 use crate::model::subject::Subject;
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,7 +49,16 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         let is_over = |limit| now.since(status.attempted_at) > limit;
         let is_outdated = match row.demand {
             Demand::Always => false,
-            Demand::Looking => is_over(row.fresh.max(STILL_POLLED)),
+            Demand::Looking => {
+                let is_cut = matches!(
+                    failure.kind,
+                    FailureKind::Unreachable | FailureKind::Refused
+                );
+                let services = model.services.get(&source.host);
+                let is_back = services.and_then(Reading::seen_at) > Some(status.attempted_at);
+                is_over(row.fresh.max(STILL_POLLED))
+                    || (system == System::Host && is_cut && is_back)
+            }
             Demand::Watchers | Demand::Plans | Demand::Runbooks => is_over(row.fresh),
         };
         if is_outdated {

@@ -2,12 +2,10 @@
 
 use super::{Cause, Check, Explanation, Finding, Severity};
 use crate::model::Model;
-use crate::model::broker::ViewScope;
 use crate::model::moment::Moment;
 use crate::model::node::{NodeState, NodeView};
 use crate::model::observation::SourceKind;
 use crate::model::words::and;
-use std::time::Duration;
 
 pub(super) const CHECK: Check = Check {
     look: check,
@@ -25,23 +23,8 @@ pub(super) const CHECK: Check = Check {
     }],
 };
 
-/// A member sends its first statistics five seconds after its start.
-const SETTLED: Duration = Duration::from_secs(20);
-
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
-    let is_listed = |name| {
-        let mut views = model
-            .views(now)
-            .filter(|(_, it)| it.scope == ViewScope::Cluster);
-        views.any(|(_, report)| {
-            report
-                .node(name)
-                .is_some_and(|row| row.running == Some(true))
-        })
-    };
-    let bare = model.without_statistics.iter();
-    let bare = bare.filter(|(name, since)| now.since(**since) > SETTLED && is_listed(*name));
-    let bare: Vec<_> = bare.map(|(name, _)| name).collect();
+    let bare = model.uncounted_members(now);
     if bare.is_empty() {
         return Vec::new();
     }
@@ -55,8 +38,8 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         Finding::new("D15", Severity::Info, node.subject(), title)
             .evidence([format!("there are statistics of {others}")])
             .causes([Cause::suspected(
-                "the plugin rabbitmq_management_agent is off there, or collects nothing",
-                "`rabbitmq-plugins list -e` shows it there, and its settings are those of the others",
+                "the plugin rabbitmq_management_agent is off there, or its collector has failed",
+                "`rabbitmq-plugins list -e` shows it there, and the node's log has no crash of it",
             )])
     };
     without.iter().filter(is_odd).map(finding).collect()

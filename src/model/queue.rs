@@ -111,12 +111,12 @@ impl Model {
     }
 
     /// A member on which the list shows this queue as working, but that has gone away since.
-    pub fn outdated_by<'r>(&self, row: &'r QueueRow) -> Option<&'r NodeName> {
+    pub fn outdated_by<'r>(&self, row: &'r QueueRow, now: Moment) -> Option<&'r NodeName> {
         // Until the members give up on a dead node, they list its queues without a state.
         let is_outdated = |since| since >= self.queues.seen_at() || row.state.is_none();
         let has_left = |node: &&NodeName| {
             let presence = self.presence.get(*node);
-            presence.is_some_and(|(runs, since)| !runs && is_outdated(*since))
+            presence.is_some_and(|(_, since)| is_outdated(*since)) && self.is_absent(node, now)
         };
         let mut nodes = row.leader.iter().chain(row.online.iter());
         nodes.find(has_left).filter(|_| trouble(row).is_none())
@@ -168,6 +168,11 @@ pub fn is_mirrored(row: &QueueRow) -> bool {
     is_in_force(row, r#""ha-mode""#)
 }
 
+/// Whether the queue may have mirrors that its row lacks: only statistics show them.
+pub fn may_hide_mirrors(row: &QueueRow) -> bool {
+    row.members.len() < 2 && row.figures().consumers.is_none() && is_mirrored(row)
+}
+
 /// Whether the queue's leader alone has its older messages, and no mirror will copy them unasked
 /// (RabbitMQ 3.13 documentation, Classic Queue Mirroring: unsynchronised mirrors).
 pub fn is_unsynchronised(row: &QueueRow) -> bool {
@@ -177,6 +182,7 @@ pub fn is_unsynchronised(row: &QueueRow) -> bool {
         && row.queue_type == Some(QueueType::Classic)
         && figures.messages > Some(0)
         && figures.synced.is_none()
+        && !row.is_settling
         && !is_in_force(row, r#""automatic""#)
         && !is_stopped(row)
 }

@@ -1,7 +1,7 @@
 //! Owns the metrics of the whole cluster: from a source that counts all of it, or summed over its
 //! members. A missing part makes the sum unknown, never smaller.
 
-use super::broker::{MessageTotals, QueueRow};
+use super::broker::{MessageTotals, QueueRow, ViewScope};
 use super::list::Tally;
 use super::moment::Moment;
 use super::name::{HostName, NodeName};
@@ -9,6 +9,10 @@ use super::node::{NodeState, NodeView};
 use super::observation::SourceKind;
 use super::{Model, freshness_limit};
 use std::fmt::Display;
+use std::time::Duration;
+
+/// A member sends its first statistics five seconds after its start.
+const SETTLED: Duration = Duration::from_secs(20);
 
 /// The client connections of each member that takes clients, or of each such load balancer.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -71,9 +75,29 @@ impl Model {
             .current(now, freshness_limit(SourceKind::Totals))
     }
 
-    /// The figures of the whole cluster. During a partition nothing is known: each side counts only itself.
+    /// The members that run, but have long been without statistics. The broker's totals and its lists of
+    /// clients lack their share.
+    pub fn uncounted_members(&self, now: Moment) -> Vec<&NodeName> {
+        let is_listed = |name| {
+            let mut views = self
+                .views(now)
+                .filter(|(_, it)| it.scope == ViewScope::Cluster);
+            views.any(|(_, it)| it.node(name).is_some_and(|row| row.running == Some(true)))
+        };
+        let bare = self.without_statistics.iter();
+        let bare = bare.filter(|(name, since)| now.since(**since) > SETTLED && is_listed(*name));
+        let bare = bare.filter(|_| !self.keeps_no_statistics(now));
+        bare.map(|(name, _)| name).collect()
+    }
+
+    /// Whether the broker's totals cover all members. In a partition each side counts only itself.
+    fn counts_all(&self, now: Moment) -> bool {
+        self.partitioned(now).is_empty() && self.uncounted_members(now).is_empty()
+    }
+
+    /// The figures of the whole cluster; nothing is known while they lack a member that runs.
     pub fn figures(&self, now: Moment) -> MessageTotals {
-        if self.partitioned(now).is_empty() {
+        if self.counts_all(now) {
             self.figures_of_one_side(now)
         } else {
             MessageTotals::default()
@@ -117,13 +141,11 @@ impl Model {
         Some(counted.max(listed.and_then(|page| page.total).unwrap_or(0)))
     }
 
-    /// Client connections to the cluster, from the statistics, or else summed over the members' own
-    /// counts. During a partition the statistics cover only one side.
+    /// Client connections to the cluster, from the statistics, or summed over the members' own
+    /// counts if the statistics lack some members.
     pub fn connection_count(&self, now: Moment) -> Option<u64> {
         // Not through `figures`, which may add up all queues.
-        let counted = self
-            .current_totals(now)
-            .filter(|_| self.partitioned(now).is_empty());
+        let counted = self.current_totals(now).filter(|_| self.counts_all(now));
         let counted = counted.and_then(|totals| totals.objects.connections);
         counted.or_else(|| {
             let members = self.members();

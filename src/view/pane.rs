@@ -35,6 +35,7 @@ use crate::model::name::NodeName;
 use crate::model::observation::SourceKind;
 use crate::model::reading::{Freshness, Reading};
 use crate::model::subject::Subject;
+use crate::model::words::and;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
@@ -157,6 +158,13 @@ pub(in crate::view) fn unasked(scene: &Scene<'_>) -> String {
     }
 }
 
+/// The members whose share the broker's statistics lack, as a phrase.
+fn uncounted(scene: &Scene<'_>) -> Option<String> {
+    let bare = scene.app.model.uncounted_members(scene.at);
+    let names = and(bare.iter().map(|node| scene.short(node)));
+    (!bare.is_empty()).then(|| format!("no statistics of {names}"))
+}
+
 /// The state of a row that stems from a member that has gone away.
 fn outdated(scene: &Scene<'_>) -> Vec<Span<'static>> {
     vec![scene.span(Role::Unknown, "outdated")]
@@ -192,7 +200,13 @@ fn draw_listed<L: Listing, T>(
     let Listed { page, things, .. } = list;
     let mut notes = list.notes;
     notes.extend(aged(scene, page, list.kind));
-    if let Some(gap) = page.last().and_then(|page| page.gap(things)) {
+    let is_of_clients = matches!(list.kind, SourceKind::Connections | SourceKind::Channels);
+    let gap = page.last().and_then(|page| {
+        let bare = uncounted(scene).filter(|_| is_of_clients);
+        page.gap(things)
+            .or(bare.map(|bare| format!("there may be more: {bare}")))
+    });
+    if let Some(gap) = &gap {
         notes.push(scene.span(Role::Unknown, format!("  {gap}")));
     }
     let body = titled::<L>(buf, area, scene, notes);
@@ -202,7 +216,7 @@ fn draw_listed<L: Listing, T>(
     }
     let (role, words) = unanswered::<L>(scene).unwrap_or_else(|| {
         let is_empty = page.last().is_none_or(|page| page.rows.is_empty());
-        let words = match page.last().and_then(|page| page.gap(things)) {
+        let words = match gap {
             _ if !is_empty && scene.app.awaits_count() => {
                 format!("which {things} match is not known until they are counted")
             }

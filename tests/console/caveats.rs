@@ -1,14 +1,15 @@
 //! What a screen leaves out or cannot know, it says.
 
 use super::cluster::{Cluster, host};
-use super::scene::{Scene, Vip, addresses, services};
+use super::scene::{Scene, Vip, addresses, services, view};
 use super::screens::healthy;
 use super::stage::{Stage, shows};
 use super::{policies, queues};
 use rmqtop::app::availability::Availability;
-use rmqtop::model::broker::QueueType;
+use rmqtop::model::broker::{MessageTotals, QueueFigures, QueueType};
 use rmqtop::model::host::UnitState;
 use rmqtop::model::inventory::Access;
+use rmqtop::model::list::Page;
 use rmqtop::model::observation::{
     FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKind,
 };
@@ -105,18 +106,18 @@ fn a_slow_list_brings_its_changes_after_a_pause_too() {
 }
 
 #[test]
-fn a_queue_whose_policy_has_no_effect_yet_says_so() {
+fn a_mirrored_queue_without_statistics_is_no_single_copy() {
     let cluster = Cluster::healthy().with_queue("mail", QueueType::Classic, &[0]);
     let mut page = cluster.queue_page();
+    page.rows[0].count(QueueFigures::default());
     page.rows[0].facts_mut().effective = Some(Shown::new(r#"{"ha-mode":"all"}"#));
     let mut scene = Scene::healthy("3.10.8");
     scene.sees(0, Payload::Queues(page));
     let mut stage = Stage::on(&scene);
-    stage.press("3 enter");
-    shows(
-        &stage.text(120, 40),
-        &[&["sets ha-mode, but the broker lists no mirror"]],
-    );
+    stage.press("3");
+    assert!(!stage.text(120, 40).contains("single copy"));
+    stage.press("enter");
+    shows(&stage.text(120, 40), &[&["its mirrors are not known"]]);
 }
 
 #[test]
@@ -177,6 +178,8 @@ fn a_change_during_a_pause_is_not_dated_as_new() {
         &stage.text(120, 40),
         &[&["→ rabbit-node2 (seen after a pause)"]],
     );
+    stage.press("1");
+    assert!(!stage.text(120, 40).contains("moved here"));
 }
 
 #[test]
@@ -225,4 +228,62 @@ fn without_ssh_the_menu_says_why_nothing_can_run() {
             assert_ne!(offer.availability, why);
         }
     }
+}
+
+#[test]
+fn totals_and_clients_lack_a_member_without_statistics() {
+    let mut scene = Scene::healthy("3.10.8");
+    for _poll in 0..6 {
+        scene.passes(Duration::from_secs(5));
+        for by in 0..3 {
+            let mut report = view(by, "3.10.8", &[]);
+            report.nodes[1].stats = None;
+            report.objects.connections = Some(2);
+            scene.sees(by, Payload::Management(report));
+        }
+    }
+    let mut totals = MessageTotals::default();
+    (totals.messages, totals.objects.connections) = (Some(15), Some(0));
+    scene.sees(0, Payload::Totals(totals));
+    let none = Page {
+        exist: Some(0),
+        total: Some(0),
+        ..Page::default()
+    };
+    scene.sees(0, Payload::Connections(none));
+    assert_eq!(scene.model.figures(scene.now).messages, None);
+    let mut stage = Stage::on(&scene);
+    shows(
+        &stage.text(200, 50),
+        &[
+            &["6 client connections"],
+            &["too low: no statistics of rabbit-node2"],
+        ],
+    );
+    stage.press("4");
+    shows(
+        &stage.text(200, 50),
+        &[&["there may be more"], &["no connections are shown"]],
+    );
+}
+
+#[test]
+fn the_actions_on_a_finding_about_a_queue_are_for_that_queue() {
+    let cluster = Cluster::healthy()
+        .with_queue("dlq", QueueType::Classic, &[0])
+        .with_queue("mail", QueueType::Classic, &[0, 1]);
+    let mut page = cluster.queue_page();
+    page.rows[1].facts_mut().online.truncate(1);
+    page.rows[1].count(QueueFigures {
+        messages: Some(5),
+        ..QueueFigures::default()
+    });
+    let mut scene = Scene::healthy("3.10.8");
+    scene.sees(0, Payload::Queues(page));
+    let mut stage = Stage::on(&scene);
+    stage.press("tab a");
+    shows(&stage.text(120, 40), &[&["Actions on ", "mail"]]);
+    stage.types("mirror-sync");
+    stage.press("enter");
+    shows(&stage.text(120, 40), &[&["mirror-sync mail"]]);
 }

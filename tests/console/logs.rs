@@ -230,3 +230,23 @@ fn l_on_a_queue_shows_the_entries_that_name_it() {
     assert_eq!(stage.listed().len(), 1);
     assert!(stage.text(200, 50).contains(&named));
 }
+
+#[test]
+fn logs_that_were_out_of_reach_are_no_fault_once_ssh_works_again() {
+    let mut scene = scene();
+    let is_fault = |scene: &Scene| {
+        let found = rmqtop::findings::all(&scene.model, scene.now);
+        found
+            .iter()
+            .any(|it| it.title.contains("logs of rabbit-node1"))
+    };
+    let second = Duration::from_secs(1);
+    scene
+        .passes(second)
+        .fails(0, SourceKind::Logs, FailureKind::Unreachable);
+    assert!(is_fault(&scene));
+    scene
+        .passes(second)
+        .sees(0, Payload::Services(super::scene::services(0)));
+    assert!(!is_fault(&scene));
+}

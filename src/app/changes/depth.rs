@@ -82,6 +82,8 @@ impl Depth {
             // Without a list there is nothing to measure growth from.
             return;
         };
+        let is_missing = |row: &&QueueRow| row.figures().messages.is_none() && is_unavailable(row);
+        self.unavailable = page.rows.iter().filter(is_missing).count();
         // Messages that were counted separately are as old as that count.
         let at = if model.counts_apart {
             let limit = freshness_limit(SourceKind::Depths);
@@ -92,6 +94,7 @@ impl Depth {
         let Some(now) = at else {
             *self = Self {
                 seen: self.seen,
+                unavailable: self.unavailable,
                 ..Self::default()
             };
             return;
@@ -107,7 +110,6 @@ impl Depth {
             .rows
             .iter()
             .filter(|row| row.figures().messages.is_none());
-        self.unavailable = uncounted.clone().filter(|row| is_unavailable(row)).count();
         // A new list with the counts from the same sweep says nothing about growth.
         let earlier = self
             .base

@@ -176,7 +176,8 @@ impl App {
         let node = subject.filter(|_| is_one);
         let node = node.and_then(|subject| self.model.node_of(subject));
         let mut menu = ActionMenu::new(node.clone(), self.offers(node.as_ref(), now));
-        menu.things = self.chosen(now);
+        menu.things = self.chosen(now).iter().map(|it| self.home_of(it)).collect();
+        menu.things.dedup();
         menu.things.retain(|it| {
             matches!(
                 it,

@@ -201,7 +201,7 @@ fn refused(
         ),
         _ if is_shut && node.draining.is_none() => format!(
             "{plain}, and its management port does too: the node is drained, which this release \
-             does not report"
+             does not report, or its app failed to start (`rabbitmq-diagnostics check_running` tells)"
         ),
         _ if is_shut => format!(
             "{plain}, and its management port does too: its listeners are suspended \

@@ -52,6 +52,9 @@ pub struct QueueFacts {
     pub members: Vec<NodeName>,
     /// Members that are online (quorum, stream) or synchronised (mirrored).
     pub online: Vec<NodeName>,
+    /// Whether the broker gives two different lists of its synchronised mirrors.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_settling: bool,
     /// `running`, `idle`, `minority`, `down`, …
     pub state: Option<Shown>,
     /// Survives a restart.

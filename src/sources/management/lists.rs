@@ -5,7 +5,7 @@
 //! single request without statistics.
 
 use super::{Api, expect_ok, prometheus, rows, wire};
-use crate::model::broker::{QueueFigures, QueuePage};
+use crate::model::broker::{QueueFigures, QueuePage, QueueRow};
 use crate::model::name::HostName;
 use crate::model::observation::{FailureKind, SourceFailure, SourceKind};
 use crate::model::queue::depths::{FEW, Sweep, SweptBy};
@@ -198,10 +198,11 @@ async fn read(
     page.map_err(|(beginning, error)| wire::broken(&answer.subject, beginning, &error))
 }
 
-/// Adds the message counts of the queues if the statistics lack them. If this fails, they stay
-/// unknown.
+/// Adds the message counts and policies of the queues if the statistics lack them. If this fails, the
+/// counts stay unknown.
 async fn fill_in(page: &mut QueuePage, api: &Api, host: &HostName) {
-    let Ok(depths) = read(api, host, DEPTHS, FEW_LIMIT).await else {
+    let path = format!("{DEPTHS},policy,operator_policy,effective_policy_definition");
+    let Ok(depths) = read(api, host, &path, FEW_LIMIT).await else {
         return;
     };
     let depths: BTreeMap<_, _> = depths
@@ -210,7 +211,14 @@ async fn fill_in(page: &mut QueuePage, api: &Api, host: &HostName) {
         .map(|row| ((&row.vhost, &row.name), row))
         .collect();
     for row in &mut page.rows {
-        if let Some(depth) = depths.get(&(&row.vhost, &row.name)) {
+        if let Some(&depth) = depths.get(&(&row.vhost, &row.name)) {
+            let has_policy = |row: &QueueRow| row.policy.is_some() || row.operator_policy.is_some();
+            if row.figures().messages.is_none() && !has_policy(row) && has_policy(depth) {
+                let facts = row.facts_mut();
+                facts.policy.clone_from(&depth.policy);
+                facts.operator_policy.clone_from(&depth.operator_policy);
+                facts.effective.clone_from(&depth.effective);
+            }
             let (figures, depth) = (row.figures(), depth.figures());
             row.count(QueueFigures {
                 messages: figures.messages.or(depth.messages),

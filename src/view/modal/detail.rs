@@ -221,7 +221,7 @@ impl Page<'_> {
                 format!("{node}, matched {how}")
             });
             self.figure("node", node);
-            self.figure("sessions", server.sessions.map(format::count));
+            self.fact("sessions", vec![self.scene.sessions(&host, &server)]);
             self.figure("weight", server.weight.map(format::count));
             self.figure(
                 "check says",

@@ -138,7 +138,7 @@ fn state_cell(row: &ChannelRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
 
 /// The node of a client, if it has gone away.
 pub(super) fn absent<'r>(node: Option<&'r NodeName>, scene: &Scene<'_>) -> Option<&'r NodeName> {
-    node.filter(|node| scene.app.model.is_absent(node))
+    node.filter(|node| scene.app.model.is_absent(node, scene.at))
 }
 
 fn node(row: &ChannelRow, scene: &Scene<'_>) -> Vec<Span<'static>> {

@@ -8,7 +8,7 @@ use super::super::scene::Scene;
 use super::super::table::{self, Column};
 use super::super::theme::Role;
 use super::super::words;
-use super::{PaneSpec, say, titled, unanswered};
+use super::{PaneSpec, aged, say, titled, unanswered};
 use crate::app::App;
 use crate::app::command::CommandSpec;
 use crate::app::focus::Pane;
@@ -112,6 +112,15 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     if scene.app.frozen.is_some() && !scene.app.is_in_past() {
         let words = "  paused: new entries are read afterwards";
         notes.push(scene.span(Role::Warn, words));
+    }
+    if scene.app.is_in_past() {
+        let pages = scene.app.model.logs.pages.values();
+        let latest = pages.max_by_key(|page| page.seen_at());
+        notes.extend(
+            latest
+                .into_iter()
+                .flat_map(|page| aged(scene, page, SourceKind::Logs)),
+        );
     }
     if let more @ 1.. = state.unseen() {
         let them = if more == 1 { "it" } else { "them" };

@@ -17,7 +17,7 @@ use crate::model::format;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::observation::SourceKind;
-use crate::model::queue::{Trouble, is_well, trouble};
+use crate::model::queue::{Trouble, is_well, may_hide_mirrors, trouble};
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
 use ratatui::buffer::Buffer;
@@ -214,6 +214,7 @@ fn replicas(row: &QueueRow) -> Option<String> {
     let is_classic = matches!(row.queue_type, Some(QueueType::Classic));
     match (row.online.len(), row.members.len()) {
         (_, 0) if !is_classic => None,
+        _ if is_classic && may_hide_mirrors(row) => None,
         (_, 0 | 1) => Some("single copy".to_owned()),
         (synchronised, all) if is_classic => Some(format!("{synchronised}/{all} in sync")),
         (online, all) => Some(format!("{online}/{all} online")),
@@ -248,7 +249,7 @@ fn state_word(row: &QueueRow) -> Option<&str> {
 }
 
 fn state(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
-    if scene.app.model.outdated_by(row).is_some() {
+    if scene.app.model.outdated_by(row, scene.at).is_some() {
         return super::outdated(scene);
     }
     let role = match trouble(row) {

@@ -189,6 +189,7 @@ fn facts(row: &Queue<'_>) -> Option<QueueFacts> {
         policy: wire::text(row.policy),
         operator_policy: wire::text(row.operator_policy),
         effective: row.effective.map(definition),
+        is_settling: is_settling(row),
         ..QueueFacts::default()
     })
 }
@@ -223,6 +224,13 @@ fn by_all(row: &Queue<'_>, field: &str, first: Raw<'_>) -> Vec<NodeName> {
     nodes
 }
 
+/// Whether the row has two lists of synchronised mirrors, and they differ; see `by_all`.
+fn is_settling(row: &Queue<'_>) -> bool {
+    let first = wire::nodes(row.synchronised_slave_nodes);
+    let mut again = row.again.iter();
+    again.any(|(name, later)| *name == "synchronised_slave_nodes" && wire::nodes(*later) != first)
+}
+
 #[cfg(test)]
 mod tests {
     use super::{Known, queues};
@@ -254,6 +262,18 @@ mod tests {
             let page = queues(text.as_bytes(), &mut Known::default()).unwrap();
             let row = page.rows.first().unwrap();
             assert_eq!(row.figures().only_redelivers, expected);
+        }
+    }
+
+    #[test]
+    fn mirrors_are_settling_while_their_two_lists_differ() {
+        for (later, expected) in [("[]", true), (r#"["rabbit@b"]"#, false)] {
+            let text = format!(
+                r#"[{{"vhost":"/","name":"q","synchronised_slave_nodes":["rabbit@b"],
+                "synchronised_slave_nodes":{later}}}]"#
+            );
+            let page = queues(text.as_bytes(), &mut Known::default()).unwrap();
+            assert_eq!(page.rows.first().unwrap().is_settling, expected);
         }
     }
 

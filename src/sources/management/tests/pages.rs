@@ -86,10 +86,11 @@ async fn a_few_queues_are_listed_with_their_message_counts() {
 async fn counts_missing_from_the_statistics_are_fetched_separately() {
     let server = counting(2).await;
     with_statistics(&server, &rows(2, "")).await;
-    depths(&server, &rows(1, r#","messages":7"#)).await;
+    depths(&server, &rows(1, r#","messages":7,"policy":"ha""#)).await;
     let page = listed(&server).await;
     let messages: Vec<_> = page.rows.iter().map(|row| row.figures().messages).collect();
     assert_eq!(messages, [Some(7), None]);
+    assert_eq!(page.rows[0].policy.as_ref().unwrap().as_str(), "ha");
 }
 
 /// Three thousand would need six pages, and the broker would sort all queues for each.

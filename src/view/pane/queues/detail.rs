@@ -11,7 +11,7 @@ use crate::model::freshness_limit;
 use crate::model::observation::{FailureKind, SourceKind};
 use crate::model::queue::report::{Binding, Consumer, QueueReport, SAMPLE};
 use crate::model::queue::settings::{Origin, Setting};
-use crate::model::queue::{is_mirrored, is_stopped, trouble};
+use crate::model::queue::{is_mirrored, is_stopped, may_hide_mirrors, trouble};
 use crate::model::reading::{Freshness, Reading};
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
@@ -37,25 +37,17 @@ pub(super) fn detail(page: &mut Page<'_>, thing: &Subject) {
     let latest = reading.and_then(|reading| reading.current(page.scene.at, limit));
     let latest = latest.map(|report| report.row(&listed.name));
     let row = latest.as_ref().unwrap_or(listed);
-    if let Some(node) = app.model.outdated_by(row).filter(|_| latest.is_none()) {
+    if let Some(node) = app
+        .model
+        .outdated_by(row, page.scene.at)
+        .filter(|_| latest.is_none())
+    {
         say_outdated(page, node);
     }
     state(page, row, report);
-    let has_consumers = row.figures().consumers != Some(0);
-    match listed.backlog {
-        Some(Backlog::Deserted) if !has_consumers => {
-            page.say(Role::Warn, "its last consumer left, and it has grown since");
-        }
-        Some(Backlog::Stalled) if has_consumers => {
-            page.say(
-                Role::Warn,
-                "its consumers acknowledge nothing and take no more messages",
-            );
-        }
-        Some(Backlog::Deserted | Backlog::Stalled) | None => {}
-    }
+    backlog(page, listed, row);
     replicas(page, row);
-    messages(page, row, report);
+    messages(page, row, report.filter(|_| latest.is_some()));
     page.heading("Policy");
     for (label, policy) in [
         ("policy", &row.policy),
@@ -98,6 +90,21 @@ fn state(page: &mut Page<'_>, row: &QueueRow, report: Option<&QueueReport>) {
     page.figure("deleted when unused", auto_delete.map(yes));
 }
 
+/// Why the messages wait according to the list, unless the newer `row` contradicts that.
+fn backlog(page: &mut Page<'_>, listed: &QueueRow, row: &QueueRow) {
+    let has_consumers = row.figures().consumers != Some(0);
+    let words = match listed.backlog {
+        Some(Backlog::Deserted) if !has_consumers => {
+            "its last consumer left, and it has grown since"
+        }
+        Some(Backlog::Stalled) if has_consumers => {
+            "its consumers acknowledge nothing and take no more messages"
+        }
+        Some(Backlog::Deserted | Backlog::Stalled) | None => return,
+    };
+    page.say(Role::Warn, words);
+}
+
 fn replicas(page: &mut Page<'_>, row: &QueueRow) {
     page.heading("Replicas");
     page.figure("leader", row.leader.as_ref().map(ToString::to_string));
@@ -118,8 +125,12 @@ fn replicas(page: &mut Page<'_>, row: &QueueRow) {
         page.fact(label, vec![words]);
     }
     if is_classic && is_mirrored(row) && row.members.len() < 2 {
-        let words = "its policy sets ha-mode, but the broker lists no mirror now";
-        page.say(Role::Warn, words);
+        let words = if may_hide_mirrors(row) {
+            "its mirrors are not known without statistics"
+        } else {
+            "its policy sets ha-mode; the broker lists no mirror now"
+        };
+        page.say(Role::Dim, words);
     }
     if let Some((synced, all)) = row.figures().synced.zip(row.figures().messages) {
         let (synced, all) = (format::count(synced), format::count(all));
@@ -165,6 +176,10 @@ fn history(page: &mut Page<'_>, report: &QueueReport) {
                 .span(Role::Dim, format!("  at most {}", figure(*top)));
             page.fact(label, vec![bars, top]);
         }
+    }
+    if report.depths.first() == Some(&0) && report.depths.last() > Some(&0) {
+        let words = "the broker gives 0 for the time before the leader last moved or started";
+        page.say(Role::Dim, words);
     }
 }
 
