@@ -1,7 +1,9 @@
 //! The smaller runbooks, each on a cluster in the right state for it.
 
 use crate::begin;
-use crate::runs::{again, all_well, confirmation, done, node, run, until};
+use crate::runs::{
+    again, all_well, confirmation, done, node, run, until, well_once_mirrors_catch_up,
+};
 use rmqtop::action::{Action, ReplayInto, RestartManner, StopManner};
 use rmqtop::cli::demo::Demo;
 use rmqtop::cli::status::look;
@@ -46,7 +48,7 @@ async fn a_service_is_stopped_started_and_restarted(
     done(&demo, Action::StartNode { node: node(2) }).await;
     again(&demo, Action::StartNode { node: node(2) }).await;
     done(&demo, Action::RestartNode { node: node(1) }).await;
-    all_well(&demo).await;
+    well_once_mirrors_catch_up(&demo).await;
 }
 
 /// Each host goes silent for a while, then comes back with all its services. Clients can always
@@ -138,7 +140,7 @@ async fn the_cluster_recovers_from_a_partition(
     let apps = sent.iter().filter(|line| line.ends_with("_app"));
     assert_eq!(apps.count(), if trusted == 0 { 2 } else { 4 }, "{sent:#?}");
     again(&demo, recover).await;
-    all_well(&demo).await;
+    well_once_mirrors_catch_up(&demo).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -83,6 +83,13 @@ pub(crate) async fn all_well(demo: &Demo) {
     until(demo, <[_]>::is_empty).await;
 }
 
+/// Like `all_well`, once the consumers have taken the messages that restarted mirrors lack.
+pub(crate) async fn well_once_mirrors_catch_up(demo: &Demo) {
+    until(demo, |found| found.iter().all(|(id, _)| id == "Q8")).await;
+    demo.simulation.stage.skip(Duration::from_secs(120));
+    all_well(demo).await;
+}
+
 /// Waits until the findings are as expected.
 pub(crate) async fn until(demo: &Demo, is_so: impl Fn(&[(String, String)]) -> bool) {
     let deadline = Instant::now() + Duration::from_secs(12);
@@ -112,7 +119,7 @@ async fn an_app_is_restarted(
     again(&demo, Action::StopApp { node: node(1) }).await;
     done(&demo, Action::StartApp { node: node(1) }).await;
     again(&demo, Action::StartApp { node: node(1) }).await;
-    all_well(&demo).await;
+    well_once_mirrors_catch_up(&demo).await;
 }
 
 #[rstest]
@@ -178,7 +185,7 @@ async fn the_cluster_is_stopped_and_started(
     again(&demo, Action::StopCluster).await;
     done(&demo, Action::StartCluster).await;
     again(&demo, Action::StartCluster).await;
-    all_well(&demo).await;
+    well_once_mirrors_catch_up(&demo).await;
 }
 
 /// rabbit-node1 holds the VIP.
@@ -483,5 +490,5 @@ async fn a_member_started_out_of_order_waits_for_its_peers(
     })
     .await;
     done(&demo, Action::StartCluster).await;
-    all_well(&demo).await;
+    well_once_mirrors_catch_up(&demo).await;
 }

@@ -217,7 +217,7 @@ impl World {
         broker.turn(Life::Running, now);
         for queue in &mut self.queues {
             if queue.leader != at {
-                queue.synced.remove(at);
+                queue.empty_mirror(at);
             }
             if queue.kind == super::Kind::Quorum {
                 queue.synced = queue.replicas;

@@ -295,7 +295,9 @@ impl World {
         {
             let (come, go) = (self.chance.below(40), self.chance.below(42));
             let come = if blocked || served == 0 { 0 } else { come };
-            queue.messages = (queue.messages + come).saturating_sub(go).min(5000);
+            queue.messages += come;
+            queue.consume(go);
+            queue.messages = queue.messages.min(5000);
             queue.unacknowledged = queue.messages.min(self.chance.below(20));
         }
     }

@@ -46,6 +46,8 @@ pub struct Queue {
     pub replicas: Seats,
     /// Members with a complete copy, including the leader.
     pub synced: Seats,
+    /// How many of its oldest messages the youngest mirror lacks.
+    missed: u64,
     /// Messages in it.
     pub messages: u64,
     /// Messages delivered but not yet acknowledged.
@@ -65,6 +67,7 @@ impl Queue {
             leader,
             replicas,
             synced: replicas,
+            missed: 0,
             messages: 0,
             unacknowledged: 0,
             consumers: 1,
@@ -105,11 +108,32 @@ impl Queue {
 
     /// Sets its mirrors to `wanted`; a new mirror is empty until it is synchronised.
     pub(super) fn mirror(&mut self, wanted: Seats, is_eager: Eager) {
+        for new in wanted.iter() {
+            if !self.replicas.has(new) {
+                self.empty_mirror(new);
+            }
+        }
         self.replicas = wanted;
         self.replicas.add(self.leader);
         self.synced = self.synced.and(self.replicas);
         self.synced.add(self.leader);
         if self.messages == 0 || is_eager == Eager::Yes {
+            self.synced = self.replicas;
+        }
+    }
+
+    /// Starts the mirror on `at` without the messages that are in the queue now.
+    pub(super) fn empty_mirror(&mut self, at: usize) {
+        self.synced.remove(at);
+        self.missed = self.messages;
+    }
+
+    /// Lets consumers take messages. A mirror is in sync once those that it missed are gone (RabbitMQ
+    /// 3.13 documentation, Classic Queue Mirroring: unsynchronised mirrors).
+    pub(super) fn consume(&mut self, count: u64) {
+        self.messages = self.messages.saturating_sub(count);
+        self.missed = self.missed.saturating_sub(count).min(self.messages);
+        if self.missed == 0 {
             self.synced = self.replicas;
         }
     }

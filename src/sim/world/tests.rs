@@ -82,6 +82,22 @@ fn an_alarm_blocks_publishers_everywhere() {
     assert!(world.traffic().published > 0.0);
 }
 
+/// Consumers take about 20 messages a second.
+#[test]
+fn a_restarted_mirror_is_in_sync_once_the_older_messages_are_consumed() {
+    let mut world = World::new(Release::R310, SMALL, 1);
+    let copies = |world: &World| (world.queues[1].replicas.len(), world.queues[1].synced.len());
+    world.queues[1].messages = 1000;
+    for event in [Event::ServiceStops(2), Event::ServiceStarts(2)] {
+        world.happen(&event);
+        world.pass(Duration::from_secs(10));
+    }
+    assert_eq!(copies(&world), (3, 2));
+    world.pass(Duration::from_secs(90));
+    assert_eq!(copies(&world), (3, 3));
+    assert!(world.queues[1].messages > 0);
+}
+
 /// The VIP and its clients fail over when HAProxy fails, and fail back when it recovers.
 #[test]
 fn the_vip_follows_haproxy() {
