@@ -405,6 +405,13 @@ impl Answers {
         }
     }
 
+    /// Adds the default of `arg`, unless that has an answer.
+    pub fn add_default(&mut self, arg: &Arg) {
+        if self.all(arg.key).is_empty() {
+            self.add(arg.key, arg.default.unwrap_or_default());
+        }
+    }
+
     /// Adds the node acted on.
     pub fn add_node(&mut self, node: &NodeName) {
         self.add(NODE.key, node.as_str());

@@ -424,3 +424,31 @@ fn menu_preselects_the_runbook_for_the_selection(#[case] keys: &str, #[case] run
     };
     assert_eq!(menu.selected().unwrap().spec.name, runbook);
 }
+
+#[test]
+fn the_messages_of_the_selected_queue_are_planned_without_typing() {
+    let action = surveyed(&super::queues::pane().press("a enter enter"));
+    assert_eq!(action.runbook(), "queue-look");
+}
+
+#[rstest]
+fn no_form_lacks_an_answer_for_which_it_does_not_ask(
+    #[values("1", "2", "3", "3 space down space", "5", "6", "7", "8")] keys: &str,
+) {
+    let mut forms = 0;
+    for runbook in Runbook::iter() {
+        let mut stage = super::queues::pane();
+        stage.press(keys);
+        stage.types(&format!(":{}", runbook.spec().name));
+        stage.press("enter");
+        let Some(Modal::Form(form)) = stage.app.modals.last() else {
+            continue;
+        };
+        forms += 1;
+        if let Some(key) = form.action().err().and_then(|fault| fault.key) {
+            let is_asked = form.fields.iter().any(|field| field.arg.key == key);
+            assert!(is_asked, "{} needs {key}", form.spec.name);
+        }
+    }
+    assert!(forms > 10, "{forms}");
+}

@@ -111,6 +111,11 @@ impl Form {
         for field in &self.fields {
             field.answer(&mut answers)?;
         }
+        for arg in self.spec.args {
+            if self.fields.iter().all(|field| field.arg.key != arg.key) {
+                answers.add_default(arg);
+            }
+        }
         self.spec.action(&answers)
     }
 
