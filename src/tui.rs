@@ -4,7 +4,6 @@
 pub mod fleet;
 pub mod input;
 pub mod runtime;
-mod screen;
 pub mod terminal;
 
 use crate::action::Action;
@@ -103,7 +102,7 @@ pub trait Backend: Send {
 /// Standard input or output is not a terminal, or the terminal failed meanwhile.
 pub async fn run(session: Session) -> anyhow::Result<Leaving> {
     let signals = runtime::Signals::new()?;
-    let guard = Guard::enter(&format!("rmqtop {}", Shown::new(&session.setup.cluster)))?;
+    let guard = Guard::enter(&title(&session.setup))?;
     let terminal = Terminal::new(CrosstermBackend::new(std::io::stdout()))?;
     let app = App::new(session.setup, session.inventory, pane::panes());
     let mut runtime = Runtime::new(terminal, app, session.theme, session.backend);
@@ -116,4 +115,9 @@ pub async fn run(session: Session) -> anyhow::Result<Leaving> {
         .await;
     drop(guard);
     left
+}
+
+/// The title of the terminal's window.
+fn title(setup: &Setup) -> String {
+    format!("rmqtop {}", Shown::new(&setup.cluster))
 }

@@ -65,7 +65,7 @@ pub fn draw(frame: &mut Frame<'_>, app: &App, theme: &Theme, now: Moment) -> Dra
 pub fn draw_on(buf: &mut Buffer, area: Rect, app: &App, theme: &Theme, now: Moment) -> Drawn {
     buf.set_style(area, theme.ground());
     let scene = Scene::new(app, theme, now);
-    if !fits((area.width, area.height)) {
+    if area.width < SMALLEST.0 || area.height < SMALLEST.1 {
         too_small(buf, area, &scene);
         return Drawn::default();
     }
@@ -81,11 +81,6 @@ pub fn draw_on(buf: &mut Buffer, area: Rect, app: &App, theme: &Theme, now: Mome
     }
     drawn.fit.lacks_rankings = scene.lacks_rankings.get();
     drawn
-}
-
-/// Whether the console fits on a terminal with these columns and rows.
-pub fn fits((width, height): (u16, u16)) -> bool {
-    width >= SMALLEST.0 && height >= SMALLEST.1
 }
 
 /// Header, body and footer.

@@ -220,6 +220,21 @@ fn the_console_starts_handles_a_resize_and_quits() {
     assert_eq!(seat.ended_cleanly(), 0);
 }
 
+/// Without a shell the process is not stopped, and takes the terminal again by itself.
+#[test]
+fn the_window_gets_its_title_again_after_a_suspension() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut seat = Seat::console(&config(folder.path()), 24, 80);
+    seat.wait_for("1 Over");
+    seat.type_keys(b":suspend\r?");
+    seat.wait_for("Help");
+    let sent = String::from_utf8_lossy(&seat.raw).into_owned();
+    assert_eq!(sent.matches("\x1b]0;rmqtop quay").count(), 2);
+    seat.raw.clear();
+    seat.type_keys(b"\x03");
+    assert_eq!(seat.ended_cleanly(), 0);
+}
+
 #[test]
 fn a_refused_connection_is_shown_and_the_console_keeps_running() {
     let folder = tempfile::tempdir().unwrap();

@@ -21,7 +21,7 @@ const PAUSE: Duration = Duration::from_secs(30);
 /// The current state of screen-dependent polling.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Polled {
-    pace: Pace,
+    pub(super) pace: Pace,
     kinds: Vec<SourceKind>,
     thing: Option<Subject>,
     /// When the other clusters were last polled.
@@ -43,7 +43,7 @@ impl App {
     fn adjust_pace(&mut self, now: Moment) -> Option<Effect> {
         let pace = if self.frozen.is_some() {
             Pace::Paused
-        } else if self.rests(now) {
+        } else if self.may_rest(now) {
             Pace::Resting
         } else {
             Pace::Running

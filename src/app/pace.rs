@@ -1,34 +1,28 @@
 //! Owns how often the console judges and draws: news at once, figures and ages every second, and at
-//! rest once for each poll of the brokers. In between, only the clock moves.
+//! rest once for each poll of the brokers.
 
 use super::App;
 use super::changes::News;
 use super::modal::Modal;
 use crate::findings::Severity;
 use crate::model::moment::Moment;
-use crate::model::observation::{Observation, Payload, SourceKind};
-use crate::model::source::Demand;
+use crate::model::observation::{Observation, Payload};
+use crate::model::source::{Demand, Pace};
 use std::time::Duration;
 
 /// The console rests after this long without a key or news.
 const RESTS_AFTER: Duration = Duration::from_secs(5);
 /// At rest, a frame this old is replaced even if the brokers have sent no new figures.
-const OLDEST_FRAME: Duration = Duration::from_millis(5500);
-
-/// What the next second of the clock needs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Tick {
-    /// Only the clock is drawn; the answers that wait confirm what is known.
-    Clock,
-    /// The answers that wait are judged; if they bring no news, only the clock is drawn.
-    Judge,
-    /// The answers that wait are judged, and everything is drawn.
-    Frame,
-}
+pub const OLDEST_FRAME: Duration = Duration::from_millis(5500);
 
 impl App {
+    /// Whether the screen is drawn only once for each poll.
+    pub fn rests(&self) -> bool {
+        self.asked.pace == Pace::Resting
+    }
+
     /// Whether nobody works here and nothing needs attention.
-    pub fn rests(&self, now: Moment) -> bool {
+    pub(super) fn may_rest(&self, now: Moment) -> bool {
         let is_left = self.modals.is_empty() && self.filter.is_none() && self.wall.is_none();
         let mut severities = self.findings.iter().map(|finding| finding.severity);
         self.stirred.is_some_and(|at| now.since(at) >= RESTS_AFTER)
@@ -38,24 +32,12 @@ impl App {
             && !severities.any(|it| matches!(it, Severity::Critical | Severity::Unknown))
     }
 
-    /// What a tick needs, given the answers that wait for it and the time of the last frame.
-    pub fn tick(&self, waiting: &[Observation], drawn_at: Moment, now: Moment) -> Tick {
-        let mut kinds = waiting.iter().map(|seen| seen.source.kind);
-        let has_figures = |kind| matches!(kind, SourceKind::Totals | SourceKind::Queues);
-        let is_outdated = kinds.clone().any(has_figures) || now.since(drawn_at) >= OLDEST_FRAME;
-        // The last frame before the rest may still show a message that has since expired.
-        if is_outdated || !self.rests(now) || !self.rests(drawn_at) {
-            Tick::Frame
-        } else if kinds.all(|kind| kind == SourceKind::Vip) {
-            Tick::Clock
-        } else {
-            Tick::Judge
-        }
-    }
-
     /// When the screen must be drawn again even if nothing happens: at the next second of the
-    /// clock, or when a confirmation starts to accept keys.
+    /// clock, or when a confirmation starts to accept keys. At rest, the clock moves with the polls.
     pub fn wake_after(&self, now: Moment) -> Duration {
+        if self.rests() {
+            return OLDEST_FRAME;
+        }
         let stands_still = !self.is_in_past()
             && self.modals.is_empty()
             && self.notice(now).is_none()

@@ -283,7 +283,7 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         ..CLUSTER
     },
     SourceSpec {
-        kind: SourceKind::MetadataStore,
+        kind: SourceKind::MetadataStore, resting: Some(secs(120)),
         keep: |known, seen| seen.keep(&mut known.metadata_store, Payload::try_as_metadata_store),
         ..CLUSTER
     },
@@ -357,7 +357,7 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         ..CLUSTER
     },
     SourceSpec {
-        kind: SourceKind::Logins, demand: Demand::Watchers, interval: secs(30), fresh: secs(90),
+        kind: SourceKind::Logins, demand: Demand::Watchers, interval: secs(30), resting: Some(secs(60)), fresh: secs(90),
         keep: |known, seen| seen.keep(&mut known.logins, Payload::try_as_logins),
         ..NODE
     },
@@ -421,9 +421,8 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         keep: |known, seen| seen.keep(&mut known.addresses, Payload::try_as_vip),
         ..SSH
     },
-    // The broker, HAProxy and keepalived are each polled themselves.
     SourceSpec {
-        kind: SourceKind::Services, scope: Scope::Host, resting: Some(secs(10)),
+        kind: SourceKind::Services, scope: Scope::Host,
         keep: |known, seen| seen.keep(&mut known.services, Payload::try_as_services),
         ..DAEMONS
     },

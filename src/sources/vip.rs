@@ -30,6 +30,8 @@ const LIMIT: Duration = Duration::from_secs(4);
 const CONFIRM: Duration = Duration::from_secs(2);
 /// The interval of the extra listings that correct anything the stream may have missed.
 const AUDIT: Duration = Duration::from_secs(30);
+/// The same at rest. Each listing opens an SSH session.
+const AUDIT_AT_REST: Duration = Duration::from_secs(120);
 /// Interval of listings if the stream is refused.
 const POLL: Duration = Duration::from_secs(1);
 /// How long listings continue before the stream is tried again.
@@ -180,7 +182,8 @@ impl Addresses {
                     None => return refusal(self.broken()),
                 },
                 listed = &mut audit => {
-                    audit = Box::pin(self.list_at(beat.next(Instant::now(), AUDIT, pace)));
+                    let interval = if pace == Pace::Resting { AUDIT_AT_REST } else { AUDIT };
+                    audit = Box::pin(self.list_at(beat.next(Instant::now(), interval, pace)));
                     match listed {
                         Ok(listed) => replace(&mut table, listed, &mut since),
                         Err(failure) => return End::Failed(failure),

@@ -1,16 +1,15 @@
 //! Owns the loop: wait for anything, apply all that is queued, draw once, and carry out effects.
 //! Decides nothing about the screen: `App::update` does.
 
-use super::screen::Screen;
-use super::{Backend, input, terminal};
+use super::{Backend, input, terminal, title};
 use crate::app::App;
 use crate::app::changes::News;
 use crate::app::effect::{Effect, Leaving};
 use crate::app::msg::Msg;
-use crate::app::pace::Tick;
 use crate::clock;
 use crate::model::observation::Observation;
 use crate::view::theme::Theme;
+use crate::view::{self, Drawn};
 use anyhow::{Context, bail};
 use crossterm::event::Event;
 use futures_util::{FutureExt, Stream, StreamExt};
@@ -23,6 +22,8 @@ use tokio::time::{Instant, sleep_until};
 
 /// The shortest time between two frames, for at most 60 a second; a key is drawn at once.
 const FRAME: Duration = Duration::from_millis(17);
+/// At rest, a frame follows the first answer of a poll by this much, so that it shows the others too.
+const ANSWERS: Duration = Duration::from_millis(400);
 /// Messages applied before the next frame, so that a flood cannot starve the screen.
 const BATCH: usize = 4096;
 
@@ -71,17 +72,19 @@ enum Urgency {
     Soon,
 }
 
-/// What must be drawn after a message.
+/// When the result of a message must be drawn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Redraw {
-    Nothing,
-    Clock,
-    All,
+    AtTick,
+    AtOnce,
 }
 
 /// The loop and everything it owns.
 pub struct Runtime<T: ratatui::backend::Backend> {
-    screen: Screen<T>,
+    terminal: Terminal<T>,
+    theme: Theme,
+    /// What is known about the last frame.
+    drawn: Drawn,
     app: App,
     backend: Box<dyn Backend>,
     answers: (mpsc::Sender<Msg>, mpsc::Receiver<Msg>),
@@ -106,7 +109,9 @@ where
     /// Builds the loop without starting it.
     pub fn new(terminal: Terminal<T>, app: App, theme: Theme, backend: Box<dyn Backend>) -> Self {
         Self {
-            screen: Screen::new(terminal, theme),
+            terminal,
+            theme,
+            drawn: Drawn::default(),
             app,
             backend,
             answers: mpsc::channel(256),
@@ -123,7 +128,7 @@ where
 
     /// The terminal, for inspection.
     pub fn terminal(&self) -> &Terminal<T> {
-        &self.screen.terminal
+        &self.terminal
     }
 
     /// Starts the sources.
@@ -145,12 +150,17 @@ where
     /// # Errors
     /// The terminal cannot be written to.
     pub fn draw(&mut self) -> anyhow::Result<()> {
-        let size = self.screen.draw(&self.app, clock::now());
+        let size = terminal::whole(|| {
+            let frame = self.terminal.draw(|frame| {
+                self.drawn = view::draw(frame, &self.app, &self.theme, clock::now());
+            });
+            frame.map(|frame| (frame.area.width, frame.area.height))
+        });
         let (width, height) = size.context("draw on the terminal")?;
         if (width, height) != self.app.size() {
             let _goes_on = self.apply(Msg::Resized { width, height });
         }
-        self.app.settle(self.screen.drawn.fit);
+        self.app.settle(self.drawn.fit);
         self.next_frame = Instant::now() + FRAME;
         Ok(())
     }
@@ -185,8 +195,8 @@ where
                 msg = signals.next() => (Some(msg), Urgency::Now),
                 event = input.next() => match event {
                     // Dragging a window sends hundreds of resize events a second.
-                    Some(Ok(event @ Event::Resize(..))) => (input::message(event, &self.app, &self.screen.drawn), Urgency::Soon),
-                    Some(Ok(event)) => (input::message(event, &self.app, &self.screen.drawn), Urgency::Now),
+                    Some(Ok(event @ Event::Resize(..))) => (input::message(event, &self.app, &self.drawn), Urgency::Soon),
+                    Some(Ok(event)) => (input::message(event, &self.app, &self.drawn), Urgency::Now),
                     // The terminal is gone, so nobody is watching.
                     Some(Err(_)) | None => return Ok(Leaving::Terminated),
                 },
@@ -207,39 +217,32 @@ where
                 Break(leaving) => return Ok(leaving),
             };
             if std::mem::take(&mut self.suspends) {
-                terminal::suspend().await?;
+                terminal::suspend(&title(&self.app.setup)).await?;
                 // The alternate screen is empty again: the next frame is drawn whole. `clear` would
                 // ask the terminal for its cursor, and the answer goes to whoever reads the keys.
-                self.screen.terminal.swap_buffers();
+                self.terminal.swap_buffers();
             }
-            let is_overdue = has_ticked && due.is_some();
-            if redraw == Redraw::All
-                || is_overdue
-                || (redraw == Redraw::Clock && !self.move_clock()?)
-            {
+            if redraw == Redraw::AtOnce {
                 due = self.draw_when_due(urgency)?;
+            } else if self.app.rests() {
+                due.get_or_insert(Instant::now() + ANSWERS);
             }
         }
     }
 
     /// Applies a message, and the answers that are queued behind it.
     fn take(&mut self, msg: Msg) -> ControlFlow<Leaving, Redraw> {
-        let mut redraw = if let Msg::Observed(seen) = msg {
-            self.gather(seen)?
-        } else if matches!(msg, Msg::Ticked) {
-            self.tick()?
+        let mut redraw = Redraw::AtOnce;
+        if let Msg::Observed(seen) = msg {
+            redraw = self.gather(seen)?;
+        } else if matches!(msg, Msg::Ticked) && !self.gathered.is_empty() {
+            self.pass_on(Msg::Gathered)?;
         } else {
-            let rested = self.app.rests(clock::now());
             self.apply(msg)?;
-            // At rest, observations may have waited for several seconds.
-            if rested && !self.gathered.is_empty() {
-                self.pass_on(Msg::Observed)?;
-            }
-            Redraw::All
-        };
+        }
         while let Ok(msg) = self.answers.1.try_recv() {
             self.apply(msg)?;
-            redraw = Redraw::All;
+            redraw = Redraw::AtOnce;
         }
         Continue(redraw)
     }
@@ -249,36 +252,19 @@ where
         let can_wait = seen.iter().all(|it| self.app.can_wait(it));
         self.gathered.extend(seen);
         if can_wait {
-            return Continue(Redraw::Nothing);
+            return Continue(Redraw::AtTick);
         }
         self.pass_on(Msg::Observed)?;
         Continue(match self.app.news() {
-            News::None => Redraw::Nothing,
-            News::Some => Redraw::All,
+            News::None => Redraw::AtTick,
+            News::Some => Redraw::AtOnce,
         })
-    }
-
-    fn tick(&mut self) -> ControlFlow<Leaving, Redraw> {
-        let now = clock::now();
-        let tick = self.app.tick(&self.gathered, self.screen.drawn_at, now);
-        match tick {
-            Tick::Clock => {}
-            Tick::Judge | Tick::Frame if self.gathered.is_empty() => self.apply(Msg::Ticked)?,
-            Tick::Judge | Tick::Frame => self.pass_on(Msg::Gathered)?,
-        }
-        let is_still = tick != Tick::Frame && self.app.rests(now);
-        Continue(if is_still { Redraw::Clock } else { Redraw::All })
     }
 
     /// Applies the observations that have waited.
     fn pass_on(&mut self, msg: fn(Vec<Observation>) -> Msg) -> ControlFlow<Leaving> {
         let gathered = std::mem::take(&mut self.gathered);
         self.apply(msg(gathered))
-    }
-
-    fn move_clock(&mut self) -> anyhow::Result<bool> {
-        let moved = self.screen.move_clock(&self.app, clock::now());
-        moved.context("draw on the terminal")
     }
 
     /// Draws now, or returns when the next frame is due.

@@ -48,9 +48,7 @@ impl Guard {
             }));
         });
         let guard = Self(());
-        take()?;
-        crossterm::execute!(stdout(), Titles::Keep, SetTitle(title))
-            .context("name the terminal's window")?;
+        take(title)?;
         Ok(guard)
     }
 
@@ -83,7 +81,7 @@ impl Command for Titles {
 }
 
 /// Switches the terminal to what the console needs.
-fn take() -> anyhow::Result<()> {
+fn take(title: &str) -> anyhow::Result<()> {
     ENTERED.store(true, Ordering::SeqCst);
     enable_raw_mode().context("switch the terminal to raw mode")?;
     crossterm::execute!(
@@ -91,7 +89,9 @@ fn take() -> anyhow::Result<()> {
         EnterAlternateScreen,
         EnableBracketedPaste,
         EnableMouseCapture,
-        Hide
+        Hide,
+        Titles::Keep,
+        SetTitle(title)
     )
     .context("enter the alternate screen")
 }
@@ -120,7 +120,7 @@ const STOPPED: Duration = Duration::from_secs(1);
 /// Restores the terminal and stops the process until the shell resumes it.
 ///
 /// # Errors The terminal or the system refuses.
-pub async fn suspend() -> anyhow::Result<()> {
+pub async fn suspend(title: &str) -> anyhow::Result<()> {
     if !ENTERED.load(Ordering::SeqCst) {
         return Ok(());
     }
@@ -130,7 +130,7 @@ pub async fn suspend() -> anyhow::Result<()> {
     kill_process(getpid(), Signal::TSTP).context("stop this process")?;
     // Another thread may take the signal, a moment later.
     drop(timeout(STOPPED, continued.recv()).await);
-    take()
+    take(title)
 }
 
 /// Restores the terminal, once. Each part is undone even if another one fails: there is nobody left

@@ -9,11 +9,11 @@ use super::theme::Role;
 use super::words;
 use crate::app::App;
 use crate::app::focus::Pane;
+use crate::app::pace::OLDEST_FRAME;
 use crate::findings::Severity;
 use crate::guard::Mode;
 use crate::model::format;
 use crate::model::front::BalancerState;
-use crate::model::moment::Moment;
 use crate::model::node::NodeState;
 use crate::model::vip::VipVerdict;
 use ratatui::buffer::Buffer;
@@ -26,7 +26,7 @@ use std::ops::Range;
 pub fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let (badge, rule) = scene.theme.cluster(scene.app.setup.color.as_deref());
     let first = paint::line(area, 0);
-    let clock = clock(scene, newest_answer(scene.app));
+    let clock = clock(scene);
     let room = first.width.saturating_sub(paint::spans_width(&clock) + 2);
     let mut left = vec![
         Span::raw(" "),
@@ -271,26 +271,8 @@ fn found(scene: &Scene<'_>) -> Vec<Span<'static>> {
     spans
 }
 
-/// When any source last answered.
-pub fn newest_answer(app: &App) -> Option<Moment> {
-    let sources = app.model.sources.values();
-    sources.filter_map(|status| status.answered_at).max()
-}
-
-/// Only the cells of the clock, at their place on the screen; the newest answer on that screen is from
-/// `answered_at`.
-pub fn clock_alone(scene: &Scene<'_>, answered_at: Option<Moment>) -> Buffer {
-    let spans = clock(scene, answered_at);
-    let width = paint::spans_width(&spans);
-    let area = Rect::new(scene.app.size().0.saturating_sub(width), 0, width, 1);
-    let mut cells = Buffer::empty(area);
-    cells.set_style(area, scene.theme.ground());
-    paint::left(&mut cells, area, spans);
-    cells
-}
-
 /// The wall clock and the age of the newest answer.
-fn clock(scene: &Scene<'_>, answered_at: Option<Moment>) -> Vec<Span<'static>> {
+fn clock(scene: &Scene<'_>) -> Vec<Span<'static>> {
     let zone = scene.app.setup.zone.clone();
     // On a paused screen the clock stands still too.
     let shown = if scene.app.is_in_past() {
@@ -299,6 +281,8 @@ fn clock(scene: &Scene<'_>, answered_at: Option<Moment>) -> Vec<Span<'static>> {
         scene.at
     };
     let wall = shown.wall.to_zoned(zone).strftime("%H:%M:%S").to_string();
+    let sources = scene.app.model.sources.values();
+    let answered_at = sources.filter_map(|status| status.answered_at).max();
     let age = answered_at.map(|at| scene.now.since(at));
     let (role, words) = match age {
         None => (Role::Unknown, "no data".to_owned()),
@@ -307,6 +291,11 @@ fn clock(scene: &Scene<'_>, answered_at: Option<Moment>) -> Vec<Span<'static>> {
         Some(age) if age.as_secs() > 15 => {
             (Role::Warn, format!("data {} old", format::short_age(age)))
         }
+        // The frame stays until the next poll, so it shows the age that it will not reach.
+        Some(age) if scene.app.rests() => (
+            Role::Dim,
+            format!("<{}s", (age + OLDEST_FRAME).as_secs() + 1),
+        ),
         Some(age) => (Role::Dim, format!("{:>3}", format::short_age(age))),
     };
     vec![

@@ -1,12 +1,10 @@
 //! A console that nobody uses draws rarely, unless something is wrong or new.
 
 use super::cluster::host;
-use super::scene::{Scene, Vip, addresses, balancer};
-use super::stage::Stage;
+use super::scene::{Scene, balancer};
+use super::stage::{Stage, text};
 use rmqtop::app::effect::Effect;
 use rmqtop::app::msg::Msg;
-use rmqtop::app::pace::Tick;
-use rmqtop::model::broker::MessageTotals;
 use rmqtop::model::observation::{Observation, Payload, SourceId, SourceKind};
 use rmqtop::model::source::Pace;
 use std::time::Duration;
@@ -25,36 +23,29 @@ fn answer(stage: &Stage, payload: Payload) -> Observation {
 fn resting() -> Stage {
     let cluster = Scene::healthy("4.3.6");
     let mut stage = Stage::on(&cluster);
-    assert!(!stage.app.rests(stage.now), "the first answers are news");
+    assert!(!stage.app.rests(), "the first answers are news");
     let effects = stage.passes(SECOND * 5).update(Msg::Ticked);
     assert_eq!(effects, [Effect::SetPace(Pace::Resting)]);
     stage
 }
 
 #[test]
-fn at_rest_only_new_figures_or_an_old_frame_are_drawn() {
-    let stage = resting();
-    let tick = |payloads: &[Payload], seconds: u32| {
-        let waiting = payloads.iter().map(|it| answer(&stage, it.clone()));
-        let now = stage.now.later(SECOND * seconds);
-        stage.app.tick(&waiting.collect::<Vec<_>>(), stage.now, now)
-    };
-    let address = Payload::Vip(addresses(0, Vip::Held));
-    let servers = Payload::Haproxy(balancer(&[]));
-    assert_eq!(tick(&[], 1), Tick::Clock);
-    assert_eq!(tick(std::slice::from_ref(&address), 5), Tick::Clock);
-    assert_eq!(tick(&[address, servers], 1), Tick::Judge);
-    let totals = Payload::Totals(MessageTotals::default());
-    assert_eq!(tick(&[totals], 1), Tick::Frame);
-    assert_eq!(tick(&[], 6), Tick::Frame);
+fn at_rest_a_frame_lasts_until_the_next_poll_and_says_so() {
+    let mut stage = resting();
+    let same = answer(&stage, Payload::Haproxy(balancer(&[])));
+    stage.update(Msg::Gathered(vec![same]));
+    let lasts = stage.app.wake_after(stage.now);
+    assert!(lasts > SECOND * 5 && lasts < SECOND * 6, "{lasts:?}");
+    assert!(text(&stage.redraw()).contains("14:02:36 <6s"));
+    stage.press("j");
+    assert!(stage.app.wake_after(stage.now) <= SECOND);
+    assert!(stage.text(80, 24).contains("14:02:36  0s"));
 }
 
 #[test]
 fn a_key_ends_the_rest() {
     let mut stage = resting();
     assert_eq!(stage.press("j"), [Effect::SetPace(Pace::Running)]);
-    let now = stage.now.later(SECOND);
-    assert_eq!(stage.app.tick(&[], stage.now, now), Tick::Frame);
 }
 
 #[test]
@@ -73,5 +64,5 @@ fn there_is_no_rest_during_a_fault() {
     cluster.app_stopped(2);
     let mut stage = Stage::on(&cluster);
     stage.passes(SECOND * 5).update(Msg::Ticked);
-    assert!(!stage.app.rests(stage.now));
+    assert!(!stage.app.rests());
 }

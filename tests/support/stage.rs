@@ -151,6 +151,12 @@ impl Stage {
     /// The screen.
     pub(crate) fn draw(&mut self, width: u16, height: u16) -> Buffer {
         self.update(Msg::Resized { width, height });
+        self.redraw()
+    }
+
+    /// The screen without a resize, which would end a rest.
+    pub(crate) fn redraw(&mut self) -> Buffer {
+        let (width, height) = self.app.size();
         let area = Rect::new(0, 0, width, height);
         let mut buf = Buffer::empty(area);
         let drawn: Drawn = draw_on(&mut buf, area, &self.app, &self.theme, self.now);

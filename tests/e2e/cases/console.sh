@@ -2,6 +2,7 @@
 # The console itself, in tmux.
 
 only_on 4.3 no_key_changes_anything_in_a_read_only_console
+only_on 4.0 a_resting_console_shows_a_fault_and_keys_show_messages
 only_on 4.0 the_deepest_of_very_many_queues_is_found
 
 case_the_deepest_of_very_many_queues_is_found() {
@@ -68,3 +69,24 @@ case_no_key_changes_anything_in_a_read_only_console() {
 }
 
 is_closed() { ! terminal has-session; }
+
+case_a_resting_console_shows_a_fault_and_keys_show_messages() {
+    declare_queue letters quorum
+    put_numbers letters 3
+    eventually 30 "the messages are counted" counts_ready letters 3
+    open_console
+    eventually 60 "the console rests" on_screen ':[0-9]{2} <[0-9]+s'
+    ctl node3 stop_app
+    eventually 20 "the fault shows without a key" on_screen 'app stopped'
+    press 3 / letters Enter
+    eventually 30 "the queue is listed" on_screen 'letters .*2/3 online'
+    press a Enter Enter
+    eventually 30 "the plan is shown" on_screen 'Do it\?'
+    eventually 30 "the messages are shown" is_confirmed 'Messages 3'
+    ctl node3 start_app
+}
+
+# A confirmation ignores the keys of its first moments.
+is_confirmed() { # pattern
+    on_screen "$1" || { press y && false; }
+}
