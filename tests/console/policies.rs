@@ -373,3 +373,24 @@ fn a_number_replaces_a_default_of_zero() {
     stage.types("10");
     shows(&stage.text(120, 40), &[&["priority", " 10"]]);
 }
+
+#[test]
+fn a_long_list_of_gains_does_not_push_the_loss_out_of_the_preview() {
+    let names = (0..9).map(|n| format!("a.queue.with.a.very.long.name.{n}"));
+    let cluster = names
+        .fold(Cluster::healthy(), |cluster, name| {
+            cluster.with_queue(&name, QueueType::Classic, &[0])
+        })
+        .with_queue("mail", QueueType::Classic, &[2])
+        .with_policy(rule("short", "^mail", 5, r#"{"max-length":1000}"#));
+    let mut scene = Scene::healthy("4.3.6");
+    scene.sees(0, Payload::Queues(cluster.queue_page()));
+    scene.sees(0, Payload::Policies(cluster.policy_rows()));
+    let mut stage = pane(&scene);
+    stage.press("e down down ctrl-u");
+    stage.types("^a");
+    shows(
+        &stage.text(80, 24),
+        &[&["9 queues", "…"], &["1 queue", "loses max-length"]],
+    );
+}

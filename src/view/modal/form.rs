@@ -299,21 +299,31 @@ fn bottom(scene: &Scene<'_>, form: &Form, room: usize) -> Lines {
 
 /// What a run would change, in at most `most` lines.
 fn outlook(scene: &Scene<'_>, form: &Form, room: usize, most: usize) -> Lines {
+    let sentences = form.outlook.iter().filter_map(|hint| match hint {
+        Hint::Doubt(words) => Some((Role::Warn, words)),
+        Hint::Fact(words) | Hint::Effect(words) => Some((Role::Text, words)),
+        Hint::Fault(_) => None,
+    });
+    let (cut, mut later) = (scene.theme.sign(Glyph::Ellipsis), sentences.clone().count());
     let mut rows = Vec::new();
-    for hint in &form.outlook {
-        let (role, words) = match hint {
-            Hint::Doubt(words) => (Role::Warn, words),
-            Hint::Fact(words) | Hint::Effect(words) => (Role::Text, words),
-            Hint::Fault(_) => continue,
-        };
-        rows.extend(text::wrap(words, room).into_iter().map(|row| (role, row)));
-    }
-    if rows.len() > most {
-        rows.truncate(most);
-        if let Some((_, last)) = rows.last_mut() {
-            let cut = scene.theme.sign(Glyph::Ellipsis);
-            *last = text::cut_end(&format!("{last} {cut}"), room, cut);
-        }
+    for (role, words) in sentences.take(most) {
+        later -= 1;
+        // A long list of names must not push out the next sentence, which may be about a loss.
+        let free = most - rows.len();
+        let mut lines = text::wrap(words, room);
+        let kept = free.saturating_sub(later).min(lines.len());
+        let rest = lines.split_off(kept.saturating_sub(1)).join(" ");
+        lines.push(if free == 1 && later > 0 {
+            let more = " more in the plan";
+            text::cut_end(
+                &format!("{rest} {cut}"),
+                room.saturating_sub(more.len()),
+                cut,
+            ) + more
+        } else {
+            text::cut_end(&rest, room, cut)
+        });
+        rows.extend(lines.into_iter().map(|line| (role, line)));
     }
     let gap = (1..most).contains(&rows.len()).then(Vec::new);
     let lines = rows
