@@ -22,6 +22,8 @@ use std::time::Duration;
 
 /// How many changes are kept.
 const KEPT: usize = 5000;
+/// The longest action that leaves room for its outcome on a narrow screen, in bytes.
+pub(super) const SHORT_ACTION: usize = 40;
 /// Sources answer at different times, so a state shorter than this comes from a partial update.
 const MOMENT: Duration = Duration::from_secs(1);
 
@@ -162,10 +164,19 @@ impl Entry {
                     action, outcome, ..
                 },
                 None,
-            ) => match outcome {
-                Some(outcome) => format!("{action}: {outcome}"),
-                None => format!("{action} begins"),
-            },
+            ) => {
+                let what = outcome
+                    .as_ref()
+                    .map_or(" begins".to_owned(), |it| format!(": {it}"));
+                // Long arguments come last, or they would push the outcome off the screen.
+                match action
+                    .split_once(' ')
+                    .filter(|_| action.len() > SHORT_ACTION)
+                {
+                    Some((runbook, arguments)) => format!("{runbook}{what} ({arguments})"),
+                    None => format!("{action}{what}"),
+                }
+            }
         }
     }
 }
@@ -225,6 +236,7 @@ impl Changes {
             {
                 let cause = self.dropped_by_move(change, now);
                 let cause = cause.or_else(|| cause::of(subject, change, findings, run));
+                let cause = cause.or_else(|| self.beside_run(change, run, now));
                 let what = Event::Cluster(Box::new(change.clone()));
                 self.add(what, subject.clone(), cause, now);
             }

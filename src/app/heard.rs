@@ -2,7 +2,7 @@
 //! stops it.
 
 use super::App;
-use super::changes::Event;
+use super::changes::{Event, SHORT_ACTION};
 use super::effect::{Effect, Leaving};
 use super::modal::Modal;
 use super::notice::Tone;
@@ -109,7 +109,7 @@ impl App {
         if let Some((run, outcome)) = run.and_then(|run| Some((run, run.ended()?))) {
             // With its arguments, a long action would push the outcome off the screen.
             let action = &run.record.plan.action;
-            let whole = Some(action.to_string()).filter(|words| words.len() <= 40);
+            let whole = Some(action.to_string()).filter(|words| words.len() <= SHORT_ACTION);
             let action = whole.as_deref().unwrap_or(action.spec().name);
             let words = format!("{action}: {outcome}; {}", self.with_keys("<run> shows it"));
             self.say(Tone::News, words, now);

@@ -50,10 +50,7 @@ fn is_caused(model: &Model, finding: &Finding, now: Moment) -> bool {
         node.is_some_and(|node| expected.nodes.contains(&node))
     };
     let is_named = match (finding.id.as_str(), &finding.subject) {
-        ("S3", Subject::Server { name, .. }) => {
-            let mut servers = expected.servers.iter();
-            servers.any(|server| server.as_str() == name.raw())
-        }
+        ("S3", server) => expected.has_server(server),
         ("H1" | "D20", Subject::Balancer(host)) => expected.balancers.contains(host),
         ("V1" | "V2", _) => expected.moves_vips,
         // A member that stops leaves its mirrors to others, and comes back with empty ones.

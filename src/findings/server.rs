@@ -238,17 +238,20 @@ fn judge(model: &Model, seen: &Seen<'_>, now: Moment) -> Option<Finding> {
     let is_down = !seen.with(Usage::Down).is_empty();
     match (is_down, seen.state()) {
         (false, None | Some(NodeState::Running | NodeState::Unknown)) => None,
-        (false, Some(_)) => still_up(seen),
+        (false, Some(_)) => still_up(model, seen),
         (true, Some(NodeState::Running)) => Some(unexplained(model, seen, now)),
         (true, _) => Some(consequence(model, seen)),
     }
 }
 
 /// D3.
-fn still_up(seen: &Seen<'_>) -> Option<Finding> {
+fn still_up(model: &Model, seen: &Seen<'_>) -> Option<Finding> {
     let node = seen.node.as_ref()?;
     let up = seen.with(Usage::Usable);
-    if up.is_empty() {
+    // A run proves a drain before it stops the member; our page may be older than that.
+    let is_drained =
+        model.expected.nodes.contains(&node.name) && model.expected.has_server(&seen.subject);
+    if up.is_empty() || is_drained {
         return None;
     }
     let title = format!(

@@ -1,6 +1,7 @@
 //! Owns what a run in progress disturbs on purpose.
 
 use super::name::{HaproxyName, HostName, NodeName};
+use super::subject::Subject;
 use std::collections::BTreeSet;
 
 /// The things whose state a run explains; none without a run.
@@ -20,6 +21,11 @@ impl Expected {
     /// Whether nothing is expected.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
+    }
+
+    /// Whether `subject` is one of its servers.
+    pub fn has_server(&self, subject: &Subject) -> bool {
+        matches!(subject, Subject::Server { name, .. } if self.servers.iter().any(|it| it.as_str() == name.raw()))
     }
 
     /// Adds what `other` expects.

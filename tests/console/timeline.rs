@@ -1,11 +1,16 @@
 //! The timeline: which changes it lists, with their causes, and that it lists nothing twice.
 
 use super::cluster::Cluster;
+use super::plans::{kept, run_events};
+use super::policies::article;
 use super::queues;
 use super::scene::Scene;
 use super::screens::{app_stopped, healthy, held_twice, nobody_holds};
 use super::stage::{Stage, shows};
-use rmqtop::model::observation::Payload;
+use rmqtop::app::changes::Event;
+use rmqtop::executor::event::RunOutcome;
+use rmqtop::executor::record::Writer;
+use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
 use rmqtop::model::subject::Subject;
 use std::time::Duration;
 
@@ -159,4 +164,48 @@ fn columns_can_be_hidden_and_moved_but_one_always_remains() {
     assert_eq!(headings(&mut stage), ["VHOST"], "it was hidden before");
     stage.press("ctrl-w down down space esc");
     assert_eq!(headings(&mut stage), ["VHOST"], "the last one stays");
+}
+
+#[test]
+fn what_a_run_caused_gets_no_other_cause_when_the_run_ends() {
+    let mut stage = Stage::on(&healthy());
+    stage.reads(vec![kept(&run_events(6), Writer::Elsewhere)]);
+    let mut cluster = healthy();
+    cluster.fails(2, SourceKind::Management, FailureKind::Refused);
+    stage.shows(&cluster);
+    stage.reads(vec![kept(&run_events(12), Writer::Gone)]);
+    stage.passes(Duration::from_secs(2)).shows(&cluster);
+    stage.press("0");
+    shows(
+        &stage.text(200, 50),
+        &[&["warning: the management API", "by the run"]],
+    );
+}
+
+#[test]
+fn a_changed_policy_names_the_run_that_has_just_ended() {
+    for (seconds, is_named) in [(2, true), (20, false)] {
+        let mut cluster = article("4.3.6");
+        let mut stage = Stage::on(&cluster);
+        let run = run_events(1).remove(0).run;
+        let end = Event::Run {
+            run: run.clone(),
+            action: format!("policy-clear {}", "long".repeat(30)),
+            outcome: Some(RunOutcome::Done),
+        };
+        stage
+            .app
+            .changes
+            .add(end, Subject::Run(run), None, stage.now);
+        cluster.sees(0, Payload::Policies(Vec::new()));
+        stage.passes(Duration::from_secs(seconds)).shows(&cluster);
+        stage.press("0");
+        let text = stage.text(200, 50);
+        shows(&text, &[&["policy-clear: done"], &["policy short"]]);
+        assert_eq!(
+            text.contains("just after the run policy-clear"),
+            is_named,
+            "{text}"
+        );
+    }
 }

@@ -81,3 +81,21 @@ fn a_lost_majority_is_expected_only_if_the_run_stopped_every_missing_member() {
     cluster.model.expected.nodes.insert(node(1));
     assert!(!counting(&cluster).contains(&"N5".to_owned()));
 }
+
+#[test]
+fn a_page_from_before_the_drain_does_not_say_that_the_server_gets_clients() {
+    let mut cluster = healthy();
+    cluster
+        .app_stopped(2)
+        .sees(0, Payload::Haproxy(balancer(&[])));
+    cluster.model.expected.nodes.insert(node(2));
+    let gets_clients = |cluster: &Scene| found(cluster).iter().any(|it| it.id == "D3");
+    cluster.sees(1, Payload::Haproxy(balancer(&[])));
+    assert!(gets_clients(&cluster), "the run has drained nothing");
+    cluster
+        .model
+        .expected
+        .servers
+        .insert(HaproxyName::parse("mq-node3").unwrap());
+    assert!(!gets_clients(&cluster));
+}

@@ -2,6 +2,7 @@
 //! one as the other sources answer.
 
 use super::{Changes, Entry, Event, VipMove};
+use crate::executor::event::RunOutcome;
 use crate::findings::Finding;
 use crate::model::Model;
 use crate::model::balancer::ServerStatus;
@@ -57,6 +58,34 @@ impl Changes {
         (now.since(last.at) < DROPPED_WITHIN).then(|| last.words())
     }
 
+    /// Names the run beside a change that raises no finding. Lists are read after the fact, so the run
+    /// may just have ended.
+    pub(super) fn beside_run(
+        &self,
+        change: &Change,
+        run: Option<&str>,
+        now: Moment,
+    ) -> Option<String> {
+        if !matches!(
+            change,
+            Change::Leaders { .. } | Change::Policy { .. } | Change::Connections { .. }
+        ) {
+            return None;
+        }
+        let mut recent = self
+            .entries()
+            .take_while(|entry| now.since(entry.at) < EXPLAINED_WITHIN);
+        let ended = recent.find_map(|entry| match &entry.what {
+            Event::Run {
+                action,
+                outcome: Some(RunOutcome::Done),
+                ..
+            } => Some(format!("just after the run {action}")),
+            Event::Run { .. } | Event::Cluster(_) => None,
+        });
+        run.map(during).or(ended)
+    }
+
     /// Fills in the cause of the latest VIP move. A move shows up at once, but its cause only shows up
     /// with the next poll of the hosts.
     pub(super) fn explain_move(&mut self, model: &Model, run: Option<&str>, now: Moment) {
@@ -71,8 +100,7 @@ impl Changes {
         {
             let why = entry.vip_move().and_then(|seen| seen.why(model, now));
             self.explained = why.is_some().then_some(entry.number);
-            let during = || run.map(|run| format!("during the run {run}"));
-            entry.cause = why.or(entry.cause.take()).or_else(during);
+            entry.cause = why.or(entry.cause.take()).or_else(|| run.map(during));
         }
     }
 
@@ -88,7 +116,10 @@ impl Changes {
             let all = findings.iter().filter(|it| !it.expected);
             let named = |id: &str| all.clone().find(|it| it.id == id && it.subject == *about);
             let cause = if let Change::FindingOpened { finding } = &**change {
-                named(&finding.id).and_then(|it| behind(it, findings))
+                // What a run caused stops being expected when the run ends, but it has no other cause.
+                named(&finding.id)
+                    .filter(|_| !finding.expected)
+                    .and_then(|it| behind(it, findings))
             } else if matches!(**change, Change::Source { error: Some(_), .. }) {
                 let silences = all.filter(|it| it.id == "S1" && it.subject == *about);
                 silences
@@ -125,6 +156,10 @@ pub(super) fn of(
     behind(finding, findings)
         .filter(|_| !has_recovered(change))
         .cloned()
+}
+
+fn during(run: &str) -> String {
+    format!("during the run {run}")
 }
 
 /// Whether something is well again; what is still wrong does not explain that.
