@@ -287,3 +287,17 @@ fn the_actions_on_a_finding_about_a_queue_are_for_that_queue() {
     stage.press("enter");
     shows(&stage.text(120, 40), &[&["mirror-sync mail"]]);
 }
+
+#[test]
+fn a_load_balancer_without_keepalived_is_no_standby() {
+    let mut cluster = Scene::healthy("4.3.6");
+    cluster.sees(
+        1,
+        Payload::Keepalived(super::scene::keepalived(
+            1,
+            rmqtop::model::vrrp::Daemon::Inactive,
+        )),
+    );
+    let text = Stage::on(&cluster).text(80, 24);
+    shows(&text, &[&["HAProxy rabbit-node2", "cannot take over"]]);
+}

@@ -177,7 +177,9 @@ impl Ready {
     /// A queue's share of the traffic equals its share of the consumers.
     fn rates(&self, world: &World, queue: &Queue) -> Value {
         let up = world.leading();
-        let working = |it: &Queue| f64::from(if it.is_served(up) { it.consumers } else { 0 });
+        let flows =
+            |it: &Queue| it.is_served(up) && (it.messages > 0 || world.traffic().published > 0.0);
+        let working = |it: &Queue| f64::from(if flows(it) { it.consumers } else { 0 });
         let all = || world.queues().iter().map(working).sum();
         let share = working(queue) / self.consumers.get_or_init(all).max(1.0);
         let (traffic, rate) = (

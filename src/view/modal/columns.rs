@@ -49,7 +49,7 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, menu: ColumnMenu) -
         ];
         paint::fitted(buf, indented(row), scene, spans);
     }
-    let hint = "space hides or shows  w widens  ←→ moves  esc closes";
+    let hint = "space hides/shows  w widens  left/right move  esc closes";
     let bottom = paint::line(inside, inside.height.saturating_sub(1));
     paint::fitted(buf, bottom, scene, vec![scene.span(Role::Dim, hint)]);
     Drawn::default()

@@ -226,7 +226,11 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
     if row.is_held() {
         let since = held_for(row, &page.scene);
         let least = since.map(|held| format!("at least {}", format::age(held)));
-        page.figure("blocked for", least);
+        let unknown = || "not known: it was blocked when first seen".to_owned();
+        page.figure(
+            "blocked for",
+            least.or_else(|| row.held_since.is_none().then(unknown)),
+        );
         page.say(
             Role::Warn,
             "a member has an alarm: nobody can publish until it clears",

@@ -247,7 +247,18 @@ fn balancer(scene: &Scene<'_>, host: &HostName, spans: &mut Vec<Span<'static>>) 
     }
     spans.extend(sessions(scene, host, model.balancer(host, scene.at)));
     if traffic == Traffic::Standby {
-        spans.push(scene.span(Role::Dim, "  standby"));
+        let is_out = model
+            .vips(scene.at)
+            .iter()
+            .all(|vip| vip.verdict == VipVerdict::NoStandby);
+        spans.push(scene.span(
+            Role::Dim,
+            if is_out {
+                "  cannot take over"
+            } else {
+                "  standby"
+            },
+        ));
     }
 }
 

@@ -144,7 +144,7 @@ static SWEEPS: [(SourceKind, &[&str]); 2] = [
 /// The age of the metrics in a very long queue list: for the rows on screen, and for the last sweep.
 fn ages(scene: &Scene<'_>) -> Vec<Span<'static>> {
     let (app, model) = (scene.app, &scene.app.model);
-    if !model.counts_apart {
+    if !model.counts_apart || model.queues.last().is_none() {
         return Vec::new();
     }
     let rows = || table::around::<Queues>(app).filter_map(|row| listed(app).get(row));
