@@ -16,6 +16,8 @@ mod actions;
 mod caveats;
 #[path = "support/cluster.rs"]
 mod cluster;
+#[path = "console/columns.rs"]
+mod columns;
 #[path = "console/connections.rs"]
 mod connections;
 #[path = "console/details.rs"]

@@ -16,6 +16,7 @@ use crate::model::reading::Reading;
 use crate::model::subject::Subject;
 use filter::kept;
 use growth::Growth;
+use jiff::Timestamp;
 use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -116,6 +117,8 @@ pub enum Value<'r> {
     Text(Cow<'r, str>),
     /// A word with its sort rank.
     Ranked(u8, &'static str),
+    /// A point in time. It is saved in UTC, and searched in the operator's time zone.
+    Time(Timestamp),
     /// Not known.
     #[default]
     Unknown,
@@ -197,6 +200,11 @@ pub struct Heading {
 }
 
 impl Heading {
+    /// Whether `name` is its id or its title, ignoring case.
+    pub fn is_called(&self, name: &str) -> bool {
+        self.column.eq_ignore_ascii_case(name) || self.title.eq_ignore_ascii_case(name)
+    }
+
     /// The sorting when this column is first chosen.
     pub fn sorting(&self) -> Sorting {
         Sorting {
@@ -398,7 +406,7 @@ impl ListState {
         let before = self.before();
         let rows = list.open(app, at);
         let filter = Filter::parse(&self.choice.filter, &list.headings());
-        self.index = kept(&*rows, filter.as_ref().ok(), &self.choice);
+        self.index = kept(&*rows, filter.as_ref().ok(), &self.choice, &app.setup.zone);
         self.fault = filter.err();
         if let Some(sorting) = self.choice.sorting {
             sort(&mut self.index, rows.values(sorting.column), sorting.order);

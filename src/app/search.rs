@@ -5,7 +5,7 @@ use super::App;
 use super::command::Motion;
 use super::effect::Effect;
 use super::field::Field;
-use super::list::Filter;
+use super::list::{Filter, List};
 use super::modal::palette::Entry;
 use super::modal::{Modal, Scroll};
 use super::msg::KeyPress;
@@ -47,6 +47,22 @@ impl App {
             }
         } else {
             text.clone_into(&mut self.list_state_mut().choice.filter);
+            self.follow_column();
+        }
+    }
+
+    /// Moves the filter and the focus to the other list of the pane, if only that has the column named.
+    fn follow_column(&mut self) {
+        let has_it = |list: &dyn List| {
+            self.list_state()
+                .choice
+                .searched(&list.headings())
+                .is_some()
+        };
+        if !has_it(self.list()) && self.pane().lists().any(has_it) {
+            let filter = std::mem::take(&mut self.list_state_mut().choice.filter);
+            self.next_list();
+            self.list_state_mut().choice.filter = filter;
         }
     }
 

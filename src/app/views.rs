@@ -63,7 +63,7 @@ impl View {
 /// The sorting that a column's name stands for; a leading `-` reverses its default order.
 pub fn sorting(name: &str, headings: &[Heading]) -> Option<Sorting> {
     let column = name.strip_prefix('-').unwrap_or(name);
-    let heading = headings.iter().find(|heading| heading.column == column)?;
+    let heading = headings.iter().find(|heading| heading.is_called(column))?;
     let usual = heading.sorting();
     Some(if column == name {
         usual

@@ -375,12 +375,11 @@ fn shown(
 fn choose(app: &mut App, args: &ListArgs, now: Moment) -> anyhow::Result<()> {
     let headings = app.list().headings();
     let known: Vec<&str> = headings.iter().map(|heading| heading.column).collect();
-    let sorted = args
-        .sort
-        .iter()
-        .map(|it| it.strip_prefix('-').unwrap_or(it));
-    let mut named = args.columns.iter().map(String::as_str).chain(sorted);
-    if let Some(name) = named.find(|name| !known.contains(name)) {
+    let sorting = args.sort.as_ref().and_then(|it| sorting(it, &headings));
+    let unsorted = args.sort.as_deref().filter(|_| sorting.is_none());
+    let mut named = args.columns.iter().map(String::as_str);
+    let unknown = named.find(|name| !known.contains(name));
+    if let Some(name) = unknown.or(unsorted.map(|it| it.strip_prefix('-').unwrap_or(it))) {
         bail!(
             "there is no column `{name}`; there are {}",
             known.join(", ")
@@ -390,10 +389,6 @@ fn choose(app: &mut App, args: &ListArgs, now: Moment) -> anyhow::Result<()> {
     if let Some(name) = args.columns.iter().find(|name| !chosen.insert(*name)) {
         bail!("the column `{name}` is named twice");
     }
-    let sorting = args
-        .sort
-        .as_ref()
-        .and_then(|wanted| sorting(wanted, &headings));
     let faults = if args.faults {
         Faults::Only
     } else {

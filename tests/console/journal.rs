@@ -282,3 +282,16 @@ fn a_rolling_restart_explains_only_the_member_being_restarted() {
     stage.shows(&other);
     assert!(stage.app.findings.iter().any(|finding| !finding.expected));
 }
+
+#[test]
+fn the_past_lists_no_run_that_began_later() {
+    let mut stage = Stage::on(&healthy());
+    let begun = stage.passes(Duration::from_secs(6)).now.wall;
+    let id = run_events(1).remove(0).run;
+    let record = RunRecord::new(id, "anna@ops1".to_owned(), begun, plan());
+    stage.update(Msg::Begun(Ok(Box::new(record))));
+    stage.press("esc 9");
+    assert_eq!(stage.listed().len(), 1);
+    stage.types("{");
+    assert!(stage.listed().is_empty());
+}

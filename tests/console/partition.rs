@@ -61,3 +61,10 @@ fn its_members_are_faults_and_name_the_finding() {
     stage.press("enter");
     shows(&stage.text(200, 50), &[&["Findings"], &[&title]]);
 }
+
+#[test]
+fn filters_and_scripts_get_the_state_that_is_shown() {
+    let mut stage = partitioned();
+    stage.press("2");
+    assert_eq!(super::columns::matching(&mut stage, "state:partitioned"), 3);
+}

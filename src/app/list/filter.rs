@@ -3,6 +3,7 @@
 
 use super::{Choice, Faults, Heading, Health, Rows, Value};
 use crate::model::policy::pattern::Pattern;
+use jiff::tz::TimeZone;
 use regex::bytes::{Regex, RegexBuilder};
 
 /// A parsed filter.
@@ -82,12 +83,12 @@ impl Filter {
         }
     }
 
-    fn passes_value(&self, value: &Value<'_>, text: &mut String) -> bool {
+    fn passes_value(&self, value: &Value<'_>, zone: &TimeZone, text: &mut String) -> bool {
         let number = match value {
             Value::Number(number) => Some(*number as f64),
             Value::Signed(number) => Some(*number as f64),
             Value::Rate(rate) => Some(rate.0),
-            Value::Text(_) | Value::Ranked(..) | Value::Unknown => None,
+            Value::Text(_) | Value::Ranked(..) | Value::Time(_) | Value::Unknown => None,
         };
         match self.test {
             // An unknown value is neither greater nor smaller.
@@ -99,6 +100,9 @@ impl Filter {
         match (value, number) {
             (Value::Text(word), _) => text.push_str(word),
             (Value::Ranked(_, word), _) => text.push_str(word),
+            (Value::Time(at), _) => {
+                text.push_str(&zone.to_datetime(*at).strftime("%F %T%.3f").to_string());
+            }
             (_, Some(number)) => text.push_str(&number.to_string()),
             (_, None) => {}
         }
@@ -139,9 +143,7 @@ pub(super) fn split(typed: &str, headings: &[Heading]) -> (Option<&'static str>,
         .strip_prefix('!')
         .map_or(("", typed), |rest| ("!", rest));
     let in_column = rest.split_once(':').and_then(|(name, wanted)| {
-        let name = name.trim().to_lowercase();
-        let is_it = |it: &&Heading| it.column == name || it.title.to_lowercase() == name;
-        let column = headings.iter().find(is_it)?.column;
+        let column = headings.iter().find(|it| it.is_called(name.trim()))?.column;
         Some((Some(column), format!("{not}{}", wanted.trim_start())))
     });
     in_column.unwrap_or_else(|| (None, typed.to_owned()))
@@ -205,7 +207,12 @@ fn figure(digits: &str, column: Option<&str>) -> Option<f64> {
 }
 
 /// The rows that pass the filter and the faults-only setting; in a tree, also their ancestors.
-pub(super) fn kept(rows: &dyn Rows, filter: Option<&Filter>, choice: &Choice) -> Vec<usize> {
+pub(super) fn kept(
+    rows: &dyn Rows,
+    filter: Option<&Filter>,
+    choice: &Choice,
+    zone: &TimeZone,
+) -> Vec<usize> {
     let filter = filter.filter(|filter| !filter.is_empty());
     if filter.is_none() && choice.faults == Faults::Off {
         return (0..rows.count()).collect();
@@ -221,7 +228,7 @@ pub(super) fn kept(rows: &dyn Rows, filter: Option<&Filter>, choice: &Choice) ->
         text.clear();
         if let Some(values) = &values {
             let value = values.get(row).unwrap_or(&Value::Unknown);
-            return filter.passes_value(value, &mut text);
+            return filter.passes_value(value, zone, &mut text);
         }
         rows.text(row, &mut text);
         filter.passes(&mut text)

@@ -71,6 +71,7 @@ impl Table<'_> {
                 Value::Rate(rate) => serde_json::Value::from(rate.0),
                 Value::Text(text) => serde_json::Value::String(text.into_owned()),
                 Value::Ranked(_, word) => serde_json::Value::from(word),
+                Value::Time(_) => serde_json::Value::from(word(&value, "")),
                 Value::Unknown => serde_json::Value::Null,
             });
             let names = self.columns.iter().map(ToString::to_string);
@@ -200,6 +201,7 @@ fn word(value: &Value<'_>, unknown: &str) -> String {
         Value::Rate(rate) => format!("{:.2}", rate.0),
         Value::Text(text) => text.to_string(),
         Value::Ranked(_, word) => (*word).to_owned(),
+        Value::Time(at) => format!("{at:.6}"),
         Value::Unknown => unknown.to_owned(),
     }
 }

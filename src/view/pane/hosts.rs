@@ -128,7 +128,7 @@ impl Listing for Hosts {
         Column::<Self>::new("load", "LOAD", 'L', |it| it.machine.and_then(|m| m.load).into(), load).figures(9).drops(4),
         Column::<Self>::new("memory_free", "MEM FREE", 'M', |it| it.memory().map(|it| it.free).into(), |it, scene| left(it.memory(), scene)).figures(8).drops(3),
         Column::<Self>::new("disk_free", "DISK FREE", 'D', |it| it.disk().map(|it| it.free).into(), |it, scene| left(it.disk(), scene)).figures(9).drops(2),
-        Column::<Self>::new("clock", "CLOCK", 'C', |it| it.ahead.map(i64::unsigned_abs).into(), clock).figures(10).drops(5),
+        Column::<Self>::new("clock", "CLOCK", 'C', |it| it.ahead.map_or(Value::Unknown, Value::Signed), clock).figures(10).drops(5),
         Column::<Self>::new("cookie", "COOKIE", 'O', |it| it.cookie.as_deref().into(), cookie).words(12).drops(6),
     ];
 

@@ -60,7 +60,7 @@ impl Listing for Logs {
     const ASKS: &'static [SourceKind] = &[SourceKind::Logs];
     const GROWTH: Growth = Growth::AtEnd;
     const COLUMNS: &'static [Column<Self>] = &[
-        Column::<Self>::new("time", "TIME", 'T', |it| Value::text(format!("{:.6}", it.entry.at)), time).names(8, 12),
+        Column::<Self>::new("time", "TIME", 'T', |it| Value::Time(it.entry.at), time).names(8, 12),
         Column::<Self>::new("host", "HOST", 'H', |it| Value::text(it.host.as_str()), |it, scene| scene.word(Role::Dim, Some(it.host.as_str()))).names(4, 20),
         Column::<Self>::new("program", "PROGRAM", 'P', |it| Value::text(it.entry.program.to_string()), |it, scene| scene.word(Role::Dim, Some(&it.entry.program.to_string()))).words(10).drops(1),
         Column::<Self>::new("level", "LEVEL", 'L', |it| Value::Ranked(it.entry.level as u8, it.entry.level.into()), level).words(8).drops(2),

@@ -69,7 +69,7 @@ impl Listing for Nodes {
     const ID: &'static str = "nodes";
     const COLUMNS: &'static [Column<Self>] = &[
         Column::<Self>::new("node", "NODE", 'N', |it| Value::text(it.name.as_str()), name).names(12, 48),
-        Column::<Self>::new("state", "STATE", 'S', |it| Value::text(it.state.words()), state).words(20),
+        Column::<Self>::new("state", "STATE", 'S', |it| Value::text(state_words(it)), state).words(20),
         Column::<Self>::new("type", "TYPE", 'T', |it| it.node_type.map(|kind| kind.to_string()).into(), node_type).words(4).drops(5),
         Column::<Self>::new("version", "VERSION", 'V', |it| it.version.map(ToString::to_string).into(), version).names(7, 16).drops(4),
         Column::<Self>::new("memory_used", "MEMORY", 'M', |it| it.stats.and_then(|s| s.memory_used).into(), memory).figures(format::BYTES_WIDTH + 2).drops(1),
@@ -79,7 +79,7 @@ impl Listing for Nodes {
         Column::<Self>::new("fd_used", "FDS", 'F', |it| it.stats.and_then(|s| s.fd_used).into(), descriptors).figures(11).drops(7),
         Column::<Self>::new("run_queue", "RUNQ", 'Q', |it| it.stats.and_then(|s| s.run_queue).into(), run_queue).figures(format::COUNT_WIDTH).drops(8),
         Column::<Self>::new("uptime_ms", "UPTIME", 'P', |it| it.stats.and_then(|s| s.uptime_ms).into(), uptime).figures(format::AGE_WIDTH).drops(3),
-        Column::<Self>::new("drained", "DRAINED", 'A', |it| it.draining.map(u64::from).into(), drained).words(7).drops(9),
+        Column::<Self>::new("drained", "DRAINED", 'A', |it| it.draining.map(|is| if is { "yes" } else { "no" }).into(), drained).words(7).drops(9),
         Column::<Self>::new("age_ms", "SEEN", 'E', |it| it.seen.into(), seen).figures(4).drops(5),
     ];
 
@@ -131,6 +131,14 @@ fn share<'r>(row: &'r Member<'_>) -> Value<'r> {
 
 fn name(view: &Member<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
     vec![scene.span_raw(Role::Text, view.name.as_str())]
+}
+
+fn state_words(view: &Member<'_>) -> String {
+    if view.is_partitioned && view.state == NodeState::Running {
+        words::partitioned().words
+    } else {
+        words::node(view).words
+    }
 }
 
 fn state(view: &Member<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {

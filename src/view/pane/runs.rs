@@ -93,16 +93,17 @@ impl Listing for Runs {
         Column::<Self>::new("state", "STATE", 'S', |it| Value::text(mark(it).words), state).words(14),
         Column::<Self>::new("runbook", "RUNBOOK", 'B', |it| it.record().map(|r| r.plan.action.runbook()).into(), runbook).names(9, 18),
         Column::<Self>::new("on", "ON", 'O', |it| it.on().into(), on).names(8, 40),
-        Column::<Self>::new("started", "STARTED", 'T', |it| Value::text(it.id.to_string()), started).words(16).drops(2),
+        Column::<Self>::new("started", "STARTED", 'T', |it| it.record().map_or(Value::Unknown, |r| Value::Time(r.started)), started).words(16).drops(2),
         Column::<Self>::new("took_ms", "TOOK", 'K', |it| it.record().map(|r| r.elapsed).into(), took).figures(format::AGE_WIDTH).drops(1),
         Column::<Self>::new("by", "BY", 'Y', |it| it.record().map(|r| r.who.as_str()).into(), by).names(4, 24).drops(3),
         Column::<Self>::new("cluster", "CLUSTER", 'C', |it| it.record().map(|r| r.plan.cluster.as_str()).into(), cluster).names(7, 20).drops(5),
         Column::<Self>::new("run", "RUN", 'U', |it| Value::text(it.id.to_string()), id).names(20, 20).drops(4),
     ];
 
-    fn rows(app: &App, _at: Moment) -> Cow<'_, [RunRow<'_>]> {
+    fn rows(app: &App, at: Moment) -> Cow<'_, [RunRow<'_>]> {
         let runs = app.runs.sorted().into_iter();
-        runs.map(|(id, run)| RunRow { id, run }).collect()
+        let is_ahead = |row: &RunRow<'_>| app.is_in_past() && row.record().is_some_and(|r| r.started > at.wall);
+        runs.map(|(id, run)| RunRow { id, run }).filter(|row| !is_ahead(row)).collect()
     }
 
     fn subject(row: &RunRow<'_>) -> Subject {
@@ -132,6 +133,9 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let mut notes = Vec::new();
     if runs.older > 0 {
         notes.push(scene.span(Role::Dim, format_older(runs.older)));
+    }
+    if scene.app.frozen.is_some() && !runs.is_empty() {
+        notes.push(scene.span(Role::Unknown, "  their states are those of now"));
     }
     let body = titled::<Runs>(buf, area, scene, notes);
     if let Some((role, words)) = unanswered::<Runs>(scene) {

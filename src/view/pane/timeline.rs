@@ -49,7 +49,7 @@ impl Listing for Timeline {
 
     const ID: &'static str = "timeline";
     const COLUMNS: &'static [Column<Self>] = &[
-        Column::<Self>::new("time", "TIME", 'T', |it| Some(it.number).into(), |it, scene| time(it, scene)).words(8),
+        Column::<Self>::new("time", "TIME", 'T', |it| Value::Time(it.at.wall), |it, scene| time(it, scene)).words(8),
         Column::<Self>::new("change", "CHANGE", 'E', |it| Value::text(it.words()), |it, scene| scene.mark(&words::change(it))).sentence(30, 90),
         Column::<Self>::new("cause", "CAUSE", 'S', |it| it.cause.as_deref().into(), |it, scene| cause(it, scene)).sentence(30, 90).drops(1),
     ];

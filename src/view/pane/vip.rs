@@ -200,7 +200,7 @@ impl Listing for VipHosts {
     const ASKS: &'static [SourceKind] = &[SourceKind::Adverts];
     const COLUMNS: &'static [Column<Self>] = &[
         Column::<Self>::new("host", "HOST", 'H', |it| Value::text(it.entry.name.as_str()), host).names(10, 40),
-        Column::<Self>::new("holds", "HOLDS", 'O', |it| it.held.as_ref().map(|held| held.len() as u64).into(), holds).words(10),
+        Column::<Self>::new("holds", "HOLDS", 'O', |it| held(it).into(), holds).words(10),
         Column::<Self>::new("keepalived", "KEEPALIVED", 'K', |it| Value::text(it.keepalived().words), keepalived).words(14),
         Column::<Self>::new("haproxy", "HAPROXY", 'X', |it| it.haproxy().map(|mark| mark.words).into(), haproxy).words(14).drops(1),
         Column::<Self>::new("initial", "INITIAL", 'I', |it| it.only().and_then(|i| i.initial_state.as_ref()).map(Shown::as_str).into(), state).words(7).drops(3),
@@ -239,22 +239,25 @@ fn host(row: &HostRow<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
     vec![scene.span_raw(Role::Text, row.entry.name.as_str())]
 }
 
+/// The interface with the VIP, or else how many VIPs the host holds.
+fn held(row: &HostRow<'_>) -> Option<String> {
+    Some(match row.held.as_deref()? {
+        [] => "no".to_owned(),
+        [one] => one.interface.to_string(),
+        several => several.len().to_string(),
+    })
+}
+
 fn holds(row: &HostRow<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
-    let Some(held) = &row.held else {
-        return vec![
+    match held(row) {
+        None => vec![
             scene.sign(Role::Unknown, Glyph::Unknown),
             scene.span(Role::Unknown, " unknown"),
-        ];
-    };
-    match held.as_slice() {
-        [] => vec![scene.span(Role::Dim, "no")],
-        [one] => vec![
-            scene.sign(Role::Accent, Glyph::Holder),
-            scene.span_raw(Role::Text, format!(" {}", one.interface)),
         ],
-        several => vec![
+        Some(no) if row.held.as_ref().is_some_and(Vec::is_empty) => vec![scene.span(Role::Dim, no)],
+        Some(words) => vec![
             scene.sign(Role::Accent, Glyph::Holder),
-            scene.span_raw(Role::Text, format!(" {}", several.len())),
+            scene.span_raw(Role::Text, format!(" {words}")),
         ],
     }
 }
