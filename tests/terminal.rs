@@ -228,8 +228,8 @@ fn the_window_gets_its_title_again_after_a_suspension() {
     seat.wait_for("1 Over");
     seat.type_keys(b":suspend\r?");
     seat.wait_for("Help");
-    let sent = String::from_utf8_lossy(&seat.raw).into_owned();
-    assert_eq!(sent.matches("\x1b]0;rmqtop quay").count(), 2);
+    let output = String::from_utf8_lossy(&seat.raw).into_owned();
+    assert_eq!(output.matches("\x1b]0;rmqtop quay").count(), 2);
     seat.raw.clear();
     seat.type_keys(b"\x03");
     assert_eq!(seat.ended_cleanly(), 0);
