@@ -26,8 +26,6 @@ const LOOKS_QUEUED: usize = 4;
 /// is.
 const LOOKS_LIVE: Duration = Duration::from_millis(250);
 const LOOKS_IDLE: Duration = Duration::from_secs(2);
-/// The same at rest, which ends as soon as a run changes the state of anything.
-const LOOKS_AT_REST: Duration = Duration::from_secs(15);
 
 /// How many runs are followed, the latest first; older ones are only counted.
 const FOLLOWED: usize = 300;
@@ -160,13 +158,7 @@ async fn look_again(
             if is_live {
                 return sleep(LOOKS_LIVE).await;
             }
-            let current = *pace.borrow_and_update();
-            let interval = if current == Pace::Resting {
-                LOOKS_AT_REST
-            } else {
-                LOOKS_IDLE
-            };
-            let due = beat.next(Instant::now(), interval, current);
+            let due = beat.next(Instant::now(), LOOKS_IDLE, *pace.borrow_and_update());
             // The end of a rest may be the work of a new run. Without a sender, the pace stays.
             tokio::select! {
                 () = sleep_until(due) => {}

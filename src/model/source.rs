@@ -421,8 +421,9 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         keep: |known, seen| seen.keep(&mut known.addresses, Payload::try_as_vip),
         ..SSH
     },
+    // The broker, HAProxy and keepalived are each polled themselves.
     SourceSpec {
-        kind: SourceKind::Services, scope: Scope::Host,
+        kind: SourceKind::Services, scope: Scope::Host, resting: Some(secs(10)),
         keep: |known, seen| seen.keep(&mut known.services, Payload::try_as_services),
         ..DAEMONS
     },

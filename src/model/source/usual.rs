@@ -71,13 +71,11 @@ pub(super) const FILES: SourceSpec = SourceSpec {
     ..SSH
 };
 
-/// Whether the programs of a host run. What clients feel shows sooner: the brokers and HAProxy are
-/// polled themselves, and VIP moves are streamed.
+/// Whether the programs of a host run.
 pub(super) const DAEMONS: SourceSpec = SourceSpec {
     demand: Demand::Always,
     cost: Cost::Little,
     interval: secs(5),
-    resting: Some(secs(10)),
     limit: secs(5),
     fresh: secs(15),
     ..SSH
