@@ -102,10 +102,10 @@ impl Body {
             return Self::Bytes(bytes.chunks(HEX).zip(0..).map(hex).collect());
         };
         let json = serde_json::from_str::<Value>(text).ok();
-        let json = json.filter(|value| value.is_object() || value.is_array());
-        match json.and_then(|value| serde_json::to_string_pretty(&value).ok()) {
-            Some(pretty) => Self::Json(shown_lines(&pretty)),
-            None => Self::Text(shown_lines(text)),
+        if json.is_some_and(|value| value.is_object() || value.is_array()) {
+            Self::Json(shown_lines(&indented(text)))
+        } else {
+            Self::Text(shown_lines(text))
         }
     }
 
@@ -133,7 +133,36 @@ impl Body {
     }
 }
 
-/// `00000010  68 65 6c 6c 6f 00                                hello.`
+/// Valid JSON with one value on each line. Only white space changes: a parser would round long
+/// numbers, sort the keys, and hide one that occurs twice.
+fn indented(json: &str) -> String {
+    let (mut out, mut depth, mut last) = (String::new(), 0_usize, ' ');
+    let mut rest = json.chars();
+    while let Some(c) = rest.find(|c| !c.is_ascii_whitespace()) {
+        let (opened, closes) = (matches!(last, '{' | '['), matches!(c, '}' | ']'));
+        depth = (depth + usize::from(opened)).saturating_sub(usize::from(closes));
+        if last == ',' || opened != closes {
+            out.extend(["\n", &"  ".repeat(depth)]);
+        } else if last == ':' {
+            out.push(' ');
+        }
+        out.push(c);
+        last = c;
+        while c == '"'
+            && let Some(letter) = rest.next()
+        {
+            out.push(letter);
+            match letter {
+                '\\' => out.extend(rest.next()),
+                '"' => break,
+                _ => {}
+            }
+        }
+    }
+    out
+}
+
+/// `0010  68 65 6c 6c 6f 00                                hello.`
 fn hex((bytes, line): (&[u8], usize)) -> Shown {
     let digits: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
     let letter = |byte: &u8| match *byte {
@@ -142,7 +171,7 @@ fn hex((bytes, line): (&[u8], usize)) -> Shown {
     };
     let letters: String = bytes.iter().map(letter).collect();
     let width = HEX * 3;
-    let text = format!("{:08x}  {:<width$} {letters}", line * HEX, digits.join(" "));
+    let text = format!("{:04x}  {:<width$} {letters}", line * HEX, digits.join(" "));
     Shown::new(&text)
 }
 
@@ -251,7 +280,7 @@ mod tests {
     #[case(b"plain \xc3", 9, "text", "plain")]
     #[case(b"{\"a\": [1", 90, "text", "{\"a\": [1")]
     #[case(b"17", 2, "text", "17")]
-    #[case(b"a\0\xff", 3, "bytes", "00000000 61 00 ff a..")]
+    #[case(b"a\0\xff", 3, "bytes", "0000 61 00 ff a..")]
     #[case(b"", 0, "text", "")]
     fn a_body_is_shown_according_to_its_type(
         #[case] bytes: &[u8],
@@ -261,6 +290,23 @@ mod tests {
     ) {
         let body = Body::of(bytes, length);
         assert_eq!((body.form(), body.start().as_str()), (form, start));
+    }
+
+    #[test]
+    fn json_keeps_its_digits_and_keys() {
+        let text = r#"{"z":12345678901234567.890,"a":[ ],"z":[{"k":" ,\"{\\"}]}"#;
+        let body = Body::of(text.as_bytes(), text.len());
+        let lines: Vec<&str> = body.lines().iter().map(super::Shown::raw).collect();
+        let expected = r#"{
+  "z": 12345678901234567.890,
+  "a": [],
+  "z": [
+    {
+      "k": " ,\"{\\"
+    }
+  ]
+}"#;
+        assert_eq!(lines.join("\n"), expected);
     }
 
     /// The header as 4.3.6 writes it for a message that died in `paid`, then twice in `retry`.
