@@ -41,7 +41,7 @@ pub(super) static CLOSE: RunbookSpec = RunbookSpec {
         },
         Arg {
             key: "reason",
-            takes: Takes::Text(|text| fault(given_name(text, "a reason"))),
+            takes: Takes::Text(|text| fault(reason(text))),
             value: "TEXT",
             help: "the reason given to clients and in the broker's log",
             default: Some("closed by an operator"),
@@ -50,7 +50,7 @@ pub(super) static CLOSE: RunbookSpec = RunbookSpec {
     ],
     make: Some(|given| {
         let (connections, user) = named(given)?;
-        let reason = given.read("reason", |text| given_name(text, "a reason"))?;
+        let reason = given.read("reason", reason)?;
         Ok(Action::ConnectionClose {
             connections,
             user,
@@ -219,5 +219,13 @@ pub(super) fn closed(model: &Model, names: &[Shown], now: Moment) -> Answer {
         yes(format!("{} closed", count(names.len(), "connection")))
     } else {
         no(format!("still open: {}", some(open)))
+    }
+}
+
+/// A reason travels in an HTTP header.
+fn reason(text: &str) -> Result<Shown, String> {
+    match text.chars().find(|c| !c.is_ascii()) {
+        Some(c) => Err(format!("clients would not get {c:?}: use ASCII only")),
+        None => given_name(text, "a reason").map_err(|fault| fault.to_string()),
     }
 }

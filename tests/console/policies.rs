@@ -394,3 +394,19 @@ fn a_long_list_of_gains_does_not_push_the_loss_out_of_the_preview() {
         &[&["9 queues", "…"], &["1 queue", "loses max-length"]],
     );
 }
+
+#[test]
+fn the_preview_names_the_queues_that_an_operator_policy_limits() {
+    let mut scene = article("3.10.8");
+    let mut page = scene.model.queues.last().unwrap().clone();
+    page.rows[2].facts_mut().operator_policy = Some(Shown::new("cap"));
+    scene.sees(0, Payload::Queues(page));
+    let mut stage = pane(&scene);
+    stage.types("/short");
+    stage.press("enter e down down down down down ctrl-u");
+    stage.types(r#"{"max-length":5000}"#);
+    shows(
+        &stage.text(120, 40),
+        &[&["an operator policy applies too", "mail"]],
+    );
+}

@@ -213,7 +213,9 @@ pub(super) fn foretells(asked: Asked<'_>) -> Vec<Hint> {
     let conflicts = before.conflicts(rule, rows);
     let doubts = conflicts.iter().map(|it| Hint::Doubt(conflict(it, rule)));
     let (after, ready) = (before.with(rule), Ready::new(rule.clone()));
-    let effects = words::effects(&preview(&before, &after, &ready, rows));
+    let preview = preview(&before, &after, &ready, rows);
+    let mut effects = words::effects(&preview);
+    effects.extend(words::capped(rows, rule, &preview));
     let mut hints: Vec<Hint> = doubts.chain(effects.into_iter().map(Hint::Fact)).collect();
     if hints.is_empty() {
         hints.push(Hint::Fact("no queue changes".to_owned()));

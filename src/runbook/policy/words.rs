@@ -17,6 +17,7 @@ pub(super) fn of_set(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -
         sentences
             .push("no existing queue changes; it may apply to queues declared later".to_owned());
     }
+    sentences.extend(capped(target.model.queue_rows(target.now).0, rule, preview));
     sentences.extend(losses(target, rule, preview));
     sentences.extend(not_listed(target));
     let exchanges = match rule.apply_to {
@@ -32,17 +33,31 @@ pub(super) fn of_set(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -
     sentences
 }
 
-/// What the limits of `rule` destroy in the queues that come under it.
-fn losses(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -> Vec<String> {
-    let keys = rule.definition.keys();
+/// The queues that come under `rule`.
+fn coming<'a>(rows: &'a [QueueRow], rule: &PolicyRule, preview: &Preview) -> Vec<&'a QueueRow> {
     let coming = preview.shifts.iter();
     let coming = coming.filter(|(shift, _)| shift.to.contains(&rule.name));
     let coming: BTreeSet<&QueueName> = coming.flat_map(|(_, queues)| queues).collect();
-    let (rows, _) = target.model.queue_rows(target.now);
     let is_coming = |row: &&QueueRow| row.vhost == rule.vhost && coming.contains(&row.name);
+    rows.iter().filter(is_coming).collect()
+}
+
+/// Says where an operator policy may override `rule` (RabbitMQ documentation, Operator Policies).
+pub(super) fn capped(rows: &[QueueRow], rule: &PolicyRule, preview: &Preview) -> Option<String> {
+    let mut rows = coming(rows, rule, preview);
+    rows.retain(|row| row.operator_policy.is_some());
+    let names = names(&rows, |_| true)?;
+    Some(format!(
+        "an operator policy applies too, and the lower limit wins: {names}"
+    ))
+}
+
+/// What the limits of `rule` destroy in the queues that come under it.
+fn losses(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -> Vec<String> {
+    let keys = rule.definition.keys();
+    let mut rows = coming(target.model.queue_rows(target.now).0, rule, preview);
     // Streams ignore these keys, or apply them to whole segments later.
-    let is_queue = |row: &&QueueRow| row.queue_type != Some(QueueType::Stream);
-    let rows: Vec<&QueueRow> = rows.iter().filter(is_coming).filter(is_queue).collect();
+    rows.retain(|row| row.queue_type != Some(QueueType::Stream));
     let limit = |key: &str| keys.get(key).and_then(Value::as_u64);
     let cut = |rows: &[&QueueRow]| -> Vec<String> {
         let long = limit("max-length").and_then(|limit| too_long(rows, limit));
