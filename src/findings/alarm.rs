@@ -31,7 +31,8 @@ pub(super) const CHECK: Check = Check {
             title: "connections through a load balancer break during an alarm",
             means: "A blocked publisher that loses its connection does not know which of its \
                 messages arrived, and may publish them twice.",
-            needs: "The statistics of HAProxy, and an rmqtop that was watching when the alarm began.",
+            needs: "The statistics of HAProxy, SSH if there is a VIP, and an rmqtop that was watching \
+                when the alarm began.",
             next: "End the alarm. Afterwards compare HAProxy's timeouts with the heartbeat (lint L8).",
             origin: "HAProxy management guide, 9.1: cli_abrt, srv_abrt; RabbitMQ documentation, \
                 Blocked Connection Notifications.",
@@ -108,7 +109,15 @@ fn aborted(model: &Model, alarm: &Root, now: Moment) -> Vec<Finding> {
                 "HAProxy's timeouts close connections that the broker no longer reads",
                 "HAProxy logs them with CD, not with cD or sD: then the clients gave up",
             );
-            (since > 0).then(|| finding.causes([cause]).follows(alarm.clone()))
+            let probes = "HAProxy also counts probes that connect and leave".to_owned();
+            // Without SSH we probe the VIP ourselves.
+            let is_probed = model.balancer(host, now)?.vips_open.is_some();
+            (since > 0 && !is_probed).then(|| {
+                finding
+                    .evidence([probes])
+                    .causes([cause])
+                    .follows(alarm.clone())
+            })
         });
     found.collect()
 }

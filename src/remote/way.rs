@@ -200,7 +200,11 @@ where
 async fn knock_directly(to: &Endpoint) -> Result<(), HttpFault> {
     let connected = TcpStream::connect((to.host.as_str(), to.port));
     match timeout(http::CONNECT_LIMIT, connected).await {
-        Ok(Ok(_accepted)) => Ok(()),
+        Ok(Ok(accepted)) => {
+            // After an orderly close HAProxy still connects to a broker, and counts an error there.
+            let _resets = accepted.set_zero_linger();
+            Ok(())
+        }
         Ok(Err(error)) => {
             let (kind, words) = http::classify_io(&error)
                 .unwrap_or_else(|| (FailureKind::Unreachable, error.to_string()));
