@@ -259,6 +259,7 @@ impl App {
                 self.observed(batch, now);
                 self.turn_pane(now);
             }
+            Msg::Continued => self.resumed = Some(now),
             Msg::Ticked => {
                 self.judge(now);
                 self.turn_pane(now);

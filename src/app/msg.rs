@@ -62,6 +62,8 @@ pub enum Msg {
     Reported(Result<String, String>),
     /// Time passed, and something on screen ages.
     Ticked,
+    /// The process runs again after it was suspended.
+    Continued,
     /// A tick, with the observations that could wait for it.
     Gathered(Vec<Observation>),
     /// The answer to `Effect::Glance`.

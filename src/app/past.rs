@@ -73,11 +73,16 @@ impl App {
         }
         let mut model = self.model.clone();
         let lists_at = self.past.lists_at.filter(|at| now.since(*at) < LISTS_EVERY);
-        if let Some(last) = kept.back().filter(|_| lists_at.is_some()) {
+        model.drop_lists(LONGEST_LIST);
+        let lacks_queues =
+            |last: &&Kept| last.model.queues.last().is_none() && model.queues.last().is_some();
+        if let Some(last) = kept
+            .back()
+            .filter(|last| lists_at.is_some() && !lacks_queues(last))
+        {
             // Unchanged lists are shared, so they need no more memory.
             model.take_lists(&last.model);
         } else {
-            model.drop_lists(LONGEST_LIST);
             self.past.lists_at = Some(now);
         }
         kept.push_back(Kept {

@@ -221,6 +221,7 @@ where
                 // The alternate screen is empty again: the next frame is drawn whole. `clear` would
                 // ask the terminal for its cursor, and the answer goes to whoever reads the keys.
                 self.terminal.swap_buffers();
+                let _goes_on = self.apply(Msg::Continued);
             }
             if redraw == Redraw::AtOnce {
                 due = self.draw_when_due(urgency)?;

@@ -1,7 +1,7 @@
 //! What a screen leaves out or cannot know, it says.
 
 use super::cluster::{Cluster, host};
-use super::scene::{Scene, Vip, addresses, services, view};
+use super::scene::{Scene, Vip, addresses, keepalived, services, view};
 use super::screens::healthy;
 use super::stage::{Stage, shows};
 use super::{policies, queues};
@@ -15,6 +15,7 @@ use rmqtop::model::observation::{
 };
 use rmqtop::model::queue::depths::FEW;
 use rmqtop::model::text::Shown;
+use rmqtop::model::vrrp::Daemon;
 use std::time::Duration;
 
 #[test]
@@ -291,13 +292,17 @@ fn the_actions_on_a_finding_about_a_queue_are_for_that_queue() {
 #[test]
 fn a_load_balancer_without_keepalived_is_no_standby() {
     let mut cluster = Scene::healthy("4.3.6");
-    cluster.sees(
-        1,
-        Payload::Keepalived(super::scene::keepalived(
-            1,
-            rmqtop::model::vrrp::Daemon::Inactive,
-        )),
-    );
+    cluster.sees(1, Payload::Keepalived(keepalived(1, Daemon::Inactive)));
     let text = Stage::on(&cluster).text(80, 24);
     shows(&text, &[&["HAProxy rabbit-node2", "cannot take over"]]);
+}
+
+#[test]
+fn a_vip_between_two_holders_is_not_called_well() {
+    let mut cluster = policies::article("4.3.6");
+    cluster.sees(0, Payload::Vip(addresses(0, Vip::Absent)));
+    let mut stage = Stage::on(&cluster);
+    stage.now = cluster.now;
+    stage.sees(Vec::new());
+    shows(&stage.text(120, 40), &[&["waiting for the VIP to settle"]]);
 }

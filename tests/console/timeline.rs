@@ -4,10 +4,11 @@ use super::cluster::Cluster;
 use super::plans::{kept, run_events};
 use super::policies::article;
 use super::queues;
-use super::scene::Scene;
+use super::scene::{Scene, Vip, addresses};
 use super::screens::{app_stopped, healthy, held_twice, nobody_holds};
 use super::stage::{Stage, shows};
 use rmqtop::app::changes::Event;
+use rmqtop::app::msg::Msg;
 use rmqtop::executor::event::RunOutcome;
 use rmqtop::executor::record::Writer;
 use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
@@ -208,4 +209,37 @@ fn a_changed_policy_names_the_run_that_has_just_ended() {
             "{text}"
         );
     }
+}
+
+#[test]
+fn what_is_outdated_by_a_suspension_is_no_change() {
+    let mut stage = Stage::on(&healthy());
+    stage.passes(Duration::from_secs(20)).update(Msg::Continued);
+    stage.sees(Vec::new());
+    assert_eq!(stage.app.changes.entries().count(), 0);
+}
+
+#[test]
+fn queues_that_came_after_the_first_snapshot_are_in_the_second() {
+    let mut stage = Stage::on(&healthy());
+    assert!(stage.app.model.queues.last().is_none());
+    stage
+        .passes(Duration::from_secs(10))
+        .shows(&article("3.10.8"));
+    stage.passes(Duration::from_secs(6)).types("3{");
+    assert_eq!(stage.listed().len(), 4);
+}
+
+#[test]
+fn the_vip_pane_says_when_it_has_no_room_for_all_moves() {
+    let mut cluster = healthy();
+    let mut stage = Stage::on(&cluster);
+    for from in [0, 1].repeat(6) {
+        cluster.sees(from, Payload::Vip(addresses(from, Vip::Absent)));
+        cluster.sees(1 - from, Payload::Vip(addresses(1 - from, Vip::Held)));
+        stage.shows(&cluster);
+    }
+    stage.press("7");
+    assert!(stage.text(80, 24).contains("more in the Timeline"));
+    assert!(!stage.text(200, 50).contains("more in the Timeline"));
 }

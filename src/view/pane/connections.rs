@@ -162,12 +162,12 @@ fn state(row: &ConnectionRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
     };
     let mut spans = scene.mark(&mark);
     if let Some(age) = held_for(row, scene).map(format::short_age) {
-        spans.push(scene.span(Role::Dim, format!(" {age}")));
+        spans.push(scene.span(Role::Dim, format!(" {age}+")));
     }
     spans
 }
 
-/// How long it had been blocked when it was listed. It may have been released since.
+/// How long, at least, it had been blocked when it was listed. It may have been released since.
 fn held_for(row: &ConnectionRow, scene: &Scene<'_>) -> Option<Duration> {
     let listed_at = scene.app.model.connections.seen_at()?;
     Some(listed_at.since(row.held_since?)).filter(|held| held.as_secs() > 0)

@@ -272,7 +272,10 @@ fn hidden(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, count: usize) {
     let words = vec![Span::styled(words, style)];
     // The line below it may be as long as the pane is wide.
     let last = at.right().saturating_sub(paint::spans_width(&words) + 1);
-    if let Some(cell) = buf.cell_mut((last, at.y)).filter(|it| it.symbol() != " ") {
+    let has_text = |x| buf.cell((x, at.y)).is_some_and(|it| it.symbol() != " ");
+    if (last..at.right()).any(has_text)
+        && let Some(cell) = buf.cell_mut((last, at.y))
+    {
         cell.set_symbol(scene.theme.sign(Glyph::Ellipsis));
     }
     paint::right(buf, at, words);
@@ -328,6 +331,15 @@ fn nothing(buf: &mut Buffer, body: Rect, scene: &Scene<'_>) {
     } else if in_doubt(scene) {
         let words = "not everything has answered yet";
         (Glyph::Unknown, Role::Unknown, words)
+    } else if scene
+        .app
+        .model
+        .vips(scene.at)
+        .iter()
+        .any(|vip| vip.verdict != VipVerdict::Ok)
+    {
+        // Its finding waits for a handover to end.
+        (Glyph::Warning, Role::Warn, "waiting for the VIP to settle")
     } else {
         (Glyph::Well, Role::Ok, "nothing is wrong")
     };

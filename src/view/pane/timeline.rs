@@ -116,6 +116,10 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
     if let Event::Cluster(change) = &entry.what
         && let Change::Policy { from, to, .. } = &**change
     {
+        page.say(
+            Role::Dim,
+            "it may be a minute older: policies are read rarely outside their pane",
+        );
         page.figure("before", from.as_ref().map(ToString::to_string));
         page.figure("after", to.as_ref().map(ToString::to_string));
     }

@@ -318,15 +318,19 @@ fn moves(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     if area.height < 2 {
         return;
     }
-    let title = vec![paint::title(
+    let moves = || scene.app.changes.moves();
+    let needed: usize = moves().map(|it| 1 + usize::from(it.cause.is_some())).sum();
+    let mut title = vec![paint::title(
         scene,
         "Moves seen in this session",
         Focused::No,
     )];
+    if needed >= usize::from(area.height) {
+        title.push(scene.span(Role::Dim, "  more in the Timeline"));
+    }
     let body = paint::section(buf, area, scene, title, Focused::No);
-    let mut any = false;
     let mut lines = paint::lines(body);
-    for seen in scene.app.changes.moves() {
+    for seen in moves() {
         let Some(at) = lines.next() else { break };
         if let Some(cause) = seen.cause
             && let Some(below) = lines.next()
@@ -338,7 +342,6 @@ fn moves(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
                 vec![scene.span(Role::Dim, format!("    {cause}"))],
             );
         }
-        any = true;
         let zone = scene.app.setup.zone.clone();
         let wall = seen.at.wall.to_zoned(zone).strftime("%H:%M:%S%.3f");
         let side = |hosts: &[HostName]| {
@@ -368,7 +371,7 @@ fn moves(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
             ],
         );
     }
-    if !any {
+    if needed == 0 {
         super::say(buf, body, scene, Role::Dim, "none");
     }
 }
