@@ -35,7 +35,7 @@ mod prelude;
 pub mod question;
 mod queue;
 mod queue_look;
-mod queue_move;
+pub(crate) mod queue_move;
 mod queue_replay;
 mod recover_partition;
 mod rename_cluster;

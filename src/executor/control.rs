@@ -1,5 +1,6 @@
 //! Owns how an operator stops a run: the first request lets the current step end, the second leaves
-//! at once. If nothing was sent yet, the first one leaves too.
+//! at once. If nothing was sent yet, the first one leaves too. A move of messages ends early, after
+//! those in flight.
 
 use tokio::sync::watch;
 

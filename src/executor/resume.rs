@@ -150,11 +150,15 @@ pub fn left(record: &RunRecord, model: &Model, now: Moment) -> Vec<String> {
             };
             let mut lines = vec![format!("{}. {}: {so_far}", index + 1, step.title)];
             if index >= first {
-                lines.extend(
-                    planned
+                lines.extend(match planned.moves() {
+                    Some((call, _)) => Some(format!(
+                        "     left to move: at most {}",
+                        call.left_after(&step.output)
+                    )),
+                    None => planned
                         .argv()
                         .map(|argv| format!("     {}: {}", planned.place(), argv.brief())),
-                );
+                });
                 lines.extend(
                     planned
                         .after

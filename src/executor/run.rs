@@ -1,11 +1,12 @@
 //! Owns the run as a whole: announces the plan, runs its steps in order, decides after each whether
 //! to continue, and writes the journal. Success is what the cluster reports afterwards, never an
-//! exit status. A change is never sent twice.
+//! exit status. A change is never sent twice; a move of messages goes on with those that are left.
 
 mod adverts;
 mod aftermath;
 mod command;
 mod copies;
+mod moving;
 mod step;
 mod undo;
 mod witness;
@@ -125,6 +126,9 @@ pub async fn resume<'a>(
                 sendings: step.sendings,
                 printed: step.printed,
                 patience,
+                unmoved: planned
+                    .moves()
+                    .map_or(0, |(call, _)| call.left_after(&step.output)),
             };
             Some((index, earlier))
         })
@@ -167,6 +171,8 @@ struct Earlier {
     printed: usize,
     /// How long the cluster may take to show its effect.
     patience: Duration,
+    /// How many messages a move had left at its last report.
+    unmoved: u64,
 }
 
 /// Whether the run changed, or may have changed, anything yet.
@@ -306,6 +312,13 @@ impl Run<'_> {
             |reason: &str| format!("{}: {reason}{}", step.id, self.left_to_do(index, begun));
         match outcome {
             StepOutcome::Done { .. } | StepOutcome::AlreadySo { .. } => None,
+            StepOutcome::Failed { reason } | StepOutcome::NotRun { reason }
+                if self.is_move(index) && self.setting.control.requested() != Stop::No =>
+            {
+                Some(RunOutcome::Interrupted {
+                    reason: in_full(reason),
+                })
+            }
             StepOutcome::Failed { reason } => Some(RunOutcome::Failed {
                 reason: in_full(reason),
             }),
@@ -351,6 +364,11 @@ impl Run<'_> {
                 heals
             };
         }
+        // Its command, sent again by hand, would move too many.
+        if self.is_move(from) {
+            let rest = is_stopped.then_some("; resuming the run moves the rest");
+            return rest.unwrap_or_default().to_owned();
+        }
         let mut left: Vec<String> = self
             .plan
             .steps
@@ -373,6 +391,10 @@ impl Run<'_> {
         let sent: BTreeSet<usize> = (0..begun).filter(|step| self.was_sent(*step)).collect();
         let back = runbook::way_back::by_hand(self.plan, begun, &sent).unwrap_or_default();
         format!("; still to do, or to check: {}{back}", left.join(", "))
+    }
+
+    fn is_move(&self, step: usize) -> bool {
+        self.plan.steps.get(step).and_then(Step::moves).is_some()
     }
 
     fn not_run_from(&mut self, first: usize, reason: &str) {
@@ -401,6 +423,8 @@ impl Run<'_> {
             | RunEventKind::Sending { .. }
             | RunEventKind::StepEnded { .. }
             | RunEventKind::Ended { .. } => Durability::Synced,
+            // Whoever resumes a move needs its progress, on another machine too.
+            RunEventKind::Output { step, .. } if self.is_move(step) => Durability::Synced,
             RunEventKind::StepStarted { .. }
             | RunEventKind::Output { .. }
             | RunEventKind::CommandEnded { .. }

@@ -78,7 +78,7 @@ pub enum Change {
         /// The address, and the user.
         at: ApiAddress,
     },
-    /// Moves or inspects messages; this process does so over AMQP, through the host's node.
+    /// Moves, inspects or counts messages; this process does so over AMQP, through the host's node.
     Messages {
         /// Which messages, and what to do with them.
         call: MessageCall,

@@ -1,8 +1,11 @@
-//! Owns the description of AMQP operations on a queue's messages: moving and inspecting them.
+//! Owns the description of AMQP operations on a queue: moving and inspecting its messages, and
+//! deleting it if it has none.
 
 use super::Argv;
 use crate::model::message::Start;
 use crate::model::name::{QueueName, VhostName};
+use crate::model::queue::Condition;
+use crate::model::text::Shown;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -17,6 +20,34 @@ pub enum MessageCall {
     Move(MessageMove),
     /// Fetches, shows and requeues messages.
     Look(MessageLook),
+    /// Asks a queue itself for its messages and consumers, and deletes it if the conditions hold.
+    Delete(CheckedDelete),
+}
+
+/// A request to delete a queue whose type does not check conditions itself.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct CheckedDelete {
+    /// The vhost of the queue.
+    pub vhost: VhostName,
+    /// The queue.
+    pub queue: QueueName,
+    /// The conditions.
+    pub only: Vec<Condition>,
+}
+
+impl CheckedDelete {
+    /// Why a queue with this many ready messages and consumers stays.
+    pub fn unmet(&self, messages: u32, consumers: u32) -> Option<String> {
+        self.only.iter().find_map(|condition| {
+            let (figure, thing) = match condition {
+                Condition::IfEmpty => (messages, "message"),
+                Condition::IfUnused => (consumers, "consumer"),
+            };
+            let (queue, plural) = (&self.queue, if figure == 1 { "" } else { "s" });
+            (figure > 0)
+                .then(|| format!("{queue} has {figure} {thing}{plural} now, and was not deleted"))
+        })
+    }
 }
 
 /// A request to move messages.
@@ -33,6 +64,25 @@ pub struct MessageMove {
     /// After how many deliveries the broker drops or dead-letters a message; `None` if requeuing
     /// does not count as a delivery.
     pub delivery_limit: Option<u64>,
+    /// How many messages the source queue had when the move was planned; 0 in older journals.
+    #[serde(default)]
+    pub had: u64,
+}
+
+impl MessageMove {
+    /// The line that reports its progress.
+    pub fn progress(&self, moved: u64) -> String {
+        format!("{moved} of {} moved\n", self.count)
+    }
+
+    /// How many messages were left to move at the last line of `progress` in `output`.
+    pub fn left_after(&self, output: &[Shown]) -> u64 {
+        let left = |line: &Shown| {
+            let (moved, count) = line.raw().strip_suffix(" moved")?.split_once(" of ")?;
+            count.parse::<u64>().ok()?.checked_sub(moved.parse().ok()?)
+        };
+        output.iter().rev().find_map(left).unwrap_or(self.count)
+    }
 }
 
 /// Where messages go.
@@ -91,28 +141,45 @@ impl MessageCall {
         match self {
             Self::Move(call) => &call.vhost,
             Self::Look(call) => &call.vhost,
+            Self::Delete(call) => &call.vhost,
         }
     }
 
     /// No other program does exactly this, so the command line calls rmqtop.
     pub(super) fn argv(&self) -> Argv {
-        let (runbook, queue, count, more) = match self {
+        let option =
+            |name: &str, value: &dyn fmt::Display| vec![format!("--{name}"), value.to_string()];
+        let vhost = option("vhost", &self.vhost().0.raw());
+        let (runbook, queue, options) = match self {
             Self::Move(call) => {
-                let (runbook, more) = match &call.to {
-                    Destination::Queue(to) => ("queue-move", vec!["--to", to.0.raw()]),
+                let (runbook, to) = match &call.to {
+                    Destination::Queue(to) => ("queue-move", option("to", &to.0.raw())),
                     Destination::Exchange => ("queue-replay", Vec::new()),
-                    Destination::OwnQueue => ("queue-replay", vec!["--into", "queue"]),
+                    Destination::OwnQueue => ("queue-replay", option("into", &"queue")),
                 };
-                (runbook, &call.from, call.count, more)
+                (
+                    runbook,
+                    &call.from,
+                    [to, vhost, option("limit", &call.count)].concat(),
+                )
             }
-            Self::Look(call) => ("queue-look", &call.queue, call.count, Vec::new()),
+            Self::Look(call) => {
+                let from = call
+                    .stream
+                    .map_or_else(Vec::new, |start| option("from", &start));
+                (
+                    "queue-look",
+                    &call.queue,
+                    [vhost, option("limit", &call.count), from].concat(),
+                )
+            }
+            Self::Delete(call) => {
+                let only = call.only.iter().map(|it| format!("--{it}")).collect();
+                ("queue-delete", &call.queue, [vhost, only].concat())
+            }
         };
-        let (vhost, count) = (self.vhost().0.raw(), count.to_string());
         let mut argv = Argv::new("rmqtop", ["run", runbook, queue.0.raw()]);
-        let words = more
-            .into_iter()
-            .chain(["--vhost", vhost, "--limit", &count]);
-        argv.args.extend(words.map(str::to_owned));
+        argv.args.extend(options);
         argv
     }
 
@@ -126,6 +193,10 @@ impl MessageCall {
             Self::Look(_) => {
                 "rmqtop reads them itself, over AMQP. By hand: `Get messages` in the management UI, \
                  with requeue."
+            }
+            Self::Delete(_) => {
+                "rmqtop counts and deletes over AMQP. By hand: stop its clients, check its figures, \
+                 then `rabbitmqctl delete_queue`."
             }
         }
     }

@@ -12,13 +12,13 @@ use super::way::{self, Endpoint};
 use crate::config::Cluster;
 use crate::config::secret::SecretSource;
 use crate::guard::Permit;
-use crate::invocation::messages::{AmqpAddress, MessageCall};
+use crate::invocation::messages::{AmqpAddress, CheckedDelete, MessageCall};
 use crate::model::name::{QueueName, VhostName};
 use crate::model::observation::FailureKind;
 use crate::model::text::Shown;
 use lapin::message::{BasicGetMessage, Delivery};
-use lapin::options::{BasicGetOptions, BasicNackOptions};
-use lapin::types::ShortString;
+use lapin::options::{BasicGetOptions, BasicNackOptions, QueueDeclareOptions, QueueDeleteOptions};
+use lapin::types::{FieldTable, ShortString};
 use lapin::uri::{AMQPAuthority, AMQPQueryString, AMQPScheme, AMQPUri, AMQPUserInfo};
 use lapin::{Channel, Connection, ConnectionProperties};
 use passing::Transfer;
@@ -111,6 +111,9 @@ impl Courier {
                     let looked = looking::look(channel, call).await;
                     looked.map(CommandOutcome::Looked)
                 }
+                MessageCall::Delete(call) => {
+                    delete(channel, call).await.map(|()| ended(0, printed, ""))
+                }
                 MessageCall::Move(call) => {
                     let way = transfer.insert(Transfer::new(call, &at.user, printed));
                     let moved = timeout(limit, way.go(&connection, channel, end)).await;
@@ -179,6 +182,32 @@ fn ended(code: i32, printed: &Printed, reason: &str) -> CommandOutcome {
         code: Some(code),
         stdout: printed.borrow().clone(),
         stderr: reason.to_owned(),
+    })
+}
+
+/// Deletes a queue right after it has counted its ready messages and its consumers. The figures of the
+/// management API are seconds old.
+async fn delete(channel: &Channel, call: &CheckedDelete) -> Result<(), Ended> {
+    let (queue, name) = (&call.queue, ShortString::from(call.queue.0.raw()));
+    let passive = QueueDeclareOptions {
+        passive: true,
+        ..QueueDeclareOptions::default()
+    };
+    let found = channel
+        .queue_declare(name.clone(), passive, FieldTable::default())
+        .await;
+    let kept = |error: lapin::Error| Ended::Refused(format!("{queue} was not deleted: {error}"));
+    let found = found.map_err(kept)?;
+    if let Some(reason) = call.unmet(found.message_count(), found.consumer_count()) {
+        return Err(Ended::Refused(reason));
+    }
+    let deleted = channel.queue_delete(name, QueueDeleteOptions::default());
+    deleted.await.map(drop).map_err(|error| {
+        if error.is_amqp_soft_error() {
+            kept(error)
+        } else {
+            error.into()
+        }
     })
 }
 

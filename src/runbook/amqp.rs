@@ -44,7 +44,7 @@ pub(super) fn step(
 }
 
 /// The address where the target accepts AMQP connections.
-fn address(target: Target<'_>, checks: &mut Checks<'_>) -> Result<AmqpAddress, Refusal> {
+pub(super) fn address(target: Target<'_>, checks: &mut Checks<'_>) -> Result<AmqpAddress, Refusal> {
     let Some((port, with_tls)) = target.model.message_port(target.node) else {
         return checks.refuse(
             format!("{} takes AMQP connections only with TLS", target.node),

@@ -175,6 +175,11 @@ checks! {
     QUEUE_TARGET "P60" Forbids "the target queue exists and is not exclusive" => by_runbook;
     /// A full queue drops its oldest messages, or refuses new ones.
     QUEUE_ROOM "P61" Forbids "the target queue has room for the messages" => by_runbook;
+    /// Up to 4.2 a look at a quorum queue counts as a delivery. Only a copy saves a message that has none
+    /// left.
+    QUEUE_TAKES_COPIES "P91" Forbids "a message at its delivery limit can be replaced by a copy" => by_runbook;
+    /// A message whose copy is blocked returns to its queue, and that may be its last delivery.
+    PUBLISHING "P92" Forbids "no alarm blocks publishers" => by_runbook;
     CONNECTION_THERE "P62" Forbids "the connections are open" => by_runbook;
     /// HAProxy and keepalived check their files themselves.
     CONFIG_FITS "P63" Forbids "the program accepts its configuration" => by_runbook;

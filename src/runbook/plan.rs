@@ -4,6 +4,7 @@
 use super::question::Question;
 use crate::action::Action;
 use crate::invocation::haproxy::ServerState;
+use crate::invocation::messages::{AmqpAddress, MessageCall, MessageMove};
 use crate::invocation::{Argv, Change, CtlVerb, QueuesVerb, UpgradeVerb};
 use crate::model::name::{HostName, NodeName};
 use crate::model::shutdown::WholeStop;
@@ -198,6 +199,18 @@ pub struct Step {
 }
 
 impl Step {
+    /// The messages that it moves, and the broker through which they go.
+    pub fn moves(&self) -> Option<(&MessageMove, &AmqpAddress)> {
+        let Some(Change::Messages {
+            call: MessageCall::Move(call),
+            at,
+        }) = &self.change
+        else {
+            return None;
+        };
+        Some((call, at))
+    }
+
     /// A step without a command or proof; add `done_when` or `proved_by`.
     pub(super) fn new(
         id: impl Into<String>,

@@ -4,9 +4,10 @@
 use super::arg::{Answers, one_at_a_time};
 use super::judge::joining::copied;
 use super::judge::queue::{free, has_no_consumer, holds_none, not_asked, served, there};
-use super::policy;
 use super::prelude::*;
+use super::{amqp, policy};
 use crate::invocation::api::ApiCall;
+use crate::invocation::messages::{CheckedDelete, MessageCall};
 use crate::model::broker::QueueFigures;
 use crate::model::list::Tally;
 use crate::model::policy::given_name;
@@ -34,7 +35,8 @@ pub(super) static DELETE: RunbookSpec = RunbookSpec {
     known_as: &["delete_queue"],
     group: Group::Queues,
     words: "delete queues with their messages and bindings",
-    details: "A copy of the definitions is saved first: it has their arguments and bindings.",
+    details: "A copy of the definitions is saved first: it has their arguments and bindings. With a \
+        condition, a quorum queue is counted and deleted over AMQP.",
     args: &[
         QUEUES,
         policy::VHOST_OF_CHOICE,
@@ -304,6 +306,11 @@ pub(super) fn delete(
         };
         checks.found(check, answer);
     }
+    let is_quorum = |row: &QueueRow| row.queue_type == Some(QueueType::Quorum);
+    let needs_amqp = !only.is_empty() && rows.iter().any(is_quorum);
+    let amqp = needs_amqp
+        .then(|| amqp::address(target, &mut checks))
+        .transpose()?;
     let step = |(place, row): (usize, &QueueRow)| {
         // A queue shown as empty or unused must still be empty or unused.
         let kept = CONDITIONS.iter().filter(|(_, _, judge)| judge(row).holds());
@@ -315,23 +322,57 @@ pub(super) fn delete(
         });
         let before = std::iter::once(target.seen(NodeState::Running)).chain(still);
         let before: Vec<Question> = before.collect();
-        // Other queue types reject the conditions (quorum queues) or ignore them (streams), as seen on
-        // 4.3.6.
-        let is_classic = matches!(row.queue_type, Some(QueueType::Classic) | None);
-        let call = ApiCall::DeleteQueue {
-            vhost: vhost.clone(),
-            queue: queue.clone(),
-            only: if is_classic { kept } else { Vec::new() },
-        };
         let title = format!("delete {queue} in vhost {vhost}");
         let id = id("delete", &rows, place);
-        policy::asks(target, &id, title, DEADLINE, call)
-            .only_if(before)
-            .proved_by([Question::queue_gone(vhost, queue)])
+        let gone = Question::queue_gone(vhost, queue);
+        let (vhost, queue) = (vhost.clone(), queue.clone());
+        let step = if let Some(at) = amqp.clone().filter(|_| is_quorum(row)) {
+            let call = MessageCall::Delete(CheckedDelete {
+                vhost,
+                queue,
+                only: kept,
+            });
+            target
+                .step(&id, title, DEADLINE)
+                .sends(Change::Messages { call, at })
+        } else {
+            let only = if checks_conditions(row) {
+                kept
+            } else {
+                Vec::new()
+            };
+            policy::asks(
+                target,
+                &id,
+                title,
+                DEADLINE,
+                ApiCall::DeleteQueue { vhost, queue, only },
+            )
+        };
+        step.only_if(before).proved_by([gone])
     };
     let steps = rows.iter().enumerate().map(step).collect();
-    let plan = checks.plan(target, loss(vhost, &rows), steps)?;
+    let mut blast = loss(vhost, &rows);
+    blast.extend(unenforced(&rows));
+    let plan = checks.plan(target, blast, steps)?;
     Ok(plan.copying(vec![target.node.clone()]))
+}
+
+/// Quorum queues reject the conditions of a delete, and streams ignore them (seen on 4.3.6).
+fn checks_conditions(row: &QueueRow) -> bool {
+    matches!(row.queue_type, Some(QueueType::Classic) | None)
+}
+
+/// Names the queues that look empty, and for which the broker does not check that.
+fn unenforced(rows: &[QueueRow]) -> Option<String> {
+    let rows = rows
+        .iter()
+        .filter(|row| holds_none(row).holds() && !checks_conditions(row));
+    let names: Vec<_> = rows.map(|row| &row.name).collect();
+    (!names.is_empty()).then(|| format!(
+        "the broker deletes {} even if not empty: a message of the last few seconds may be lost",
+        some(names)
+    ))
 }
 
 /// The checks before a change to queues, and their rows.

@@ -2,6 +2,7 @@
 //! because brokers mark and count what was delivered.
 
 use super::amqp;
+use super::judge::queue::{settings, takes_copies, unblocked};
 use super::policy::VHOST_OF_CHOICE;
 use super::prelude::*;
 use super::queue::QUEUE;
@@ -69,6 +70,10 @@ pub(super) fn plan(
         amqp::taken(&row, limit, &mut checks)?;
     }
     let deliveries = deliveries(target, &row);
+    if deliveries.at_risk().is_some() {
+        checks.found(&QUEUE_TAKES_COPIES, takes_copies(target.model, &row, limit));
+        checks.found(&PUBLISHING, unblocked(target.model, target.now));
+    }
     let call = MessageCall::Look(MessageLook {
         vhost: vhost.clone(),
         queue: queue.clone(),
@@ -125,11 +130,7 @@ pub(super) fn deliveries(target: Target<'_>, row: &QueueRow) -> Deliveries {
     let model = target.model;
     let version = model.capability(target.now).version;
     let series = version.as_ref().map(Version::series);
-    let thing = Subject::queue(&row.vhost, &row.name);
-    let report = model.queue.of(&thing).and_then(|reading| reading.last());
-    let settings = report.map_or_else(Vec::new, |report| {
-        model.settings(&row.vhost, row.queue_type.as_ref(), report)
-    });
+    let settings = settings(model, row).unwrap_or_default();
     let set = settings
         .iter()
         .filter(|it| it.key.raw() == "delivery-limit");

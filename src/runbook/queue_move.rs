@@ -3,7 +3,7 @@
 
 use super::amqp;
 use super::hint::Hint;
-use super::judge::queue::{free, room, there};
+use super::judge::queue::{free, of, room, there, unblocked};
 use super::prelude::*;
 use super::queue::{QUEUE, purgeable};
 use super::queue_look::deliveries;
@@ -98,16 +98,18 @@ pub(super) fn plan(
     };
     let moved = amqp::taken(&source, limit, &mut checks)?;
     checks.found(&QUEUE_ROOM, room(target.model, sink, moved));
+    checks.found(&PUBLISHING, unblocked(target.model, target.now));
     let deliveries = deliveries(target, &source);
+    let messages = |row: &QueueRow| row.figures().messages.unwrap_or(0);
+    let had = (messages(&source).max(moved), messages(sink));
     let call = MessageCall::Move(MessageMove {
         vhost: vhost.clone(),
         from: from.clone(),
         to: Destination::Queue(to.clone()),
         count: moved,
         delivery_limit: deliveries.at_risk(),
+        had: had.0,
     });
-    let messages = |row: &QueueRow| row.figures().messages.unwrap_or(0);
-    let had = (messages(&source).max(moved), messages(sink));
     let proof = Question::queue_moved(vhost, from, to, moved, had);
     let title = format!("move {} from {from} to {to}", count(moved, "message"));
     let step = amqp::step(target, &mut checks, "move", title, DEADLINE, call, proof)?;
@@ -127,14 +129,31 @@ fn effects(source: &QueueRow, sink: &QueueRow, moved: u64) -> Vec<String> {
             count(moved, "ready message"),
             source.vhost
         ),
-        format!(
-            "if this run is killed, no message is lost, but up to {} may be in both queues: \
-             the run reports how many; a new run moves the rest",
-            moved.min(WINDOW as u64)
-        ),
+        if_interrupted(moved),
     ];
     if sink.figures().consumers > Some(0) {
         effects.push(format!("{to} has consumers, who get them at once"));
     }
     effects
+}
+
+/// What an interruption does to a move of this many messages.
+pub(super) fn if_interrupted(moved: u64) -> String {
+    format!(
+        "ctrl-c stops it cleanly, and it can be resumed; if it is killed, no message is lost, but up \
+         to {} may be in both places, and if new ones arrive meanwhile, a resume may move more than planned",
+        moved.min(WINDOW as u64)
+    )
+}
+
+/// Why the rest of a move cannot go now: an alarm has begun, or the target has filled up.
+pub(crate) fn obstacle(call: &MessageMove, model: &Model, now: Moment) -> Option<String> {
+    let mut answers = vec![unblocked(model, now)];
+    if let Destination::Queue(to) = &call.to {
+        answers.push(of(model, &call.vhost, to, now, |sink| {
+            room(model, sink, call.count)
+        }));
+    }
+    let forbids = |it: &&Answer| matches!(it.verdict, Verdict::Failed | Verdict::CannotTell);
+    answers.iter().find(forbids).map(Answer::words)
 }

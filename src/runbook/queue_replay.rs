@@ -2,13 +2,14 @@
 //! before it is acknowledged here.
 
 use super::amqp;
+use super::judge::queue::unblocked;
 use super::policy::VHOST_OF_CHOICE;
 use super::prelude::*;
 use super::queue::{QUEUE, purgeable};
 use super::queue_look::deliveries;
-use super::queue_move::{DEADLINE, LIMIT};
+use super::queue_move::{DEADLINE, LIMIT, if_interrupted};
 use crate::action::ReplayInto;
-use crate::invocation::messages::{Destination, MessageCall, MessageMove, WINDOW};
+use crate::invocation::messages::{Destination, MessageCall, MessageMove};
 
 pub(super) static REPLAY: RunbookSpec = RunbookSpec {
     name: "queue-replay",
@@ -53,7 +54,9 @@ pub(super) fn plan(
     checks.found(&QUEUE_PURGEABLE, purgeable(&row));
     checks.verdict()?;
     let moved = amqp::taken(&row, limit, &mut checks)?;
+    checks.found(&PUBLISHING, unblocked(target.model, target.now));
     let deliveries = deliveries(target, &row);
+    let had = row.figures().messages.unwrap_or(moved);
     let call = MessageCall::Move(MessageMove {
         vhost: vhost.clone(),
         from: queue.clone(),
@@ -63,8 +66,9 @@ pub(super) fn plan(
         },
         count: moved,
         delivery_limit: deliveries.at_risk(),
+        had,
     });
-    let proof = Question::queue_left(vhost, queue, moved, row.figures().messages.unwrap_or(moved));
+    let proof = Question::queue_left(vhost, queue, moved, had);
     let title = format!(
         "republish the dead letters among {} of {queue}",
         count(moved, "message")
@@ -95,10 +99,6 @@ fn effects(row: &QueueRow, into: ReplayInto, moved: u64) -> Vec<String> {
         "they are published as new: without the x-death headers that consumers use to count \
          attempts"
             .to_owned(),
-        format!(
-            "if this run is killed, no message is lost, but up to {} may be in both places: \
-             the run reports how many; a new run continues",
-            moved.min(WINDOW as u64)
-        ),
+        if_interrupted(moved),
     ]
 }

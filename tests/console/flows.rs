@@ -240,7 +240,7 @@ fn a_run_that_stops_reporting_is_unknown_and_never_done() {
     }));
     let text = stage.text(120, 40);
     assert!(
-        text.contains("outcome unknown: the run fell silent"),
+        text.contains("outcome unknown after 1.4s: the run fell silent"),
         "{text}"
     );
 }

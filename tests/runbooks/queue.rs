@@ -2,18 +2,22 @@
 //! and a run with a fault at every possible point.
 
 use crate::cluster::Cluster;
-use crate::doubles::{Act, Outlines, World, act, faulted, overtaken};
+use crate::doubles::{
+    Act, Outlines, Ran, Reply, World, act, confirmed, execute, faulted, overtaken, resume,
+};
 use insta::assert_snapshot;
 use rmqtop::action::{Action, Tier};
 use rmqtop::executor::event::RunOutcome;
 use rmqtop::guard::needs;
 use rmqtop::model::broker::QueueType;
+use rmqtop::model::message::Start;
 use rmqtop::model::moment::Moment;
 use rmqtop::model::name::{QueueName, VhostName};
 use rmqtop::model::observation::Payload;
 use rmqtop::model::queue::Condition;
 use rmqtop::runbook;
 use rmqtop::runbook::plan::{Plan, Refusal};
+use rstest::rstest;
 
 fn purge(queue: &str) -> Action {
     Action::QueuePurge {
@@ -115,8 +119,11 @@ fn shift(queue: &str, to: &str, limit: u64) -> Action {
 
 /// The plan of a move to a queue that was declared with these arguments.
 fn moving(action: &Action, arguments: &str) -> Result<Plan, Refusal> {
+    with_arguments(&with_queues(), action, arguments)
+}
+
+fn with_arguments(cluster: &Cluster, action: &Action, arguments: &str) -> Result<Plan, Refusal> {
     let now = Moment::ORIGIN;
-    let cluster = with_queues();
     let mut model = cluster.model(now);
     for thing in (action.spec().looks_into)(action) {
         let mut seen = cluster.look_into(&thing, now);
@@ -164,4 +171,94 @@ fn messages_are_only_moved_to_a_queue_with_room_for_them() {
     assert!(reason("history", "paid").contains("a stream"));
     let unseen = planned(&with_queues(), &shift("paid", "orders", 0)).unwrap_err();
     assert!(unseen.reason.contains("may hold is not known"), "{unseen}");
+}
+
+/// The queue has forty messages, and ten are shown.
+#[rstest]
+#[case::no_limit("4.0.5", "{}", true)]
+#[case::room_for_ten("4.0.5", r#"{"x-max-length":50,"x-overflow":"reject-publish"}"#, true)]
+#[case::room_for_nine("4.0.5", r#"{"x-max-length":49,"x-overflow":"reject-publish"}"#, false)]
+#[case::a_full_ring_takes_them_back("4.0.5", r#"{"x-max-length":40}"#, true)]
+#[case::above_its_limit("4.0.5", r#"{"x-max-length":39}"#, false)]
+#[case::too_many_bytes("4.0.5", r#"{"x-max-length-bytes":1}"#, false)]
+#[case::no_delivery_limit("3.10.8", r#"{"x-max-length":39}"#, true)]
+#[case::looks_do_not_count("4.3.6", r#"{"x-max-length":39}"#, true)]
+fn a_look_needs_room_for_copies_if_it_counts_as_a_delivery(
+    #[case] version: &'static str,
+    #[case] arguments: &str,
+    #[case] is_allowed: bool,
+) {
+    let mut cluster = with_queues();
+    cluster.version = version.into();
+    let look = Action::QueueLook {
+        vhost: VhostName::new("/"),
+        queue: QueueName::new("paid"),
+        limit: 10,
+        from: Start::Last,
+    };
+    match with_arguments(&cluster, &look, arguments) {
+        Ok(_) => assert!(is_allowed),
+        Err(refusal) => assert!(
+            !is_allowed && refusal.reason.contains("last delivery"),
+            "{refusal}"
+        ),
+    }
+}
+
+/// Thirty of forty were to be moved, and the connection broke before any report.
+async fn broken_move() -> Ran {
+    let plan = moving(&shift("paid", "empty", 30), "{}").unwrap();
+    let world = World::new(with_queues(), [Act::new(None, Reply::Lost)]);
+    Box::pin(execute(
+        world,
+        &plan,
+        confirmed(&plan),
+        |_| false,
+        |_, _| {},
+    ))
+    .await
+}
+
+#[rstest]
+#[case::some_have_left(28, Some(18))]
+#[case::none_has_left(40, Some(30))]
+#[case::all_have_left(10, None)]
+#[tokio::test(start_paused = true)]
+async fn a_resumed_move_takes_only_the_rest(#[case] has: u64, #[case] rest: Option<u64>) {
+    let ran = broken_move().await;
+    let mut cluster = with_queues();
+    cluster
+        .queues
+        .iter_mut()
+        .find(|it| it.name == "paid")
+        .unwrap()
+        .messages = has;
+    let resumed = resume(World::new(cluster, [Act::works()]), &ran.state, &ran.id).await;
+    assert_eq!(resumed.outcome, RunOutcome::Done);
+    let line =
+        rest.map(|rest| format!("rmqtop run queue-move paid --to empty --vhost / --limit {rest}"));
+    assert_eq!(resumed.world.sent, Vec::from_iter(line));
+}
+
+#[tokio::test(start_paused = true)]
+async fn messages_are_not_moved_during_an_alarm_nor_to_a_queue_that_is_gone() {
+    let action = shift("paid", "empty", 30);
+    let (mut alarmed, mut gone) = (with_queues(), with_queues());
+    alarmed.alarms = vec![0];
+    gone.queues.pop();
+    for (cluster, why) in [
+        (alarmed, "would block the copies"),
+        (gone, "has no queue empty"),
+    ] {
+        let refusal = with_arguments(&cluster, &action, "{}").unwrap_err();
+        assert!(refusal.reason.contains(why), "{refusal}");
+        let ran = broken_move().await;
+        let resumed = resume(World::new(cluster, []), &ran.state, &ran.id).await;
+        assert!(
+            resumed.outcome.to_string().contains(why),
+            "{}",
+            resumed.outcome
+        );
+        assert!(resumed.world.sent.is_empty());
+    }
 }

@@ -20,13 +20,11 @@ use tokio::time::Instant;
 /// this result: the rest of the step's time, because it may still be running; or just one check if
 /// its end was seen.
 pub(super) fn patience(end: Option<&StepOutcome>, step: &Step, passed: Duration) -> Duration {
-    if matches!(step.change, Some(Change::Messages { .. })) {
-        return COUNTED;
-    }
     match end {
         Some(
             StepOutcome::Failed { .. } | StepOutcome::Done { .. } | StepOutcome::AlreadySo { .. },
         ) => Duration::ZERO,
+        _ if matches!(step.change, Some(Change::Messages { .. })) => COUNTED,
         None | Some(StepOutcome::Unknown { .. } | StepOutcome::NotRun { .. }) => {
             step.deadline.saturating_sub(passed).max(AFTERMATH)
         }
@@ -34,9 +32,23 @@ pub(super) fn patience(end: Option<&StepOutcome>, step: &Step, passed: Duration)
 }
 
 /// The outcome of a step that took effect through a command of an earlier process.
-fn sent_before(mut proof: Vec<String>) -> StepOutcome {
+pub(super) fn sent_before(mut proof: Vec<String>) -> StepOutcome {
     proof.push("its command was sent before the run was resumed".to_owned());
     StepOutcome::AlreadySo { proof }
+}
+
+/// Whether a change may simply be repeated; nothing shows afterwards whether these were done.
+fn is_repeatable(change: &Change) -> bool {
+    matches!(
+        change,
+        Change::Messages {
+            call: MessageCall::Look(_),
+            ..
+        } | Change::Service {
+            verb: ServiceVerb::Reload | ServiceVerb::Restart | ServiceVerb::RestartByForce,
+            ..
+        } | Change::Haproxy(SetServer { is_down: true, .. })
+    )
 }
 
 impl Run<'_> {
@@ -44,19 +56,10 @@ impl Run<'_> {
     /// sent, or the cluster shows that it had no effect; then the step is run normally.
     pub(super) async fn aftermath(&mut self, index: usize, step: &Step) -> Option<StepOutcome> {
         let earlier = self.earlier.get(&index).copied()?;
-        // These changes may simply be repeated, and nothing shows afterwards whether they were done.
-        if let Some(
-            Change::Messages {
-                call: MessageCall::Look(_),
-                ..
-            }
-            | Change::Service {
-                verb: ServiceVerb::Reload | ServiceVerb::Restart | ServiceVerb::RestartByForce,
-                ..
-            }
-            | Change::Haproxy(SetServer { is_down: true, .. }),
-        ) = &step.change
-        {
+        if let Some((call, at)) = step.moves() {
+            return Some(self.move_rest(index, step, call, at, earlier).await);
+        }
+        if step.change.as_ref().is_some_and(is_repeatable) {
             return None;
         }
         let begun = Instant::now();
@@ -118,6 +121,7 @@ impl Run<'_> {
             sendings,
             printed: so_far,
             patience,
+            ..
         }: Earlier,
     ) -> Option<Leftover> {
         let link = self.setting.links.get(&step.host).cloned()?;

@@ -67,6 +67,9 @@ pub(super) fn end(change: &Change, outcome: &CommandOutcome) -> Option<StepOutco
         if *code != Some(0) {
             return failed(stderr.clone());
         }
+        if matches!(call, MessageCall::Delete(_)) {
+            return None;
+        }
         let proof = stdout.lines().last().map_or_else(
             || "there was no message".to_owned(),
             |last| format!("{last}, each confirmed by the broker"),

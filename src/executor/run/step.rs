@@ -6,6 +6,7 @@ use super::words::{
     no_audit_no_action,
 };
 use super::{Run, Sent, command};
+use crate::executor::control::Stop;
 use crate::executor::delivery;
 use crate::executor::event::{RunEventKind, StepOutcome};
 use crate::invocation::Change;
@@ -50,9 +51,9 @@ fn time_left(step: &Step, begun: Instant) -> Duration {
 }
 
 /// The result of a check, and how long to pause before the next one.
-struct Seen {
+pub(super) struct Seen {
     /// Boxed, because it is held while the run waits.
-    model: Box<Model>,
+    pub(super) model: Box<Model>,
     rest: Duration,
 }
 
@@ -109,7 +110,7 @@ impl Run<'_> {
     /// Checks before acting. `None` means go ahead. A single check with too little data is not a
     /// verdict: it is repeated for a while, because nothing is sent meanwhile, and a run that ends here
     /// may leave a member stopped.
-    async fn check(&mut self, index: usize, step: &Step) -> Option<StepOutcome> {
+    pub(super) async fn check(&mut self, index: usize, step: &Step) -> Option<StepOutcome> {
         let not_run = |reason: String| Some(StepOutcome::NotRun { reason });
         let probes = || step.already.iter().chain(&step.before);
         let mut also = BTreeSet::new();
@@ -169,7 +170,7 @@ impl Run<'_> {
     }
 
     /// Sends the change, once, after it is in the journal.
-    async fn act(&mut self, index: usize, step: &Step, change: &Change) -> StepOutcome {
+    pub(super) async fn act(&mut self, index: usize, step: &Step, change: &Change) -> StepOutcome {
         let Some(link) = self.setting.links.get(&step.host).cloned() else {
             return StepOutcome::NotRun {
                 reason: format!("no commands can be run on {}", step.host),
@@ -254,12 +255,21 @@ impl Run<'_> {
         let permit = Arc::clone(&self.permit);
         let (printed, heard) = watch::channel(String::new());
         self.printed = 0;
-        let stopped = self.stopped();
+        let control = self.setting.control.clone();
+        let sending = delivery::send(links, &permit, step, change, unit, &printed);
+        tokio::pin!(sending);
         tokio::select! {
             biased;
-            () = stopped => None,
-            outcome = delivery::send(links, &permit, step, change, unit, &printed) => Some(outcome),
-            () = self.look_on(index, step, heard) => None,
+            () = control.wanted(Stop::Now) => return None,
+            outcome = &mut sending => return Some(outcome),
+            // A move may take an hour. It ends cleanly once nobody listens to it.
+            () = control.wanted(Stop::AfterStep), if step.moves().is_some() => {}
+            () = self.look_on(index, step, heard) => return None,
+        }
+        tokio::select! {
+            biased;
+            () = control.wanted(Stop::Now) => None,
+            outcome = sending => Some(outcome),
         }
     }
 
@@ -360,7 +370,7 @@ impl Run<'_> {
 
     /// Observes everything that `probes` and the other arguments need. Costly sources are only
     /// asked if the rest leaves a probe undecided. `None` if the operator left.
-    async fn look<'a>(
+    pub(super) async fn look<'a>(
         &mut self,
         probes: impl Iterator<Item = &'a Question> + Clone,
         also: &BTreeSet<SourceKind>,

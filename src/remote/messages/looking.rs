@@ -71,25 +71,43 @@ pub(super) async fn restore(
             .confirm_select(ConfirmSelectOptions::default())
             .await?;
     }
+    let mut lost = 0_u64;
     for delivery in spent {
-        let queue = ShortString::from(queue.0.raw());
-        let options = BasicPublishOptions {
-            mandatory: true,
-            ..BasicPublishOptions::default()
-        };
-        let properties = unspent(&delivery.properties, None);
-        let copy = channel.basic_publish("".into(), queue, options, &delivery.data, properties);
-        if !matches!(copy.await?.await?, Confirmation::Ack(None)) {
-            put_back(delivery).await?;
-            let words = "a message had one delivery left, and the queue rejected its copy: it was \
-                         put back, and the broker dropped or dead-lettered it";
-            return Err(Ended::Refused(words.to_owned()));
+        // A missing permission closes the channel, and that drops all that are still held.
+        if !matches!(replace(channel, queue, delivery).await, Ok(true)) {
+            lost += 1;
         }
-        delivery.acker.ack(BasicAckOptions::default()).await?;
     }
     // A round trip: the broker replies only after it has handled all of the above.
-    channel.basic_qos(0, BasicQosOptions::default()).await?;
-    Ok(())
+    let handled = channel.basic_qos(0, BasicQosOptions::default()).await;
+    if lost > 0 {
+        return Err(Ended::Refused(format!(
+            "{lost} had no delivery left and could not be replaced in {queue}: the broker drops or \
+             dead-letters such messages"
+        )));
+    }
+    Ok(handled?)
+}
+
+/// Replaces a message by a copy; `false` if the queue rejects that.
+async fn replace(
+    channel: &Channel,
+    queue: &QueueName,
+    delivery: &Delivery,
+) -> Result<bool, lapin::Error> {
+    let options = BasicPublishOptions {
+        mandatory: true,
+        ..BasicPublishOptions::default()
+    };
+    let (key, properties) = (queue.0.raw().into(), unspent(&delivery.properties, None));
+    let copy = channel.basic_publish("".into(), key, options, &delivery.data, properties);
+    let is_taken = matches!(copy.await?.await?, Confirmation::Ack(None));
+    if is_taken {
+        delivery.acker.ack(BasicAckOptions::default()).await?;
+    } else {
+        put_back(delivery).await?;
+    }
+    Ok(is_taken)
 }
 
 /// Reads a stream.

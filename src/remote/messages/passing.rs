@@ -74,6 +74,7 @@ impl<'a> Transfer<'a> {
         }
     }
 
+    /// Moves the messages. If nobody reads the progress any more, it stops after those in flight.
     pub(super) async fn go(
         &mut self,
         connection: &Connection,
@@ -83,14 +84,19 @@ impl<'a> Transfer<'a> {
         let is_one_queue = matches!(self.call.to, Destination::Queue(_));
         let held = Instant::now();
         // Send the first message alone, to see whether publishing works at all.
-        let mut window = 1;
+        let (mut window, mut cut_short) = (1, None);
         while self.moved + (self.stay.len() as u64) < self.call.count {
             // A broker closes a channel that holds messages for half an hour.
             if self.stay.len() >= HELD || (!self.stay.is_empty() && held.elapsed() > HELD_FOR) {
                 break;
             }
-            if Instant::now() + ANSWER > end {
-                return Err(Ended::Refused("the time for this step is up".to_owned()));
+            let is_late = (Instant::now() + ANSWER > end).then_some("the time for this step is up");
+            cut_short = is_late.or(self
+                .printed
+                .is_closed()
+                .then_some("the operator stopped it"));
+            if cut_short.is_some() {
+                break;
             }
             let left = self.call.count - self.moved - self.stay.len() as u64;
             let most = window.min(usize::try_from(left).unwrap_or(WINDOW));
@@ -108,15 +114,14 @@ impl<'a> Transfer<'a> {
                 self.report();
             }
         }
-        let stay = self.stay.iter().map(|(delivery, _)| delivery);
-        restore(channel, &self.call.from, self.call.delivery_limit, stay).await?;
-        match self.stay.first() {
+        let cut_short = cut_short.map(|reason| format!("{reason}{}", self.in_both()));
+        let stay = self.stay.first().map(|(_, reason)| {
+            let (count, from) = (self.stay.len(), &self.call.from);
+            format!("{count} stay in {from}; reason for the first: {reason}")
+        });
+        match cut_short.or(stay) {
             None => Ok(()),
-            Some((_, reason)) => Err(Ended::Refused(format!(
-                "{} stay in {}; reason for the first: {reason}",
-                self.stay.len(),
-                self.call.from
-            ))),
+            Some(reason) => Err(self.give_up(channel, reason).await),
         }
     }
 
@@ -227,7 +232,7 @@ impl<'a> Transfer<'a> {
                         delivery.acker.ack(BasicAckOptions::default()).await?;
                         self.moved += 1;
                     } else {
-                        self.keep(channel, delivery, reason, &mut refused).await?;
+                        self.keep(delivery, reason, &mut refused);
                     }
                 }
                 if is_doubtful {
@@ -240,7 +245,7 @@ impl<'a> Transfer<'a> {
                 self.out = None;
                 for (delivery, _) in parcels {
                     let reason = Some(error.to_string());
-                    self.keep(channel, delivery, reason, &mut refused).await?;
+                    self.keep(delivery, reason, &mut refused);
                 }
             }
             Err(error) => return Err(error.into()),
@@ -248,12 +253,9 @@ impl<'a> Transfer<'a> {
         // A round trip: the broker replies only after it has handled all earlier acknowledgements.
         channel.basic_qos(0, BasicQosOptions::default()).await?;
         self.unsettled = 0;
-        match refused {
-            None => Ok(()),
-            Some(reason) => Err(Ended::Refused(format!(
-                "a message cannot be published: {reason}"
-            ))),
-        }
+        let Some(reason) = refused else { return Ok(()) };
+        let reason = format!("a message cannot be published: {reason}");
+        Err(self.give_up(channel, reason).await)
     }
 
     /// Publishes the messages, and waits until the broker has confirmed or returned each.
@@ -289,24 +291,23 @@ impl<'a> Transfer<'a> {
         join_all(confirms).await.into_iter().collect()
     }
 
-    /// Leaves a message in its source queue. A dead letter is held until the end, so that the
-    /// others can be moved.
-    async fn keep(
-        &mut self,
-        channel: &Channel,
-        delivery: Delivery,
-        reason: Option<String>,
-        refused: &mut Option<String>,
-    ) -> Result<(), Ended> {
+    /// Holds a message until the end, when it returns to its source queue. Dead letters go to different
+    /// places, so the others can still be moved; else the move is `refused`.
+    fn keep(&mut self, delivery: Delivery, reason: Option<String>, refused: &mut Option<String>) {
         if matches!(self.call.to, Destination::Queue(_)) {
-            let (from, limit) = (&self.call.from, self.call.delivery_limit);
-            restore(channel, from, limit, [&delivery]).await?;
-            *refused = refused.take().or(reason);
-        } else {
-            let reason = reason.unwrap_or_default();
-            self.stay.push((delivery, reason));
+            *refused = refused.take().or(reason.clone());
         }
-        Ok(())
+        self.stay.push((delivery, reason.unwrap_or_default()));
+    }
+
+    /// Returns the messages that are held to their source queue, and ends the move for `reason`.
+    async fn give_up(&self, channel: &Channel, reason: String) -> Ended {
+        let stay = self.stay.iter().map(|(delivery, _)| delivery);
+        match restore(channel, &self.call.from, self.call.delivery_limit, stay).await {
+            Ok(()) => Ended::Refused(reason),
+            Err(Ended::Refused(more)) => Ended::Refused(format!("{reason}; {more}")),
+            Err(Ended::Lost(more)) => Ended::Lost(format!("{reason}; {more}")),
+        }
     }
 
     /// Reports how many have moved since the last report.
@@ -315,7 +316,7 @@ impl<'a> Transfer<'a> {
             return;
         }
         (self.reported_at, self.reported) = (Instant::now(), self.moved);
-        let line = format!("{} of {} moved\n", self.moved, self.call.count);
+        let line = self.call.progress(self.moved);
         self.printed.send_modify(|text| text.push_str(&line));
     }
 

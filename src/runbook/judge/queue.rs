@@ -1,7 +1,9 @@
 //! Owns the checks on a single queue before and after it is purged or deleted. Figures are the
 //! broker's last statistics, which may be a few seconds old.
 
+use crate::model::alarm::Alarm;
 use crate::model::policy::DEFAULT_VHOST;
+use crate::model::queue::settings::Setting;
 use crate::model::queue::{NoQueue, absent, trouble};
 use crate::model::reading::Reading;
 use crate::model::resource::{Cell, Resource, ResourceRow};
@@ -161,19 +163,66 @@ pub(crate) fn gone(model: &Model, vhost: &VhostName, queue: &QueueName, now: Mom
     }
 }
 
-/// Whether `row` can take `more` messages without reaching a limit.
-pub(crate) fn room(model: &Model, row: &QueueRow, more: u64) -> Answer {
-    let (name, vhost) = (&row.name, &row.vhost);
-    let subject = Subject::queue(vhost, name);
-    let report = model.queue.of(&subject).and_then(Reading::last);
-    let Some(report) = report else {
+/// The arguments and policy keys of a queue; `None` if its details were not read.
+pub(crate) fn settings(model: &Model, row: &QueueRow) -> Option<Vec<Setting>> {
+    let report = model
+        .queue
+        .of(&Subject::queue(&row.vhost, &row.name))?
+        .last()?;
+    Some(model.settings(&row.vhost, row.queue_type.as_ref(), report))
+}
+
+fn in_force<'a>(settings: &'a [Setting], key: &str) -> Option<&'a Setting> {
+    settings
+        .iter()
+        .find(|it| it.key.raw() == key && it.counts != Some(false))
+}
+
+/// Whether a queue would accept copies of up to `taken` of its messages while we hold those. Its
+/// publishers may use the room that they leave. A queue above its limit rejects the copies, or drops its
+/// excess for them.
+pub(crate) fn takes_copies(model: &Model, row: &QueueRow, taken: u64) -> Answer {
+    let (name, figures) = (&row.name, row.figures());
+    let (Some(settings), Some(ready)) = (settings(model, row), figures.ready) else {
         return unknown(format!("how many messages {name} may hold is not known"));
     };
-    let settings = model.settings(vhost, row.queue_type.as_ref(), report);
-    let set = |key: &str| {
-        let mut settings = settings.iter();
-        settings.find(|it| it.key.raw() == key && it.counts != Some(false))
+    let rejects = in_force(&settings, "overflow").is_some_and(|it| it.value.raw() != "drop-head");
+    let more = if rejects { taken.min(ready) } else { 0 };
+    for (key, has) in [
+        ("max-length", Some(ready)),
+        ("max-length-bytes", figures.bytes),
+    ] {
+        let most = in_force(&settings, key).and_then(|it| it.value.raw().parse::<u64>().ok());
+        let with_copies = has.map_or(u64::MAX, |has| has + has / ready.max(1) * more);
+        if let Some(most) = most.filter(|most| with_copies > *most) {
+            return no(format!(
+                "a look could be the last delivery of a message, and {name} may have no room for its \
+                 copy ({key}={most})"
+            ))
+            .instead("raise that limit, or move the messages to a classic queue and look there");
+        }
+    }
+    yes(format!("{name} has room for copies"))
+}
+
+/// Whether copies of messages can be published.
+pub(crate) fn unblocked(model: &Model, now: Moment) -> Answer {
+    match model.alarms(now).iter().find(|it| it.resource.has_limit()) {
+        Some(Alarm { node, resource }) => no(format!(
+            "the {resource} alarm on {node} would block the copies of the messages"
+        ))
+        .instead("end the alarm first: alarm-relief"),
+        None => yes("no member reports an alarm"),
+    }
+}
+
+/// Whether `row` can take `more` messages without reaching a limit.
+pub(crate) fn room(model: &Model, row: &QueueRow, more: u64) -> Answer {
+    let name = &row.name;
+    let Some(settings) = settings(model, row) else {
+        return unknown(format!("how many messages {name} may hold is not known"));
     };
+    let set = |key| in_force(&settings, key);
     let most = set("max-length").and_then(|it| it.value.raw().parse::<u64>().ok());
     let messages = row.figures().messages;
     if let Some(most) = most

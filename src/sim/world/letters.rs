@@ -9,10 +9,17 @@ use crate::model::text::Shown;
 use serde_json::json;
 
 impl World {
-    /// Moves or peeks at messages.
+    /// Carries out an AMQP operation.
     pub(super) fn handle(&mut self, call: &MessageCall) -> Progress {
         match call {
             MessageCall::Move(call) => self.move_messages(call),
+            // The figures that the step has just checked do not lag here.
+            MessageCall::Delete(call) => {
+                Progress::Ended(match self.delete_queue(call.queue.0.raw(), &[]) {
+                    Ok(()) => Reply::done(),
+                    Err((_, reason)) => Reply::fails(1, reason),
+                })
+            }
             MessageCall::Look(_) => Progress::Ended(Reply::done()),
         }
     }
@@ -46,7 +53,7 @@ impl World {
         if let Some(queue) = self.queues.get_mut(to) {
             queue.messages += moved;
         }
-        Progress::Ended(Reply::says(format!("{moved} of {} moved\n", call.count)))
+        Progress::Ended(Reply::says(call.progress(moved)))
     }
 
     /// The next messages of a queue.

@@ -94,7 +94,11 @@ fn followed(steps: &[Lines], current: usize, rows: usize) -> usize {
 }
 
 fn hint(scene: &Scene<'_>, run: &Run) -> &'static str {
+    let moves = run.record.plan.steps.iter().any(|it| it.moves().is_some());
     match (run.writer, run.stop) {
+        (Writer::Here, StopAsked::No) if moves => {
+            "ctrl-c stops the move   esc leaves it running, <run> comes back"
+        }
         (Writer::Here, StopAsked::No) => {
             "ctrl-c stops after this step   esc leaves it running, <run> comes back"
         }
@@ -141,7 +145,11 @@ fn head(scene: &Scene<'_>, run: &Run, room: usize) -> Lines {
                 RunOutcome::Unknown { .. } => (Glyph::Unknown, Role::Unknown),
                 RunOutcome::Interrupted { .. } => (Glyph::Warning, Role::Warn),
             };
-            let words = format!("{outcome} after {elapsed}");
+            let outcome = outcome.to_string();
+            let words = match outcome.split_once(": ") {
+                Some((end, reason)) => format!("{end} after {elapsed}: {reason}"),
+                None => format!("{outcome} after {elapsed}"),
+            };
             for (number, line) in text::wrap(&words, room.saturating_sub(2))
                 .into_iter()
                 .enumerate()

@@ -21,10 +21,14 @@ begin() { # name runbook argument...: in the background, with its events as outp
 }
 
 kill_rmqtop() {
+    signal_rmqtop KILL
+    eventually 5 "rmqtop is gone" gone "${background[-1]}"
+}
+
+signal_rmqtop() { # signal
     local name=${RMQTOP##*/}
     # The kernel keeps only fifteen characters of a name.
-    kill -KILL "$(pgrep -g "${background[-1]}" -x "${name:0:15}")"
-    eventually 5 "rmqtop is gone" gone "${background[-1]}"
+    kill "-$1" "$(pgrep -g "${background[-1]}" -x "${name:0:15}")"
 }
 
 # For fifteen seconds the host still considers a killed operator the holder of its lock.

@@ -3,6 +3,8 @@
 # its type of queue is checked before anything is sent.
 
 only_on 4.3 queues_are_purged_and_deleted connections_are_closed
+only_on 4.0 a_move_is_stopped_and_resumed a_look_at_a_full_queue_loses_nothing \
+    a_quorum_queue_that_has_just_got_a_message_is_not_empty
 only_on long a_consumer_that_acknowledges_nothing_is_reported
 only_on 3.10 no_message_is_lost_though_their_mover_is_killed
 only_on "3.10 4.3" a_queue_that_is_down_is_not_called_absent messages_are_shown_and_dead_letters_published_again
@@ -93,9 +95,60 @@ case_no_message_is_lost_though_their_mover_is_killed() {
     expect "at most fifty in both queues" test "$(sort "$CASE_DIR/left" "$CASE_DIR/come" | uniq -d | wc -l)" -le 50
     # The look at them has changed their count for some seconds.
     eventually 20 "those that are left are counted" counts_ready from "$(wc -l < "$CASE_DIR/left")"
-    rmqtop run queue-move from --to to --execute --confirm from
+    eventually 30 "the host is free again" move_resumed "$(newest_run)"
     expect_code 0
     eventually 15 "nothing left" counts_ready from 0
+}
+
+move_resumed() { # id
+    rmqtop resume "$1" --execute --confirm from
+    ((code != 5))
+}
+
+# Each number arrives once, and the limit holds for both parts together.
+case_a_move_is_stopped_and_resumed() {
+    declare_queue from quorum
+    declare_queue to classic
+    put_numbers from 3010
+    config_file > /dev/null
+    start move rmqtop_raw run queue-move from --to to --limit 3000 --execute --confirm from --format jsonl
+    eventually 30 "some messages have moved" has_moved_some
+    signal_rmqtop TERM
+    eventually 30 "the run is over" gone "${background[-1]}"
+    expect "it was interrupted" jq -se '.[-1].what.outcome.outcome == "interrupted"' "$CASE_DIR/move.out"
+    move_resumed "$(newest_run)"
+    expect_code 0
+    expect "the first 3000, in order" cmp <(seq 3000) <(numbers_in to)
+}
+
+# The broker's statistics show a new message only after some seconds.
+case_a_quorum_queue_that_has_just_got_a_message_is_not_empty() {
+    declare_queue late quorum
+    for _ in 1 2 3; do
+        eventually 30 "it is counted as empty" counts_ready late 0
+        put_message_again late
+        rmqtop run queue-delete late --if-empty --execute --confirm late --confirm lab
+        expect "why it stays" says 'late has 1 message'
+        eventually 30 "it has its message" counts_ready late 1
+        api rabbit-node1 queues/%2F/late/contents -X DELETE
+    done
+    eventually 30 "it is counted as empty" counts_ready late 0
+    expect_done queue-delete late --if-empty --confirm late --confirm lab
+    expect_same "the queues left" "" "$(names_of_queues)"
+}
+
+has_policy_cap() { api rabbit-node1 queues/%2F/full | jq -e '.policy == "cap"'; }
+
+case_a_look_at_a_full_queue_loses_nothing() {
+    api rabbit-node1 queues/%2F/full -X PUT --data-binary \
+        '{"durable":true,"arguments":{"x-queue-type":"quorum","x-delivery-limit":1}}'
+    put_numbers full 30
+    api rabbit-node1 policies/%2F/cap -X PUT --data-binary \
+        '{"pattern":"^full$","definition":{"max-length":10,"overflow":"reject-publish"}}'
+    eventually 30 "the policy applies" has_policy_cap
+    for _ in 1 2; do rmqtop run queue-look full --execute; done
+    [[ $RELEASE == 4.3 ]] || expect "why it is refused" says 'could be the last delivery'
+    expect_same "its messages" 30 "$(numbers_in full | wc -l)"
 }
 
 # Three messages over an exchange, which their consumer rejects.
