@@ -81,12 +81,8 @@ case_a_resting_console_shows_a_fault_and_keys_show_messages() {
     press 3 / letters Enter
     eventually 30 "the queue is listed" on_screen 'letters .*2/3 online'
     press a Enter Enter
-    eventually 30 "the plan is shown" on_screen 'Do it\?'
-    eventually 30 "the messages are shown" is_confirmed 'Messages 3'
+    eventually 30 "the plan takes keys" on_screen 'esc goes back, nothing is done'
+    press y
+    eventually 30 "the messages are shown" on_screen 'Messages 3'
     ctl node3 start_app
-}
-
-# A confirmation ignores the keys of its first moments.
-is_confirmed() { # pattern
-    on_screen "$1" || { press y && false; }
 }
