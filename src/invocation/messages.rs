@@ -10,7 +10,9 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// How many messages are moved at once. If a move is killed, this many may be in both queues.
-pub const WINDOW: usize = 50;
+/// It must stay below 32 (`quorum_commands_soft_limit`): a channel holds further acknowledgements
+/// for a quorum queue back, and loses them when it closes. With 50, moves doubled 17 messages on 4.3.6.
+pub const WINDOW: usize = 25;
 
 /// An operation on messages.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]

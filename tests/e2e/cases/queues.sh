@@ -2,7 +2,7 @@
 # Queues are purged and deleted, and the brokers' own tools agree. What a broker would not check for
 # its type of queue is checked before anything is sent.
 
-only_on 4.3 queues_are_purged_and_deleted connections_are_closed
+only_on 4.3 queues_are_purged_and_deleted connections_are_closed the_last_messages_of_a_move_are_not_doubled
 only_on 4.0 a_move_is_stopped_and_resumed a_look_at_a_full_queue_loses_nothing \
     a_quorum_queue_that_has_just_got_a_message_is_not_empty
 only_on long a_consumer_that_acknowledges_nothing_is_reported
@@ -119,6 +119,15 @@ case_a_move_is_stopped_and_resumed() {
     move_resumed "$(newest_run)"
     expect_code 0
     expect "the first 3000, in order" cmp <(seq 3000) <(numbers_in to)
+}
+
+# The first message goes alone, so each move ends with a whole window of acknowledgements.
+case_the_last_messages_of_a_move_are_not_doubled() {
+    declare_queue from quorum
+    declare_queue to classic
+    put_numbers from 800
+    for _ in {1..15}; do expect_done queue-move from --to to --limit 51 --confirm from; done
+    expect "each number once" cmp <(seq 765) <(numbers_in to)
 }
 
 # The broker's statistics show a new message only after some seconds.
