@@ -140,6 +140,7 @@ fn draws_dead_letters() {
         }
     };
     let looked = Looked {
+        replaced: 0,
         vhost: VhostName::new("/"),
         queue: QueueName::new("orders.dead"),
         at: stage.now.wall,

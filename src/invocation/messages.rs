@@ -10,8 +10,7 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// How many messages are moved at once. If a move is killed, this many may be in both queues.
-/// It must stay below 32 (`quorum_commands_soft_limit`): a channel holds further acknowledgements
-/// for a quorum queue back, and loses them when it closes. With 50, moves doubled 17 messages on 4.3.6.
+/// It is below the default `quorum_commands_soft_limit` of 32, so that no acknowledgement is held back.
 pub const WINDOW: usize = 25;
 
 /// An operation on messages.
@@ -52,6 +51,17 @@ impl CheckedDelete {
     }
 }
 
+/// How a queue treats the messages that are fetched from it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Taking {
+    /// After how many deliveries the broker drops or dead-letters a message; `None` if requeuing
+    /// does not count as a delivery.
+    pub delivery_limit: Option<u64>,
+    /// Whether acknowledgements take effect only once they are replicated; false in older journals.
+    #[serde(default)]
+    pub is_quorum: bool,
+}
+
 /// A request to move messages.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct MessageMove {
@@ -63,9 +73,9 @@ pub struct MessageMove {
     pub to: Destination,
     /// The maximum number of messages.
     pub count: u64,
-    /// After how many deliveries the broker drops or dead-letters a message; `None` if requeuing
-    /// does not count as a delivery.
-    pub delivery_limit: Option<u64>,
+    /// What taking a message means for the queue.
+    #[serde(flatten)]
+    pub taking: Taking,
     /// How many messages the source queue had when the move was planned; 0 in older journals.
     #[serde(default)]
     pub had: u64,
@@ -111,9 +121,9 @@ pub struct MessageLook {
     pub count: u64,
     /// Where to start reading a stream; `None` for any other queue.
     pub stream: Option<Start>,
-    /// The delivery count at which the broker drops or dead-letters a message; `None` if showing a
-    /// message does not count as a delivery.
-    pub delivery_limit: Option<u64>,
+    /// What taking a message means for the queue.
+    #[serde(flatten)]
+    pub taking: Taking,
 }
 
 /// Where a broker accepts AMQP connections, and the user who logs in.

@@ -24,6 +24,20 @@ pub struct Looked {
     pub at: Timestamp,
     /// The messages, the next one for a consumer first.
     pub messages: Vec<Message>,
+    /// How many had no delivery left, and were replaced by copies.
+    pub replaced: usize,
+}
+
+impl Looked {
+    /// Says that some of the messages are no longer where they were.
+    pub fn copies(&self) -> Option<String> {
+        (self.replaced > 0).then(|| {
+            format!(
+                "{} had no delivery left: now copies, at the end of the queue",
+                self.replaced
+            )
+        })
+    }
 }
 
 /// A message.

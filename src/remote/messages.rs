@@ -4,6 +4,7 @@
 mod looking;
 mod passing;
 mod properties;
+mod source;
 
 use super::Printed;
 use super::outcome::{CommandOutcome, Output, RemoteError};
@@ -13,16 +14,16 @@ use crate::config::Cluster;
 use crate::config::secret::SecretSource;
 use crate::guard::Permit;
 use crate::invocation::messages::{AmqpAddress, CheckedDelete, MessageCall};
-use crate::model::name::{QueueName, VhostName};
+use crate::model::name::VhostName;
 use crate::model::observation::FailureKind;
 use crate::model::text::Shown;
-use lapin::message::{BasicGetMessage, Delivery};
-use lapin::options::{BasicGetOptions, BasicNackOptions, QueueDeclareOptions, QueueDeleteOptions};
+use lapin::options::{QueueDeclareOptions, QueueDeleteOptions};
 use lapin::types::{FieldTable, ShortString};
 use lapin::uri::{AMQPAuthority, AMQPQueryString, AMQPScheme, AMQPUri, AMQPUserInfo};
-use lapin::{Channel, Connection, ConnectionProperties};
+use lapin::{Channel, Connection, ConnectionProperties, Queue};
 use passing::Transfer;
 use secrecy::ExposeSecret;
+use source::Source;
 use std::path::PathBuf;
 use std::time::Duration;
 use tokio::time::error::Elapsed;
@@ -103,20 +104,25 @@ impl Courier {
         let mut on_their_way = String::new();
         // Channels must outlive the connection. A dropped channel starts closing itself; lapin then
         // drops the connection without a closing handshake, and the broker logs a warning.
-        let (mut channel, mut transfer) = (None, None);
+        let (mut channel, mut source, mut transfer) = (None, None, None);
         let work = async {
-            let channel = channel.insert(connection.create_channel().await?);
             match call {
-                MessageCall::Look(call) => {
-                    let looked = looking::look(channel, call).await;
-                    looked.map(CommandOutcome::Looked)
+                MessageCall::Look(call) => if let Some(start) = call.stream {
+                    let channel = channel.insert(connection.create_channel().await?);
+                    looking::at_stream(channel, call, start).await
+                } else {
+                    let opened = Source::open(&connection, &call.queue, call.taking).await?;
+                    looking::at_queue(source.insert(opened), call).await
                 }
+                .map(CommandOutcome::Looked),
                 MessageCall::Delete(call) => {
+                    let channel = channel.insert(connection.create_channel().await?);
                     delete(channel, call).await.map(|()| ended(0, printed, ""))
                 }
                 MessageCall::Move(call) => {
-                    let way = transfer.insert(Transfer::new(call, &at.user, printed));
-                    let moved = timeout(limit, way.go(&connection, channel, end)).await;
+                    let source = Source::open(&connection, &call.from, call.taking).await?;
+                    let way = transfer.insert(Transfer::new(call, source, &at.user, printed));
+                    let moved = timeout(limit, way.go(&connection, end)).await;
                     way.report();
                     on_their_way = way.in_both();
                     moved.unwrap_or_else(late).map(|()| ended(0, printed, ""))
@@ -189,15 +195,8 @@ fn ended(code: i32, printed: &Printed, reason: &str) -> CommandOutcome {
 /// management API are seconds old.
 async fn delete(channel: &Channel, call: &CheckedDelete) -> Result<(), Ended> {
     let (queue, name) = (&call.queue, ShortString::from(call.queue.0.raw()));
-    let passive = QueueDeclareOptions {
-        passive: true,
-        ..QueueDeclareOptions::default()
-    };
-    let found = channel
-        .queue_declare(name.clone(), passive, FieldTable::default())
-        .await;
     let kept = |error: lapin::Error| Ended::Refused(format!("{queue} was not deleted: {error}"));
-    let found = found.map_err(kept)?;
+    let found = count(channel, &name).await.map_err(kept)?;
     if let Some(reason) = call.unmet(found.message_count(), found.consumer_count()) {
         return Err(Ended::Refused(reason));
     }
@@ -211,29 +210,13 @@ async fn delete(channel: &Channel, call: &CheckedDelete) -> Result<(), Ended> {
     })
 }
 
-/// Fetches up to `most` messages in queue order. No other consumer gets them until they are
-/// acknowledged or requeued.
-async fn take(
-    channel: &Channel,
-    queue: &QueueName,
-    most: usize,
-) -> Result<Vec<Delivery>, lapin::Error> {
-    let mut taken = Vec::new();
-    while taken.len() < most {
-        let queue = ShortString::from(queue.0.raw());
-        match channel.basic_get(queue, BasicGetOptions::default()).await? {
-            Some(BasicGetMessage { delivery, .. }) => taken.push(delivery),
-            None => break,
-        }
-    }
-    Ok(taken)
-}
-
-/// Requeues a message.
-async fn put_back(delivery: &Delivery) -> Result<(), lapin::Error> {
-    let back = BasicNackOptions {
-        requeue: true,
-        ..BasicNackOptions::default()
+/// Asks a queue itself for its ready messages and its consumers.
+async fn count(channel: &Channel, queue: &ShortString) -> Result<Queue, lapin::Error> {
+    let passive = QueueDeclareOptions {
+        passive: true,
+        ..QueueDeclareOptions::default()
     };
-    delivery.acker.nack(back).await.map(drop)
+    channel
+        .queue_declare(queue.clone(), passive, FieldTable::default())
+        .await
 }

@@ -6,7 +6,7 @@ use super::judge::queue::{settings, takes_copies, unblocked};
 use super::policy::VHOST_OF_CHOICE;
 use super::prelude::*;
 use super::queue::QUEUE;
-use crate::invocation::messages::{MessageCall, MessageLook};
+use crate::invocation::messages::{MessageCall, MessageLook, Taking};
 use crate::model::broker::Version;
 use crate::model::message::Start;
 
@@ -79,7 +79,7 @@ pub(super) fn plan(
         queue: queue.clone(),
         count: limit,
         stream: is_stream.then_some(from),
-        delivery_limit: deliveries.at_risk(),
+        taking: deliveries.taking(),
     });
     let title = format!("show up to {} of {queue}", count(limit, "message"));
     let served = Question::queue_served(vhost, queue);
@@ -95,6 +95,7 @@ pub(super) struct Deliveries {
     is_counted: bool,
     /// Whether the limit was set for this queue: then requeued messages keep their place.
     is_set: bool,
+    is_quorum: bool,
 }
 
 impl Deliveries {
@@ -110,7 +111,7 @@ impl Deliveries {
 
     /// A warning if only `taken` of the ready messages are moved, and a peek may have changed their order.
     pub(super) fn if_looked_at(&self, row: &QueueRow, taken: u64) -> Option<String> {
-        let may_reorder = row.queue_type == Some(QueueType::Quorum) && !self.is_set;
+        let may_reorder = self.is_quorum && !self.is_set;
         (may_reorder && row.figures().ready > Some(taken)).then(|| {
             format!(
                 "these are the first in {} now, perhaps not those that queue-look showed: a quorum \
@@ -118,6 +119,13 @@ impl Deliveries {
                 row.name
             )
         })
+    }
+
+    pub(super) fn taking(&self) -> Taking {
+        Taking {
+            delivery_limit: self.at_risk(),
+            is_quorum: self.is_quorum,
+        }
     }
 
     /// The delivery limit, if requeueing a message counts towards it.
@@ -147,6 +155,7 @@ pub(super) fn deliveries(target: Target<'_>, row: &QueueRow) -> Deliveries {
         }
         .filter(|_| is_quorum),
         is_counted: series.is_none_or(|series| series < UNCOUNTED),
+        is_quorum,
         is_set: !set.is_empty(),
     }
 }

@@ -61,6 +61,9 @@ fn marked_or_looked_at(asking: &Asking<'_>) -> Prompt {
     let Some(looked) = asking.looked else {
         return Prompt::Text(ALL.to_owned());
     };
+    if let Some(copies) = looked.copies() {
+        return Prompt::Unanswerable(format!("{copies}; look again"));
+    }
     if asking.marks.is_empty() {
         return Prompt::Text(looked.messages.len().to_string());
     }
@@ -107,7 +110,7 @@ pub(super) fn plan(
         from: from.clone(),
         to: Destination::Queue(to.clone()),
         count: moved,
-        delivery_limit: deliveries.at_risk(),
+        taking: deliveries.taking(),
         had: had.0,
     });
     let proof = Question::queue_moved(vhost, from, to, moved, had);

@@ -65,7 +65,7 @@ pub(super) fn plan(
             ReplayInto::Queue => Destination::OwnQueue,
         },
         count: moved,
-        delivery_limit: deliveries.at_risk(),
+        taking: deliveries.taking(),
         had,
     });
     let proof = Question::queue_left(vhost, queue, moved, had);

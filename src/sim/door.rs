@@ -212,6 +212,7 @@ impl Operate for HostLink {
             } = change
             {
                 return CommandOutcome::Looked(Looked {
+                    replaced: 0,
                     vhost: call.vhost.clone(),
                     queue: call.queue.clone(),
                     at: self.stage.with(|world| world.clock_at(AGE + world.now())),

@@ -25,6 +25,7 @@ fn messages(queue: &str, deaths: usize) -> Stage {
         ..Message::default()
     };
     let looked = Looked {
+        replaced: 0,
         vhost: VhostName::new("/"),
         queue: QueueName::new(queue),
         at: stage.now.wall,

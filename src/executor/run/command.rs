@@ -56,7 +56,8 @@ pub(super) fn end(change: &Change, outcome: &CommandOutcome) -> Option<StepOutco
             1 => "1 message was shown".to_owned(),
             some => format!("{some} messages were shown"),
         };
-        return Some(StepOutcome::Done { proof: vec![shown] });
+        let proof = std::iter::once(shown).chain(looked.copies()).collect();
+        return Some(StepOutcome::Done { proof });
     }
     if let CommandOutcome::Ended(Output {
         code,

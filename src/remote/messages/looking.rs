@@ -1,21 +1,17 @@
 //! Owns message inspection. A queue's messages are fetched and requeued; reading a stream removes
 //! nothing. If requeuing would exceed a message's delivery limit, a copy replaces it first.
 
-use super::properties::unspent;
-use super::{Ended, put_back, take};
+use super::Ended;
+use super::source::Source;
 use crate::clock;
 use crate::invocation::messages::MessageLook;
 use crate::model::message::{Body, Looked, Message, SHOWN, Start, deaths};
-use crate::model::name::QueueName;
 use crate::model::text::Shown;
 use futures_util::StreamExt;
+use lapin::Channel;
 use lapin::message::Delivery;
-use lapin::options::{
-    BasicAckOptions, BasicCancelOptions, BasicConsumeOptions, BasicPublishOptions, BasicQosOptions,
-    ConfirmSelectOptions,
-};
+use lapin::options::{BasicAckOptions, BasicCancelOptions, BasicConsumeOptions, BasicQosOptions};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
-use lapin::{Channel, Confirmation};
 use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
@@ -25,16 +21,31 @@ const IDLE: Duration = Duration::from_millis(700);
 /// The time limit for reading a stream.
 const LONGEST: Duration = Duration::from_secs(3);
 
-/// Inspects up to the requested number of messages.
-pub(super) async fn look(channel: &Channel, call: &MessageLook) -> Result<Looked, Ended> {
-    let count = usize::try_from(call.count).unwrap_or(usize::MAX);
-    let taken = if let Some(start) = call.stream {
-        read(channel, call, start, count).await?
-    } else {
-        let taken = take(channel, &call.queue, count).await?;
-        restore(channel, &call.queue, call.delivery_limit, &taken).await?;
-        taken
-    };
+/// Fetches the next messages of a queue, and requeues them.
+pub(super) async fn at_queue(source: &mut Source, call: &MessageLook) -> Result<Looked, Ended> {
+    let taken = source.take(most(call)).await?;
+    let replaced = source.restore(&taken).await?;
+    Ok(looked(call, &taken, replaced))
+}
+
+/// Reads messages of a stream.
+pub(super) async fn at_stream(
+    channel: &Channel,
+    call: &MessageLook,
+    start: Start,
+) -> Result<Looked, Ended> {
+    Ok(looked(
+        call,
+        &read(channel, call, start, most(call)).await?,
+        0,
+    ))
+}
+
+fn most(call: &MessageLook) -> usize {
+    usize::try_from(call.count).unwrap_or(usize::MAX)
+}
+
+fn looked(call: &MessageLook, taken: &[Delivery], replaced: usize) -> Looked {
     let messages = taken.iter().zip(1..).map(|(delivery, place)| {
         let mut message = letter(delivery);
         message.number = offset(delivery).unwrap_or(place);
@@ -42,75 +53,15 @@ pub(super) async fn look(channel: &Channel, call: &MessageLook) -> Result<Looked
         message.body = Body::of(shown, delivery.data.len());
         message
     });
-    Ok(Looked {
+    Looked {
         vhost: call.vhost.clone(),
         queue: call.queue.clone(),
         at: clock::now().wall,
         messages: messages.collect(),
-    })
+        replaced,
+    }
 }
 
-/// Requeues messages. A message on its last delivery, which the broker would drop, is replaced by a
-/// copy at the end of the queue.
-pub(super) async fn restore(
-    channel: &Channel,
-    queue: &QueueName,
-    delivery_limit: Option<u64>,
-    taken: impl IntoIterator<Item = &Delivery>,
-) -> Result<(), Ended> {
-    let is_last = |delivery: &&Delivery| {
-        let count = header(delivery, "x-delivery-count").and_then(|it| it.as_u64());
-        delivery_limit.is_some_and(|limit| count.unwrap_or(0) >= limit)
-    };
-    let (spent, others): (Vec<&Delivery>, Vec<&Delivery>) = taken.into_iter().partition(is_last);
-    for delivery in others {
-        put_back(delivery).await?;
-    }
-    if !spent.is_empty() {
-        channel
-            .confirm_select(ConfirmSelectOptions::default())
-            .await?;
-    }
-    let mut lost = 0_u64;
-    for delivery in spent {
-        // A missing permission closes the channel, and that drops all that are still held.
-        if !matches!(replace(channel, queue, delivery).await, Ok(true)) {
-            lost += 1;
-        }
-    }
-    // A round trip: the broker replies only after it has handled all of the above.
-    let handled = channel.basic_qos(0, BasicQosOptions::default()).await;
-    if lost > 0 {
-        return Err(Ended::Refused(format!(
-            "{lost} had no delivery left and could not be replaced in {queue}: the broker drops or \
-             dead-letters such messages"
-        )));
-    }
-    Ok(handled?)
-}
-
-/// Replaces a message by a copy; `false` if the queue rejects that.
-async fn replace(
-    channel: &Channel,
-    queue: &QueueName,
-    delivery: &Delivery,
-) -> Result<bool, lapin::Error> {
-    let options = BasicPublishOptions {
-        mandatory: true,
-        ..BasicPublishOptions::default()
-    };
-    let (key, properties) = (queue.0.raw().into(), unspent(&delivery.properties, None));
-    let copy = channel.basic_publish("".into(), key, options, &delivery.data, properties);
-    let is_taken = matches!(copy.await?.await?, Confirmation::Ack(None));
-    if is_taken {
-        delivery.acker.ack(BasicAckOptions::default()).await?;
-    } else {
-        put_back(delivery).await?;
-    }
-    Ok(is_taken)
-}
-
-/// Reads a stream.
 async fn read(
     channel: &Channel,
     call: &MessageLook,
@@ -175,7 +126,7 @@ async fn attach(
     Ok(read)
 }
 
-fn header(delivery: &Delivery, name: &str) -> Option<Value> {
+pub(super) fn header(delivery: &Delivery, name: &str) -> Option<Value> {
     let headers = delivery.properties.headers().as_ref()?;
     Some(json_of(headers.inner().get(name)?))
 }

@@ -2,16 +2,16 @@
 //! source queue, so an interruption never loses one. A message that was confirmed but not yet
 //! acknowledged ends up in both places.
 
-use super::looking::{letter, restore};
+use super::Ended;
+use super::looking::letter;
 use super::properties::{copied, reborn, unspent};
-use super::{Ended, take};
+use super::source::Source;
 use crate::invocation::messages::{Destination, MessageMove, WINDOW};
 use crate::remote::Printed;
 use futures_util::future::join_all;
 use lapin::message::Delivery;
 use lapin::options::{
-    BasicAckOptions, BasicPublishOptions, BasicQosOptions, ConfirmSelectOptions,
-    ExchangeDeclareOptions,
+    BasicAckOptions, BasicPublishOptions, ConfirmSelectOptions, ExchangeDeclareOptions,
 };
 use lapin::types::FieldTable;
 use lapin::{BasicProperties, Channel, Confirmation, Connection, ExchangeKind};
@@ -32,11 +32,12 @@ const HELD_FOR: Duration = Duration::from_secs(20 * 60);
 /// A move in progress.
 pub(super) struct Transfer<'a> {
     call: &'a MessageMove,
+    source: Source,
     user: &'a str,
     moved: u64,
     /// How many of them were reported.
     reported: u64,
-    /// Messages published but not yet acknowledged in the source queue.
+    /// Messages that were published, and that the source queue may still have.
     unsettled: usize,
     /// Messages that cannot be moved. They are held until the end, or they would be fetched
     /// repeatedly.
@@ -58,9 +59,15 @@ struct Parcel {
 }
 
 impl<'a> Transfer<'a> {
-    pub(super) fn new(call: &'a MessageMove, user: &'a str, printed: &'a Printed) -> Self {
+    pub(super) fn new(
+        call: &'a MessageMove,
+        source: Source,
+        user: &'a str,
+        printed: &'a Printed,
+    ) -> Self {
         Self {
             call,
+            source,
             user,
             moved: 0,
             reported: 0,
@@ -75,12 +82,7 @@ impl<'a> Transfer<'a> {
     }
 
     /// Moves the messages. If nobody reads the progress any more, it stops after those in flight.
-    pub(super) async fn go(
-        &mut self,
-        connection: &Connection,
-        channel: &Channel,
-        end: Instant,
-    ) -> Result<(), Ended> {
+    pub(super) async fn go(&mut self, connection: &Connection, end: Instant) -> Result<(), Ended> {
         let is_one_queue = matches!(self.call.to, Destination::Queue(_));
         let held = Instant::now();
         // Send the first message alone, to see whether publishing works at all.
@@ -101,7 +103,7 @@ impl<'a> Transfer<'a> {
             let left = self.call.count - self.moved - self.stay.len() as u64;
             let most = window.min(usize::try_from(left).unwrap_or(WINDOW));
             // The broker's host may have died without closing the connection.
-            let round = timeout(ANSWER, self.round(connection, channel, most)).await;
+            let round = timeout(ANSWER, self.round(connection, most)).await;
             let is_empty = round
                 .map_err(|_elapsed| Ended::Lost("the broker no longer answers".to_owned()))??;
             if is_empty {
@@ -114,6 +116,8 @@ impl<'a> Transfer<'a> {
                 self.report();
             }
         }
+        let unproved = "the source queue did not show that it removed the last messages";
+        let cut_short = cut_short.or((self.unsettled > 0).then_some(unproved));
         let cut_short = cut_short.map(|reason| format!("{reason}{}", self.in_both()));
         let stay = self.stay.first().map(|(_, reason)| {
             let (count, from) = (self.stay.len(), &self.call.from);
@@ -121,18 +125,13 @@ impl<'a> Transfer<'a> {
         });
         match cut_short.or(stay) {
             None => Ok(()),
-            Some(reason) => Err(self.give_up(channel, reason).await),
+            Some(reason) => Err(self.give_up(reason).await),
         }
     }
 
     /// Moves up to `most` messages; returns `true` if there were none to take.
-    async fn round(
-        &mut self,
-        connection: &Connection,
-        channel: &Channel,
-        most: usize,
-    ) -> Result<bool, Ended> {
-        let taken = take(channel, &self.call.from, most).await?;
+    async fn round(&mut self, connection: &Connection, most: usize) -> Result<bool, Ended> {
+        let taken = self.source.take(most).await?;
         if taken.is_empty() {
             return Ok(true);
         }
@@ -143,7 +142,7 @@ impl<'a> Transfer<'a> {
                 Err(reason) => self.stay.push((delivery, reason)),
             }
         }
-        self.pass_on(connection, channel, parcels).await?;
+        self.pass_on(connection, parcels).await?;
         Ok(false)
     }
 
@@ -212,13 +211,12 @@ impl<'a> Transfer<'a> {
     async fn pass_on(
         &mut self,
         connection: &Connection,
-        channel: &Channel,
         parcels: Vec<(Delivery, Parcel)>,
     ) -> Result<(), Ended> {
         if parcels.is_empty() {
             return Ok(());
         }
-        self.unsettled = parcels.len();
+        self.unsettled += parcels.len();
         let published = self.publish(connection, &parcels).await;
         let mut refused = None;
         match published {
@@ -250,12 +248,12 @@ impl<'a> Transfer<'a> {
             }
             Err(error) => return Err(error.into()),
         }
-        // A round trip: the broker replies only after it has handled all earlier acknowledgements.
-        channel.basic_qos(0, BasicQosOptions::default()).await?;
-        self.unsettled = 0;
+        if self.source.settled(self.stay.len()).await? {
+            self.unsettled = 0;
+        }
         let Some(reason) = refused else { return Ok(()) };
         let reason = format!("a message cannot be published: {reason}");
-        Err(self.give_up(channel, reason).await)
+        Err(self.give_up(reason).await)
     }
 
     /// Publishes the messages, and waits until the broker has confirmed or returned each.
@@ -301,10 +299,10 @@ impl<'a> Transfer<'a> {
     }
 
     /// Returns the messages that are held to their source queue, and ends the move for `reason`.
-    async fn give_up(&self, channel: &Channel, reason: String) -> Ended {
+    async fn give_up(&mut self, reason: String) -> Ended {
         let stay = self.stay.iter().map(|(delivery, _)| delivery);
-        match restore(channel, &self.call.from, self.call.delivery_limit, stay).await {
-            Ok(()) => Ended::Refused(reason),
+        match self.source.restore(stay).await {
+            Ok(_) => Ended::Refused(reason),
             Err(Ended::Refused(more)) => Ended::Refused(format!("{reason}; {more}")),
             Err(Ended::Lost(more)) => Ended::Lost(format!("{reason}; {more}")),
         }

@@ -108,6 +108,11 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         let age = format::short_age(Duration::try_from(age).unwrap_or_default());
         let words = format!("  of {}, as they were {age} ago", looked.queue);
         notes.push(scene.span_raw(Role::Dim, words));
+        notes.extend(
+            looked
+                .copies()
+                .map(|it| scene.span(Role::Warn, format!("  {it}"))),
+        );
     }
     let body = titled::<Messages>(buf, area, scene, notes);
     if !scene.app.state_of(MESSAGES).index().is_empty() {
