@@ -1,12 +1,14 @@
 //! Owns the changes in a cluster: the differences between two snapshots of the model, and their
 //! descriptions. `watch` prints them, and the console keeps them as its timeline. Pure.
 
+mod policies;
 mod queues;
+
+pub use policies::PolicyKind;
 
 use crate::findings::{Finding, Severity};
 use crate::model::Model;
 use crate::model::balancer::ServerStatus;
-use crate::model::broker::Policy;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName, VhostName};
 use crate::model::node::NodeState;
@@ -16,6 +18,7 @@ use crate::model::subject::Subject;
 use crate::model::text::Shown;
 use crate::model::vip::VipVerdict;
 use crate::model::vip::moves::VipMoves;
+use policies::Policies;
 use queues::Leaders;
 use serde::{Serialize, Serializer};
 use std::collections::{BTreeMap, BTreeSet};
@@ -93,6 +96,8 @@ pub enum Change {
     },
     /// A policy was set, changed or cleared.
     Policy {
+        /// Its list.
+        kind: PolicyKind,
         /// Its vhost.
         vhost: VhostName,
         /// Its name.
@@ -140,9 +145,6 @@ pub struct VipState {
 /// for critical ones must be notified.
 type FindingKey = (String, Subject, Severity);
 
-/// Policies by vhost and name.
-type Policies = BTreeMap<(VhostName, Shown), Policy>;
-
 /// The state of the model at the last call, used to detect changes.
 #[derive(Debug, Clone, Default)]
 pub struct Differences {
@@ -157,8 +159,8 @@ pub struct Differences {
     /// The sources with a current answer.
     current: Vec<(SourceKey, SourceKind)>,
     leaders: Leaders,
-    /// The policies, with the generation of their list.
-    policies: Option<(u64, Policies)>,
+    policies: Policies,
+    operator_policies: Policies,
     connections: Option<u64>,
     findings: BTreeMap<FindingKey, Finding>,
 }
@@ -173,7 +175,9 @@ impl Differences {
         self.look_at_servers(model, now, &mut found);
         self.look_at_sources(model, &mut found);
         found.extend(self.leaders.look(model, now));
-        self.look_at_policies(model, &mut found);
+        found.extend(self.policies.look(PolicyKind::Policy, &model.policies));
+        let operators = &mut self.operator_policies;
+        found.extend(operators.look(PolicyKind::OperatorPolicy, &model.operator_policies));
         self.look_at_connections(model, now, &mut found);
         let lost = self.lost_sources(model, now);
         self.look_at_findings(findings, &lost, &mut found);
@@ -275,32 +279,6 @@ impl Differences {
         }
     }
 
-    fn look_at_policies(&mut self, model: &Model, found: &mut Vec<Change>) {
-        let generation = model.policies.generation();
-        let known = self.policies.as_ref().map(|(known, _)| *known);
-        let Some(policies) = model.policies.last().filter(|_| known != Some(generation)) else {
-            return;
-        };
-        let key = |policy: &Policy| (policy.vhost.clone(), policy.name.clone());
-        let new: Policies = policies.iter().map(|it| (key(it), it.clone())).collect();
-        let old = self.policies.replace((generation, new.clone()));
-        let Some((_, old)) = old else {
-            return;
-        };
-        let gone = old.keys().filter(|key| !new.contains_key(key));
-        for key in new.keys().chain(gone) {
-            let (from, to) = (old.get(key), new.get(key));
-            if from != to {
-                found.push(Change::Policy {
-                    vhost: key.0.clone(),
-                    name: key.1.clone(),
-                    from: from.map(|policy| policy.definition.clone()),
-                    to: to.map(|policy| policy.definition.clone()),
-                });
-            }
-        }
-    }
-
     fn look_at_connections(&mut self, model: &Model, now: Moment, found: &mut Vec<Change>) {
         let Some(to) = model.connection_count(now) else {
             return;
@@ -383,11 +361,16 @@ impl Change {
                 name: server.clone(),
             },
             Self::Source { source, .. } => Subject::Host(source.host.clone()),
-            Self::Policy { vhost, name, .. } => Subject::Policy {
+            Self::Policy {
+                kind: PolicyKind::Policy,
+                vhost,
+                name,
+                ..
+            } => Subject::Policy {
                 vhost: vhost.clone(),
                 name: PolicyName(name.clone()),
             },
-            Self::Connections { .. } => cluster.clone(),
+            Self::Policy { .. } | Self::Connections { .. } => cluster.clone(),
             Self::FindingOpened { finding } | Self::FindingClosed { finding, .. } => {
                 finding.subject.clone()
             }
@@ -432,6 +415,7 @@ impl Change {
                 format!("{queues} queue {leaders} moved from {from} to {to}")
             }
             Self::Policy {
+                kind,
                 vhost,
                 name,
                 from,
@@ -442,7 +426,7 @@ impl Change {
                     (_, None) => "cleared",
                     _ => "changed",
                 };
-                format!("policy {name} of vhost {vhost} was {done}")
+                format!("{kind} {name} of vhost {vhost} was {done}")
             }
             Self::Connections { from, to } => format!("{to} client connections, {from} before"),
             Self::FindingOpened { finding } => format!("{}: {}", finding.severity, finding.title),

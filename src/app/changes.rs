@@ -196,7 +196,10 @@ fn stems_from(change: &Change, kind: SourceKind) -> bool {
         || matches!(
             (change, kind),
             (Change::Leaders { .. }, SourceKind::Queues)
-                | (Change::Policy { .. }, SourceKind::Policies)
+                | (
+                    Change::Policy { .. },
+                    SourceKind::Policies | SourceKind::OperatorPolicies
+                )
         )
 }
 
@@ -253,8 +256,14 @@ impl Changes {
             .for_each(|entry| entry.follows_pause = true);
         // It is not known since when these members are in their state.
         self.states.retain(|_, since| *since != now);
-        let lists = [SourceKind::Queues, SourceKind::Policies].into_iter();
-        let lists = lists.map(|kind| (kind, answered_at(model, kind)));
+        let lists = [
+            SourceKind::Queues,
+            SourceKind::Policies,
+            SourceKind::OperatorPolicies,
+        ];
+        let lists = lists
+            .into_iter()
+            .map(|kind| (kind, answered_at(model, kind)));
         self.unread = lists
             .filter(|(_, at)| at.is_some_and(|at| at < resumed))
             .collect();

@@ -209,7 +209,7 @@ pub struct Readings {
     pub channels: Reading<ChannelPage>,
     /// Policies.
     pub policies: Reading<Vec<Policy>>,
-    /// Operator policies, as of when they were last viewed.
+    /// Operator policies.
     pub operator_policies: Reading<Vec<Policy>>,
     /// The configured user.
     pub user: Reading<ApiUser>,
@@ -347,9 +347,9 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         ..CLUSTER
     },
     SourceSpec {
-        kind: SourceKind::OperatorPolicies, interval: secs(15),
+        kind: SourceKind::OperatorPolicies, demand: Demand::Watchers, silence: None,
         keep: |known, seen| seen.keep(&mut known.operator_policies, Payload::try_as_operator_policies),
-        ..CLIENTS
+        ..CLUSTER
     },
     SourceSpec {
         kind: SourceKind::User, demand: Demand::Watchers, silence: None,

@@ -12,6 +12,7 @@ use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
 use rmqtop::model::resource::{Cell, Resource, ResourcePage, ResourceRow};
 use rmqtop::model::subject::Subject;
 use rmqtop::model::text::Shown;
+use rmqtop::timeline::{Change, Differences};
 
 /// The article's cluster with its policies, two of which have the same pattern and priority.
 pub(crate) fn article(version: &str) -> Scene {
@@ -317,6 +318,23 @@ fn a_closed_form_is_only_remembered_for_its_policy() {
     stage.types("later");
     stage.press("enter a enter");
     shows(&stage.text(120, 40), &[&["▌ policy", "later"]]);
+}
+
+#[test]
+fn a_change_of_an_operator_policy_is_reported_as_such() {
+    let (mut scene, mut differences) = (article("4.0.5"), Differences::default());
+    let limit = rule("limit", "^", 3, r#"{"max-length":9}"#);
+    let mut changes = |rows| {
+        scene.sees(0, Payload::OperatorPolicies(rows));
+        let found = differences.look(&scene.model, &[], scene.now);
+        let all = found.iter().map(Change::words);
+        all.filter(|it| it.contains("policy")).collect::<Vec<_>>()
+    };
+    assert!(changes(Cluster::healthy().with_policy(limit).policy_rows()).is_empty());
+    assert_eq!(
+        changes(Vec::new()),
+        ["operator policy limit of vhost / was cleared"]
+    );
 }
 
 #[test]
