@@ -44,6 +44,11 @@ impl App {
             return self.command(command, now);
         }
         let letter = press.typed.filter(char::is_ascii_uppercase);
+        let mut anywhere = self.pane().lists().flat_map(List::headings);
+        if self.list().headings().is_empty() && anywhere.any(|it| Some(it.letter) == letter) {
+            // The letter is on screen, in the heading of the pane's other list.
+            self.next_list();
+        }
         let headings = self.list().headings();
         if letter.is_some() && headings.is_empty() {
             self.say(Tone::Refused, self.lacks_columns(), now);

@@ -345,11 +345,19 @@ fn sort_key_cannot_be_rebound_to_a_command() {
 }
 
 #[test]
+fn a_sort_key_goes_to_the_list_that_has_its_column() {
+    let mut stage = Stage::on(&healthy());
+    stage.press("6 shift-e");
+    let sorting = stage.app.list_state().choice.sorting;
+    assert_eq!(sorting.map(|it| it.column), Some("sessions"));
+}
+
+#[test]
 fn list_without_columns_points_to_one_that_can_be_sorted_and_saved() {
     let words = "this list has no columns to sort or save; tab goes to one that has";
     let mut stage = Stage::on(&healthy());
     stage.press("6");
-    assert_eq!(stage.press("shift-s"), []);
+    assert_eq!(stage.press("shift-z"), []);
     shows(&stage.text(80, 24), &[&[words]]);
     stage.types(":save-csv");
     assert_eq!(stage.press("enter"), []);
