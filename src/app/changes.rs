@@ -3,6 +3,7 @@
 
 mod cause;
 pub mod depth;
+mod passing;
 
 use crate::executor::event::RunOutcome;
 use crate::findings::Finding;
@@ -18,14 +19,11 @@ use crate::timeline::{Change, Differences, VipState, names};
 pub use depth::Depth;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
-use std::time::Duration;
 
 /// How many changes are kept.
 const KEPT: usize = 5000;
 /// The longest action that leaves room for its outcome on a narrow screen, in bytes.
 pub(super) const SHORT_ACTION: usize = 40;
-/// Sources answer at different times, so a state shorter than this comes from a partial update.
-const MOMENT: Duration = Duration::from_secs(1);
 
 /// The observed changes.
 #[derive(Debug, Clone, Default)]
@@ -214,7 +212,10 @@ impl Changes {
     ) -> News {
         self.depth.look(model, now);
         self.history.look(model, self.depth.unavailable, now);
-        let found = self.last.look(model, findings, now);
+        let mut found = self.last.look(model, findings, now);
+        for change in &mut found {
+            self.join_moves(change, model, now);
+        }
         let answered = model.sources.values();
         let answered = answered.filter(|status| status.answered_at.is_some());
         let answered = answered.count();
@@ -287,41 +288,6 @@ impl Changes {
     fn seen_at(&mut self, now: Moment) -> impl Iterator<Item = &mut Entry> {
         let latest = self.entries.iter_mut().rev();
         latest.take_while(move |entry| entry.at == now)
-    }
-
-    /// Removes the entry that `change` ends, if it is newer than `MOMENT`. Returns whether the state
-    /// is the old one again, so that there is nothing to report.
-    fn forget_passing(&mut self, subject: &Subject, change: &Change, now: Moment) -> bool {
-        let recent = self.entries.iter().rev();
-        let mut recent = recent.take_while(|entry| now.since(entry.at) < MOMENT);
-        let ended = recent.find_map(|entry| {
-            let Event::Cluster(before) = &entry.what else {
-                return None;
-            };
-            let is_back = match (&**before, change) {
-                (Change::Node { from, .. }, Change::Node { to, .. }) => *from == Some(*to),
-                (
-                    Change::FindingOpened { finding }
-                    | Change::FindingClosed {
-                        finding,
-                        now: Some(_),
-                        ..
-                    },
-                    Change::FindingClosed {
-                        finding: over,
-                        now: None,
-                        ..
-                    },
-                ) if finding.id == over.id => matches!(**before, Change::FindingOpened { .. }),
-                _ => return None,
-            };
-            (entry.about == *subject).then_some((entry.number, is_back))
-        });
-        let Some((number, is_back)) = ended else {
-            return false;
-        };
-        self.entries.retain(|entry| entry.number != number);
-        is_back
     }
 
     /// Whether to leave a finding out because `found` has a new state for its subject; the finding then

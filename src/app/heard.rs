@@ -6,7 +6,9 @@ use super::changes::{Event, SHORT_ACTION};
 use super::effect::{Effect, Leaving};
 use super::modal::Modal;
 use super::notice::Tone;
+use super::run::Run;
 use super::run::StopAsked;
+use crate::action::Tier;
 use crate::executor::event::RunOutcome;
 use crate::executor::record::{RunNews, RunRecord};
 use crate::model::moment::Moment;
@@ -58,12 +60,13 @@ impl App {
 
     /// Applies news of a run. Once the last run has ended, no state counts as expected any more, so
     /// every source is polled again: a fault that the run repaired must not raise an alarm while the
-    /// next poll is pending.
+    /// next poll is pending, and what it removed must not stay on screen.
     fn closely(&mut self, now: Moment, fold: impl FnOnce(&mut Self)) -> Vec<Effect> {
-        let expected = self.expects(now);
+        let is_grave = |run: &Run| run.has_sent() && run.record.plan.action.tier() > Tier::Change;
+        let changes = !self.expects(now).is_empty() || self.under_way().is_some_and(is_grave);
         fold(self);
         self.judge(now);
-        let is_over = !expected.is_empty() && self.under_way().is_none();
+        let is_over = changes && self.under_way().is_none();
         if is_over && self.frozen.is_none() {
             vec![Effect::PollNow]
         } else {

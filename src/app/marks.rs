@@ -1,7 +1,7 @@
 //! Owns marking rows, and what an action then applies to.
 
 use super::App;
-use crate::action::Tier;
+use crate::action::{Action, Tier};
 use crate::executor::event::RunOutcome;
 use crate::model::moment::Moment;
 use crate::model::name::RunId;
@@ -38,11 +38,23 @@ impl App {
         self.list_state_mut().marked.extend(range);
     }
 
-    /// Unmarks what the run `id` has purged or deleted, so that the next action does not go there too.
+    /// Unmarks what the run `id` has purged, deleted or closed, so that the next action does not go there too.
     pub(super) fn unmark_done(&mut self, id: &RunId) {
         let run = self.runs.get(id);
         let done = run.filter(|run| run.ended() == Some(&RunOutcome::Done));
         let action = done.map(|run| &run.record.plan.action);
+        if let Some(Action::ConnectionClose { connections, .. }) = action {
+            let is_closed = |it: &Subject| {
+                matches!(it, Subject::Connection(_) | Subject::Channel(_))
+                    && self
+                        .model
+                        .connection_of(it)
+                        .is_none_or(|row| connections.contains(&row.name))
+            };
+            for list in self.lists.values_mut() {
+                list.marked.retain(|it| !is_closed(it));
+            }
+        }
         let Some(action) = action.filter(|action| action.tier() == Tier::Destroy) else {
             return;
         };

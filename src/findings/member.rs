@@ -106,10 +106,17 @@ fn judge(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> {
 /// Maintenance is intended, but it still costs redundancy and is easily forgotten.
 fn maintenance(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> {
     (node.draining == Some(true)).then(|| {
+        let who = if model.expected.nodes.contains(&node.name) {
+            "a run"
+        } else {
+            "somebody"
+        };
         let title = format!("{} is drained: it accepts no clients", node.name);
         let finding = Finding::new("N2", Severity::Warning, node.subject(), title)
             .evidence(left_behind(model, node))
-            .causes(["somebody put it into maintenance mode; a restart ends that too"]);
+            .causes([format!(
+                "{who} put it into maintenance mode; a restart ends that too"
+            )]);
         words::answered(
             model,
             node,

@@ -343,7 +343,13 @@ fn aside(model: &Model, seen: &Seen<'_>) -> Option<Finding> {
     let mut ways: Vec<(String, Vec<&HostName>)> = Vec::new();
     let out = seen.with(Usage::Aside);
     for sight in &out {
-        let way = way_out(sight.server);
+        let way = if model.expected.has_server(&seen.subject)
+            && way_out_of(sight.server) == Some(READY)
+        {
+            format!("{}, by a run", sight.server.state())
+        } else {
+            way_out(sight.server)
+        };
         match ways.iter_mut().find(|(known, _)| *known == way) {
             Some((_, hosts)) => hosts.push(sight.on),
             None => ways.push((way, vec![sight.on])),

@@ -183,6 +183,13 @@ pub fn frame(
     title: Vec<Span<'static>>,
 ) -> Rect {
     Clear.render(at, buf);
+    // A wide character just left of the frame would cover it.
+    for y in at.top()..at.bottom() {
+        let beside = at.x.checked_sub(1).and_then(|x| buf.cell_mut((x, y)));
+        if let Some(cell) = beside.filter(|it| text::width(it.symbol()) > 1) {
+            cell.set_char(' ');
+        }
+    }
     buf.set_style(at, scene.theme.ground());
     let [tl, tr, bl, br, h, v] = match scene.theme.charset() {
         Charset::Unicode => ["╭", "╮", "╰", "╯", "─", "│"],

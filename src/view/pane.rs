@@ -130,7 +130,7 @@ fn titled<L: Listing>(
     if !state.marked.is_empty() {
         let words = match (state.marked.len(), state.hidden_marks()) {
             (marked, 0) => format!("  {marked} marked"),
-            (marked, hidden) => format!("  {marked} marked, {hidden} of them hidden"),
+            (marked, hidden) => format!("  {marked} marked, {hidden} of them hidden or gone"),
         };
         title.push(scene.span(Role::Accent, words));
     }

@@ -367,6 +367,25 @@ fn connection_can_be_closed_from_its_channels() {
 }
 
 #[test]
+fn closed_connections_are_no_longer_marked() {
+    let mut stage = channels();
+    let effects = stage.press("space j space a enter enter");
+    let [Effect::Plan { action, ticket }] = effects.as_slice() else {
+        panic!("{effects:?}");
+    };
+    let mut plan = super::plans::plan();
+    plan.action = action.clone();
+    let (ticket, answer) = (*ticket, Box::new(Ok(plan)));
+    stage.update(rmqtop::app::msg::Msg::Planned { ticket, answer });
+    stage.passes(Duration::from_secs(1)).types("y");
+    assert_eq!(stage.app.list_state().marked.len(), 2);
+    for event in super::plans::run_events(12).into_iter().skip(1) {
+        stage.ran(event);
+    }
+    assert!(stage.app.list_state().marked.is_empty());
+}
+
+#[test]
 fn channels_can_be_filtered_by_route() {
     let mut stage = channels();
     stage.types("/direct");

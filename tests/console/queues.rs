@@ -236,7 +236,7 @@ fn action_applies_to_all_marked_queues() {
     assert_eq!(offer("queue-purge").availability, Availability::Enabled);
     let one = "it works on one queue at a time, but 2 are marked".to_owned();
     assert_eq!(
-        offer("queue-move").availability,
+        offer("queue-look").availability,
         Availability::Disabled(one)
     );
     stage.press("a");
@@ -269,7 +269,7 @@ pub(crate) fn many(count: u64) -> Scene {
     scene
 }
 
-fn with_ready(queues: &[(&str, u64)]) -> QueuePage {
+pub(crate) fn with_ready(queues: &[(&str, u64)]) -> QueuePage {
     let row = |(name, ready): &(&str, u64)| {
         let figures = QueueFigures {
             ready: Some(*ready),
@@ -337,6 +337,28 @@ fn sweep_sorts_a_long_list_and_newer_counts_do_not_reorder_it() {
             .contains(&asks(&[SourceKind::Statistics]))
     );
     assert!(stage.press("shift-q").contains(&asks(&[])));
+}
+
+#[test]
+fn a_wide_character_does_not_cover_the_frame_of_a_dialog() {
+    let wide = "订".repeat(12);
+    let mut scene = Scene::healthy("4.0.5");
+    let names: Vec<String> = (0..16).map(|it| format!("{it}{wide}")).collect();
+    let rows: Vec<_> = names.iter().map(|name| (name.as_str(), 1)).collect();
+    scene.sees(0, Payload::Queues(with_ready(&rows)));
+    let mut stage = Stage::on(&scene);
+    stage.press("3 ctrl-w");
+    let buf = stage.draw(80, 24);
+    let has = |text: &str| {
+        buf.content.windows(text.chars().count()).any(|cells| {
+            cells
+                .iter()
+                .map(ratatui::buffer::Cell::symbol)
+                .collect::<String>()
+                == text
+        })
+    };
+    assert!(has("订 │") && !has("订│"), "{}", stage.text(80, 24));
 }
 
 #[test]

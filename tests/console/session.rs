@@ -214,7 +214,8 @@ async fn an_operator_restarts_a_node_and_leaves() {
             "start",
             "follow",
             "survey restart-app rabbit@rabbit-node3",
-            "execute restart-app rabbit@rabbit-node3 [\"rabbit@rabbit-node3\"]"
+            "execute restart-app rabbit@rabbit-node3 [\"rabbit@rabbit-node3\"]",
+            "poll"
         ]
     );
 }

@@ -7,7 +7,7 @@ use super::queues;
 use super::scene::{Scene, Vip, addresses};
 use super::screens::{app_stopped, healthy, held_twice, nobody_holds};
 use super::stage::{Stage, shows};
-use rmqtop::app::changes::Event;
+use rmqtop::app::changes::{Changes, Event};
 use rmqtop::app::msg::Msg;
 use rmqtop::executor::event::RunOutcome;
 use rmqtop::executor::record::Writer;
@@ -23,6 +23,49 @@ fn after(clusters: &[Scene]) -> Stage {
     }
     stage.press("0");
     stage
+}
+
+#[test]
+fn a_holder_that_dies_never_shared_the_vip() {
+    for (answers_again, moves) in [(false, 1), (true, 2)] {
+        let (mut scene, mut changes) = (healthy(), Changes::default());
+        let mut look = |scene: &mut Scene| {
+            changes.look(&scene.model, &[], None, scene.now);
+            scene.passes(Duration::from_secs(1));
+        };
+        look(&mut scene);
+        look(scene.sees(1, Payload::Vip(addresses(1, Vip::Held))));
+        if answers_again {
+            scene.passes(Duration::from_secs(2));
+            look(scene.sees(0, Payload::Vip(addresses(0, Vip::Held))));
+        }
+        look(scene.fails(0, SourceKind::Vip, FailureKind::Timeout));
+        assert_eq!(changes.moves().count(), moves);
+        assert_eq!(changes.moves().next().unwrap().from.len(), moves);
+    }
+}
+
+#[test]
+fn leaders_move_because_of_the_member_that_they_leave() {
+    let cause = |from: usize, to: usize| {
+        let (mut scene, mut changes) = (app_stopped(), Changes::default());
+        for leader in [from, to] {
+            let mut page = queues::with_ready(&[("paid", 1)]);
+            page.rows[0].facts_mut().leader = Some(scene.model.members()[leader].clone());
+            (page.total, page.exist) = (Some(1), Some(1));
+            scene.sees(0, Payload::Queues(page));
+            let findings = rmqtop::findings::all(&scene.model, scene.now);
+            changes.look(&scene.model, &findings, None, scene.now);
+        }
+        let mut entries = changes.entries();
+        entries
+            .find(|it| it.words().contains("leader moved"))
+            .unwrap()
+            .cause
+            .clone()
+    };
+    assert!(cause(2, 0).unwrap().contains("rabbit-node3"));
+    assert_eq!(cause(0, 2), None);
 }
 
 #[test]

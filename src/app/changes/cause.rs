@@ -148,7 +148,18 @@ pub(super) fn of(
     findings: &[Finding],
     run: Option<&str>,
 ) -> Option<String> {
-    let same = findings.iter().find(|it| it.subject.is_about(subject));
+    if let Change::Leaders { from, .. } = change {
+        // Leaders leave a member that is away or drained; nothing on their new member explains it.
+        let from = Subject::Node(from.clone());
+        let mut all = findings
+            .iter()
+            .filter(|it| it.subject == from && !it.expected);
+        let away = all.find(|it| matches!(it.id.as_str(), "N1" | "N2"));
+        return away.map(|it| it.title.clone());
+    }
+    let same = findings
+        .iter()
+        .find(|it| it.subject.is_about(subject) && has_state(change));
     let finding = change.finding().or(same)?;
     if finding.expected {
         return run.map(|run| format!("by the run {run}"));
@@ -156,6 +167,12 @@ pub(super) fn of(
     behind(finding, findings)
         .filter(|_| !has_recovered(change))
         .cloned()
+}
+
+/// Whether findings about its subject can describe it. Those about a policy or the cluster do not say
+/// why somebody changed the policy, or why clients came.
+fn has_state(change: &Change) -> bool {
+    !matches!(change, Change::Policy { .. } | Change::Connections { .. })
 }
 
 fn during(run: &str) -> String {

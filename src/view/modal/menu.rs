@@ -202,9 +202,8 @@ fn description(menu: &ActionMenu, room: usize) -> Vec<(Role, String)> {
             Role::Dim,
             "disrupts service: its name must be typed to confirm it".to_owned(),
         ),
-        (Availability::Enabled, Some(Tier::Change) | None) => {
-            (Role::Dim, "confirmed with y".to_owned())
-        }
+        (Availability::Enabled, None) => (Role::Dim, "its plan says how to confirm it".to_owned()),
+        (Availability::Enabled, Some(Tier::Change)) => (Role::Dim, "confirmed with y".to_owned()),
     };
     let does = format!("{}: {}", offer.spec.name, offer.spec.words);
     let parts = [(Role::Text, does), (role, words)];

@@ -157,7 +157,8 @@ fn trunk(scene: &Scene<'_>, rows: &[Branch], index: usize) -> Vec<Span<'static>>
 fn clients(scene: &Scene<'_>, spans: &mut Vec<Span<'static>>) {
     let connections = scene.app.model.connection_count(scene.at);
     spans.push(scene.figure(connections.map(format::count)));
-    spans.push(scene.span(Role::Dim, " client connections"));
+    let plural = if connections == Some(1) { "" } else { "s" };
+    spans.push(scene.span(Role::Dim, format!(" client connection{plural}")));
 }
 
 fn vip(scene: &Scene<'_>, view: &VipView, spans: &mut Vec<Span<'static>>) {
