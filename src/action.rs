@@ -4,7 +4,8 @@
 mod manner;
 
 pub use manner::{
-    PackageManner, Patience, ReplayInto, RestartManner, ServerManner, ServiceOrder, StopManner,
+    PackageManner, Patience, ReplayInto, RestartManner, Selection, ServerManner, ServiceOrder,
+    StopManner,
 };
 
 use crate::invocation::haproxy::ServerState;
@@ -16,7 +17,7 @@ use crate::model::name::{
     ClusterName, HaproxyName, HostName, NodeName, QueueName, RunId, VhostName,
 };
 use crate::model::policy::{PolicyName, PolicyRule};
-use crate::model::queue::Condition;
+use crate::model::queue::{Condition, one_or_several};
 use crate::model::series::Series;
 use crate::model::start::StartFault;
 use crate::model::text::Shown;
@@ -147,25 +148,29 @@ pub enum Action {
     },
     /// Publishes dead letters again where they came from.
     QueueReplay {
-        /// The vhost of their queue.
+        /// The vhost of their queues.
         vhost: VhostName,
-        /// The queue that holds them.
-        queue: QueueName,
+        /// The queues that hold them.
+        #[serde(alias = "queue", deserialize_with = "one_or_several")]
+        queues: Vec<QueueName>,
         /// Where the messages are republished.
         into: ReplayInto,
-        /// At most this many; 0 for all that are ready.
-        limit: u64,
+        /// Which of their messages.
+        #[serde(flatten)]
+        which: Selection,
     },
-    /// Moves messages from a queue to another one.
+    /// Moves messages from queues to another one.
     QueueMove {
-        /// The vhost of both.
+        /// The vhost of all queues.
         vhost: VhostName,
-        /// The queue that holds the dead letters.
-        queue: QueueName,
+        /// The queues that hold them.
+        #[serde(alias = "queue", deserialize_with = "one_or_several")]
+        queues: Vec<QueueName>,
         /// Where they go.
         to: QueueName,
-        /// At most this many; 0 for all that are ready.
-        limit: u64,
+        /// Which of their messages.
+        #[serde(flatten)]
+        which: Selection,
     },
     /// Deletes the messages that are ready in queues.
     QueuePurge {
@@ -389,16 +394,14 @@ impl Action {
             },
             Self::PolicySet { rule } => ActsOn::Policy(&rule.name),
             Self::PolicyClear { name, .. } => ActsOn::Policy(name),
-            Self::MirrorSync { queue, .. }
-            | Self::QueueLook { queue, .. }
-            | Self::QueueReplay { queue, .. }
-            | Self::QueueMove { queue, .. } => ActsOn::Queue(queue),
-            Self::QueuePurge { queues, .. } | Self::QueueDelete { queues, .. } => {
-                match queues.as_slice() {
-                    [one] => ActsOn::Queue(one),
-                    _ => ActsOn::Cluster,
-                }
-            }
+            Self::MirrorSync { queue, .. } | Self::QueueLook { queue, .. } => ActsOn::Queue(queue),
+            Self::QueueReplay { queues, .. }
+            | Self::QueueMove { queues, .. }
+            | Self::QueuePurge { queues, .. }
+            | Self::QueueDelete { queues, .. } => match queues.as_slice() {
+                [one] => ActsOn::Queue(one),
+                _ => ActsOn::Cluster,
+            },
             Self::ConnectionClose {
                 user: Some(user), ..
             } => ActsOn::User(user),

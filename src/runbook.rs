@@ -8,6 +8,7 @@ mod alarm_relief;
 mod amqp;
 pub mod answer;
 pub mod arg;
+mod batch;
 mod blast;
 mod bootstrap;
 pub mod checks;
@@ -35,7 +36,7 @@ mod prelude;
 pub mod question;
 mod queue;
 mod queue_look;
-pub(crate) mod queue_move;
+mod queue_move;
 mod queue_replay;
 mod recover_partition;
 mod rename_cluster;
@@ -104,12 +105,12 @@ runbooks! { asked;
         alarm_relief::plan(asked.at(node)?, *limit);
     QuorumGrow { node }: replicas::GROW, replicas::grow(asked.through(node, None)?);
     QuorumShrink { node }: replicas::SHRINK, replicas::shrink(asked.through(node, None)?);
-    QueueMove { vhost, queue, to, limit }: queue_move::MOVE,
-        queue_move::plan(asked.anywhere()?, vhost, queue, to, *limit);
+    QueueMove { vhost, queues, to, which }: queue_move::MOVE,
+        queue_move::plan(asked.anywhere()?, vhost, queues, to, which);
     QueueLook { vhost, queue, limit, from }: queue_look::LOOK,
         queue_look::plan(asked.anywhere()?, vhost, queue, *limit, *from);
-    QueueReplay { vhost, queue, into, limit }: queue_replay::REPLAY,
-        queue_replay::plan(asked.anywhere()?, vhost, queue, *into, *limit);
+    QueueReplay { vhost, queues, into, which }: queue_replay::REPLAY,
+        queue_replay::plan(asked.anywhere()?, vhost, queues, *into, which);
     QueuePurge { vhost, queues }: queue::PURGE, queue::purge(asked.anywhere()?, vhost, queues);
     QueueDelete { vhost, queues, only }: queue::DELETE,
         queue::delete(asked.anywhere()?, vhost, queues, only);

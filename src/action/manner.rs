@@ -1,11 +1,32 @@
 //! Owns the ways in which an action can be carried out, where it has several. Data only.
 
 use crate::model::moment::duration;
+use crate::model::name::MessageDigest;
 use jiff::fmt::friendly::{Spacing, SpanPrinter};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
+
+/// Which messages leave a queue.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Selection {
+    /// At most this many from its head; 0 for all that are ready.
+    pub limit: u64,
+    /// Only these, if there are any.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub only: Vec<MessageDigest>,
+}
+
+impl Selection {
+    /// The first `limit` messages; all for 0.
+    pub fn first(limit: u64) -> Self {
+        Self {
+            limit,
+            only: Vec::new(),
+        }
+    }
+}
 
 /// How a service is stopped.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]

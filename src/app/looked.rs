@@ -35,8 +35,7 @@ impl App {
         }
     }
 
-    /// Forgets the messages once the run `id` has changed their queue. The first messages there are
-    /// others now, and an action on these rows would take those.
+    /// Forgets the messages once the run `id` has changed their queue.
     pub(super) fn forget_taken_messages(&mut self, id: &RunId) {
         let Some(run) = self.runs.get(id).filter(|run| run.has_sent()) else {
             return;

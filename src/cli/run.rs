@@ -266,7 +266,10 @@ fn show_messages(looked: &Looked, format: Format, out: &Out) -> anyhow::Result<(
             name => name,
         };
         let (number, key, form) = (message.number, &message.key, message.body.form());
-        let title = format!("message {number}, via {exchange} with key {key}: {form}");
+        let title = format!(
+            "message {number}, via {exchange} with key {key}: {form}, digest {}",
+            message.digest
+        );
         out.line(&out.bold(title))?;
         for death in &message.deaths {
             let line = format!("  died in {}: {}", death.queue, death.reason);

@@ -332,6 +332,11 @@ impl RunRecord {
             let why = "a drill is not resumed: its host repairs the fault automatically";
             return Some(why.to_owned());
         }
+        if self.plan.picks_messages() && self.outcome != Some(RunOutcome::Done) {
+            return Some(
+                "it is not known which of the chosen messages are left; look again".to_owned(),
+            );
+        }
         if let Some(back) = self.taken_back() {
             let is_done = |step: &&StepRecord| {
                 matches!(

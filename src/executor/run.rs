@@ -366,7 +366,8 @@ impl Run<'_> {
         }
         // Its command, sent again by hand, would move too many.
         if self.is_move(from) {
-            let rest = is_stopped.then_some("; resuming the run moves the rest");
+            let rest = (is_stopped && !self.plan.picks_messages())
+                .then_some("; resuming the run moves the rest");
             return rest.unwrap_or_default().to_owned();
         }
         let mut left: Vec<String> = self
@@ -383,13 +384,20 @@ impl Run<'_> {
         if left.is_empty() || is_undone {
             return String::new();
         }
+        let sent: BTreeSet<usize> = (0..begun).filter(|step| self.was_sent(*step)).collect();
+        let back = runbook::way_back::by_hand(self.plan, begun, &sent).unwrap_or_default();
+        if is_stopped && left.len() > LEFT_NAMED {
+            // Nobody types so many by hand, and they would bury the way back.
+            return format!(
+                "; resuming the run sends the {} commands that are left{back}",
+                left.len()
+            );
+        }
         let more = left.len().saturating_sub(LEFT_NAMED);
         left.truncate(LEFT_NAMED);
         if more > 0 {
             left.push(format!("and {more} more"));
         }
-        let sent: BTreeSet<usize> = (0..begun).filter(|step| self.was_sent(*step)).collect();
-        let back = runbook::way_back::by_hand(self.plan, begun, &sent).unwrap_or_default();
         format!("; still to do, or to check: {}{back}", left.join(", "))
     }
 

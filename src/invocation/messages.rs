@@ -3,7 +3,7 @@
 
 use super::Argv;
 use crate::model::message::Start;
-use crate::model::name::{QueueName, VhostName};
+use crate::model::name::{MessageDigest, QueueName, VhostName};
 use crate::model::queue::Condition;
 use crate::model::text::Shown;
 use serde::{Deserialize, Serialize};
@@ -12,6 +12,9 @@ use std::fmt;
 /// How many messages are moved at once. If a move is killed, this many may be in both queues.
 /// It is below the default `quorum_commands_soft_limit` of 32, so that no acknowledgement is held back.
 pub const WINDOW: usize = 25;
+
+/// A move holds at most this many messages that stay in their queue, while it fetches those behind them.
+pub const HELD: usize = 1000;
 
 /// An operation on messages.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -73,6 +76,9 @@ pub struct MessageMove {
     pub to: Destination,
     /// The maximum number of messages.
     pub count: u64,
+    /// Only these messages; if there are none, the first ones.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub only: Vec<MessageDigest>,
     /// What taking a message means for the queue.
     #[serde(flatten)]
     pub taking: Taking,
@@ -169,11 +175,13 @@ impl MessageCall {
                     Destination::Exchange => ("queue-replay", Vec::new()),
                     Destination::OwnQueue => ("queue-replay", option("into", &"queue")),
                 };
-                (
-                    runbook,
-                    &call.from,
-                    [to, vhost, option("limit", &call.count)].concat(),
-                )
+                let only = call.only.iter().map(ToString::to_string);
+                let which = if call.only.is_empty() {
+                    option("limit", &call.count)
+                } else {
+                    std::iter::once("--only".to_owned()).chain(only).collect()
+                };
+                (runbook, &call.from, [to, vhost, which].concat())
             }
             Self::Look(call) => {
                 let from = call

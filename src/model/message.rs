@@ -1,7 +1,7 @@
 //! Owns a message fetched for inspection: where it was published, where and why it was dead-lettered,
 //! and its body in readable form. It may hold secrets, so it is shown and never written anywhere.
 
-use super::name::{QueueName, VhostName};
+use super::name::{MessageDigest, QueueName, VhostName};
 use super::text::{Shown, shown_lines};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -31,13 +31,13 @@ pub struct Looked {
 impl Looked {
     /// Says that some of the messages are no longer where they were.
     pub fn copies(&self) -> Option<String> {
-        (self.replaced > 0).then(|| {
-            format!(
-                "{} had no delivery left: now copies, at the end of the queue",
-                self.replaced
-            )
-        })
+        (self.replaced > 0).then(|| copies(self.replaced))
     }
+}
+
+/// Says that this many messages were replaced.
+pub fn copies(replaced: usize) -> String {
+    format!("{replaced} had no delivery left: now copies, at the end of the queue")
 }
 
 /// A message.
@@ -45,6 +45,8 @@ impl Looked {
 pub struct Message {
     /// Its position among the fetched messages, from 1; in a stream, its offset.
     pub number: u64,
+    /// Finds it again, wherever it is in its queue.
+    pub digest: MessageDigest,
     /// The exchange to which it was last published; empty for the default one.
     pub exchange: Shown,
     /// Its routing key.

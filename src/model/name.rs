@@ -331,7 +331,7 @@ text_like!(Digest);
 mod digest;
 mod run;
 mod service;
-pub use digest::Digest;
+pub use digest::{Digest, MessageDigest};
 pub use run::RunId;
 pub use service::ServiceName;
 

@@ -1,25 +1,7 @@
 //! Owns what message runbooks share: where they connect, and how many messages they can take.
 
 use super::prelude::*;
-use super::queue::of_queues;
 use crate::invocation::messages::{AmqpAddress, MessageCall};
-
-/// Runs the checks needed before handling a queue's messages, and returns its row.
-///
-/// # Errors
-///
-/// If the queue is not known.
-pub(super) fn of_queue<'a>(
-    target: Target<'a>,
-    vhost: &VhostName,
-    queue: &QueueName,
-) -> Result<(Checks<'a>, QueueRow), Refusal> {
-    let (mut checks, mut rows) = of_queues(target, vhost, std::slice::from_ref(queue))?;
-    match rows.pop() {
-        Some(row) => Ok((checks, row)),
-        None => Err(checks.refused(format!("{queue} is not known"))),
-    }
-}
 
 /// The step that handles messages through the target, and is done when `proof` holds.
 ///

@@ -75,6 +75,14 @@ pub struct Capture {
 }
 
 impl Plan {
+    /// Whether it moves single messages. The journal only counts those, so it cannot be resumed.
+    pub fn picks_messages(&self) -> bool {
+        self.steps
+            .iter()
+            .filter_map(Step::moves)
+            .any(|(call, _)| !call.only.is_empty())
+    }
+
     /// Whether operators must carry out the plan by hand, because rmqtop has nothing to run.
     pub fn is_advice(&self) -> bool {
         self.action.spec().is_advice

@@ -13,7 +13,7 @@ pub use needs::Needs;
 use super::alarm_relief;
 use super::answer::{Answer, unknown};
 use super::bootstrap::{broker, firewall, settings};
-use super::checks::{ALARMS, BALANCERS, COOKIE, QUORUM};
+use super::checks::{ALARMS, BALANCERS, COOKIE, PUBLISHING, QUORUM};
 use super::clients_rebalance;
 use super::connection_close;
 use super::judge::balancers::Admission;
@@ -302,6 +302,12 @@ questions! { model, now;
     QueueLeft as queue_left { vhost: VhostName, queue: QueueName, count: u64, had: u64 }
         ("{count} fewer messages are in {queue} of vhost {vhost}") into [Subject::queue(vhost, queue)]
         about [], needs ALONE, queue::of(model, vhost, queue, now, |row| queue::left(row, *count, *had));
+    QueueTakes as queue_takes { vhost: VhostName, queue: QueueName, count: u64 }
+        ("{queue} of vhost {vhost} has room for {count} messages") into [Subject::queue(vhost, queue)]
+        about [], needs ALONE, queue::of(model, vhost, queue, now, |row| queue::takes(model, row, *count));
+    Unblocked
+        ("{}", PUBLISHING.title)
+        about [], needs &[SourceKind::Alarms, SourceKind::Management], queue::unblocked(model, now);
     QueueServed as queue_served { vhost: VhostName, queue: QueueName }
         ("{queue} of vhost {vhost} can be used") into [Subject::queue(vhost, queue)]
         about [], needs ALONE, queue::of(model, vhost, queue, now, queue::served);

@@ -19,7 +19,7 @@ pub(super) static PURGE: RunbookSpec = RunbookSpec {
     group: Group::Queues,
     words: "delete all ready messages from queues",
     details: "Unacknowledged messages stay. Purged messages are not dead-lettered.",
-    args: &[QUEUES, policy::VHOST_OF_CHOICE],
+    args: &[WHOLE_QUEUES, policy::VHOST_OF_CHOICE],
     make: Some(|given| {
         let (vhost, queues) = named(given)?;
         Ok(Action::QueuePurge { vhost, queues })
@@ -38,7 +38,7 @@ pub(super) static DELETE: RunbookSpec = RunbookSpec {
     details: "A copy of the definitions is saved first: it has their arguments and bindings. With a \
         condition, a quorum queue is counted and deleted over AMQP.",
     args: &[
-        QUEUES,
+        WHOLE_QUEUES,
         policy::VHOST_OF_CHOICE,
         Arg {
             key: "if-empty",
@@ -85,16 +85,15 @@ pub(super) static DELETE: RunbookSpec = RunbookSpec {
 /// The queues that an action names.
 pub(super) fn looked_up(action: &Action) -> Vec<Subject> {
     let (vhost, queues) = if let Action::QueueMove {
-        vhost, queue, to, ..
+        vhost, queues, to, ..
     } = action
     {
-        (vhost, vec![queue, to])
-    } else if let Action::QueueLook { vhost, queue, .. }
-    | Action::QueueReplay { vhost, queue, .. } = action
-    {
+        (vhost, queues.iter().chain([to]).collect())
+    } else if let Action::QueueLook { vhost, queue, .. } = action {
         (vhost, vec![queue])
-    } else if let Action::QueuePurge { vhost, queues } | Action::QueueDelete { vhost, queues, .. } =
-        action
+    } else if let Action::QueuePurge { vhost, queues }
+    | Action::QueueDelete { vhost, queues, .. }
+    | Action::QueueReplay { vhost, queues, .. } = action
     {
         (vhost, queues.iter().collect())
     } else {
@@ -105,19 +104,32 @@ pub(super) fn looked_up(action: &Action) -> Vec<Subject> {
 }
 
 /// The queues that are acted on: those that are marked.
-const QUEUES: Arg = Arg {
+pub(super) const QUEUES: Arg = Arg {
     key: "queues",
     place: Place::Several,
     help: "their names as `rabbitmqctl list_queues` shows them",
-    ask: Some(|asking| match asking.queues.as_slice() {
-        _ if asking.looked.is_some() && !asking.marks.is_empty() => {
-            Prompt::Unanswerable("it is for a whole queue, not for marked messages".to_owned())
-        }
-        [] | [_] => selected_first(asking),
-        marked => Prompt::Marks(marked.iter().copied().map(choice).collect(), Marked::Each),
-    }),
+    ask: Some(marked),
     ..QUEUE
 };
+
+/// The same, for an action that cannot spare any of their messages.
+const WHOLE_QUEUES: Arg = Arg {
+    ask: Some(|asking| {
+        if asking.looked.is_some() && !asking.marks.is_empty() {
+            Prompt::Unanswerable("it is for a whole queue, not for marked messages".to_owned())
+        } else {
+            marked(asking)
+        }
+    }),
+    ..QUEUES
+};
+
+fn marked(asking: &Asking<'_>) -> Prompt {
+    match asking.queues.as_slice() {
+        [] | [_] => selected_first(asking),
+        marked => Prompt::Marks(marked.iter().copied().map(choice).collect(), Marked::Each),
+    }
+}
 
 /// The queue that is acted on.
 pub(super) const QUEUE: Arg = Arg {
@@ -138,7 +150,7 @@ const LISTED: usize = 200;
 const DEADLINE: Duration = Duration::from_secs(60);
 
 /// The vhost and the names of the queues that are acted on.
-fn named(given: &Answers) -> Result<(VhostName, Vec<QueueName>), Fault> {
+pub(super) fn named(given: &Answers) -> Result<(VhostName, Vec<QueueName>), Fault> {
     let names = given.all("queues");
     if names.len() > MOST {
         let words = format!(
@@ -223,8 +235,8 @@ const CONDITIONS: [Judged; 2] = [
 ];
 
 /// The id of a step for one of several queues.
-fn id(verb: &str, rows: &[QueueRow], place: usize) -> String {
-    if rows.len() == 1 {
+pub(super) fn id(verb: &str, queues: usize, place: usize) -> String {
+    if queues == 1 {
         verb.to_owned()
     } else {
         format!("{verb}-{}", place + 1)
@@ -282,7 +294,7 @@ pub(super) fn purge(
         };
         let title = format!("purge {queue} in vhost {vhost}");
         let from = row.figures().ready.unwrap_or(0);
-        let id = id("purge", &rows, place);
+        let id = id("purge", rows.len(), place);
         policy::asks(target, &id, title, DEADLINE, call)
             .done_when([Question::queue_purged(vhost, queue, from)])
     };
@@ -323,7 +335,7 @@ pub(super) fn delete(
         let before = std::iter::once(target.seen(NodeState::Running)).chain(still);
         let before: Vec<Question> = before.collect();
         let title = format!("delete {queue} in vhost {vhost}");
-        let id = id("delete", &rows, place);
+        let id = id("delete", rows.len(), place);
         let gone = Question::queue_gone(vhost, queue);
         let (vhost, queue) = (vhost.clone(), queue.clone());
         let step = if let Some(at) = amqp.clone().filter(|_| is_quorum(row)) {

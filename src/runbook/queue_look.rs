@@ -5,7 +5,7 @@ use super::amqp;
 use super::judge::queue::{settings, takes_copies, unblocked};
 use super::policy::VHOST_OF_CHOICE;
 use super::prelude::*;
-use super::queue::QUEUE;
+use super::queue::{QUEUE, of_queues};
 use crate::invocation::messages::{MessageCall, MessageLook, Taking};
 use crate::model::broker::Version;
 use crate::model::message::Start;
@@ -63,8 +63,11 @@ pub(super) fn plan(
     limit: u64,
     from: Start,
 ) -> Result<Plan, Refusal> {
-    let (mut checks, row) = amqp::of_queue(target, vhost, queue)?;
+    let (mut checks, mut rows) = of_queues(target, vhost, std::slice::from_ref(queue))?;
     checks.verdict()?;
+    let row = rows
+        .pop()
+        .ok_or_else(|| checks.refused(format!("{queue} is not known")))?;
     let is_stream = row.queue_type == Some(QueueType::Stream);
     if !is_stream {
         amqp::taken(&row, limit, &mut checks)?;
@@ -93,32 +96,30 @@ pub(super) struct Deliveries {
     limit: Option<u64>,
     /// Whether showing a message counts as a delivery.
     is_counted: bool,
-    /// Whether the limit was set for this queue: then requeued messages keep their place.
-    is_set: bool,
     is_quorum: bool,
 }
 
 impl Deliveries {
-    /// What happens to in-flight messages if a run is killed, if any can be lost.
-    pub(super) fn if_killed(&self, queue: &QueueName) -> Option<String> {
-        self.limit.map(|_| {
-            format!(
-                "if this run is killed, messages in flight return to {queue}; that counts as a \
-                 delivery, and a message at its delivery limit is dropped or dead-lettered"
-            )
+    /// Whether a message can run out of deliveries.
+    pub(super) fn is_limited(&self) -> bool {
+        self.limit.is_some()
+    }
+
+    /// What it does to messages of `queue` to be put back, in sentences.
+    pub(super) fn costs(&self, queue: &QueueName) -> Option<String> {
+        (self.is_quorum && self.is_counted).then(|| match self.limit {
+            None => format!("messages that are put back go to the end of {queue}"),
+            Some(limit) => format!(
+                "each look counts as a delivery, and after {limit} a message is dropped or \
+                 dead-lettered: a message with no delivery left is replaced by a copy at the end \
+                 of {queue}"
+            ),
         })
     }
 
-    /// A warning if only `taken` of the ready messages are moved, and a peek may have changed their order.
-    pub(super) fn if_looked_at(&self, row: &QueueRow, taken: u64) -> Option<String> {
-        let may_reorder = self.is_quorum && !self.is_set;
-        (may_reorder && row.figures().ready > Some(taken)).then(|| {
-            format!(
-                "these are the first in {} now, perhaps not those that queue-look showed: a quorum \
-                 queue may put those back behind the others",
-                row.name
-            )
-        })
+    /// Whether a message that is put back goes to the end of the queue.
+    pub(super) fn puts_last(&self) -> bool {
+        self.is_quorum && self.is_counted && self.limit.is_none()
     }
 
     pub(super) fn taking(&self) -> Taking {
@@ -142,8 +143,12 @@ pub(super) fn deliveries(target: Target<'_>, row: &QueueRow) -> Deliveries {
     let set = settings
         .iter()
         .filter(|it| it.key.raw() == "delivery-limit");
-    // A negative value sets no limit, but another policy or argument may.
-    let set: Vec<Option<u64>> = set.map(|it| it.value.raw().parse().ok()).collect();
+    // Since 4.0 a negative value sets no limit, but another policy or argument may. 3.10.8 drops every
+    // message that is put back.
+    let negative = series.is_none_or(|series| series < (4, 0)).then_some(0);
+    let set: Vec<Option<u64>> = set
+        .map(|it| it.value.raw().parse().ok().or(negative))
+        .collect();
     let is_quorum = row.queue_type == Some(QueueType::Quorum);
     let usual = series
         .is_none_or(|series| series >= (4, 0))
@@ -156,7 +161,6 @@ pub(super) fn deliveries(target: Target<'_>, row: &QueueRow) -> Deliveries {
         .filter(|_| is_quorum),
         is_counted: series.is_none_or(|series| series < UNCOUNTED),
         is_quorum,
-        is_set: !set.is_empty(),
     }
 }
 
@@ -173,17 +177,9 @@ fn effects(row: &QueueRow, deliveries: &Deliveries) -> Vec<String> {
     if row.figures().consumers > Some(0) {
         effects.push("its consumers get them slightly later, perhaps out of order".to_owned());
     }
-    if row.queue_type == Some(QueueType::Quorum) {
-        if !deliveries.is_set {
-            effects.push("they may move to the back of the queue".to_owned());
-        }
-        if let Some(limit) = deliveries.at_risk() {
-            effects.push(format!(
-                "each look counts as a delivery, and after {limit} a message is dropped or \
-                 dead-lettered: a message with no delivery left is replaced by a copy at the end \
-                 of {name}"
-            ));
-        }
+    if deliveries.is_quorum {
+        effects.push("they may change places with messages that were put back before".to_owned());
     }
+    effects.extend(deliveries.costs(name));
     effects
 }

@@ -1,15 +1,12 @@
 //! Owns `queue-replay`: dead letters go back to where they came from, over AMQP. Each is confirmed there
 //! before it is acknowledged here.
 
-use super::amqp;
-use super::judge::queue::unblocked;
+use super::batch::{Batch, LIMIT, ONLY, selection};
 use super::policy::VHOST_OF_CHOICE;
 use super::prelude::*;
-use super::queue::{QUEUE, purgeable};
-use super::queue_look::deliveries;
-use super::queue_move::{DEADLINE, LIMIT, if_interrupted};
-use crate::action::ReplayInto;
-use crate::invocation::messages::{Destination, MessageCall, MessageMove};
+use super::queue::{QUEUES, named};
+use crate::action::{ReplayInto, Selection};
+use crate::invocation::messages::Destination;
 
 pub(super) static REPLAY: RunbookSpec = RunbookSpec {
     name: "queue-replay",
@@ -18,7 +15,7 @@ pub(super) static REPLAY: RunbookSpec = RunbookSpec {
     details: "Each message is acknowledged only after the broker has confirmed the copy, so none \
               is lost. Messages that were never dead-lettered stay.",
     args: &[
-        QUEUE,
+        QUEUES,
         VHOST_OF_CHOICE,
         Arg {
             key: "into",
@@ -35,7 +32,18 @@ pub(super) static REPLAY: RunbookSpec = RunbookSpec {
             ..OPTION
         },
         LIMIT,
+        ONLY,
     ],
+    make: Some(|given| {
+        let (vhost, queues) = named(given)?;
+        let into = given.read("into", |text| serde_json::from_value(text.into()))?;
+        Ok(Action::QueueReplay {
+            vhost,
+            queues,
+            into,
+            which: selection(given)?,
+        })
+    }),
     tier: |_| Tier::Disrupt,
     forbids: no_member_runs,
     looks_into: super::queue::looked_up,
@@ -46,43 +54,32 @@ pub(super) static REPLAY: RunbookSpec = RunbookSpec {
 pub(super) fn plan(
     target: Target<'_>,
     vhost: &VhostName,
-    queue: &QueueName,
+    queues: &[QueueName],
     into: ReplayInto,
-    limit: u64,
+    which: &Selection,
 ) -> Result<Plan, Refusal> {
-    let (mut checks, row) = amqp::of_queue(target, vhost, queue)?;
-    checks.found(&QUEUE_PURGEABLE, purgeable(&row));
-    checks.verdict()?;
-    let moved = amqp::taken(&row, limit, &mut checks)?;
-    checks.found(&PUBLISHING, unblocked(target.model, target.now));
-    let deliveries = deliveries(target, &row);
-    let had = row.figures().messages.unwrap_or(moved);
-    let call = MessageCall::Move(MessageMove {
-        vhost: vhost.clone(),
-        from: queue.clone(),
-        to: match into {
-            ReplayInto::Exchange => Destination::Exchange,
-            ReplayInto::Queue => Destination::OwnQueue,
-        },
-        count: moved,
-        taking: deliveries.taking(),
-        had,
-    });
-    let proof = Question::queue_left(vhost, queue, moved, had);
-    let title = format!(
-        "republish the dead letters among {} of {queue}",
-        count(moved, "message")
-    );
-    let step = amqp::step(target, &mut checks, "replay", title, DEADLINE, call, proof)?;
-    let mut effects = effects(&row, into, moved);
-    effects.extend(deliveries.if_looked_at(&row, moved));
-    effects.extend(deliveries.if_killed(queue));
-    checks.plan(target, effects, vec![step])
+    let (mut checks, batch) = Batch::of(target, vhost, queues, which)?;
+    let to = match into {
+        ReplayInto::Exchange => Destination::Exchange,
+        ReplayInto::Queue => Destination::OwnQueue,
+    };
+    let steps = batch.steps(&mut checks, "replay", &to, |call| {
+        let (queue, messages) = (&call.from, count(call.count, "message"));
+        let title = format!("republish the dead letters among {messages} of {queue}");
+        (
+            title,
+            Question::queue_left(vhost, queue, call.count, call.had),
+        )
+    })?;
+    checks.plan(
+        target,
+        [effects(&batch, vhost, into), batch.caveats()].concat(),
+        steps,
+    )
 }
 
 /// What clients notice, in sentences.
-fn effects(row: &QueueRow, into: ReplayInto, moved: u64) -> Vec<String> {
-    let queue = &row.name;
+fn effects(batch: &Batch<'_>, vhost: &VhostName, into: ReplayInto) -> Vec<String> {
     let where_to = match into {
         ReplayInto::Exchange => {
             "to the exchange where it was first published, with its original routing key: every \
@@ -92,13 +89,12 @@ fn effects(row: &QueueRow, into: ReplayInto, moved: u64) -> Vec<String> {
     };
     vec![
         format!(
-            "{} of {queue}, vhost {}: each goes {where_to}",
-            count(moved, "ready message"),
-            row.vhost
+            "{} of {}, vhost {vhost}: each goes {where_to}",
+            count(batch.count(), "ready message"),
+            batch.sources()
         ),
         "they are published as new: without the x-death headers that consumers use to count \
          attempts"
             .to_owned(),
-        if_interrupted(moved),
     ]
 }

@@ -414,7 +414,7 @@ fn menu_preselects_the_runbook_that_fixes_the_fault() {
 #[rstest]
 #[case("6", "lb-server")]
 #[case("3", "queue-look")]
-#[case("3 space down space", "queue-look")]
+#[case("3 space down space", "queue-replay")]
 fn menu_preselects_the_runbook_for_the_selection(#[case] keys: &str, #[case] runbook: &str) {
     let mut stage = super::queues::pane();
     stage.press(keys);

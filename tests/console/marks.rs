@@ -5,7 +5,7 @@ use super::plans::{asked, plan, run_events};
 use super::screens::healthy;
 use super::stage::{Stage, shows};
 use super::{policies, queues};
-use rmqtop::action::{Action, ReplayInto};
+use rmqtop::action::{Action, ReplayInto, Selection};
 use rmqtop::app::availability::Availability;
 use rmqtop::app::effect::Effect;
 use rmqtop::app::msg::Msg;
@@ -21,6 +21,7 @@ fn messages(queue: &str, deaths: usize) -> Stage {
     let mut stage = queues::pane();
     let message = |number| Message {
         number,
+        digest: format!("{number:012}").try_into().unwrap(),
         deaths: vec![Death::default(); deaths],
         ..Message::default()
     };
@@ -57,13 +58,42 @@ fn refusal(stage: &Stage, runbook: &str) -> Option<String> {
 }
 
 #[rstest]
-#[case::the_marked_ones(10, "queue-replay paid --limit=10")]
-#[case::one(1, "queue-replay paid --limit=1")]
-#[case::those_looked_at(0, "queue-replay paid --limit=12")]
-fn only_dead_letters_that_were_viewed_are_replayed(#[case] marked: usize, #[case] action: &str) {
+#[case::the_marked_ones("space j space", &[1, 2])]
+#[case::from_the_middle("j space j j space", &[2, 4])]
+#[case::those_looked_at("j", &[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])]
+fn only_dead_letters_that_were_viewed_are_replayed(#[case] keys: &str, #[case] numbers: &[u64]) {
     let mut stage = messages("paid", 1);
-    stage.press(&"space j ".repeat(marked));
-    assert_eq!(planned(&mut stage, "a enter enter"), action);
+    stage.press(keys);
+    let only: Vec<String> = numbers
+        .iter()
+        .map(|it| format!("--only={it:012}"))
+        .collect();
+    assert_eq!(
+        planned(&mut stage, "a enter enter"),
+        format!("queue-replay paid {}", only.join(" "))
+    );
+}
+
+#[test]
+fn all_marked_queues_are_replayed() {
+    let mut stage = queues::pane();
+    stage.press("space j space");
+    stage.types(":queue-replay");
+    assert_eq!(planned(&mut stage, "enter enter"), "queue-replay mail paid");
+}
+
+#[test]
+fn messages_that_were_replaced_by_copies_need_a_new_look() {
+    let mut stage = messages("paid", 1);
+    let mut looked = Looked::clone(stage.app.looked.as_ref().unwrap());
+    looked.replaced = 2;
+    stage.update(Msg::Runs(RunNews::Looked(looked.into())));
+    shows(&stage.text(120, 40), &[&["2 had no delivery left"]]);
+    assert!(
+        refusal(&stage, "queue-replay")
+            .unwrap()
+            .ends_with("look again")
+    );
 }
 
 #[test]
@@ -72,19 +102,23 @@ fn messages_that_were_never_dead_lettered_are_moved() {
     stage.press("space j space a enter tab");
     stage.types("mail");
     let action = planned(&mut stage, "enter");
-    assert_eq!(action, "queue-move paid --to=mail --limit=2");
+    assert_eq!(
+        action,
+        "queue-move paid --to=mail --only=000000000001 --only=000000000002"
+    );
 }
 
 #[test]
-fn messages_cannot_be_picked_from_the_middle_of_a_queue() {
+fn marked_messages_cannot_be_purged() {
     let mut stage = messages("paid", 1);
     stage.press("space j j space");
-    let why = "only the first messages can be taken, and message 2 is not marked";
-    assert_eq!(refusal(&stage, "queue-move").as_deref(), Some(why));
     let whole = "it is for a whole queue, not for marked messages";
     assert_eq!(refusal(&stage, "queue-purge").as_deref(), Some(whole));
     stage.press("a");
-    shows(&stage.text(200, 50), &[&[why]]);
+    shows(
+        &stage.text(200, 50),
+        &[&["queue-purge", "for a whole queue"]],
+    );
 }
 
 #[rstest]
@@ -95,9 +129,9 @@ fn messages_are_cleared_once_a_run_changes_their_queue(#[case] queue: &str, #[ca
     let effects = stage.press("a enter enter");
     let action = Action::QueueReplay {
         vhost: VhostName::new("/"),
-        queue: QueueName::new(queue),
+        queues: vec![QueueName::new(queue)],
         into: ReplayInto::Exchange,
-        limit: 3,
+        which: Selection::first(3),
     };
     let plan = Plan { action, ..plan() };
     let (ticket, answer) = (asked(&effects).ticket, Box::new(Ok(plan.clone())));

@@ -4,7 +4,7 @@ use crate::begin;
 use crate::runs::{
     again, all_well, confirmation, done, node, run, until, well_once_mirrors_catch_up,
 };
-use rmqtop::action::{Action, ReplayInto, RestartManner, StopManner};
+use rmqtop::action::{Action, ReplayInto, RestartManner, Selection, StopManner};
 use rmqtop::cli::demo::Demo;
 use rmqtop::cli::status::look;
 use rmqtop::clock;
@@ -347,9 +347,9 @@ async fn a_queue_is_purged_and_deleted(#[values(Release::R310, Release::R43)] re
     };
     let shift = Action::QueueMove {
         vhost: VhostName::new("/"),
-        queue: QueueName::new("orders.paid"),
+        queues: vec![QueueName::new("orders.paid")],
         to: QueueName::new("stock"),
-        limit: 0,
+        which: Selection::first(0),
     };
     done(&demo, shift).await;
     // Use one queue of each type without clients: a queue that was empty at planning time must
@@ -405,9 +405,9 @@ async fn dead_letters_are_shown_and_replayed() {
     assert!(looked.messages[0].body.start().contains("customer"));
     let replay = |queue: &str| Action::QueueReplay {
         vhost: VhostName::new("/"),
-        queue: QueueName::new(queue),
+        queues: vec![QueueName::new(queue)],
         into: ReplayInto::Exchange,
-        limit: 0,
+        which: Selection::first(0),
     };
     done(&demo, replay(dead)).await;
     let refusal = demo.engine().plan(&replay(dead)).await.unwrap_err();

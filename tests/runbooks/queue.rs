@@ -6,7 +6,7 @@ use crate::doubles::{
     Act, Outlines, Ran, Reply, World, act, confirmed, execute, faulted, overtaken, resume,
 };
 use insta::assert_snapshot;
-use rmqtop::action::{Action, Tier};
+use rmqtop::action::{Action, Selection, Tier};
 use rmqtop::executor::event::RunOutcome;
 use rmqtop::guard::needs;
 use rmqtop::model::broker::QueueType;
@@ -108,12 +108,12 @@ async fn a_queue_that_is_no_longer_empty_is_not_deleted() {
     assert!(ran.sent.is_empty());
 }
 
-fn shift(queue: &str, to: &str, limit: u64) -> Action {
+fn shift(from: &str, to: &str, limit: u64) -> Action {
     Action::QueueMove {
         vhost: VhostName::new("/"),
-        queue: QueueName::new(queue),
+        queues: from.split(' ').map(QueueName::new).collect(),
         to: QueueName::new(to),
-        limit,
+        which: Selection::first(limit),
     }
 }
 
@@ -136,18 +136,14 @@ fn with_arguments(cluster: &Cluster, action: &Action, arguments: &str) -> Result
 }
 
 #[test]
-fn a_partial_move_warns_if_queue_look_may_have_reordered_messages() {
+fn a_partial_move_warns_that_it_goes_by_position() {
     let warns = |from, limit, arguments| {
         let plan = moving(&shift(from, "empty", limit), arguments).unwrap();
         format!("{plan:?}").contains("perhaps not those that queue-look showed")
     };
     assert!(warns("paid", 10, "{}"));
     assert!(!warns("paid", 0, "{}"), "all of them go");
-    assert!(!warns("paid", 10, r#"{"x-delivery-limit":5}"#));
-    assert!(
-        !warns("orders", 10, "{}"),
-        "a classic queue keeps the order"
-    );
+    assert!(warns("orders", 10, "{}"), "a consumer may have taken some");
 }
 
 #[test]
@@ -166,11 +162,85 @@ fn messages_are_only_moved_to_a_queue_with_room_for_them() {
     assert!(moving(&shift("paid", "orders", 10), full).is_ok());
     let reason = |from, to| moving(&shift(from, to, 0), "{}").unwrap_err().reason;
     assert_eq!(reason("paid", "nope"), "vhost / has no queue nope");
-    assert_eq!(reason("paid", "paid"), "both are the same queue");
+    assert_eq!(
+        reason("paid", "paid"),
+        "paid is both a source and the target"
+    );
     assert_eq!(reason("empty", "paid"), "no message is ready in empty");
     assert!(reason("history", "paid").contains("a stream"));
     let unseen = planned(&with_queues(), &shift("paid", "orders", 0)).unwrap_err();
     assert!(unseen.reason.contains("may hold is not known"), "{unseen}");
+}
+
+#[test]
+fn several_queues_get_a_step_each_and_share_the_room_of_the_target() {
+    let action = shift("orders paid", "empty", 10);
+    let plan = moving(&action, r#"{"x-max-length":20}"#).unwrap();
+    let titles: Vec<&str> = plan.steps.iter().map(|it| it.title.as_str()).collect();
+    assert_eq!(
+        titles,
+        [
+            "move 10 messages from orders to empty",
+            "move 10 messages from paid to empty"
+        ]
+    );
+    assert!(
+        plan.blast_radius[0].starts_with("20 ready messages move from orders (10) and paid (10)")
+    );
+    let refusal = moving(&action, r#"{"x-max-length":19}"#).unwrap_err();
+    assert!(refusal.reason.contains("holds at most 19"), "{refusal}");
+
+    let plan = moving(&shift("empty paid", "orders", 0), "{}").unwrap();
+    assert_eq!(plan.steps.len(), 1);
+    assert!(
+        plan.blast_radius
+            .concat()
+            .contains("no message is ready: empty")
+    );
+}
+
+#[test]
+fn chosen_messages_must_be_within_reach() {
+    let action = r#"{"runbook":"queue-move","vhost":"/","queues":["paid"],"to":"empty","limit":0,"only":["0123456789ab"]}"#;
+    let action = serde_json::from_str(action).unwrap();
+    let mut cluster = with_queues();
+    cluster.version = "4.0.5".into();
+    cluster.queues.iter_mut().for_each(|it| it.messages = 1001);
+    let plan = with_arguments(&cluster, &action, "{}").unwrap();
+    assert_eq!(plan.steps[0].title, "move 1 message from paid to empty");
+    assert!(plan.picks_messages());
+    let refusal = with_arguments(&cluster, &action, r#"{"x-delivery-limit":-1}"#).unwrap_err();
+    assert!(refusal.reason.contains("to the end of paid"), "{refusal}");
+}
+
+#[test]
+fn an_older_journal_names_a_single_queue() {
+    let old = r#"{"runbook":"queue-move","vhost":"/","queue":"a","to":"b","limit":0}"#;
+    assert_eq!(
+        serde_json::from_str::<Action>(old).unwrap(),
+        shift("a", "b", 0)
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_alarm_that_begins_after_the_plan_stops_a_move() {
+    let plan = moving(&shift("paid", "empty", 30), "{}").unwrap();
+    let mut cluster = with_queues();
+    cluster.alarms = vec![0];
+    let world = World::new(cluster, []);
+    let ran = Box::pin(execute(
+        world,
+        &plan,
+        confirmed(&plan),
+        |_| false,
+        |_, _| {},
+    ))
+    .await;
+    assert!(
+        ran.outcome.to_string().contains("would block the copies"),
+        "{}",
+        ran.outcome
+    );
 }
 
 /// The queue has forty messages, and ten are shown.
@@ -182,6 +252,8 @@ fn messages_are_only_moved_to_a_queue_with_room_for_them() {
 #[case::above_its_limit("4.0.5", r#"{"x-max-length":39}"#, false)]
 #[case::too_many_bytes("4.0.5", r#"{"x-max-length-bytes":1}"#, false)]
 #[case::no_delivery_limit("3.10.8", r#"{"x-max-length":39}"#, true)]
+#[case::minus_one_is_no_limit("4.0.5", r#"{"x-max-length":39,"x-delivery-limit":-1}"#, true)]
+#[case::but_was_the_lowest("3.10.8", r#"{"x-max-length":39,"x-delivery-limit":-1}"#, false)]
 #[case::looks_do_not_count("4.3.6", r#"{"x-max-length":39}"#, true)]
 fn a_look_needs_room_for_copies_if_it_counts_as_a_delivery(
     #[case] version: &'static str,

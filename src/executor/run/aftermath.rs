@@ -56,9 +56,6 @@ impl Run<'_> {
     /// sent, or the cluster shows that it had no effect; then the step is run normally.
     pub(super) async fn aftermath(&mut self, index: usize, step: &Step) -> Option<StepOutcome> {
         let earlier = self.earlier.get(&index).copied()?;
-        if let Some((call, at)) = step.moves() {
-            return Some(self.move_rest(index, step, call, at, earlier).await);
-        }
         if step.change.as_ref().is_some_and(is_repeatable) {
             return None;
         }

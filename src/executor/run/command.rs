@@ -50,6 +50,12 @@ pub(super) fn end(change: &Change, outcome: &CommandOutcome) -> Option<StepOutco
     let Change::Messages { call, .. } = change else {
         return None;
     };
+    of_messages(call, outcome)
+}
+
+/// The outcome of a step that handles messages; `None` if only the cluster can show it.
+fn of_messages(call: &MessageCall, outcome: &CommandOutcome) -> Option<StepOutcome> {
+    let failed = |reason: String| Some(StepOutcome::Failed { reason });
     if let CommandOutcome::Looked(looked) = outcome {
         let shown = match looked.messages.len() {
             0 => "there was no message".to_owned(),
@@ -80,6 +86,9 @@ pub(super) fn end(change: &Change, outcome: &CommandOutcome) -> Option<StepOutco
     match (call, outcome) {
         // Peeking at messages has no effect that a later check could find.
         (MessageCall::Look(_), CommandOutcome::Lost(error)) => failed(error.to_string()),
+        (MessageCall::Move(_), CommandOutcome::Lost(error)) => Some(StepOutcome::Unknown {
+            reason: error.to_string(),
+        }),
         _ => None,
     }
 }

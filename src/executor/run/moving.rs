@@ -1,4 +1,4 @@
-//! Owns the resumption of a move of messages, the one change that can be half done: how many are left,
+//! Owns a step that moves messages, the one change that can be half done: how many are left,
 //! and whether they may still go.
 
 use super::aftermath::sent_before;
@@ -8,28 +8,40 @@ use crate::executor::control::Stop;
 use crate::executor::event::{RunEventKind, StepOutcome};
 use crate::invocation::Change;
 use crate::invocation::messages::{AmqpAddress, MessageCall, MessageMove};
-use crate::model::observation::SourceKind;
 use crate::model::text::Shown;
 use crate::runbook::plan::Step;
-use crate::runbook::queue_move::obstacle;
+use crate::runbook::question::Question;
+use std::collections::BTreeSet;
 use tokio::time::timeout;
 
 impl Run<'_> {
-    /// Moves the messages that an earlier process has left.
-    pub(super) async fn move_rest(
+    /// Moves the messages, or those that an earlier process has left.
+    pub(super) async fn move_messages(
         &mut self,
         index: usize,
         step: &Step,
         call: &MessageMove,
         at: &AmqpAddress,
-        earlier: Earlier,
     ) -> StepOutcome {
-        let rest = match self.rest(index, step, call, earlier).await {
-            Ok(rest) => rest,
-            Err(outcome) => return outcome,
+        let rest = match self.earlier.get(&index).copied() {
+            None => call.clone(),
+            Some(earlier) => match self.rest(index, step, call, earlier).await {
+                Ok(rest) => rest,
+                Err(outcome) => return outcome,
+            },
         };
+        // The target's figures lag, so a later step would not see what this one adds.
+        let later = self
+            .plan
+            .steps
+            .iter()
+            .skip(index + 1)
+            .filter_map(Step::moves);
+        let later: u64 = later.map(|(call, _)| call.count).sum();
+        let mut guarded = step.clone();
+        guarded.before.extend(Question::before_moving(&rest, later));
         let (call, at) = (MessageCall::Move(rest), at.clone());
-        match self.check(index, step).await {
+        match self.check(index, &guarded).await {
             Some(outcome) => outcome,
             None => self.act(index, step, &Change::Messages { call, at }).await,
         }
@@ -44,9 +56,6 @@ impl Run<'_> {
         call: &MessageMove,
         earlier: Earlier,
     ) -> Result<MessageMove, StepOutcome> {
-        let not_run = |reason: &str| StepOutcome::NotRun {
-            reason: reason.to_owned(),
-        };
         let from = &call.from;
         let words = format!("waiting until the broker has counted {from}");
         self.emit(RunEventKind::Waiting { step: index, words });
@@ -54,9 +63,7 @@ impl Run<'_> {
         if timeout(earlier.patience, stopped).await.is_ok() {
             return Err(not_run(LEFT_BEFORE));
         }
-        let seen = self
-            .look(step.after.iter(), &[SourceKind::Alarms].into())
-            .await;
+        let seen = self.look(step.after.iter(), &BTreeSet::new()).await;
         let model = seen.ok_or_else(|| not_run(LEFT_BEFORE))?.model;
         let now = (self.setting.clock)();
         // These say how many messages may be in both queues.
@@ -85,14 +92,17 @@ impl Run<'_> {
             count,
             ..call.clone()
         };
-        if let Some(reason) = obstacle(&rest, &model, now) {
-            return Err(not_run(&reason));
-        }
         // The next resumption starts from this line.
         facts.push(rest.progress(0));
         for line in facts.iter().map(|words| Shown::new(words.trim_end())) {
             self.emit(RunEventKind::Output { step: index, line });
         }
         Ok(rest)
+    }
+}
+
+fn not_run(reason: &str) -> StepOutcome {
+    StepOutcome::NotRun {
+        reason: reason.to_owned(),
     }
 }

@@ -63,6 +63,9 @@ impl Run<'_> {
         if let Some(outcome) = self.nothing_to_undo(index) {
             return outcome;
         }
+        if let Some((call, at)) = step.moves() {
+            return self.move_messages(index, step, call, at).await;
+        }
         if let Some(outcome) = self.aftermath(index, step).await {
             return outcome;
         }

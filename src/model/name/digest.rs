@@ -1,8 +1,9 @@
-//! Owns the digest of a file.
+//! Owns the digests of files and of messages.
 
 use super::NameError;
 use crate::model::text::Shown;
 use serde::{Deserialize, Serialize};
+use std::fmt;
 
 /// SHA-256 of a file, in hexadecimal digits.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -12,9 +13,7 @@ pub struct Digest(pub(super) Box<str>);
 impl Digest {
     /// The digest of this text.
     pub fn of(text: &str) -> Self {
-        let digest = ring::digest::digest(&ring::digest::SHA256, text.as_bytes());
-        let digits = digest.as_ref().iter().map(|byte| format!("{byte:02x}"));
-        Self(digits.collect::<String>().into())
+        Self(sha256(&[text.as_bytes()]).into())
     }
 
     /// Validates 64 lower-case digits.
@@ -23,7 +22,6 @@ impl Digest {
     ///
     /// If the text is anything else.
     pub fn parse(text: &str) -> Result<Self, NameError> {
-        let is_digit = |c: char| matches!(c, '0'..='9' | 'a'..='f');
         if text.len() == 64 && text.chars().all(is_digit) {
             Ok(Self(text.into()))
         } else {
@@ -40,4 +38,55 @@ impl Digest {
     pub fn as_str(&self) -> &str {
         &self.0
     }
+}
+
+/// Identifies a message by its contents, since AMQP gives it no name: twelve hexadecimal digits of a
+/// SHA-256. Messages that are equal in everything have the same one.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(try_from = "String")]
+pub struct MessageDigest(String);
+
+impl MessageDigest {
+    const DIGITS: usize = 12;
+
+    /// The digest of a message with this envelope (address, properties, headers) and body.
+    pub fn of(envelope: &str, body: &[u8]) -> Self {
+        let mut digits = sha256(&[envelope.as_bytes(), body]);
+        digits.truncate(Self::DIGITS);
+        Self(digits)
+    }
+}
+
+impl TryFrom<String> for MessageDigest {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        if text.len() == Self::DIGITS && text.chars().all(is_digit) {
+            return Ok(Self(text));
+        }
+        Err(format!(
+            "`{}` is not a digest as queue-look shows it",
+            text.escape_debug()
+        ))
+    }
+}
+
+impl fmt::Display for MessageDigest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+fn sha256(parts: &[&[u8]]) -> String {
+    let mut all = ring::digest::Context::new(&ring::digest::SHA256);
+    for part in parts {
+        all.update(part);
+    }
+    let digest = all.finish();
+    let digits = digest.as_ref().iter().map(|byte| format!("{byte:02x}"));
+    digits.collect()
+}
+
+fn is_digit(c: char) -> bool {
+    matches!(c, '0'..='9' | 'a'..='f')
 }

@@ -2,6 +2,7 @@
 //! nothing. If requeuing would exceed a message's delivery limit, a copy replaces it first.
 
 use super::Ended;
+use super::properties::digest;
 use super::source::Source;
 use crate::clock;
 use crate::invocation::messages::MessageLook;
@@ -173,6 +174,7 @@ pub(super) fn letter(delivery: &Delivery) -> Message {
     let dead = headers.remove("x-death");
     Message {
         number: 0,
+        digest: digest(delivery),
         exchange: Shown::new(delivery.exchange.as_str()),
         key: Shown::new(delivery.routing_key.as_str()),
         redelivered: delivery.redelivered,

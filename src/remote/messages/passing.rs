@@ -2,11 +2,13 @@
 //! source queue, so an interruption never loses one. A message that was confirmed but not yet
 //! acknowledged ends up in both places.
 
-use super::Ended;
 use super::looking::letter;
-use super::properties::{copied, reborn, unspent};
+use super::properties::{copied, digest, reborn, unspent};
 use super::source::Source;
-use crate::invocation::messages::{Destination, MessageMove, WINDOW};
+use super::{CLOSE, Ended};
+use crate::invocation::messages::{Destination, HELD, MessageMove, WINDOW};
+use crate::model::message::copies;
+use crate::model::name::MessageDigest;
 use crate::remote::Printed;
 use futures_util::future::join_all;
 use lapin::message::Delivery;
@@ -24,9 +26,7 @@ const ANSWER: Duration = Duration::from_secs(30);
 /// The shortest and the longest time between two progress lines. The interval grows, because a run
 /// keeps 200 lines and may take an hour.
 const REPORT_PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
-/// At most this many messages that cannot be moved are held, for at most this long:
-/// `consumer_timeout` is 30 minutes.
-const HELD: usize = 1000;
+/// How long messages that stay are held: `consumer_timeout` is 30 minutes.
 const HELD_FOR: Duration = Duration::from_secs(20 * 60);
 
 /// A move in progress.
@@ -42,6 +42,10 @@ pub(super) struct Transfer<'a> {
     /// Messages that cannot be moved. They are held until the end, or they would be fetched
     /// repeatedly.
     stay: Vec<(Delivery, String)>,
+    /// The chosen messages that were not found yet.
+    sought: Vec<MessageDigest>,
+    /// Messages that were not chosen; they are held too.
+    others: Vec<Delivery>,
     /// Whether these exchanges exist.
     exchanges: BTreeMap<String, bool>,
     /// The channel for publishing. The broker closes it if a message may not be published.
@@ -73,6 +77,8 @@ impl<'a> Transfer<'a> {
             reported: 0,
             unsettled: 0,
             stay: Vec::new(),
+            sought: call.only.clone(),
+            others: Vec::new(),
             exchanges: BTreeMap::new(),
             out: None,
             printed,
@@ -85,11 +91,12 @@ impl<'a> Transfer<'a> {
     pub(super) async fn go(&mut self, connection: &Connection, end: Instant) -> Result<(), Ended> {
         let is_one_queue = matches!(self.call.to, Destination::Queue(_));
         let held = Instant::now();
+        let mut is_empty = false;
         // Send the first message alone, to see whether publishing works at all.
         let (mut window, mut cut_short) = (1, None);
-        while self.moved + (self.stay.len() as u64) < self.call.count {
+        while self.left() > 0 && self.unsettled == 0 {
             // A broker closes a channel that holds messages for half an hour.
-            if self.stay.len() >= HELD || (!self.stay.is_empty() && held.elapsed() > HELD_FOR) {
+            if self.held() >= HELD || (self.held() > 0 && held.elapsed() > HELD_FOR) {
                 break;
             }
             let is_late = (Instant::now() + ANSWER > end).then_some("the time for this step is up");
@@ -100,33 +107,73 @@ impl<'a> Transfer<'a> {
             if cut_short.is_some() {
                 break;
             }
-            let left = self.call.count - self.moved - self.stay.len() as u64;
-            let most = window.min(usize::try_from(left).unwrap_or(WINDOW));
+            let most = window.min(usize::try_from(self.left()).unwrap_or(WINDOW));
+            let most = most.min(HELD - self.held());
             // The broker's host may have died without closing the connection.
             let round = timeout(ANSWER, self.round(connection, most)).await;
-            let is_empty = round
-                .map_err(|_elapsed| Ended::Lost("the broker no longer answers".to_owned()))??;
+            let mute = |_elapsed| Err(Ended::Lost("the broker no longer answers".to_owned()));
+            let round = round.unwrap_or_else(mute);
+            if matches!(round, Err(Ended::Lost(_))) {
+                // Closing the channel would drop those that are on their last delivery.
+                let _tried = timeout(CLOSE, self.restore()).await;
+            }
+            is_empty = round?;
             if is_empty {
                 break;
             }
             // If several were published at once, we could not tell which one was returned.
-            window = if is_one_queue { WINDOW } else { 1 };
+            window = if is_one_queue && self.moved > 0 {
+                WINDOW
+            } else {
+                1
+            };
             let pause = (self.begun.elapsed() / 5).clamp(REPORT_PAUSE.0, REPORT_PAUSE.1);
             if self.reported_at.elapsed() >= pause {
                 self.report();
             }
         }
-        let unproved = "the source queue did not show that it removed the last messages";
+        let unproved = "the source queue did not show that it removed the last messages, or has a new consumer";
         let cut_short = cut_short.or((self.unsettled > 0).then_some(unproved));
         let cut_short = cut_short.map(|reason| format!("{reason}{}", self.in_both()));
         let stay = self.stay.first().map(|(_, reason)| {
             let (count, from) = (self.stay.len(), &self.call.from);
             format!("{count} stay in {from}; reason for the first: {reason}")
         });
-        match cut_short.or(stay) {
-            None => Ok(()),
+        match cut_short.or(stay).or_else(|| self.missing(is_empty)) {
+            None => self.restore().await,
             Some(reason) => Err(self.give_up(reason).await),
         }
+    }
+
+    /// How many more messages are to be fetched and moved.
+    fn left(&self) -> u64 {
+        self.call.count - self.moved - self.stay.len() as u64
+    }
+
+    fn held(&self) -> usize {
+        self.stay.len() + self.others.len()
+    }
+
+    /// Says how many of the chosen messages were not found.
+    fn missing(&self, saw_all: bool) -> Option<String> {
+        let (left, from) = (self.left(), &self.call.from);
+        let place = if saw_all {
+            format!("no longer ready in {from}")
+        } else {
+            format!("not among the first {} in {from}", self.held())
+        };
+        (left > 0 && !self.call.only.is_empty())
+            .then(|| format!("{left} of the chosen messages: {place}{}", self.in_both()))
+    }
+
+    /// Whether this message is to be moved. Each digest stands for one message.
+    fn picks(&mut self, delivery: &Delivery) -> bool {
+        if self.call.only.is_empty() {
+            return true;
+        }
+        let digest = digest(delivery);
+        let place = self.sought.iter().position(|it| *it == digest);
+        place.map(|place| self.sought.swap_remove(place)).is_some()
     }
 
     /// Moves up to `most` messages; returns `true` if there were none to take.
@@ -137,6 +184,10 @@ impl<'a> Transfer<'a> {
         }
         let mut parcels = Vec::with_capacity(taken.len());
         for delivery in taken {
+            if !self.picks(&delivery) {
+                self.others.push(delivery);
+                continue;
+            }
             match self.parcel(connection, &delivery).await? {
                 Ok(parcel) => parcels.push((delivery, parcel)),
                 Err(reason) => self.stay.push((delivery, reason)),
@@ -216,7 +267,7 @@ impl<'a> Transfer<'a> {
         if parcels.is_empty() {
             return Ok(());
         }
-        self.unsettled += parcels.len();
+        self.unsettled = parcels.len();
         let published = self.publish(connection, &parcels).await;
         let mut refused = None;
         match published {
@@ -248,7 +299,7 @@ impl<'a> Transfer<'a> {
             }
             Err(error) => return Err(error.into()),
         }
-        if self.source.settled(self.stay.len()).await? {
+        if self.source.settled(self.held()).await? {
             self.unsettled = 0;
         }
         let Some(reason) = refused else { return Ok(()) };
@@ -298,11 +349,25 @@ impl<'a> Transfer<'a> {
         self.stay.push((delivery, reason.unwrap_or_default()));
     }
 
-    /// Returns the messages that are held to their source queue, and ends the move for `reason`.
+    /// Returns the messages that are held to their source queue, in their order.
+    async fn restore(&mut self) -> Result<(), Ended> {
+        let stay = self.stay.drain(..).map(|(delivery, _)| delivery);
+        let mut held: Vec<Delivery> = stay.chain(self.others.drain(..)).collect();
+        held.sort_by_key(|delivery| delivery.delivery_tag);
+        let replaced = self.source.restore(&held).await?;
+        if replaced > 0 {
+            self.printed
+                .send_modify(|text| text.extend([&copies(replaced), "\n"]));
+            // The progress must be the last line.
+            self.reported = 0;
+        }
+        Ok(())
+    }
+
+    /// Ends the move for `reason`.
     async fn give_up(&mut self, reason: String) -> Ended {
-        let stay = self.stay.iter().map(|(delivery, _)| delivery);
-        match self.source.restore(stay).await {
-            Ok(_) => Ended::Refused(reason),
+        match self.restore().await {
+            Ok(()) => Ended::Refused(reason),
             Err(Ended::Refused(more)) => Ended::Refused(format!("{reason}; {more}")),
             Err(Ended::Lost(more)) => Ended::Lost(format!("{reason}; {more}")),
         }

@@ -2,7 +2,9 @@
 //! time, and the dead-letter history. Pure.
 
 use crate::model::message::Death;
+use crate::model::name::MessageDigest;
 use lapin::BasicProperties;
+use lapin::message::Delivery;
 use lapin::types::{AMQPValue, FieldArray, FieldTable, ShortString};
 
 /// Headers that would have an effect again, such as `CC`, or that the broker adds itself.
@@ -21,6 +23,19 @@ pub(super) fn unspent(properties: &BasicProperties, user: Option<&str>) -> Basic
         kept = nameless(&kept);
     }
     kept
+}
+
+/// The digest of all that stays the same when a message is put back.
+pub(super) fn digest(delivery: &Delivery) -> MessageDigest {
+    let lasting = without(&delivery.properties, |name| SPENT.contains(&name));
+    // A delivery count may have been its first header.
+    let headers = lasting.headers().clone().unwrap_or_default();
+    let envelope = (
+        &delivery.exchange,
+        &delivery.routing_key,
+        lasting.with_headers(headers),
+    );
+    MessageDigest::of(&format!("{envelope:?}"), &delivery.data)
 }
 
 /// The properties without the headers of a dead letter.

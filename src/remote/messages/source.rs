@@ -8,7 +8,8 @@
 use super::looking::header;
 use super::properties::unspent;
 use super::{Ended, count};
-use crate::invocation::messages::Taking;
+use crate::invocation::messages::{Taking, WINDOW};
+use crate::model::message::copies;
 use crate::model::name::QueueName;
 use lapin::message::Delivery;
 use lapin::options::{
@@ -103,19 +104,20 @@ impl Source {
             return Ok(true);
         };
         let begun = Instant::now();
-        loop {
-            let found = count(&counter.channel, &self.queue).await?;
+        while begun.elapsed() < APPLIED_WITHIN
+            && let Ok(found) = count(&counter.channel, &self.queue).await
+        {
             // A queue without a leader reports zero for both.
             let is_mute =
                 self.ready > 0 && found.message_count() == 0 && found.consumer_count() == 0;
             let others = (found.consumer_count() as usize).saturating_sub(held);
-            let is_applied = !is_mute && others <= counter.others;
-            if is_applied || begun.elapsed() >= APPLIED_WITHIN {
+            if !is_mute && others <= counter.others {
                 counter.others = others;
-                return Ok(is_applied);
+                return Ok(true);
             }
             sleep(begun.elapsed() / 4).await;
         }
+        Ok(false)
     }
 
     /// Requeues all messages that we hold. One on its last delivery, which the broker would drop, is
@@ -131,29 +133,38 @@ impl Source {
         };
         let (spent, others): (Vec<&Delivery>, Vec<&Delivery>) =
             taken.into_iter().partition(is_last);
-        for delivery in others {
-            put_back(delivery).await?;
-        }
+        // These first: if we get no further, closing the channel requeues the others unharmed.
         if !spent.is_empty() {
             self.channel
                 .confirm_select(ConfirmSelectOptions::default())
                 .await?;
-        }
-        let mut lost = 0_u64;
-        for delivery in &spent {
-            if !matches!(self.replace(delivery).await, Ok(true)) {
-                lost += 1;
+            let mut lost = 0_u64;
+            for delivery in &spent {
+                lost += u64::from(!matches!(self.replace(delivery).await, Ok(true)));
+            }
+            let is_applied = self.settled(others.len()).await;
+            if lost > 0 {
+                return Err(Ended::Refused(format!(
+                    "{lost} had no delivery left and could not be replaced: the broker drops or \
+                     dead-letters such messages"
+                )));
+            }
+            if !is_applied? {
+                return Err(Ended::Refused(format!(
+                    "{}, but the broker may still dead-letter the originals",
+                    copies(spent.len())
+                )));
             }
         }
-        // Without the proof no message is lost either: closing the channel requeues them.
-        let settled = self.settled(0).await;
-        if lost > 0 {
-            return Err(Ended::Refused(format!(
-                "{lost} had no delivery left and could not be replaced: the broker drops or \
-                 dead-letters such messages"
-            )));
+        // A channel sends what it has held back in any order.
+        let (mut held, mut keeps_up) = (others.len(), true);
+        for some in others.chunks(WINDOW) {
+            for delivery in some {
+                put_back(delivery).await?;
+            }
+            held -= some.len();
+            keeps_up = keeps_up && self.settled(held).await?;
         }
-        settled?;
         Ok(spent.len())
     }
 

@@ -239,9 +239,19 @@ pub(crate) fn room(model: &Model, row: &QueueRow, more: u64) -> Answer {
         .map(|it| format!("{}={}", it.key, it.value))
         .collect();
     if others.is_empty() {
-        yes(format!("nothing limits {name}"))
+        yes(format!("{name} has room for them"))
     } else {
         warning(format!("{name} is limited by {}", others.join(", ")))
+    }
+}
+
+/// Like `room`, during a run: the operator has accepted the warnings.
+pub(crate) fn takes(model: &Model, row: &QueueRow, more: u64) -> Answer {
+    let answer = room(model, row, more);
+    if answer.verdict == Verdict::Warning {
+        yes(answer.words())
+    } else {
+        answer
     }
 }
 

@@ -4,7 +4,7 @@
 use super::{DEAD, Kind, Progress, Queue, Reply, World};
 use crate::invocation::messages::{Destination, MessageCall, MessageLook, MessageMove};
 use crate::model::message::{Body, Death, Message};
-use crate::model::name::QueueName;
+use crate::model::name::{MessageDigest, QueueName};
 use crate::model::text::Shown;
 use serde_json::json;
 
@@ -93,6 +93,7 @@ fn letter(queue: &Queue, number: u64) -> Option<Message> {
     };
     Some(Message {
         number,
+        digest: MessageDigest::of(name, &body),
         exchange: Shown::new(exchange),
         key: queue.name.0.clone(),
         redelivered: queue.kind == Kind::Quorum && number == 1,

@@ -80,7 +80,8 @@ fn shown(scene: &Scene<'_>, confirm: &Confirm, columns: usize) -> Lines {
                 lines.extend(wrapped(line));
             }
             lines.push(Vec::new());
-            lines.extend(plan::blast(scene, &confirm.plan, columns));
+            let title = "What the whole run does, with what is already done";
+            lines.extend(plan::blast(scene, title, &confirm.plan, columns));
             lines
         }
         Purpose::Abandon(record) => {

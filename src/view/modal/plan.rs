@@ -17,7 +17,12 @@ use ratatui::text::Span;
 
 /// A plan, with the blast radius at the top.
 pub fn lines(scene: &Scene<'_>, plan: &Plan, columns: usize) -> Lines {
-    let mut lines = blast(scene, plan, columns);
+    let title = if plan.is_advice() {
+        "What to do"
+    } else {
+        "What this does to the cluster"
+    };
+    let mut lines = blast(scene, title, plan, columns);
     lines.push(Vec::new());
     lines.push(heading(scene, "Checked"));
     lines.extend(preflight(scene, &plan.preflight, columns));
@@ -34,12 +39,7 @@ fn heading(scene: &Scene<'_>, words: &'static str) -> Vec<Span<'static>> {
 }
 
 /// The blast radius, in sentences.
-pub fn blast(scene: &Scene<'_>, plan: &Plan, columns: usize) -> Lines {
-    let title = if plan.is_advice() {
-        "What to do"
-    } else {
-        "What this does to the cluster"
-    };
+pub fn blast(scene: &Scene<'_>, title: &'static str, plan: &Plan, columns: usize) -> Lines {
     let mut lines = vec![heading(scene, title)];
     if plan.blast_radius.is_empty() {
         lines.push(vec![scene.span(Role::Dim, "  nothing becomes unavailable")]);

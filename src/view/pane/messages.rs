@@ -140,6 +140,7 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
     page.heading("Message");
     page.figure("exchange", Some(exchange(&message).to_owned()));
     page.figure("routing key", Some(message.key.to_string()));
+    page.figure("digest", Some(message.digest.to_string()));
     let again = if message.redelivered { "yes" } else { "no" };
     page.figure("delivered before", Some(again.to_owned()));
     for (name, value) in &message.properties {

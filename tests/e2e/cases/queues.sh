@@ -4,7 +4,9 @@
 
 only_on 4.3 queues_are_purged_and_deleted connections_are_closed the_last_messages_of_a_move_are_not_doubled
 only_on 4.0 a_move_is_stopped_and_resumed a_look_at_a_full_queue_loses_nothing \
-    a_quorum_queue_that_has_just_got_a_message_is_not_empty
+    a_quorum_queue_that_has_just_got_a_message_is_not_empty a_user_who_may_not_publish_takes_no_last_delivery
+only_on 3.10 chosen_messages_are_moved_wherever_they_are
+only_on 4.3 a_long_look_keeps_the_order
 only_on long a_consumer_that_acknowledges_nothing_is_reported
 only_on 3.10 no_message_is_lost_though_their_mover_is_killed
 only_on "3.10 4.3" a_queue_that_is_down_is_not_called_absent messages_are_shown_and_dead_letters_published_again
@@ -92,7 +94,7 @@ case_no_message_is_lost_though_their_mover_is_killed() {
     kill_rmqtop
     eventually 30 "every message is in one of the queues" none_is_lost
     expect "some on both sides" test -s "$CASE_DIR/left" -a -s "$CASE_DIR/come"
-    expect "at most fifty in both queues" test "$(sort "$CASE_DIR/left" "$CASE_DIR/come" | uniq -d | wc -l)" -le 50
+    expect "at most one window in both queues" test "$(sort "$CASE_DIR/left" "$CASE_DIR/come" | uniq -d | wc -l)" -le 25
     # The look at them has changed their count for some seconds.
     eventually 20 "those that are left are counted" counts_ready from "$(wc -l < "$CASE_DIR/left")"
     eventually 30 "the host is free again" move_resumed "$(newest_run)"
@@ -121,13 +123,77 @@ case_a_move_is_stopped_and_resumed() {
     expect "the first 3000, in order" cmp <(seq 3000) <(numbers_in to)
 }
 
-# The first message goes alone, so each move ends with a whole window of acknowledgements.
+soft_limit() { # commands host
+    inside "$2" rabbitmqctl -q eval "application:set_env(rabbit, quorum_commands_soft_limit, $1)."
+}
+
+# The first message goes alone, so each step ends with a whole window of acknowledgements. With a low
+# limit, the channel holds most of them back.
 case_the_last_messages_of_a_move_are_not_doubled() {
-    declare_queue from quorum
+    local name
     declare_queue to classic
-    put_numbers from 800
-    for _ in {1..15}; do expect_done queue-move from --to to --limit 51 --confirm from; done
-    expect "each number once" cmp <(seq 765) <(numbers_in to)
+    for name in one two; do
+        declare_queue "$name" quorum
+        put_numbers "$name" 140
+    done
+    each soft_limit 2 -- "${LAB_HOSTS[@]}"
+    for _ in {1..5}; do
+        rmqtop run queue-move one two --to to --limit 26 --execute --confirm lab
+        ((code == 0)) || break
+    done
+    each soft_limit 32 -- "${LAB_HOSTS[@]}"
+    expect_code 0
+    expect "each number once from each queue" cmp <(seq 130 | sed p) <(numbers_in to | sort -n)
+    expect "only the others are left" cmp <(seq 131 140) <(numbers_in two)
+}
+
+digest_of() { sed -n "s/^message $1,.* digest //p" "$out"; }
+
+# A consumer takes the first message after the look; on 3.10 the look itself reorders the quorum queue.
+case_chosen_messages_are_moved_wherever_they_are() {
+    local type only
+    for type in classic quorum; do
+        declare_queue "$type" "$type"
+        declare_queue "$type.to" classic
+        put_numbers "$type" 40
+        expect_done queue-look "$type"
+        only=(--only "$(digest_of 3)" "$(digest_of 7)")
+        api rabbit-node1 "$(queue_path "$type")/get" -X POST --data-binary \
+            '{"count":1,"ackmode":"ack_requeue_false","encoding":"auto"}'
+        expect_done queue-move "$type" "${only[@]}" --to "$type.to" --confirm "$type"
+        eventually 20 "the others are counted" counts_ready "$type" 37
+        rmqtop run queue-move "$type" "${only[@]}" --to "$type.to" --execute --confirm "$type"
+        expect "that they are gone" says "2 of the chosen messages: no longer ready in $type"
+        expect_same "what was moved" $'3\n7' "$(numbers_in "$type.to")"
+        expect_same "the others" 37 "$(numbers_in "$type" | sort -u | wc -l)"
+    done
+}
+
+case_a_long_look_keeps_the_order() {
+    api rabbit-node1 queues/%2F/long -X PUT --data-binary \
+        '{"durable":true,"arguments":{"x-queue-type":"quorum","x-delivery-limit":9}}'
+    put_numbers long 110
+    for _ in 1 2 3; do expect_done queue-look long --limit 100; done
+    expect "the same order" cmp <(seq 110) <(numbers_in long)
+}
+
+may_write() { # pattern
+    api rabbit-node1 permissions/%2F/rmqtop -X PUT --data-binary "{\"configure\":\".*\",\"write\":\"$1\",\"read\":\".*\"}"
+}
+
+case_a_user_who_may_not_publish_takes_no_last_delivery() {
+    api rabbit-node1 queues/%2F/frail -X PUT --data-binary \
+        '{"durable":true,"arguments":{"x-queue-type":"quorum","x-delivery-limit":1}}'
+    put_numbers frail 3
+    may_write '^$'
+    for _ in 1 2; do rmqtop run queue-look frail --execute; done
+    may_write '.*'
+    if [[ $RELEASE != 4.3 ]]; then
+        expect "what it lacks" says 'the write permission for amq.default'
+        for _ in 1 2; do expect_done queue-look frail; done
+        expect "that copies replaced them" says '3 had no delivery left'
+    fi
+    expect "its messages" cmp <(seq 3) <(numbers_in frail)
 }
 
 # The broker's statistics show a new message only after some seconds.
