@@ -337,10 +337,14 @@ impl Model {
     /// Remembers when a member began to run, because load balancers notice it later, and since when it
     /// has had no statistics.
     fn note_presence(&mut self, now: Moment) {
+        // Nodes that wait for a silent peer answer without statistics, though they have some.
+        let is_listed = self
+            .views(now)
+            .any(|(_, it)| it.scope == broker::ViewScope::Cluster);
         for name in self.members() {
             let view = self.node(&name, now);
             let (state, has_statistics) = (view.state, view.stats.is_some());
-            if state == NodeState::Running && !has_statistics {
+            if state == NodeState::Running && is_listed && !has_statistics {
                 self.without_statistics.entry(name.clone()).or_insert(now);
             } else {
                 self.without_statistics.remove(&name);

@@ -4,6 +4,7 @@
 use super::event::StepOutcome;
 use super::record::{RunRecord, StepRecord};
 use crate::model::Model;
+use crate::model::broker::ViewScope;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::node::NodeState;
@@ -52,6 +53,8 @@ fn subjects(basis: &[String]) -> BTreeMap<&str, &str> {
 fn strangers(plan: &Plan, was: &BTreeMap<&str, &str>, model: &Model, now: Moment) -> Vec<String> {
     let members: BTreeSet<&NodeName> = model
         .views(now)
+        // Beside a peer that has just died, a node can only answer for itself.
+        .filter(|(_, report)| report.scope == ViewScope::Cluster)
         .flat_map(|(_, report)| report.nodes.iter().map(|row| &row.name))
         .collect();
     if members.is_empty() {
@@ -163,6 +166,8 @@ pub fn left(record: &RunRecord, model: &Model, now: Moment) -> Vec<String> {
                     planned
                         .after
                         .iter()
+                        // A later move compares with figures that the earlier ones have yet to bring about.
+                        .filter(|_| planned.moves().is_none() || step.sendings > 0)
                         .map(|probe| format!("     now: {}", probe.ask(model, now).words())),
                 );
             }

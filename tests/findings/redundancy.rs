@@ -101,6 +101,24 @@ fn a_finding_says_how_old_its_evidence_is_and_what_would_rule_its_cause_out() {
 }
 
 #[test]
+fn waiting_for_a_silent_peer_is_no_lack_of_statistics() {
+    let mut cluster = healthy();
+    for poll in 0..13 {
+        cluster.passes(Duration::from_secs(5));
+        for by in 0..2 {
+            let mut report = view(by, VERSION, &[]);
+            report.nodes[1].stats = None;
+            if poll < 12 {
+                report.scope = rmqtop::model::broker::ViewScope::Itself;
+                report.nodes = vec![report.nodes.remove(by)];
+            }
+            cluster.sees(by, Payload::Management(report));
+        }
+    }
+    assert!(cluster.model.uncounted_members(cluster.now).is_empty());
+}
+
+#[test]
 fn a_member_without_statistics_is_named_only_if_the_others_have_some() {
     let without = |members: &[usize], polls: u32| {
         let mut cluster = healthy();

@@ -350,6 +350,21 @@ async fn the_cluster_must_match_the_plan() {
     assert_eq!(foreign(&plan, &healthy.model(now), now), [""; 0]);
     let stopped = healthy.clone().with_life(2, Life::AppStopped);
     assert_eq!(foreign(&plan, &stopped.model(now), now), [""; 0]);
+    let mut waiting = healthy.model(now);
+    waiting
+        .brokers
+        .retain(|host, _| host.as_str() == "rabbit-node1");
+    for reading in waiting.brokers.values_mut() {
+        let mut own = reading.last().unwrap().clone();
+        own.scope = rmqtop::model::broker::ViewScope::Itself;
+        own.nodes.truncate(1);
+        reading.succeed(own, now);
+    }
+    assert_eq!(
+        foreign(&plan, &waiting, now),
+        [""; 0],
+        "it lists only itself"
+    );
     let elsewhere = |change: fn(&mut Plan)| {
         let mut plan = plan.clone();
         change(&mut plan);
