@@ -297,9 +297,7 @@ impl App {
             // Values that are outdated only because of the pause are not changes.
             return;
         }
-        let run = self
-            .under_way()
-            .map(|run| run.record.plan.action.to_string());
+        let run = self.under_way().map(|run| run.record.plan.action.brief());
         let (model, findings) = (&self.model, &self.findings);
         let news = model.remembering(|| self.changes.look(model, findings, run.as_deref(), now));
         if let Some(resumed) = resumed {
@@ -325,6 +323,7 @@ impl App {
             self.seen.note(&mut self.findings, now.wall);
             self.read_policies(now);
         }
+        self.renew_offers(now);
     }
 
     /// The pane on screen.

@@ -22,7 +22,7 @@ impl App {
         // An earlier message about the plan no longer applies.
         self.notice = None;
         self.aside.take_if(|aside| *aside == record.plan.action);
-        self.note_run(&id, &record.plan.action.to_string(), None, now);
+        self.note_run(&id, &record.plan.action.brief(), None, now);
         self.runs.begin(record, now);
         self.judge(now);
         self.modals.retain(|modal| !matches!(modal, Modal::Run(..)));
@@ -50,7 +50,22 @@ impl App {
                 app.runs.end(&run, outcome);
                 app.say_end(&run, now);
             }),
-            RunNews::Journals(Ok(look)) => self.closely(now, |app| app.runs.read(look, now)),
+            RunNews::Journals(Ok(look)) => self.closely(now, |app| {
+                for id in app.runs.read(look, now) {
+                    if let Some(run) = app
+                        .runs
+                        .get(&id)
+                        .filter(|it| it.record.plan.cluster == app.setup.cluster)
+                    {
+                        app.note_run(
+                            &id,
+                            &run.record.plan.action.brief(),
+                            run.ended().cloned(),
+                            now,
+                        );
+                    }
+                }
+            }),
             RunNews::Journals(Err(fault)) => {
                 self.runs.fault = Some(fault);
                 Vec::new()
@@ -89,7 +104,7 @@ impl App {
     fn say_end(&mut self, id: &RunId, now: Moment) {
         let ended = self.runs.get(id).and_then(|run| {
             let outcome = run.ended()?.clone();
-            Some((run.record.plan.action.to_string(), outcome))
+            Some((run.record.plan.action.brief(), outcome))
         });
         if let Some((action, outcome)) = ended {
             self.note_run(id, &action, Some(outcome), now);
@@ -112,7 +127,7 @@ impl App {
         if let Some((run, outcome)) = run.and_then(|run| Some((run, run.ended()?))) {
             // With its arguments, a long action would push the outcome off the screen.
             let action = &run.record.plan.action;
-            let whole = Some(action.to_string()).filter(|words| words.len() <= SHORT_ACTION);
+            let whole = Some(action.brief()).filter(|words| words.len() <= SHORT_ACTION);
             let action = whole.as_deref().unwrap_or(action.spec().name);
             let words = format!("{action}: {outcome}; {}", self.with_keys("<run> shows it"));
             self.say(Tone::News, words, now);

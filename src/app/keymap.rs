@@ -116,6 +116,10 @@ pub fn rebound(
 /// A key as crokey needs it. The console shows `shift-r` as `R`, which crokey would take for `r`.
 fn spelled(chord: &str) -> String {
     match chord.as_bytes() {
+        // Terminals send the same byte for both.
+        b"ctrl-i" => "tab".to_owned(),
+        b"ctrl-m" => "enter".to_owned(),
+        b"ctrl-[" => "esc".to_owned(),
         [letter] if letter.is_ascii_uppercase() => format!("shift-{}", chord.to_lowercase()),
         _ => chord.to_owned(),
     }

@@ -11,6 +11,10 @@ use crate::model::expected::Expected;
 use crate::model::moment::Moment;
 use crate::model::name::RunId;
 use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// A run this short may begin and end between two looks at the journals.
+const UNSEEN: Duration = Duration::from_secs(30);
 
 /// All known runs.
 #[derive(Debug, Clone, Default)]
@@ -52,17 +56,29 @@ impl Runs {
         }
     }
 
-    /// Applies the news from the journals.
-    pub fn read(&mut self, look: Look, now: Moment) {
-        self.is_read = true;
+    /// Applies the news from the journals; returns the runs that have just begun or ended.
+    pub fn read(&mut self, look: Look, now: Moment) -> Vec<RunId> {
+        let was_read = std::mem::replace(&mut self.is_read, true);
+        let mut changed = Vec::new();
         self.older = look.older;
         self.fault = None;
         for kept in look.kept {
             let run = kept
                 .record
                 .map(|record| Run::kept(*record, kept.writer, now));
+            let is_news = |run: &Run| match self.get(&kept.run) {
+                Some(known) => known.is_live() != run.is_live(),
+                None => {
+                    run.is_live()
+                        || now.wall.duration_since(run.record.started).unsigned_abs() < UNSEEN
+                }
+            };
+            if was_read && run.as_ref().is_ok_and(is_news) {
+                changed.push(kept.run.clone());
+            }
             self.known.insert(kept.run, run);
         }
+        changed
     }
 
     /// One run, if its journal can be read.

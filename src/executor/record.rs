@@ -160,6 +160,11 @@ pub enum StepState {
 }
 
 impl StepRecord {
+    /// The command that was sent, shortened as in a plan.
+    pub fn brief_command(&self) -> Option<String> {
+        self.command.as_deref().map(crate::invocation::brief)
+    }
+
     fn new(step: &Step) -> Self {
         Self {
             id: step.id.clone(),

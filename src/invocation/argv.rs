@@ -47,6 +47,11 @@ impl fmt::Display for Argv {
 pub fn brief(command: &str) -> String {
     const BEGIN: &str = "sh -c '";
     const END: &str = "' rmqtop ";
+    if command.starts_with("rmqtop run queue-")
+        && let Some((before, _digests)) = command.rsplit_once(" --only ")
+    {
+        return format!("{before} --only …");
+    }
     let script = command.split_once(BEGIN).and_then(|(before, rest)| {
         let (script, words) = rest.split_once(END)?;
         if ORDERS.contains(&script) {

@@ -204,7 +204,7 @@ fn effects(rows: &[&ConnectionRow]) -> Vec<String> {
     ]
 }
 
-/// Whether none of these connections exists any more.
+/// Whether none of these connections is open any more.
 pub(super) fn closed(model: &Model, names: &[Shown], now: Moment) -> Answer {
     let fresh = freshness_limit(SourceKind::Connections);
     let Some(page) = model.connections.current(now, fresh) else {
@@ -214,6 +214,8 @@ pub(super) fn closed(model: &Model, names: &[Shown], now: Moment) -> Answer {
         return moot("there was none");
     }
     let open = page.rows.iter().filter(|row| names.contains(&row.name));
+    // Its channels are gone. The broker only waits 30 s for a client that hangs to say goodbye.
+    let open = open.filter(|row| row.state.as_ref().map(Shown::raw) != Some("closed"));
     let open: Vec<&Shown> = open.map(|row| &row.name).collect();
     if open.is_empty() {
         yes(format!("{} closed", count(names.len(), "connection")))

@@ -31,9 +31,10 @@ pub(super) static MOVE: RunbookSpec = RunbookSpec {
     ],
     make: Some(|given| {
         let (vhost, queues) = named(given)?;
-        let to = given.read("to", |text| {
-            given_name(text, "a queue").map(|_| QueueName::new(text))
-        })?;
+        if !given.has("to") {
+            return Err(Fault::new("to", "name the target queue"));
+        }
+        let to = QueueName(given.shown("to"));
         Ok(Action::QueueMove {
             vhost,
             queues,

@@ -204,7 +204,15 @@ impl RunbookSpec {
     }
 }
 
-/// The command that an operator would type, ready to paste. Default values are left out.
+impl Action {
+    /// The command for a title, where a long list must not push out the rest.
+    pub fn brief(&self) -> String {
+        format!("{self:#}")
+    }
+}
+
+/// The command that an operator would type, ready to paste. Default values are left out. `{:#}` only
+/// counts long lists.
 impl fmt::Display for Action {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let spec = self.spec();
@@ -213,7 +221,13 @@ impl fmt::Display for Action {
         let fields = fields.get("rule").unwrap_or(&fields);
         let mut last = String::new();
         for arg in spec.listed() {
-            for answer in arg.answers(fields) {
+            let answers = arg.answers(fields);
+            let is_long = answers.len() > 1 && answers.concat().len() > 20;
+            if f.alternate() && is_long && matches!(arg.takes, Takes::Text(_)) {
+                write!(f, " ({} {})", answers.len(), arg.label())?;
+                continue;
+            }
+            for answer in answers {
                 let word = quoted(Shown::new(&answer).as_str());
                 match (arg.place, arg.takes) {
                     (_, Takes::Flag { .. }) => write!(f, " --{}", arg.key)?,

@@ -8,7 +8,7 @@ use crate::invocation::haproxy::ServerState;
 /// The commands that put the current member back into service, if the last of the first `begun` steps
 /// failed and the commands of those in `sent` were sent. The text continues a sentence.
 ///
-/// `None` if the run can only be completed, because the member's service was stopped or its membership
+/// `None` if the run can only be completed, because the member's service was started again or its membership
 /// changed, or if there is no current member.
 pub fn by_hand(plan: &Plan, begun: usize, sent: &BTreeSet<usize>) -> Option<String> {
     if !plan.action.spec().takes_out {
@@ -36,7 +36,7 @@ pub fn by_hand(plan: &Plan, begun: usize, sent: &BTreeSet<usize>) -> Option<Stri
     let lines: Vec<String> = lines.collect();
     (!lines.is_empty()).then(|| {
         format!(
-            "; to put {member} back into service, while its Erlang VM is up: {}",
+            "; {member} may get no clients now; to put it back into service by hand: {}",
             lines.join(", ")
         )
     })
@@ -60,10 +60,8 @@ fn undo(step: &Step) -> Undo {
     let Some(mut change) = step.change.clone() else {
         return Undo::Nothing;
     };
-    let moves_vip = |question: &Question| matches!(question, Question::VipTaken { .. });
-    let moves_vip = step.after.iter().any(moves_vip);
     match &mut change {
-        Change::Service { verb, .. } if *verb == ServiceVerb::Stop && moves_vip => {
+        Change::Service { verb, .. } if *verb == ServiceVerb::Stop => {
             *verb = ServiceVerb::Start;
         }
         Change::Haproxy(set) if set.state != ServerState::Ready => set.state = ServerState::Ready,

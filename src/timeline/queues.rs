@@ -30,6 +30,12 @@ impl Leaders {
         for row in &page.rows {
             if let Some(leader) = &row.leader {
                 new.push((row.fingerprint(), self.place(leader)));
+            } else if let Ok(at) = self
+                .queues
+                .binary_search_by_key(&row.fingerprint(), |it| it.0)
+            {
+                // During an election it keeps its last leader, from which it will have moved.
+                new.extend(self.queues.get(at));
             }
         }
         new.sort_unstable();

@@ -15,6 +15,7 @@ use rmqtop::model::name::VhostName;
 use rmqtop::model::observation::{Payload, SourceKind};
 use rmqtop::model::subject::Subject;
 use rmqtop::model::text::Shown;
+use rmqtop::runbook::question::Question;
 use rmqtop::view::theme::Role;
 use std::time::Duration;
 
@@ -383,6 +384,18 @@ fn closed_connections_are_no_longer_marked() {
         stage.ran(event);
     }
     assert!(stage.app.list_state().marked.is_empty());
+}
+
+#[test]
+fn a_connection_that_only_waits_for_its_client_counts_as_closed() {
+    for (state, is_closed) in [("running", false), ("closed", true)] {
+        let (mut scene, mut rows) = (scene(), rows());
+        rows[0].state = Some(Shown::new(state));
+        let names = vec![rows[0].name.clone()];
+        scene.sees(0, Payload::Connections(page(rows)));
+        let answer = Question::ConnectionsClosed { names }.ask(&scene.model, scene.now);
+        assert_eq!(answer.holds(), is_closed);
+    }
 }
 
 #[test]

@@ -340,6 +340,7 @@ fn sort_key_cannot_be_rebound_to_a_command() {
     let words =
         "[keys] gives `copy` the key `shift-y`, which sorts queues by READY; choose another";
     assert_eq!(fault("shift-y").as_deref(), Some(words));
+    assert!(fault("ctrl-i").unwrap().contains("the same key, `tab`"));
     assert_eq!(fault("y"), None);
     assert_eq!(fault("alt-p"), None);
 }

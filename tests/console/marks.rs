@@ -75,6 +75,16 @@ fn only_dead_letters_that_were_viewed_are_replayed(#[case] keys: &str, #[case] n
 }
 
 #[test]
+fn many_messages_leave_room_for_the_questions_of_the_form() {
+    let mut stage = messages("paid", 1);
+    stage.press("a enter");
+    shows(
+        &stage.text(80, 24),
+        &[&["into", "exchange"], &["queue-replay paid (12 messages)"]],
+    );
+}
+
+#[test]
 fn all_marked_queues_are_replayed() {
     let mut stage = queues::pane();
     stage.press("space j space");

@@ -49,9 +49,9 @@ fn a_holder_that_dies_never_shared_the_vip() {
 fn leaders_move_because_of_the_member_that_they_leave() {
     let cause = |from: usize, to: usize| {
         let (mut scene, mut changes) = (app_stopped(), Changes::default());
-        for leader in [from, to] {
+        for leader in [Some(from), None, Some(to)] {
             let mut page = queues::with_ready(&[("paid", 1)]);
-            page.rows[0].facts_mut().leader = Some(scene.model.members()[leader].clone());
+            page.rows[0].facts_mut().leader = leader.map(|it| scene.model.members()[it].clone());
             (page.total, page.exist) = (Some(1), Some(1));
             scene.sees(0, Payload::Queues(page));
             let findings = rmqtop::findings::all(&scene.model, scene.now);
@@ -208,6 +208,24 @@ fn columns_can_be_hidden_and_moved_but_one_always_remains() {
     assert_eq!(headings(&mut stage), ["VHOST"], "it was hidden before");
     stage.press("ctrl-w down down space esc");
     assert_eq!(headings(&mut stage), ["VHOST"], "the last one stays");
+}
+
+#[test]
+fn a_run_of_another_process_is_listed_once_and_frees_an_open_menu() {
+    let mut stage = Stage::on(&healthy());
+    stage.reads(Vec::new());
+    stage.reads(vec![kept(&run_events(6), Writer::Elsewhere)]);
+    stage.press("a");
+    assert!(stage.text(200, 50).contains("another run is under way"));
+    for _twice in 0..2 {
+        stage.reads(vec![kept(&run_events(12), Writer::Gone)]);
+    }
+    assert!(!stage.text(200, 50).contains("another run is under way"));
+    let ended = stage.app.changes.entries().filter_map(|it| match &it.what {
+        Event::Run { outcome, .. } => Some(outcome.is_some()),
+        Event::Cluster(_) => None,
+    });
+    assert_eq!(ended.collect::<Vec<_>>(), [true, false]);
 }
 
 #[test]

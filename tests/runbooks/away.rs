@@ -106,6 +106,7 @@ async fn a_step_that_may_leave_a_server_drained_is_not_done(
         panic!("{}", ran.story());
     };
     assert!(reason.contains(words), "{reason}");
+    assert!(reason.contains("by hand: `systemctl start"), "{reason}");
     // The manual instructions name both load balancers.
     let (_, by_hand) = reason.split_once("back into service").unwrap();
     assert_eq!(

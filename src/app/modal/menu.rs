@@ -164,6 +164,22 @@ impl ActionMenu {
 }
 
 impl App {
+    /// Keeps the reasons in an open menu current. Its rows stay where they are.
+    pub(in crate::app) fn renew_offers(&mut self, now: Moment) {
+        let Some(Modal::Actions(menu)) = self.modals.last() else {
+            return;
+        };
+        let asking = self.asking(menu.node.as_ref(), now);
+        let offers = menu
+            .offers
+            .iter()
+            .map(|it| self.offer(it.spec, &asking))
+            .collect();
+        if let Some(Modal::Actions(menu)) = self.modals.last_mut() {
+            menu.offers = offers;
+        }
+    }
+
     /// Opens the action menu for the node of `subject`, at the runbook that addresses it; or only for
     /// the cluster if there is no node.
     pub(in crate::app) fn open_actions(&mut self, subject: Option<&Subject>, now: Moment) {

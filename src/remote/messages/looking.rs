@@ -24,7 +24,7 @@ const LONGEST: Duration = Duration::from_secs(3);
 
 /// Fetches the next messages of a queue, and requeues them.
 pub(super) async fn at_queue(source: &mut Source, call: &MessageLook) -> Result<Looked, Ended> {
-    let taken = source.take(most(call)).await?;
+    let taken = source.take(most(call), 0).await?;
     let replaced = source.restore(&taken).await?;
     Ok(looked(call, &taken, replaced))
 }

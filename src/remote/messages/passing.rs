@@ -94,7 +94,7 @@ impl<'a> Transfer<'a> {
         let mut is_empty = false;
         // Send the first message alone, to see whether publishing works at all.
         let (mut window, mut cut_short) = (1, None);
-        while self.left() > 0 && self.unsettled == 0 {
+        while self.left() > 0 {
             // A broker closes a channel that holds messages for half an hour.
             if self.held() >= HELD || (self.held() > 0 && held.elapsed() > HELD_FOR) {
                 break;
@@ -137,7 +137,10 @@ impl<'a> Transfer<'a> {
         let cut_short = cut_short.map(|reason| format!("{reason}{}", self.in_both()));
         let stay = self.stay.first().map(|(_, reason)| {
             let (count, from) = (self.stay.len(), &self.call.from);
-            format!("{count} stay in {from}; reason for the first: {reason}")
+            format!(
+                "{count} stay in {from}; reason for the first: {reason}{}",
+                self.in_both()
+            )
         });
         match cut_short.or(stay).or_else(|| self.missing(is_empty)) {
             None => self.restore().await,
@@ -178,7 +181,7 @@ impl<'a> Transfer<'a> {
 
     /// Moves up to `most` messages; returns `true` if there were none to take.
     async fn round(&mut self, connection: &Connection, most: usize) -> Result<bool, Ended> {
-        let taken = self.source.take(most).await?;
+        let taken = self.source.take(most, self.held()).await?;
         if taken.is_empty() {
             return Ok(true);
         }

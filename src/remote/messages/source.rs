@@ -80,8 +80,12 @@ impl Source {
     }
 
     /// Fetches up to `most` messages in queue order. No other consumer gets them until they are
-    /// acknowledged or requeued.
-    pub(super) async fn take(&mut self, most: usize) -> Result<Vec<Delivery>, lapin::Error> {
+    /// acknowledged or requeued. We already hold `held`.
+    pub(super) async fn take(
+        &mut self,
+        most: usize,
+        held: usize,
+    ) -> Result<Vec<Delivery>, lapin::Error> {
         let mut taken = Vec::new();
         while taken.len() < most {
             let options = BasicGetOptions::default();
@@ -90,17 +94,24 @@ impl Source {
             let Some(message) = message else { break };
             taken.push(message.delivery);
         }
+        // Each fetch went through the queue's log, behind our earlier acknowledgements.
+        if let Some(counter) = &mut self.counter
+            && let Ok(found) = count(&counter.channel, &self.queue).await
+            && let Some(others) = (found.consumer_count() as usize).checked_sub(held + taken.len())
+        {
+            counter.others = others;
+        }
         Ok(taken)
     }
 
     /// Waits until the queue has applied all acknowledgements, while we still hold `held` messages.
     /// `false` if it does not show that in time; a consumer that has just come looks the same.
-    pub(super) async fn settled(&mut self, held: usize) -> Result<bool, lapin::Error> {
+    pub(super) async fn settled(&self, held: usize) -> Result<bool, lapin::Error> {
         // The channel replies after it has handled them, which is enough for a classic queue.
         self.channel
             .basic_qos(0, BasicQosOptions::default())
             .await?;
-        let Some(counter) = &mut self.counter else {
+        let Some(counter) = &self.counter else {
             return Ok(true);
         };
         let begun = Instant::now();
@@ -112,7 +123,6 @@ impl Source {
                 self.ready > 0 && found.message_count() == 0 && found.consumer_count() == 0;
             let others = (found.consumer_count() as usize).saturating_sub(held);
             if !is_mute && others <= counter.others {
-                counter.others = others;
                 return Ok(true);
             }
             sleep(begun.elapsed() / 4).await;
@@ -123,7 +133,7 @@ impl Source {
     /// Requeues all messages that we hold. One on its last delivery, which the broker would drop, is
     /// replaced by a copy at the end of the queue; returns how many were.
     pub(super) async fn restore(
-        &mut self,
+        &self,
         taken: impl IntoIterator<Item = &Delivery>,
     ) -> Result<usize, Ended> {
         let is_last = |delivery: &&Delivery| {

@@ -278,7 +278,7 @@ pub(crate) fn moved(
         (Err(answer), _) | (_, Err(answer)) => return answer,
     };
     let mut words = format!(
-        "{from} has {left} messages, {} before; {to} has {come}, {} before",
+        "as last counted, {from} has {left} messages, {} before; {to} has {come}, {} before",
         had.0, had.1
     );
     let more = (left + come).saturating_sub(had.0 + had.1);

@@ -31,7 +31,7 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, confirm: &Confirm) 
     };
     let title = vec![
         scene.span(role, word),
-        Span::styled(confirm.plan.action.to_string(), scene.bold(Role::Text)),
+        Span::styled(confirm.plan.action.brief(), scene.bold(Role::Text)),
         scene.span(Role::Dim, "  on "),
         Span::styled(
             format!(" {} ", confirm.plan.cluster),

@@ -339,7 +339,15 @@ fn command(scene: &Scene<'_>, form: &Form, room: usize) -> Lines {
         lines.map(|line| vec![scene.span_raw(role, line)]).collect()
     };
     match scene.app.form_action(form, scene.at) {
-        Ok(action) => wrapped(Role::Info, &format!("rmqtop run {action}")),
+        Ok(action) => {
+            let whole = wrapped(Role::Info, &format!("rmqtop run {action}"));
+            // More lines would push the questions off a small screen.
+            if whole.len() <= 3 {
+                whole
+            } else {
+                wrapped(Role::Info, &format!("rmqtop run {}", action.brief()))
+            }
+        }
         Err(fault) if fault.key.is_none() => {
             wrapped(Role::Warn, &format!("not now: {}", fault.words))
         }

@@ -30,7 +30,7 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, menu: &RunMenu) -> 
     let inside = paint::frame(buf, at, scene, Role::Frame, title);
     if let Some(run) = scene.app.runs.get(&menu.run) {
         let plan = &run.record.plan;
-        let words = format!("{} on {}", plan.action, plan.cluster);
+        let words = format!("{} on {}", plan.action.brief(), plan.cluster);
         let line = vec![scene.span_raw(Role::Dim, words)];
         paint::fitted(buf, paint::line(inside, 0), scene, line);
     }

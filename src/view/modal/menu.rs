@@ -217,10 +217,7 @@ fn description(menu: &ActionMenu, room: usize) -> Vec<(Role, String)> {
 /// Draws the wait for a plan.
 pub fn surveying(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, asked: &Surveying) -> Drawn {
     let at = paint::middle(body, width(body, 76), 5);
-    let title = vec![Span::styled(
-        asked.action.to_string(),
-        scene.bold(Role::Title),
-    )];
+    let title = vec![Span::styled(asked.action.brief(), scene.bold(Role::Title))];
     let inside = paint::frame(buf, at, scene, Role::Frame, title);
     let elapsed = format::stopwatch(scene.now.since(asked.since));
     let words = "checking the current state of the cluster";

@@ -65,7 +65,7 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, run: &Run, scroll: 
     };
     let title = vec![
         scene.span(role, if run.is_live() { "Running  " } else { "Run  " }),
-        Span::styled(run.record.plan.action.to_string(), scene.bold(Role::Text)),
+        Span::styled(run.record.plan.action.brief(), scene.bold(Role::Text)),
         scene.span_raw(Role::Dim, format!("  {}", run.id())),
     ];
     let mut inside = paint::frame(buf, at, scene, role, title);
@@ -256,7 +256,7 @@ fn step_lines(
 /// What a step has reported so far.
 fn description(step: &Step, record: &StepRecord) -> Vec<(Role, String)> {
     let mut details = Vec::new();
-    if let Some(command) = &record.command {
+    if let Some(command) = record.brief_command() {
         details.push((Role::Info, format!("{}: {command}", step.host)));
     }
     let tail = if record.outcome().is_none() {
