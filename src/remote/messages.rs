@@ -17,10 +17,11 @@ use crate::invocation::messages::{AmqpAddress, CheckedDelete, MessageCall};
 use crate::model::name::VhostName;
 use crate::model::observation::FailureKind;
 use crate::model::text::Shown;
-use lapin::options::{QueueDeclareOptions, QueueDeleteOptions};
+use lapin::options::{BasicGetOptions, QueueDeclareOptions, QueueDeleteOptions};
+use lapin::protocol::{AMQPErrorKind, AMQPSoftError};
 use lapin::types::{FieldTable, ShortString};
 use lapin::uri::{AMQPAuthority, AMQPQueryString, AMQPScheme, AMQPUri, AMQPUserInfo};
-use lapin::{Channel, Connection, ConnectionProperties, Queue};
+use lapin::{Channel, Connection, ConnectionProperties, ErrorKind, Queue};
 use passing::Transfer;
 use secrecy::ExposeSecret;
 use source::Source;
@@ -117,7 +118,9 @@ impl Courier {
                 .map(CommandOutcome::Looked),
                 MessageCall::Delete(call) => {
                     let channel = channel.insert(connection.create_channel().await?);
-                    delete(channel, call).await.map(|()| ended(0, printed, ""))
+                    delete(&connection, channel, call)
+                        .await
+                        .map(|()| ended(0, printed, ""))
                 }
                 MessageCall::Move(call) => {
                     let source = Source::open(&connection, &call.from, call.taking).await?;
@@ -193,10 +196,35 @@ fn ended(code: i32, printed: &Printed, reason: &str) -> CommandOutcome {
 
 /// Deletes a queue right after it has counted its ready messages and its consumers. The figures of the
 /// management API are seconds old.
-async fn delete(channel: &Channel, call: &CheckedDelete) -> Result<(), Ended> {
+async fn delete(
+    connection: &Connection,
+    channel: &mut Channel,
+    call: &CheckedDelete,
+) -> Result<(), Ended> {
     let (queue, name) = (&call.queue, ShortString::from(call.queue.0.raw()));
     let kept = |error: lapin::Error| Ended::Refused(format!("{queue} was not deleted: {error}"));
-    let found = count(channel, &name).await.map_err(kept)?;
+    let mut found = count(channel, &name).await.map_err(kept)?;
+    if may_be_mute(&found) {
+        // Only the leader answers a fetch. Closing the connection requeues the message.
+        match channel
+            .basic_get(name.clone(), BasicGetOptions::default())
+            .await
+        {
+            Ok(None) => {}
+            Ok(Some(first)) => {
+                let slow =
+                    || format!("{queue} did not count its consumers in time, and was not deleted");
+                let reason = call.unmet(first.message_count.saturating_add(1), 0);
+                return Err(Ended::Refused(reason.unwrap_or_else(slow)));
+            }
+            // The leader of a queue with a single active consumer refuses it.
+            Err(error) if is_locked(&error) => {
+                *channel = connection.create_channel().await.map_err(kept)?;
+            }
+            Err(error) => return Err(kept(error)),
+        }
+        found = count(channel, &name).await.map_err(kept)?;
+    }
     if let Some(reason) = call.unmet(found.message_count(), found.consumer_count()) {
         return Err(Ended::Refused(reason));
     }
@@ -210,6 +238,11 @@ async fn delete(channel: &Channel, call: &CheckedDelete) -> Result<(), Ended> {
     })
 }
 
+fn is_locked(error: &lapin::Error) -> bool {
+    let locked = AMQPErrorKind::Soft(AMQPSoftError::RESOURCELOCKED);
+    matches!(error.kind(), ErrorKind::ProtocolError(error) if *error.kind() == locked)
+}
+
 /// Asks a queue itself for its ready messages and its consumers.
 async fn count(channel: &Channel, queue: &ShortString) -> Result<Queue, lapin::Error> {
     let passive = QueueDeclareOptions {
@@ -219,4 +252,10 @@ async fn count(channel: &Channel, queue: &ShortString) -> Result<Queue, lapin::E
     channel
         .queue_declare(queue.clone(), passive, FieldTable::default())
         .await
+}
+
+/// Whether this count may be the broker's guess. It reports zero for both if the leader of a quorum queue
+/// does not answer within 250 ms (`rabbit_quorum_queue:stat`).
+fn may_be_mute(found: &Queue) -> bool {
+    found.message_count() == 0 && found.consumer_count() == 0
 }

@@ -4,7 +4,7 @@
 
 use super::looking::letter;
 use super::properties::{copied, digest, reborn, unspent};
-use super::source::Source;
+use super::source::{Settled, Source};
 use super::{CLOSE, Ended};
 use crate::invocation::messages::{Destination, HELD, MessageMove, WINDOW};
 use crate::model::message::copies;
@@ -19,6 +19,7 @@ use lapin::types::FieldTable;
 use lapin::{BasicProperties, Channel, Confirmation, Connection, ExchangeKind};
 use std::collections::BTreeMap;
 use std::time::Duration;
+use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout};
 
 /// The time limit for moving one window of messages.
@@ -39,6 +40,8 @@ pub(super) struct Transfer<'a> {
     reported: u64,
     /// Messages that were published, and that the source queue may still have.
     unsettled: usize,
+    /// What the source queue showed after the last window.
+    settled: Settled,
     /// Messages that cannot be moved. They are held until the end, or they would be fetched
     /// repeatedly.
     stay: Vec<(Delivery, String)>,
@@ -76,6 +79,7 @@ impl<'a> Transfer<'a> {
             moved: 0,
             reported: 0,
             unsettled: 0,
+            settled: Settled::Yes,
             stay: Vec::new(),
             sought: call.only.clone(),
             others: Vec::new(),
@@ -111,7 +115,6 @@ impl<'a> Transfer<'a> {
             let most = most.min(HELD - self.held());
             // The broker's host may have died without closing the connection.
             let round = timeout(ANSWER, self.round(connection, most)).await;
-            let mute = |_elapsed| Err(Ended::Lost("the broker no longer answers".to_owned()));
             let round = round.unwrap_or_else(mute);
             if matches!(round, Err(Ended::Lost(_))) {
                 // Closing the channel would drop those that are on their last delivery.
@@ -132,6 +135,9 @@ impl<'a> Transfer<'a> {
                 self.report();
             }
         }
+        timeout(ANSWER, self.prove_empty())
+            .await
+            .unwrap_or_else(mute)?;
         let unproved = "the source queue did not show that it removed the last messages, or has a new consumer";
         let cut_short = cut_short.or((self.unsettled > 0).then_some(unproved));
         let cut_short = cut_short.map(|reason| format!("{reason}{}", self.in_both()));
@@ -146,6 +152,17 @@ impl<'a> Transfer<'a> {
             None => self.restore().await,
             Some(reason) => Err(self.give_up(reason).await),
         }
+    }
+
+    /// Checks that a source queue which looks empty has a leader that says so.
+    async fn prove_empty(&mut self) -> Result<(), Ended> {
+        if self.settled == Settled::Seemingly {
+            self.others.extend(self.source.fetch().await?);
+            if self.source.settled(self.held()).await? != Settled::Unproved {
+                self.unsettled = 0;
+            }
+        }
+        Ok(())
     }
 
     /// How many more messages are to be fetched and moved.
@@ -302,7 +319,8 @@ impl<'a> Transfer<'a> {
             }
             Err(error) => return Err(error.into()),
         }
-        if self.source.settled(self.held()).await? {
+        self.settled = self.source.settled(self.held()).await?;
+        if self.settled == Settled::Yes {
             self.unsettled = 0;
         }
         let Some(reason) = refused else { return Ok(()) };
@@ -396,6 +414,10 @@ impl<'a> Transfer<'a> {
             ),
         }
     }
+}
+
+fn mute<T>(_elapsed: Elapsed) -> Result<T, Ended> {
+    Err(Ended::Lost("the broker no longer answers".to_owned()))
 }
 
 /// Whether a confirmation came with a returned, unroutable message.

@@ -7,7 +7,7 @@
 
 use super::looking::header;
 use super::properties::unspent;
-use super::{Ended, count};
+use super::{Ended, count, may_be_mute};
 use crate::invocation::messages::{Taking, WINDOW};
 use crate::model::message::copies;
 use crate::model::name::QueueName;
@@ -41,6 +41,17 @@ struct Counter {
     channel: Channel,
     /// The consumers that are not ours.
     others: usize,
+}
+
+/// What a queue shows of our acknowledgements.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Settled {
+    /// It has applied them.
+    Yes,
+    /// It looks empty and unused, as it would without a leader.
+    Seemingly,
+    /// It has not shown that in time; a consumer that has just come looks the same.
+    Unproved,
 }
 
 impl Source {
@@ -87,12 +98,10 @@ impl Source {
         held: usize,
     ) -> Result<Vec<Delivery>, lapin::Error> {
         let mut taken = Vec::new();
-        while taken.len() < most {
-            let options = BasicGetOptions::default();
-            let message = self.channel.basic_get(self.queue.clone(), options).await?;
-            self.ready = message.as_ref().map_or(0, |it| it.message_count);
-            let Some(message) = message else { break };
-            taken.push(message.delivery);
+        while taken.len() < most
+            && let Some(delivery) = self.fetch().await?
+        {
+            taken.push(delivery);
         }
         // Each fetch went through the queue's log, behind our earlier acknowledgements.
         if let Some(counter) = &mut self.counter
@@ -104,30 +113,37 @@ impl Source {
         Ok(taken)
     }
 
+    /// Fetches one message, if there is any. Only the queue's leader answers this.
+    pub(super) async fn fetch(&mut self) -> Result<Option<Delivery>, lapin::Error> {
+        let options = BasicGetOptions::default();
+        let message = self.channel.basic_get(self.queue.clone(), options).await?;
+        self.ready = message.as_ref().map_or(0, |it| it.message_count);
+        Ok(message.map(|it| it.delivery))
+    }
+
     /// Waits until the queue has applied all acknowledgements, while we still hold `held` messages.
-    /// `false` if it does not show that in time; a consumer that has just come looks the same.
-    pub(super) async fn settled(&self, held: usize) -> Result<bool, lapin::Error> {
+    pub(super) async fn settled(&self, held: usize) -> Result<Settled, lapin::Error> {
         // The channel replies after it has handled them, which is enough for a classic queue.
         self.channel
             .basic_qos(0, BasicQosOptions::default())
             .await?;
         let Some(counter) = &self.counter else {
-            return Ok(true);
+            return Ok(Settled::Yes);
         };
         let begun = Instant::now();
         while begun.elapsed() < APPLIED_WITHIN
             && let Ok(found) = count(&counter.channel, &self.queue).await
         {
-            // A queue without a leader reports zero for both.
-            let is_mute =
-                self.ready > 0 && found.message_count() == 0 && found.consumer_count() == 0;
             let others = (found.consumer_count() as usize).saturating_sub(held);
-            if !is_mute && others <= counter.others {
-                return Ok(true);
+            if !may_be_mute(&found) && others <= counter.others {
+                return Ok(Settled::Yes);
+            }
+            if may_be_mute(&found) && self.ready == 0 && held == 0 {
+                return Ok(Settled::Seemingly);
             }
             sleep(begun.elapsed() / 4).await;
         }
-        Ok(false)
+        Ok(Settled::Unproved)
     }
 
     /// Requeues all messages that we hold. One on its last delivery, which the broker would drop, is
@@ -152,14 +168,14 @@ impl Source {
             for delivery in &spent {
                 lost += u64::from(!matches!(self.replace(delivery).await, Ok(true)));
             }
-            let is_applied = self.settled(others.len()).await;
+            let settled = self.settled(others.len()).await;
             if lost > 0 {
                 return Err(Ended::Refused(format!(
                     "{lost} had no delivery left and could not be replaced: the broker drops or \
                      dead-letters such messages"
                 )));
             }
-            if !is_applied? {
+            if settled? == Settled::Unproved {
                 return Err(Ended::Refused(format!(
                     "{}, but the broker may still dead-letter the originals",
                     copies(spent.len())
@@ -173,7 +189,7 @@ impl Source {
                 put_back(delivery).await?;
             }
             held -= some.len();
-            keeps_up = keeps_up && self.settled(held).await?;
+            keeps_up = keeps_up && self.settled(held).await? != Settled::Unproved;
         }
         Ok(spent.len())
     }

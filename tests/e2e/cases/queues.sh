@@ -6,7 +6,7 @@ only_on 4.3 queues_are_purged_and_deleted connections_are_closed the_last_messag
 only_on 4.0 a_move_is_stopped_and_resumed a_look_at_a_full_queue_loses_nothing \
     a_quorum_queue_that_has_just_got_a_message_is_not_empty a_user_who_may_not_publish_takes_no_last_delivery
 only_on 3.10 chosen_messages_are_moved_wherever_they_are
-only_on 4.3 a_long_look_keeps_the_order
+only_on 4.3 a_long_look_keeps_the_order a_quorum_queue_with_a_slow_leader_is_not_empty
 only_on long a_consumer_that_acknowledges_nothing_is_reported
 only_on 3.10 no_message_is_lost_though_their_mover_is_killed
 only_on "3.10 4.3" a_queue_that_is_down_is_not_called_absent messages_are_shown_and_dead_letters_published_again
@@ -210,6 +210,35 @@ case_a_quorum_queue_that_has_just_got_a_message_is_not_empty() {
     eventually 30 "it is counted as empty" counts_ready late 0
     expect_done queue-delete late --if-empty --confirm late --confirm lab
     expect_same "the queues left" "" "$(names_of_queues)"
+}
+
+# Freezes the leader of a queue on node1 for 8 s, as soon as it has a message.
+freeze_at_first_message() { # queue
+    inside rabbit-node1 rabbitmqctl -q eval "
+        {ok, Queue} = rabbit_amqqueue:lookup(rabbit_misc:r(<<\"/\">>, queue, <<\"$1\">>)),
+        Leader = whereis('%2F_$1'),
+        spawn(fun Wait() ->
+            case rabbit_amqqueue:stat(Queue) of
+                {ok, 1, _} -> erlang:suspend_process(Leader), timer:sleep(8000);
+                _ -> is_process_alive(Leader) andalso timer:sleep(1) == ok andalso Wait()
+            end
+        end)."
+}
+
+# If the leader needs more than 250 ms, the broker answers that the queue is empty and unused.
+case_a_quorum_queue_with_a_slow_leader_is_not_empty() {
+    declare_queue slow quorum
+    eventually 30 "it is counted as empty" counts_ready slow 0
+    freeze_at_first_message slow
+    put_message_again slow
+    rmqtop run queue-delete slow --if-empty --execute --confirm slow --confirm lab
+    expect "why it stays" says 'slow has 1 message'
+    eventually 30 "it has its message" counts_ready slow 1
+    # Such a queue refuses the fetch that proves its leader.
+    api rabbit-node1 queues/%2F/single -X PUT --data-binary \
+        '{"durable":true,"arguments":{"x-queue-type":"quorum","x-single-active-consumer":true}}'
+    eventually 30 "it is counted as empty" counts_ready single 0
+    expect_done queue-delete single --if-empty --confirm single --confirm lab
 }
 
 has_policy_cap() { api rabbit-node1 queues/%2F/full | jq -e '.policy == "cap"'; }
