@@ -168,6 +168,22 @@ impl SetServer {
         Form::of(&self.via, &self.backend, &self.server, &actions)
     }
 
+    /// The shortest command that makes the server ready again, for an operator to paste.
+    pub fn undo_by_hand(&self) -> String {
+        let Self {
+            via,
+            backend,
+            server,
+            ..
+        } = self;
+        match Form::of(via, backend, server, &["ready"]) {
+            Some(form) => form.argv().to_string(),
+            None => format!(
+                "echo 'set server {backend}/{server} state ready' | socat - UNIX-CONNECT:{via}"
+            ),
+        }
+    }
+
     /// The command.
     pub fn argv(&self) -> Argv {
         if let Some(form) = self.form() {

@@ -23,7 +23,7 @@ pub fn by_hand(plan: &Plan, begun: usize, sent: &BTreeSet<usize>) -> Option<Stri
             // Somebody else made this change.
             Undo::With(_) if !sent.contains(&index) => {}
             // Clients come last.
-            Undo::With(change) if matches!(*change, Change::Haproxy(_)) => {
+            Undo::With(change) if matches!(step.change, Some(Change::Haproxy(_))) => {
                 back.push((&step.host, change));
             }
             Undo::With(change) => back.insert(0, (&step.host, change)),
@@ -32,7 +32,7 @@ pub fn by_hand(plan: &Plan, begun: usize, sent: &BTreeSet<usize>) -> Option<Stri
         }
     }
     let lines = back.iter();
-    let lines = lines.map(|(host, change)| format!("`{}` on {host}", change.argv()));
+    let lines = lines.map(|(host, change)| format!("`{change}` on {host}"));
     let lines: Vec<String> = lines.collect();
     (!lines.is_empty()).then(|| {
         format!(
@@ -49,7 +49,8 @@ fn member_of(step: &Step) -> Option<&NodeName> {
 
 /// How a change can be undone.
 enum Undo {
-    With(Box<Change>),
+    /// With this command.
+    With(String),
     /// Nothing needs to be undone.
     Nothing,
     /// It cannot be undone; the run must be completed.
@@ -64,7 +65,9 @@ fn undo(step: &Step) -> Undo {
         Change::Service { verb, .. } if *verb == ServiceVerb::Stop => {
             *verb = ServiceVerb::Start;
         }
-        Change::Haproxy(set) if set.state != ServerState::Ready => set.state = ServerState::Ready,
+        Change::Haproxy(set) if set.state != ServerState::Ready => {
+            return Undo::With(set.undo_by_hand());
+        }
         Change::Upgrade { verb, .. } => *verb = UpgradeVerb::Revive,
         Change::Ctl { verb, .. } if *verb == CtlVerb::StopApp => *verb = CtlVerb::StartApp,
         Change::Service { verb, .. } if *verb != ServiceVerb::Start => return Undo::Nothing,
@@ -86,5 +89,5 @@ fn undo(step: &Step) -> Undo {
         | Change::Firewall { .. }
         | Change::Reboot => return Undo::Never,
     }
-    Undo::With(Box::new(change))
+    Undo::With(change.argv().to_string())
 }

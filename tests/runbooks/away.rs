@@ -110,7 +110,9 @@ async fn a_step_that_may_leave_a_server_drained_is_not_done(
     // The manual instructions name both load balancers.
     let (_, by_hand) = reason.split_once("back into service").unwrap();
     assert_eq!(
-        by_hand.matches("mq-node3 ready` on rabbit-node").count(),
+        by_hand
+            .matches("mq-node3 state ready' | socat - UNIX-CONNECT:/")
+            .count(),
         2,
         "{reason}"
     );

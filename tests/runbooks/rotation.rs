@@ -356,7 +356,7 @@ async fn a_run_that_fails_early_says_how_to_undo_it() {
     let RunOutcome::Failed { reason } = &ran.outcome else {
         panic!("{}", ran.story());
     };
-    for word in ["back into service", "start_app", "mq-node3 ready"] {
+    for word in ["back into service", "start_app", "mq-node3 state ready"] {
         assert!(reason.contains(word), "{word}: {reason}");
     }
 }
