@@ -43,7 +43,6 @@ use crate::model::message::Looked;
 use crate::model::moment::Moment;
 use crate::model::observation::Observation;
 use crate::model::policy::usage::PolicyUse;
-use crate::model::source::Demand;
 use asked::Polled;
 use changes::{Changes, News};
 use command::CommandSpec;
@@ -285,9 +284,7 @@ impl App {
             return;
         }
         // The operator has just opened a pane or a detail view and is waiting for this data.
-        let is_awaited = batch
-            .iter()
-            .any(|seen| seen.source.kind.spec().demand == Demand::Looking);
+        let is_awaited = batch.iter().any(|seen| self.asked.awaits(&seen.source));
         for observation in batch {
             self.model.apply(observation);
         }

@@ -17,6 +17,7 @@ mod fold;
 mod impact;
 mod logins;
 mod member;
+pub mod needs;
 mod partition;
 mod placed;
 mod queue;

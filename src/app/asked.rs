@@ -6,10 +6,11 @@ use super::effect::Effect;
 use super::fleet::ClusterLine;
 use super::modal::Modal;
 use super::modal::palette::Entry;
+use crate::findings::needs;
 use crate::model::moment::Moment;
-use crate::model::observation::SourceKind;
+use crate::model::observation::{SourceId, SourceKind};
 use crate::model::queue::is_stopped;
-use crate::model::source::Pace;
+use crate::model::source::{Demand, Pace};
 use crate::model::subject::Subject;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,6 +24,8 @@ const PAUSE: Duration = Duration::from_secs(30);
 pub(super) struct Polled {
     pub(super) pace: Pace,
     kinds: Vec<SourceKind>,
+    /// Those of them that are on screen.
+    shown: Vec<SourceKind>,
     thing: Option<Subject>,
     /// When the other clusters were last polled.
     others_at: Option<Moment>,
@@ -30,12 +33,20 @@ pub(super) struct Polled {
     pub(super) others: BTreeMap<String, Result<ClusterLine, String>>,
 }
 
+impl Polled {
+    /// Whether `source` is polled only because it is on screen.
+    pub(super) fn awaits(&self, source: &SourceId) -> bool {
+        source.kind.spec().demand == Demand::Looking
+            && (source.about.is_some() || self.shown.contains(&source.kind))
+    }
+}
+
 impl App {
     /// Returns the effects that adjust polling to what is now on screen.
     pub(super) fn ask_for_screen(&mut self, now: Moment) -> Vec<Effect> {
         let mut effects = self.glance_at_others(now);
         effects.extend(self.adjust_pace(now));
-        effects.extend(self.look_at_pane());
+        effects.extend(self.look_at_pane(now));
         effects.extend(self.look_into_details());
         effects
     }
@@ -80,8 +91,8 @@ impl App {
             .collect()
     }
 
-    /// Polls the sources that only the visible lists need; `None` if they are already polled.
-    fn look_at_pane(&mut self) -> Option<Effect> {
+    /// Polls the sources that only the visible lists and the findings need; `None` if they are already polled.
+    fn look_at_pane(&mut self, now: Moment) -> Option<Effect> {
         let asked = self.pane().lists();
         let mut asked: Vec<_> = asked.flat_map(|list| list.asks(self)).copied().collect();
         let for_lints = self.asked_for_lints().iter().copied();
@@ -98,6 +109,9 @@ impl App {
             )
         });
         asked.extend(is_host.then_some(SourceKind::Names));
+        self.asked.shown.clone_from(&asked);
+        let due = needs::due(&self.model, now).into_iter();
+        asked.extend(due.filter(|kind| !self.asked.shown.contains(kind)));
         if asked == self.asked.kinds {
             return None;
         }

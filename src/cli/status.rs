@@ -6,6 +6,7 @@ use super::report::Report;
 use crate::app::fleet::ClusterLine;
 use crate::config::Cluster;
 use crate::engine::Engine;
+use crate::findings::needs;
 use crate::findings::{self, Finding};
 use crate::model::Model;
 use crate::model::balancer::{Backend, ServerRow};
@@ -105,11 +106,12 @@ pub async fn look(engine: &Engine) -> Model {
 
 async fn poll(engine: &Engine) -> Model {
     let thresholds = &engine.cluster.inventory.thresholds;
-    let reads_disks = thresholds.disk_free_percent.is_some();
+    let unasked = Model::new(engine.cluster.inventory.clone());
+    let due = needs::due(&unasked, crate::clock::now());
     let asked = |kind: SourceKind| {
         kind.spec().demand == Demand::Always
+            || due.contains(&kind)
             || kind == SourceKind::VirtualHosts
-            || (kind == SourceKind::Machine && reads_disks)
     };
     let mut model = engine.survey(asked).await;
     let suspects = model.suspects(crate::clock::now());
@@ -117,11 +119,11 @@ async fn poll(engine: &Engine) -> Model {
         model.apply(observation);
     }
     let now = crate::clock::now();
-    let is_bypassed = model.may_be_bypassed(now);
+    let due = needs::due(&model, now);
     let is_uncounted = model.needs_sweep() && thresholds.queue_messages.is_some();
     let is_split = model.vips(now).iter().any(|vip| vip.holders.len() > 1);
     let also = |kind| {
-        (kind == SourceKind::Connections && is_bypassed)
+        due.contains(&kind)
             || (kind == SourceKind::Depths && is_uncounted)
             || (kind == SourceKind::Adverts && is_split)
     };

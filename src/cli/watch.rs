@@ -96,7 +96,7 @@ impl Watcher {
 pub async fn run(cluster: &Cluster, args: &WatchArgs, out: &Out) -> anyhow::Result<u8> {
     let engine = Engine::open(cluster);
     let (seen, mut observations) = tokio::sync::mpsc::channel(QUEUED);
-    let watch = engine.fleet.watch(&seen);
+    let mut watch = engine.fleet.watch(&seen);
     // Only the sources should keep the channel open.
     drop(seen);
     let mut watcher = Watcher::new(Model::new(cluster.inventory.clone()));
@@ -121,6 +121,9 @@ pub async fn run(cluster: &Cluster, args: &WatchArgs, out: &Out) -> anyhow::Resu
             },
             _ = ageing.tick() => None,
         };
+        if observation.is_none() {
+            watch.look_at(&findings::needs::due(&watcher.model, crate::clock::now()));
+        }
         // Looking for a run is cheap; the journal of one is read again only once a second.
         if observation.is_none() || watcher.run.is_none() {
             let before = std::mem::replace(&mut watcher.run, engine.under_way());

@@ -34,8 +34,8 @@ pub(super) const CHECK: Check = Check {
             means: "These clients are connected to one broker directly. If it stops, no load \
                 balancer sends them to another one. Those that use the VIP are cut off whenever it \
                 moves, and land on another broker.",
-            needs: "The list of connections: `check` fetches it if the brokers have more clients \
-                than HAProxy reports; the console fetches it while it shows connections.",
+            needs: "The list of connections: it is fetched if the brokers have more clients than \
+                HAProxy reports, and at most 5000.",
             next: "Give these clients the port of HAProxy. To prevent it, let the brokers listen \
                 on the addresses of their hosts only.",
             origin: "RabbitMQ documentation, Networking: listeners bind to all addresses by default.",

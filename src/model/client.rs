@@ -12,6 +12,10 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
+/// Up to this many connections are listed with statistics. A queue's statistics cost the broker
+/// 0.05 to 0.35 ms (measured at 10,000), and a connection has fewer.
+pub const FEW: u64 = 5000;
+
 /// The connections of a cluster, and how many there are in all.
 pub type ConnectionPage = Page<ConnectionRow>;
 /// The channels of a cluster, and how many there are in all.

@@ -5,6 +5,7 @@ use super::scene::{Scene, balancer};
 use super::stage::{Stage, text};
 use rmqtop::app::effect::Effect;
 use rmqtop::app::msg::Msg;
+use rmqtop::model::list::Page;
 use rmqtop::model::observation::{Observation, Payload, SourceId, SourceKind};
 use rmqtop::model::source::Pace;
 use std::time::Duration;
@@ -65,4 +66,20 @@ fn there_is_no_rest_during_a_fault() {
     let mut stage = Stage::on(&cluster);
     stage.passes(SECOND * 5).update(Msg::Ticked);
     assert!(!stage.app.rests());
+}
+
+#[test]
+fn clients_that_no_load_balancer_counts_are_listed_once_without_ending_the_rest() {
+    let mut stage = resting();
+    let mut unused = balancer(&[]);
+    for backend in &mut unused.backends {
+        backend.sessions = Some(0);
+    }
+    let mut both = vec![answer(&stage, Payload::Haproxy(unused)); 2];
+    both[1].source.host = host(1);
+    let effects = stage.update(Msg::Gathered(both));
+    assert_eq!(effects, [Effect::LookAt(vec![SourceKind::Connections])]);
+    let listed = answer(&stage, Payload::Connections(Page::default()));
+    let effects = stage.update(Msg::Gathered(vec![listed]));
+    assert_eq!(effects, [Effect::LookAt(Vec::new())]);
 }

@@ -1,6 +1,7 @@
 //! The impact on clients, what-if forecasts, thresholds, and accepted findings.
 
 use super::*;
+use rmqtop::findings::needs::due;
 use rmqtop::findings::what_if::{Effect, named, what_if};
 use rmqtop::model::client::{ConnectionPage, ConnectionRow, Ends};
 use rmqtop::model::inventory::{Accepted, Thresholds};
@@ -363,4 +364,16 @@ fn a_frontend_on_the_brokers_port_is_no_bypass(
     };
     scene.sees(0, Payload::Connections(page));
     assert_eq!(ids(&scene).iter().any(|(id, ..)| id == "D14"), is_reported);
+}
+
+#[test]
+fn disks_are_read_only_for_a_threshold_and_again_before_they_are_stale() {
+    let mut scene = healthy();
+    assert_eq!(due(&scene.model, scene.now), []);
+    scene.model.inventory.thresholds.disk_free_percent = Some(10);
+    assert_eq!(due(&scene.model, scene.now), [SourceKind::Machine]);
+    scene.fails(0, SourceKind::Machine, FailureKind::Timeout);
+    assert_eq!(due(&scene.model, scene.now), []);
+    scene.passes(Duration::from_secs(20));
+    assert_eq!(due(&scene.model, scene.now), [SourceKind::Machine]);
 }

@@ -3,13 +3,10 @@
 //! requested without statistics.
 
 use super::{Api, expect_ok, rows, wire};
+use crate::model::client::FEW;
 use crate::model::name::HostName;
 use crate::model::observation::{Payload, SourceFailure, SourceKind};
 use crate::sources::client::Answer;
-
-/// Up to this many connections are listed with statistics. A queue's statistics cost the broker
-/// 0.05 to 0.35 ms (measured at 10,000), and a connection has fewer.
-const FEW: u64 = 5000;
 
 const COUNT: &str = "connections?disable_stats=true&columns=name&page=1&page_size=1";
 const CONNECTIONS: &str = "connections?columns=name,user,vhost,node,host,port,peer_host,peer_port,\

@@ -58,6 +58,10 @@ case_clients_of_the_broker_on_the_vip_are_named() {
     eventually 60 "3 clients are connected" lists connections 'length == 3'
     eventually 30 "check ends with 1" check_ends_with 1
     expect "the finding" says "3 clients are bypassing HAProxy on port 5672 of the VIP $LAB_VIP"
+    start watch rmqtop_raw watch
+    eventually 20 "watch reports it" grep -q '3 clients are bypassing' "$CASE_DIR/watch.out"
+    open_console monitor
+    eventually 20 "the Overview shows it" on_screen '3 clients are bypassing'
 }
 
 # No program loads these files, so the cluster is never affected.

@@ -1,0 +1,35 @@
+//! Owns which on-demand sources the findings need although no pane shows them. `check`, `watch` and the
+//! console share this rule, so that none of them misses what another one reports.
+
+use crate::model::Model;
+use crate::model::client::{FEW, Route};
+use crate::model::moment::Moment;
+use crate::model::observation::SourceKind;
+
+/// The sources to ask now: those that are needed, and whose last answer is halfway to being stale.
+pub fn due(model: &Model, now: Moment) -> Vec<SourceKind> {
+    let is_due = |kind: SourceKind| {
+        let own = model.sources.values().filter(|it| it.source.kind == kind);
+        let age = own.map(|it| now.since(it.attempted_at)).min();
+        age.is_none_or(|age| age >= kind.spec().fresh / 2)
+    };
+    let mut kinds = Vec::new();
+    if is_due(SourceKind::Connections) && needs_routes(model, now) {
+        kinds.push(SourceKind::Connections);
+    }
+    if model.inventory.thresholds.disk_free_percent.is_some() && is_due(SourceKind::Machine) {
+        kinds.push(SourceKind::Machine);
+    }
+    kinds
+}
+
+/// Whether a list of connections could open or clear D14, or show that its source works again.
+fn needs_routes(model: &Model, now: Moment) -> bool {
+    let rows = model.connections.last().map_or(&[][..], |page| &page.rows);
+    let was_bypassed = || rows.iter().any(|row| row.route == Some(Route::Direct));
+    let shows_routes = model
+        .connection_count(now)
+        .is_some_and(|count| count <= FEW);
+    let has_failed = model.connections.failure().is_some();
+    shows_routes && (has_failed || model.may_be_bypassed(now) || was_bypassed())
+}
