@@ -395,7 +395,14 @@ impl Change {
                 format!("VIP {address} moved from {} to {}", names(from), names(to))
             }
             Self::Vip { address, to, .. } if to.verdict == VipVerdict::Unknown => {
-                format!("VIP {address}: its holder is not known")
+                if to.holders.is_empty() {
+                    format!("VIP {address}: its holder is not known")
+                } else {
+                    format!(
+                        "VIP {address}: held by {}, standby not known",
+                        names(&to.holders)
+                    )
+                }
             }
             Self::Vip { address, to, .. } => {
                 let holders = names(&to.holders);

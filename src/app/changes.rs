@@ -3,11 +3,13 @@
 
 mod cause;
 pub mod depth;
+mod late;
 mod passing;
 
 use crate::executor::event::RunOutcome;
 use crate::findings::Finding;
 use crate::model::Model;
+use crate::model::format::short_age;
 use crate::model::history::History;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName, RunId};
@@ -19,6 +21,7 @@ use crate::timeline::{Change, Differences, VipState, names};
 pub use depth::Depth;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
+use std::time::Duration;
 
 /// How many changes are kept.
 const KEPT: usize = 5000;
@@ -43,6 +46,8 @@ pub struct Changes {
     explained: Option<u64>,
     /// The lists that have not been read since the last pause, and when they were read before it.
     unread: Vec<(SourceKind, Option<Moment>)>,
+    /// When the rare lists were last read.
+    listed: [Option<Moment>; 3],
     /// The metrics of the last few minutes.
     pub history: History,
     /// The deepest queues, and those that grow fastest.
@@ -64,6 +69,8 @@ pub struct Entry {
     pub cause: Option<String>,
     /// Whether it was first seen after a pause, and so may have happened long before `at`.
     pub follows_pause: bool,
+    /// How long before `at` it may have happened, if its list is read rarely.
+    unseen_for: Option<Duration>,
 }
 
 /// The kind of a timeline entry: a cluster change, or one of our runs.
@@ -156,7 +163,11 @@ impl Entry {
     pub fn words(&self) -> String {
         match (&self.what, self.vip_move()) {
             (_, Some(seen)) => seen.words(),
-            (Event::Cluster(change), None) => change.words() + self.caveat(),
+            (Event::Cluster(change), None) => match self.unseen_for.filter(|_| !self.follows_pause)
+            {
+                Some(gap) => format!("{} (up to {} earlier)", change.words(), short_age(gap)),
+                None => change.words() + self.caveat(),
+            },
             (
                 Event::Run {
                     action, outcome, ..
@@ -177,28 +188,6 @@ impl Entry {
             }
         }
     }
-}
-
-/// When a source for the whole cluster last answered.
-fn answered_at(model: &Model, kind: SourceKind) -> Option<Moment> {
-    model.sources.get(&(kind, None))?.answered_at
-}
-
-/// Whether a list of this kind shows the change.
-fn stems_from(change: &Change, kind: SourceKind) -> bool {
-    let ages = change
-        .finding()
-        .into_iter()
-        .flat_map(|it| &it.evidence_ages);
-    ages.map(|age| age.source).any(|source| source == kind)
-        || matches!(
-            (change, kind),
-            (Change::Leaders { .. }, SourceKind::Queues)
-                | (
-                    Change::Policy { .. },
-                    SourceKind::Policies | SourceKind::OperatorPolicies
-                )
-        )
 }
 
 impl Changes {
@@ -238,56 +227,22 @@ impl Changes {
             let passed = self.forget_passing(subject, change, now);
             if !(self.is_announced(&found, subject, change) || passed || goes_on(change, findings))
             {
+                let unseen_for = self.unseen_for(change, model, now);
                 let cause = self.dropped_by_move(change, now);
                 let cause = cause.or_else(|| cause::of(subject, change, findings, run));
-                let cause = cause.or_else(|| self.beside_run(change, run, now));
+                let cause = cause.or_else(|| self.beside_run(change, run, unseen_for, now));
                 let what = Event::Cluster(Box::new(change.clone()));
                 self.add(what, subject.clone(), cause, now);
+                if let Some(entry) = self.entries.back_mut() {
+                    entry.unseen_for = unseen_for;
+                }
             }
         }
+        self.note_lists(model);
         self.follow_late_lists(model, now);
         self.explain_move(model, run, now);
         self.explain_faults(findings, now);
         news
-    }
-
-    /// Notes that the changes seen at `now` were the first after a pause that ended at `resumed`.
-    pub(super) fn follow_pause(&mut self, model: &Model, resumed: Moment, now: Moment) {
-        self.seen_at(now)
-            .for_each(|entry| entry.follows_pause = true);
-        // It is not known since when these members are in their state.
-        self.states.retain(|_, since| *since != now);
-        let lists = [
-            SourceKind::Queues,
-            SourceKind::Policies,
-            SourceKind::OperatorPolicies,
-        ];
-        let lists = lists
-            .into_iter()
-            .map(|kind| (kind, answered_at(model, kind)));
-        self.unread = lists
-            .filter(|(_, at)| at.is_some_and(|at| at < resumed))
-            .collect();
-    }
-
-    /// A slow list brings its changes from the pause later than the other sources.
-    fn follow_late_lists(&mut self, model: &Model, now: Moment) {
-        let has_come = |(kind, before): &mut (SourceKind, _)| answered_at(model, *kind) != *before;
-        let come: Vec<SourceKind> = self
-            .unread
-            .extract_if(.., has_come)
-            .map(|it| it.0)
-            .collect();
-        for entry in self.seen_at(now) {
-            if let Event::Cluster(change) = &entry.what {
-                entry.follows_pause |= come.iter().any(|kind| stems_from(change, *kind));
-            }
-        }
-    }
-
-    fn seen_at(&mut self, now: Moment) -> impl Iterator<Item = &mut Entry> {
-        let latest = self.entries.iter_mut().rev();
-        latest.take_while(move |entry| entry.at == now)
     }
 
     /// Whether to leave a finding out because `found` has a new state for its subject; the finding then
@@ -367,6 +322,7 @@ impl Changes {
             about,
             cause,
             follows_pause: false,
+            unseen_for: None,
         });
         self.count += 1;
         if self.entries.len() > KEPT {
@@ -391,6 +347,7 @@ impl Changes {
             announced: self.announced.clone(),
             answered: self.answered,
             unread: Vec::new(),
+            listed: self.listed,
             history: self.history.until(at),
             depth,
         }

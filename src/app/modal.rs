@@ -322,6 +322,10 @@ impl App {
 
     fn filled(&mut self, top: Modal, filled: Filled, now: Moment) -> Vec<Effect> {
         match (filled, top) {
+            (Filled::Closed, Modal::Form(form)) if form.discards() => {
+                self.drafts.remove(form.spec.name);
+                Vec::new()
+            }
             (Filled::Closed, Modal::Form(form)) => {
                 self.drafts.insert(form.spec.name, *form);
                 Vec::new()

@@ -67,7 +67,12 @@ impl Runs {
                 .record
                 .map(|record| Run::kept(*record, kept.writer, now));
             let is_news = |run: &Run| match self.get(&kept.run) {
-                Some(known) => known.is_live() != run.is_live(),
+                Some(known) => {
+                    known.is_live() != run.is_live()
+                        || (run.record.outcome.is_some()
+                            && known.record.outcome != run.record.outcome
+                            && known.writer != Writer::Here)
+                }
                 None => {
                     run.is_live()
                         || now.wall.duration_since(run.record.started).unsigned_abs() < UNSEEN

@@ -68,10 +68,13 @@ pub fn moved(plan: &Plan, model: &Model, now: Moment) -> Vec<String> {
         return Vec::new();
     }
     let (before, after) = (by_subject(&plan.basis), by_subject(&fresh));
-    let mut words = Vec::new();
+    let (mut words, mut doubts) = (Vec::new(), Vec::new());
     for (subject, was) in &before {
         match after.get(subject) {
             Some(is) if is == was => {}
+            Some(is) if lacks_only_type(was, is) => {
+                doubts.push(format!("{subject} no longer reports its type"));
+            }
             Some(is) => words.push(format!("{subject} was {was}, now {is}")),
             // Not seen by this check. A missing member, however, is a change.
             None if subject.starts_with("VIP ") => {}
@@ -83,7 +86,12 @@ pub fn moved(plan: &Plan, model: &Model, now: Moment) -> Vec<String> {
             words.push(format!("{subject} is new: {is}"));
         }
     }
-    words
+    if words.is_empty() { doubts } else { words }
+}
+
+/// A member that waits for a dead peer does not report its type. The peer is the better reason.
+fn lacks_only_type(was: &str, is: &str) -> bool {
+    matches!(was.strip_prefix(is), Some(" disc" | " ram"))
 }
 
 fn by_subject(lines: &[String]) -> BTreeMap<&str, &str> {

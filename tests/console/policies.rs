@@ -428,3 +428,21 @@ fn the_preview_names_the_queues_that_an_operator_policy_limits() {
         &[&["an operator policy applies too", "mail"]],
     );
 }
+
+#[test]
+fn an_edit_that_was_left_returns_as_a_draft_and_can_be_discarded() {
+    let mut stage = pane(&article("3.10.8"));
+    stage.press("e down down down down");
+    stage.types("77");
+    assert!(!stage.text(80, 24).contains("draft"));
+    stage.press("esc e");
+    let draft: &[&[&str]] = &[
+        &["policy-set", "your earlier draft"],
+        &["priority", "77"],
+        &["esc discards"],
+    ];
+    shows(&stage.text(80, 24), draft);
+    stage.press("esc e");
+    let text = stage.text(80, 24);
+    assert!(!text.contains("draft") && !text.contains("77"), "{text}");
+}

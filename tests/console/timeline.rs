@@ -245,27 +245,39 @@ fn what_a_run_caused_gets_no_other_cause_when_the_run_ends() {
 }
 
 #[test]
-fn a_changed_policy_names_the_run_that_has_just_ended() {
-    for (seconds, is_named) in [(2, true), (20, false)] {
+fn a_changed_policy_names_the_run_that_changed_it() {
+    for (policy, seconds, is_named) in [
+        ("short", 2, true),
+        ("short", 50, true),
+        ("shorter", 2, false),
+    ] {
         let mut cluster = article("4.3.6");
         let mut stage = Stage::on(&cluster);
+        stage.passes(Duration::from_secs(1));
         let run = run_events(1).remove(0).run;
         let end = Event::Run {
             run: run.clone(),
-            action: format!("policy-clear {}", "long".repeat(30)),
+            action: format!("policy-clear {policy} --vhost {}", "long".repeat(30)),
             outcome: Some(RunOutcome::Done),
         };
         stage
             .app
             .changes
             .add(end, Subject::Run(run), None, stage.now);
-        cluster.sees(0, Payload::Policies(Vec::new()));
+        cluster
+            .passes(Duration::from_secs(seconds))
+            .sees(0, Payload::Policies(Vec::new()));
         stage.passes(Duration::from_secs(seconds)).shows(&cluster);
         stage.press("0");
         let text = stage.text(200, 50);
         shows(&text, &[&["policy-clear: done"], &["policy short"]]);
         assert_eq!(
-            text.contains("just after the run policy-clear"),
+            text.contains("was cleared (up to 5"),
+            seconds == 50,
+            "{text}"
+        );
+        assert_eq!(
+            text.contains("after the run policy-clear"),
             is_named,
             "{text}"
         );
@@ -303,4 +315,13 @@ fn the_vip_pane_says_when_it_has_no_room_for_all_moves() {
     stage.press("7");
     assert!(stage.text(80, 24).contains("more in the Timeline"));
     assert!(!stage.text(200, 50).contains("more in the Timeline"));
+}
+
+#[test]
+fn a_killed_run_that_another_process_finishes_between_two_looks_is_listed() {
+    let mut stage = Stage::on(&healthy());
+    stage.reads(vec![kept(&run_events(6), Writer::Gone)]);
+    stage.reads(vec![kept(&run_events(usize::MAX), Writer::Gone)]);
+    let last = stage.app.changes.entries().next().unwrap().words();
+    assert!(last.contains(": done"), "{last}");
 }

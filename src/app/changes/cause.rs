@@ -2,6 +2,7 @@
 //! one as the other sources answer.
 
 use super::{Changes, Entry, Event, VipMove};
+use crate::action::Runbook;
 use crate::executor::event::RunOutcome;
 use crate::findings::Finding;
 use crate::model::Model;
@@ -11,7 +12,7 @@ use crate::model::name::HostName;
 use crate::model::node::NodeState;
 use crate::model::subject::Subject;
 use crate::model::vrrp::Daemon;
-use crate::timeline::Change;
+use crate::timeline::{Change, PolicyKind};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -59,11 +60,12 @@ impl Changes {
     }
 
     /// Names the run beside a change that raises no finding. Lists are read after the fact, so the run
-    /// may just have ended.
+    /// may have ended since the last one.
     pub(super) fn beside_run(
         &self,
         change: &Change,
         run: Option<&str>,
+        unseen_for: Option<Duration>,
         now: Moment,
     ) -> Option<String> {
         if !matches!(
@@ -74,16 +76,18 @@ impl Changes {
         }
         let mut recent = self
             .entries()
-            .take_while(|entry| now.since(entry.at) < EXPLAINED_WITHIN);
+            .take_while(|entry| now.since(entry.at) < unseen_for.unwrap_or(EXPLAINED_WITHIN));
         let ended = recent.find_map(|entry| match &entry.what {
             Event::Run {
                 action,
                 outcome: Some(RunOutcome::Done),
                 ..
-            } => Some(format!("just after the run {action}")),
+            } if may_cause(action, change) => Some(format!("after the run {action}")),
             Event::Run { .. } | Event::Cluster(_) => None,
         });
-        run.map(during).or(ended)
+        run.filter(|run| may_cause(run, change))
+            .map(during)
+            .or(ended)
     }
 
     /// Fills in the cause of the latest VIP move. A move shows up at once, but its cause only shows up
@@ -173,6 +177,22 @@ pub(super) fn of(
 /// why somebody changed the policy, or why clients came.
 fn has_state(change: &Change) -> bool {
     !matches!(change, Change::Policy { .. } | Change::Connections { .. })
+}
+
+/// Whether the run with this command line can have made the change. Few runbooks change a policy.
+fn may_cause(action: &str, change: &Change) -> bool {
+    let Change::Policy { kind, name, .. } = change else {
+        return true;
+    };
+    let (runbook, arguments) = action.split_once(' ').unwrap_or((action, ""));
+    let is_any = |these: [Runbook; 2]| these.iter().any(|it| it.spec().name == runbook);
+    let rest = arguments
+        .trim_start_matches('\'')
+        .strip_prefix(name.as_str());
+    let names_it = rest.is_some_and(|rest| rest.is_empty() || rest.starts_with([' ', '\'']));
+    *kind == PolicyKind::Policy
+        && (is_any([Runbook::Bootstrap, Runbook::MirrorMajority])
+            || (names_it && is_any([Runbook::PolicySet, Runbook::PolicyClear])))
 }
 
 fn during(run: &str) -> String {

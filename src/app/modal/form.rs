@@ -36,6 +36,8 @@ pub struct Form {
     pub outlook: Vec<Hint>,
     /// The initial answers. An earlier form with different initial answers had a different subject.
     first: Answers,
+    /// The answers restored from a form that was closed, if they differ from the initial ones.
+    draft: Option<Answers>,
     at: usize,
 }
 
@@ -61,6 +63,7 @@ impl Form {
             objection: None,
             outlook: Vec::new(),
             first: Answers::default(),
+            draft: None,
             at: 0,
         };
         for arg in spec.args {
@@ -93,6 +96,16 @@ impl Form {
                 field.recall(was);
             }
         }
+    }
+
+    /// Whether it was opened with the answers of a form that was closed.
+    pub fn is_draft(&self) -> bool {
+        self.draft.is_some()
+    }
+
+    /// Whether closing it discards a draft: nothing new was typed.
+    pub fn discards(&self) -> bool {
+        self.draft == Some(self.answers())
     }
 
     /// The action that results from the answers.
@@ -239,6 +252,7 @@ impl App {
         let is_same = |earlier: &&Form| earlier.node == form.node && earlier.first == form.first;
         if let Some(earlier) = earlier.filter(is_same) {
             form.recall(earlier);
+            form.draft = Some(form.answers()).filter(|it| *it != form.first);
         }
         form.look(&self.model, self.shown_at(now));
         if form.fields.is_empty() {

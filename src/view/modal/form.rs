@@ -73,6 +73,9 @@ fn title(scene: &Scene<'_>, form: &Form) -> Vec<Span<'static>> {
     if let Some(node) = &form.node {
         title.push(Span::styled(format!(" {node}"), scene.bold(Role::Text)));
     }
+    if form.is_draft() {
+        title.push(scene.span(Role::Warn, "  your earlier draft, not applied"));
+    }
     title
 }
 
@@ -291,7 +294,11 @@ fn bottom(scene: &Scene<'_>, form: &Form, room: usize) -> Lines {
     if form.fields.iter().map(FormField::rows).sum::<usize>() > 1 {
         keys.push("up/down move");
     }
-    keys.push("esc goes back");
+    keys.push(if form.discards() {
+        "esc discards"
+    } else {
+        "esc goes back"
+    });
     let words = keys.join("   ");
     lines.push(vec![scene.span(Role::Dim, words)]);
     lines
