@@ -6,7 +6,9 @@ pub mod keys;
 pub mod pattern;
 pub mod usage;
 
+use super::Model;
 use super::broker::{Policy, QueueType, Version};
+use super::moment::Moment;
 use super::name::VhostName;
 use super::text::Shown;
 use serde::{Deserialize, Serialize};
@@ -26,7 +28,7 @@ const MIRRORING: [&str; 6] = [
 
 /// Keys that classic queues do not support. One of them in a policy is enough: it then does not apply
 /// to such queues at all. These lists are the `unsupported_policies` of `rabbit_classic_queue`,
-/// `rabbit_quorum_queue` and `rabbit_stream_queue` (3.10.8, 4.0.5, 4.3.6).
+/// `rabbit_quorum_queue` and `rabbit_stream_queue` (4.0.5, 4.3.6).
 const NOT_CLASSIC: [&str; 8] = [
     "dead-letter-strategy",
     "delivery-limit",
@@ -36,6 +38,16 @@ const NOT_CLASSIC: [&str; 8] = [
     "max-in-memory-length",
     "stream-max-segment-size-bytes",
     "target-group-size",
+];
+
+/// The same on 3.10.8, where only this list differs.
+const NOT_CLASSIC_3_10: [&str; 6] = [
+    "dead-letter-strategy",
+    "delivery-limit",
+    "initial-cluster-size",
+    "max-age",
+    "queue-leader-locator",
+    "stream-max-segment-size-bytes",
 ];
 
 /// Keys that quorum queues do not support.
@@ -75,6 +87,28 @@ const NOT_STREAM: [&str; 19] = [
     "queue-mode",
     "target-group-size",
 ];
+
+/// Which keys the queue types of a release support.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Support {
+    /// Up to 3.10.
+    Early,
+    /// Later releases, and unknown ones.
+    #[default]
+    Current,
+}
+
+impl Support {
+    /// That of the cluster's release.
+    pub fn of(model: &Model, now: Moment) -> Self {
+        let version = model.capability(now).version;
+        if version.is_some_and(|it| it.series() <= (3, 10)) {
+            Self::Early
+        } else {
+            Self::Current
+        }
+    }
+}
 
 /// Why a part of a policy cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -279,8 +313,9 @@ impl Definition {
 
     /// Whether queues of this type support all of its keys: a policy with any other key does not
     /// apply to them. A row without a type is a classic queue.
-    pub fn suits(&self, queue_type: Option<&QueueType>) -> bool {
+    pub fn suits(&self, queue_type: Option<&QueueType>, support: Support) -> bool {
         let unsupported: &[&str] = match queue_type {
+            Some(QueueType::Classic) | None if support == Support::Early => &NOT_CLASSIC_3_10,
             Some(QueueType::Classic) | None => &NOT_CLASSIC,
             Some(QueueType::Quorum) => &NOT_QUORUM,
             Some(QueueType::Stream) => &NOT_STREAM,
@@ -374,7 +409,7 @@ mod tests {
         let suited = |text: &str| {
             let definition = Definition::given(text).unwrap();
             let types = [QueueType::Classic, QueueType::Quorum, QueueType::Stream];
-            types.map(|kind| definition.suits(Some(&kind)))
+            types.map(|kind| definition.suits(Some(&kind), super::Support::Current))
         };
         assert_eq!(suited(r#"{"queue-version":2}"#), [true, true, true]);
         assert_eq!(suited(r#"{"delivery-limit":5}"#), [false, true, false]);

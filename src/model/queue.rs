@@ -181,10 +181,11 @@ pub fn is_well(row: &QueueRow) -> bool {
 
 /// Whether a policy gives the queue mirrors.
 pub fn is_mirrored(row: &QueueRow) -> bool {
-    is_in_force(row, r#""ha-mode""#)
+    let has_mirror = row.queue_type == Some(QueueType::Classic) && row.members.len() > 1;
+    has_mirror || is_in_force(row, r#""ha-mode""#)
 }
 
-/// Whether the queue may have mirrors that its row lacks: only statistics show them.
+/// Whether the queue may have mirrors that its row lacks: not every answer without statistics shows them.
 pub fn may_hide_mirrors(row: &QueueRow) -> bool {
     row.members.len() < 2 && row.figures().consumers.is_none() && is_mirrored(row)
 }
@@ -196,7 +197,8 @@ pub fn is_unsynchronised(row: &QueueRow) -> bool {
     row.members.len() > 1
         && row.online.len() == 1
         && row.queue_type == Some(QueueType::Classic)
-        && figures.messages > Some(0)
+        // A long list has no counts, but the mirrors of an empty queue are in sync at once.
+        && figures.messages != Some(0)
         && figures.synced.is_none()
         && !row.is_settling
         && !is_in_force(row, r#""automatic""#)

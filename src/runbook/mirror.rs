@@ -172,11 +172,11 @@ pub(super) fn sync(
         .filter(|member| !row.online.contains(member))
         .count();
     let messages = row.figures().messages;
-    let messages = messages.map_or_else(|| "an unknown number of".to_owned(), |n| n.to_string());
+    let messages = messages.map_or_else(|| "messages".to_owned(), |n| format!("{n} messages"));
     let (in_vhost, name) = (quoted(vhost.0.as_str()), quoted(queue.0.as_str()));
     let mut blast = vec![
         format!(
-            "{queue} accepts and delivers nothing while its {messages} messages are copied to \
+            "{queue} accepts and delivers nothing while its {messages} are copied to \
             {lagging} of its mirrors: minutes or hours for a long queue"
         ),
         format!("to stop this: rabbitmqctl cancel_sync_queue -p {in_vhost} {name}"),

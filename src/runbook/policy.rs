@@ -10,7 +10,8 @@ use super::prelude::*;
 use crate::invocation::api::{ApiAddress, ApiCall};
 use crate::model::policy::effect::{Policies, Ready, preview};
 use crate::model::policy::{
-    ApplyTo, DEFAULT_VHOST, Definition, PolicyName, PolicyRule, can_be_addressed, given_name,
+    ApplyTo, DEFAULT_VHOST, Definition, PolicyName, PolicyRule, Support, can_be_addressed,
+    given_name,
 };
 use crate::model::subject::Subject;
 use strum::IntoEnumIterator;
@@ -206,9 +207,10 @@ const DEADLINE: Duration = Duration::from_secs(60);
 pub(super) fn set(target: Target<'_>, rule: &PolicyRule) -> Result<Plan, Refusal> {
     let (vhost, name) = (&rule.vhost, &rule.name);
     let mut checks = changing(target, [vhost.0.raw(), name.raw()])?;
-    let ready = Ready::new(rule.clone());
+    let support = Support::of(target.model, target.now);
+    let ready = Ready::new(rule.clone(), support);
     check(&mut checks, target, &ready);
-    let before = Policies::of(known(target), vhost);
+    let before = Policies::of(known(target), vhost, support);
     let (rows, _) = target.model.queue_rows(target.now);
     let after = before.with(rule);
     let preview = preview(&before, &after, &ready, rows);
@@ -232,12 +234,12 @@ pub(super) fn clear(
 ) -> Result<Plan, Refusal> {
     let mut checks = changing(target, [vhost.0.raw(), name.raw()])?;
     checks.make(&MAY_CHANGE_POLICIES, target);
-    let before = Policies::of(known(target), vhost);
+    let before = Policies::of(known(target), vhost, Support::of(target.model, target.now));
     let (rows, _) = target.model.queue_rows(target.now);
     let back = way_back(&before, vhost, name);
     let blast = match before.named(name) {
         Some(rule) => {
-            let gone = Ready::new(rule.clone());
+            let gone = before.parse(rule);
             let after = before.without(name);
             let preview = preview(&before, &after, &gone, rows);
             let mut blast = words::of_clear(target, rule, &preview);

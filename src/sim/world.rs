@@ -216,7 +216,11 @@ impl World {
             let queue = self.first_queue(self.gone + n);
             self.queues.push(queue);
         }
-        look::judge(self.queues.iter_mut().skip(known), &self.policies);
+        look::judge(
+            self.queues.iter_mut().skip(known),
+            &self.policies,
+            self.release,
+        );
         self.mirror_queues();
         for queue in self.queues.iter_mut().skip(known) {
             queue.synced = queue.replicas;

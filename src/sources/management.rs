@@ -8,6 +8,7 @@ mod cluster;
 mod export;
 #[cfg(test)]
 mod fixtures;
+mod gaps;
 mod inside;
 mod lists;
 mod logins;

@@ -43,7 +43,10 @@ impl Cluster {
         self.policies
             .iter()
             .filter(|rule| queue.name.starts_with(&prefix(rule)))
-            .filter(|rule| rule.definition.suits(Some(&queue.kind)))
+            .filter(|rule| {
+                rule.definition
+                    .suits(Some(&queue.kind), rmqtop::model::policy::Support::Current)
+            })
             .max_by_key(|rule| rule.priority)
     }
 

@@ -196,6 +196,30 @@ impl QueueRow {
     pub fn facts_mut(&mut self) -> &mut QueueFacts {
         Arc::make_mut(&mut self.facts)
     }
+
+    /// Whether it names a policy, but not what that sets.
+    pub fn lacks_definition(&self) -> bool {
+        self.policy.is_some() && self.effective.is_none()
+    }
+}
+
+impl QueuePage {
+    /// Gives the rows that only name their policy its definition. Shared facts stay shared.
+    pub fn define(&mut self, policies: &[super::Policy]) {
+        let mut defined = BTreeMap::new();
+        for row in self.rows.iter_mut().filter(|row| row.lacks_definition()) {
+            let facts = defined.entry(Arc::as_ptr(&row.facts)).or_insert_with(|| {
+                let mut all = policies.iter();
+                let own =
+                    all.find(|it| it.vhost == row.vhost && row.policy.as_ref() == Some(&it.name));
+                Arc::new(QueueFacts {
+                    effective: own.map(|it| it.definition.clone()),
+                    ..QueueFacts::clone(row)
+                })
+            });
+            row.facts = Arc::clone(facts);
+        }
+    }
 }
 
 /// The serialised form of a page: facts that many queues share are written once, as in memory. It

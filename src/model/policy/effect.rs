@@ -3,7 +3,7 @@
 //! the pane use the same code.
 
 use super::pattern::Pattern;
-use super::{Definition, PolicyName, PolicyRule};
+use super::{Definition, PolicyName, PolicyRule, Support};
 use crate::model::broker::{Policy, QueueRow, QueueType};
 use crate::model::name::{QueueName, VhostName};
 use serde_json::Value;
@@ -26,12 +26,12 @@ pub struct Ready {
 
 impl Ready {
     /// Parses the pattern of `rule`.
-    pub fn new(rule: PolicyRule) -> Self {
+    pub fn new(rule: PolicyRule, support: Support) -> Self {
         Self {
             pattern: Pattern::new(rule.pattern.raw()),
             spares: TYPES
                 .iter()
-                .filter(|kind| !rule.definition.suits(Some(kind)))
+                .filter(|kind| !rule.definition.suits(Some(kind), support))
                 .cloned()
                 .collect(),
             rule,
@@ -62,6 +62,7 @@ pub struct Policies {
     pub ready: Vec<Ready>,
     /// Policies with a value that no known release has.
     pub unread: Vec<PolicyName>,
+    support: Support,
 }
 
 /// The policy in force on a queue.
@@ -77,15 +78,23 @@ pub enum InForce<'p> {
 
 impl Policies {
     /// The policies of `vhost` among these.
-    pub fn of(policies: &[Policy], vhost: &VhostName) -> Self {
-        let mut read = Self::default();
+    pub fn of(policies: &[Policy], vhost: &VhostName, support: Support) -> Self {
+        let mut read = Self {
+            support,
+            ..Self::default()
+        };
         for policy in policies.iter().filter(|policy| policy.vhost == *vhost) {
             match PolicyRule::of(policy) {
-                Some(rule) => read.ready.push(Ready::new(rule)),
+                Some(rule) => read.ready.push(Ready::new(rule, support)),
                 None => read.unread.push(PolicyName(policy.name.clone())),
             }
         }
         read
+    }
+
+    /// Parses another policy for the same release.
+    pub fn parse(&self, rule: &PolicyRule) -> Ready {
+        Ready::new(rule.clone(), self.support)
     }
 
     /// The policy of this name.
@@ -98,7 +107,7 @@ impl Policies {
     #[must_use]
     pub fn with(&self, rule: &PolicyRule) -> Self {
         let mut after = self.without(&rule.name);
-        after.ready.push(Ready::new(rule.clone()));
+        after.ready.push(self.parse(rule));
         after
     }
 
@@ -256,7 +265,7 @@ impl Policies {
     /// same queues, where no higher one applies, or both apply to any queue that may be created.
     /// Which of them is in force is random.
     pub fn conflicts(&self, rule: &PolicyRule, rows: &[QueueRow]) -> Vec<Conflict> {
-        let own = Ready::new(rule.clone());
+        let own = self.parse(rule);
         let after = self.with(rule);
         let rivals = self.ready.iter().filter(|ready| {
             ready.rule.priority == rule.priority
@@ -281,7 +290,7 @@ impl Policies {
 /// at random for `queues`; `None` if no conflict is known.
 pub(super) fn conflict(own: &Ready, rival: &Ready, queues: Vec<QueueName>) -> Option<Conflict> {
     let is_for_all = |ready: &&Ready| ready.pattern.matches_everything() == Some(true);
-    let is_bound_to = [own, rival].iter().any(is_for_all) && overlap(&own.rule, &rival.rule);
+    let is_bound_to = [own, rival].iter().any(is_for_all) && overlap(own, rival);
     (!queues.is_empty() || is_bound_to).then(|| Conflict {
         other: rival.rule.name.clone(),
         queues,
@@ -289,14 +298,14 @@ pub(super) fn conflict(own: &Ready, rival: &Ready, queues: Vec<QueueName>) -> Op
 }
 
 /// Whether both apply to a common kind of objects.
-fn overlap(one: &PolicyRule, other: &PolicyRule) -> bool {
+fn overlap(one: &Ready, other: &Ready) -> bool {
     use super::ApplyTo::{All, Exchanges};
-    let takes = |rule: &PolicyRule, kind: &QueueType| {
-        rule.apply_to.takes(Some(kind)) && rule.definition.suits(Some(kind))
+    let takes = |it: &Ready, kind: &QueueType| {
+        it.rule.apply_to.takes(Some(kind)) && !it.spares.contains(kind)
     };
     let exchanges = [one, other]
         .iter()
-        .all(|rule| matches!(rule.apply_to, All | Exchanges));
+        .all(|it| matches!(it.rule.apply_to, All | Exchanges));
     exchanges
         || TYPES
             .iter()

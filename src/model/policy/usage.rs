@@ -2,7 +2,7 @@
 //! policies it conflicts with. Pure; computed once for each new answer.
 
 use super::effect::{Conflict, Policies, Ready, conflict};
-use super::{PolicyName, PolicyRule};
+use super::{PolicyName, PolicyRule, Support};
 use crate::model::Model;
 use crate::model::broker::{Policy, QueueRow};
 use crate::model::moment::Moment;
@@ -84,11 +84,12 @@ pub fn of(model: &Model, now: Moment) -> Vec<PolicyUse> {
         .last()
         .map_or(&[][..], |page| page.rows.as_slice());
     let mirrors = model.capability(now).has_mirroring();
+    let support = Support::of(model, now);
     let vhosts: BTreeSet<&VhostName> = policies.iter().map(|policy| &policy.vhost).collect();
     let mut uses: Vec<PolicyUse> = vhosts
         .into_iter()
         .flat_map(|vhost| {
-            let known = Policies::of(policies, vhost);
+            let known = Policies::of(policies, vhost, support);
             let matches = Matches::new(&known, rows);
             let own = policies.iter().filter(move |policy| policy.vhost == *vhost);
             own.map(|policy| matches.one(policy, mirrors))

@@ -233,7 +233,12 @@ pub(crate) fn not_critical(model: &Model, node: &NodeName, now: Moment) -> Answe
     });
     match verdict {
         Some(QuorumVerdict::Safe) => {
-            return yes(format!("{node} reports that no quorum depends on it"));
+            let streams = streams_lost(model, node, now);
+            return if streams.is_empty() {
+                yes(format!("{node} reports that no quorum depends on it"))
+            } else {
+                loses(&streams, ", according to the members shown online")
+            };
         }
         Some(QuorumVerdict::Critical(members)) => return loses(members, ""),
         None => {}
@@ -251,6 +256,18 @@ pub(crate) fn not_critical(model: &Model, node: &NodeName, now: Moment) -> Answe
             "{node} could not be asked whether a quorum depends on it"
         ))
     }
+}
+
+/// The broker's own check overlooks streams on 3.10.8.
+fn streams_lost(model: &Model, node: &NodeName, now: Moment) -> Vec<QuorumMember> {
+    let rows = model.queue_rows(now).0.iter();
+    let streams: BTreeSet<_> = rows
+        .filter(|row| row.queue_type == Some(QueueType::Stream))
+        .map(|row| (&row.vhost, &row.name))
+        .collect();
+    let mut lost = model.stop_impact(node, now).quorum_lost;
+    lost.retain(|it| streams.contains(&(&it.vhost, &it.name)));
+    lost
 }
 
 pub(crate) fn majority(target: Target<'_>) -> Answer {

@@ -4,7 +4,8 @@
 use crate::model::broker::PolicyView;
 use crate::model::policy::effect::{InForce, Policies, sets_all};
 use crate::model::policy::pattern::Pattern;
-use crate::model::policy::{PolicyName, PolicyRule};
+use crate::model::policy::{PolicyName, PolicyRule, Support};
+use crate::model::queue::is_unavailable;
 use crate::runbook::prelude::*;
 
 /// The report of a member, with its host.
@@ -14,6 +15,7 @@ type Said<'a> = (&'a HostName, &'a PolicyView);
 pub(crate) struct Others<'a> {
     said: Vec<Said<'a>>,
     by: String,
+    support: Support,
 }
 
 /// What each running member reports, and the hosts of running members that report nothing.
@@ -57,7 +59,7 @@ fn unanimous(
 pub(crate) fn is(model: &Model, rule: &PolicyRule, now: Moment) -> Answer {
     let name = &rule.name;
     let differs = |view: &PolicyView| {
-        let known = Policies::of(&view.policies, &rule.vhost);
+        let known = Policies::of(&view.policies, &rule.vhost, Support::of(model, now));
         match known.named(name) {
             Some(known) if known == rule => None,
             Some(known) => Some(format!("knows {name} as {}", body(known))),
@@ -95,18 +97,27 @@ pub(crate) fn others<'a>(
     now: Moment,
 ) -> Result<Others<'a>, String> {
     let (said, silent) = views(model, now);
+    let support = Support::of(model, now);
     let own = model.inventory.host_of(through).map(|host| &host.name);
     let (others, alone): (Vec<_>, Vec<_>) =
         said.into_iter().partition(|(host, _)| Some(*host) != own);
     if !others.is_empty() {
         let by = format!("as reported by {}", hosts_of(&others));
-        return Ok(Others { said: others, by });
+        return Ok(Others {
+            said: others,
+            by,
+            support,
+        });
     }
     if alone.is_empty() || silent.iter().any(|host| Some(*host) != own) {
         return Err("no other node says which policies are in force".to_owned());
     }
     let by = format!("as reported by {} (no other node runs)", hosts_of(&alone));
-    Ok(Others { said: alone, by })
+    Ok(Others {
+        said: alone,
+        by,
+        support,
+    })
 }
 
 /// Where a policy should be in force, according to one member.
@@ -114,26 +125,24 @@ pub(crate) fn others<'a>(
 struct Held<'a> {
     /// Queues that have the policy.
     with: usize,
-    /// Classic queues that lack it.
+    /// Queues that lack it.
     without: Vec<&'a QueueName>,
-    /// Other queues without it: only the broker knows which keys their type accepts.
-    strange: usize,
+    /// Queues that may never report it.
+    silent: usize,
     /// Queues with several matching policies of equal priority.
     open: usize,
 }
 
 impl<'a> Held<'a> {
-    fn new(view: &'a PolicyView, rule: &PolicyRule) -> Self {
-        let policies = Policies::of(&view.policies, &rule.vhost);
+    fn new(view: &'a PolicyView, rule: &PolicyRule, support: Support) -> Self {
+        let policies = Policies::of(&view.policies, &rule.vhost, support);
         let mut held = Self::default();
         for row in &view.queues.rows {
             match policies.in_force(row) {
                 InForce::One(winner) if winner != rule => {}
                 InForce::One(_) if has(row, rule) => held.with += 1,
-                InForce::One(_) if matches!(row.queue_type, Some(QueueType::Classic) | None) => {
-                    held.without.push(&row.name);
-                }
-                InForce::One(_) => held.strange += 1,
+                InForce::One(_) if will_report(row) => held.without.push(&row.name),
+                InForce::One(_) => held.silent += 1,
                 InForce::Chance(winners) if winners.contains(&rule) => held.open += 1,
                 InForce::Nothing | InForce::Chance(_) => {}
             }
@@ -148,13 +157,15 @@ impl<'a> Held<'a> {
             (0, Pattern::Beyond(_)) => format!(
                 "only the broker can tell which queues {name} applies to, and it reports none yet"
             ),
-            (0, Pattern::Known(_) | Pattern::Invalid(_)) => format!("no queue listed needs {name}"),
+            (0, Pattern::Known(_) | Pattern::Invalid(_)) if self.silent == 0 => {
+                format!("no queue listed needs {name}")
+            }
             (with, _) => format!("{name} is in force on {}", queues(with)),
         };
-        if self.strange > 0 {
-            let strange = queues(self.strange);
+        if self.silent > 0 {
+            let silent = queues(self.silent);
             words =
-                format!("{words}, and not on {strange} of a type that does not accept these keys");
+                format!("{words}; not confirmed for {silent} (unavailable, or of a plugin's type)");
         }
         if self.open > 0 {
             let open = queues(self.open);
@@ -167,10 +178,10 @@ impl<'a> Held<'a> {
     }
 }
 
-pub(crate) fn in_force(Others { said, by }: &Others<'_>, rule: &PolicyRule) -> Answer {
+pub(crate) fn in_force(Others { said, by, support }: &Others<'_>, rule: &PolicyRule) -> Answer {
     let mut words = String::new();
     for (host, view) in said {
-        let held = Held::new(view, rule);
+        let held = Held::new(view, rule, *support);
         if !held.without.is_empty() {
             let (name, without) = (&rule.name, some(held.without));
             return no(format!(
@@ -180,6 +191,12 @@ pub(crate) fn in_force(Others { said, by }: &Others<'_>, rule: &PolicyRule) -> A
         words = held.words(rule);
     }
     yes(format!("{words}, {by}"))
+}
+
+/// A queue reports its policy every few seconds, if it works. Only the broker knows which keys a
+/// plugin's type accepts.
+fn will_report(row: &QueueRow) -> bool {
+    !is_unavailable(row) && !matches!(row.queue_type, Some(QueueType::Other(_)))
 }
 
 /// Whether the queue has it. An operator policy may tighten the settings, and then only the name
@@ -194,7 +211,7 @@ fn has(row: &QueueRow, rule: &PolicyRule) -> bool {
 }
 
 pub(crate) fn nowhere(
-    Others { said, by }: &Others<'_>,
+    Others { said, by, .. }: &Others<'_>,
     vhost: &VhostName,
     name: &PolicyName,
 ) -> Answer {
@@ -212,7 +229,7 @@ pub(crate) fn nowhere(
 }
 
 pub(crate) fn in_sync(
-    Others { said, by }: &Others<'_>,
+    Others { said, by, .. }: &Others<'_>,
     vhost: &VhostName,
     queue: &QueueName,
 ) -> Answer {

@@ -2,10 +2,10 @@
 //! pattern, and other policies of the same priority.
 
 use crate::model::broker::Policy;
-use crate::model::policy::PolicyRule;
 use crate::model::policy::effect::Conflict;
 use crate::model::policy::effect::{Policies, Ready};
 use crate::model::policy::pattern::{Pattern, lone_dots};
+use crate::model::policy::{PolicyRule, Support};
 use crate::runbook::prelude::*;
 use serde_json::Value;
 
@@ -125,7 +125,7 @@ fn conflicts(target: Target<'_>, rule: &PolicyRule) -> Answer {
     {
         return unknown("the policies could not be listed");
     }
-    let policies = Policies::of(known(target), vhost);
+    let policies = Policies::of(known(target), vhost, Support::of(target.model, target.now));
     let (rows, _) = model.queue_rows(now);
     let found = policies.conflicts(rule, rows);
     if found.is_empty() {

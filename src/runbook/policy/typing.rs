@@ -5,7 +5,7 @@ use super::words;
 use crate::model::broker::Policy;
 use crate::model::policy::effect::{Policies, Ready, preview};
 use crate::model::policy::pattern::{Pattern, lone_dots};
-use crate::model::policy::{ApplyTo, Definition, PolicyName, PolicyRule, keys};
+use crate::model::policy::{ApplyTo, Definition, PolicyName, PolicyRule, Support, keys};
 use crate::model::resource::{Cell, Resource};
 use crate::runbook::hint::{Completion, Hint, Typing};
 use crate::runbook::judge::rule::conflict;
@@ -88,7 +88,7 @@ pub(super) fn of_pattern(typing: Typing<'_>) -> Vec<Hint> {
     let (vhost, apply_to) = (rule.vhost.clone(), rule.apply_to);
     let mut hints = Vec::new();
     if apply_to != ApplyTo::Exchanges && typing.model.queues.last().is_some() {
-        let ready = Ready::new(rule);
+        let ready = Ready::new(rule, Support::of(typing.model, typing.now));
         let (rows, is_cut) = queues(typing.model);
         let found = rows.iter().filter(|row| ready.is_for(row) == Some(true));
         let of = if is_cut {
@@ -152,7 +152,8 @@ pub(super) fn of_priority(typing: Typing<'_>) -> Vec<Hint> {
         return Vec::new();
     };
     let (rows, is_cut) = queues(typing.model);
-    let conflicts = Policies::of(policies, &rule.vhost).conflicts(&rule, rows);
+    let conflicts = Policies::of(policies, &rule.vhost, Support::of(typing.model, typing.now))
+        .conflicts(&rule, rows);
     let doubts = conflicts.iter().take(SENTENCES);
     with_extent(
         doubts.map(|it| Hint::Doubt(conflict(it, &rule))).collect(),
@@ -209,10 +210,10 @@ pub(super) fn foretells(asked: Asked<'_>) -> Vec<Hint> {
         return vec![Hint::Fact(words.to_owned())];
     };
     let (rows, is_cut) = queues(asked.model);
-    let before = Policies::of(policies, &rule.vhost);
+    let before = Policies::of(policies, &rule.vhost, Support::of(asked.model, asked.now));
     let conflicts = before.conflicts(rule, rows);
     let doubts = conflicts.iter().map(|it| Hint::Doubt(conflict(it, rule)));
-    let (after, ready) = (before.with(rule), Ready::new(rule.clone()));
+    let (after, ready) = (before.with(rule), before.parse(rule));
     let preview = preview(&before, &after, &ready, rows);
     let mut effects = words::effects(&preview);
     effects.extend(words::capped(rows, rule, &preview));

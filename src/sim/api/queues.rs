@@ -68,7 +68,9 @@ impl Listing {
         let rule = world.policy_of(queue);
         row.insert("policy".to_owned(), json!(rule.map(|rule| rule.name.raw())));
         let effective = rule.map(|rule| rule.definition.keys()).unwrap_or_default();
-        row.insert("effective_policy_definition".to_owned(), json!(effective));
+        if self.figures == Figures::All || world.release().always_shows_definitions() {
+            row.insert("effective_policy_definition".to_owned(), json!(effective));
+        }
         // A queue without a process reports no figures.
         let figures = if ready.state(queue) == "down" {
             Figures::None
@@ -94,6 +96,8 @@ impl Listing {
                 );
                 row.insert("message_stats".to_owned(), ready.rates(world, queue));
             }
+        }
+        if ready.state(queue) != "down" {
             ready.mirrors(queue, &mut row);
         }
         if let Some(columns) = &self.columns {

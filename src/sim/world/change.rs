@@ -419,7 +419,7 @@ impl World {
     }
 
     fn policies_changed(&mut self) {
-        look::judge(self.queues.iter_mut(), &self.policies);
+        look::judge(self.queues.iter_mut(), &self.policies, self.release);
         self.stir();
         self.move_queues();
     }

@@ -6,7 +6,7 @@ use super::{Balancer, Host, Kind, Power, Queue, Release, Seats, State, Unit, Wor
 use crate::model::broker::{QueueFacts, QueueRow};
 use crate::model::name::{NodeName, QueueName, VhostName};
 use crate::model::policy::effect::Ready;
-use crate::model::policy::{ApplyTo, Definition, PolicyName, PolicyRule};
+use crate::model::policy::{ApplyTo, Definition, PolicyName, PolicyRule, Support};
 use crate::model::text::Shown;
 use serde_json::Value;
 use std::time::Duration;
@@ -340,8 +340,21 @@ pub(super) fn first_policies(release: Release) -> Vec<PolicyRule> {
 }
 
 /// Assigns each queue its effective policy: the matching one with the highest priority.
-pub(super) fn judge<'q>(queues: impl Iterator<Item = &'q mut Queue>, policies: &[PolicyRule]) {
-    let rules: Vec<Ready> = policies.iter().cloned().map(Ready::new).collect();
+pub(super) fn judge<'q>(
+    queues: impl Iterator<Item = &'q mut Queue>,
+    policies: &[PolicyRule],
+    release: Release,
+) {
+    let support = if release == Release::R310 {
+        Support::Early
+    } else {
+        Support::Current
+    };
+    let rules: Vec<Ready> = policies
+        .iter()
+        .cloned()
+        .map(|rule| Ready::new(rule, support))
+        .collect();
     let mut rows = [Kind::Classic, Kind::Quorum].map(bare_row);
     let [classic, quorum] = &mut rows;
     for queue in queues {

@@ -77,4 +77,9 @@ impl Release {
     pub fn has_version_alone(self) -> bool {
         self != Self::R310
     }
+
+    /// Whether a list without statistics says what a queue's policy sets.
+    pub fn always_shows_definitions(self) -> bool {
+        self == Self::R43
+    }
 }

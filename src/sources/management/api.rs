@@ -42,8 +42,6 @@ pub(crate) struct Api {
     company: Mutex<BTreeMap<HostName, usize>>,
     /// The contents of the last list of queues.
     queues: Mutex<KnownQueues>,
-    /// Whether the last long list had mirrored queues.
-    pub(super) has_mirrors: AtomicBool,
     /// Whether the user has a tag with which the broker counts everything; `None` until it has said.
     is_monitor: Mutex<Option<bool>>,
     /// How many queues the last list lacked.
@@ -107,7 +105,6 @@ impl Api {
             is_shared: AtomicBool::new(false),
             company: Mutex::default(),
             queues: Mutex::default(),
-            has_mirrors: AtomicBool::new(false),
             is_monitor: Mutex::default(),
             hidden_queues: AtomicU64::new(0),
             patience,

@@ -2,7 +2,7 @@
 //! temporary file at the broker's pace, so a slow reader delays nobody and no time limit ends it; the rows
 //! are then parsed from there, a page at a time.
 
-use super::lists::{PLAIN, ROW};
+use super::lists::{MIRRORS, PLAIN, ROW};
 use super::prometheus::{self, Counts};
 use super::{Api, expect_ok, rows, wire};
 use crate::model::broker::{QueuePage, QueueRow};
@@ -79,10 +79,10 @@ pub(super) async fn queues(
         Some(_) => "",
         None => ",messages,messages_ready,messages_unacknowledged&enable_queue_totals=true",
     };
-    let plain = format!("queues?disable_stats=true&columns={PLAIN}{totals}");
+    let plain = format!("queues?disable_stats=true&columns={PLAIN},{MIRRORS}{totals}");
     let (mut export, has_mirrors) = spool(api, host, &plain).await?;
-    if has_mirrors {
-        // Only the statistics show mirrors.
+    if has_mirrors && counts.is_none() {
+        // A list with totals may be wrong about which mirrors are in sync.
         (export, _) = spool(api, host, &format!("queues?columns={ROW}")).await?;
         export.has_statistics = true;
     } else {

@@ -4,12 +4,11 @@
 //! the broker lists and sorts all queues for each page. A large number are therefore fetched in a
 //! single request without statistics.
 
-use super::{Api, expect_ok, prometheus, rows, wire};
+use super::{Api, expect_ok, gaps, prometheus, rows, wire};
 use crate::model::broker::{QueueFigures, QueuePage, QueueRow};
 use crate::model::name::HostName;
 use crate::model::observation::{FailureKind, SourceFailure, SourceKind};
 use crate::model::queue::depths::{FEW, Sweep, SweptBy};
-use crate::model::queue::is_mirrored;
 use crate::model::text::Shown;
 use crate::sources::client::arriving;
 use std::collections::BTreeMap;
@@ -37,6 +36,8 @@ const LOOP: &str =
 /// The columns that are available without statistics.
 pub(super) const PLAIN: &str = "vhost,name,type,node,leader,members,online,state,durable,exclusive,policy,\
     operator_policy,effective_policy_definition";
+/// These are available too. With `enable_queue_totals` they may be outdated (seen on 3.10.8).
+pub(super) const MIRRORS: &str = "slave_nodes,synchronised_slave_nodes";
 const DEPTHS: &str = "queues?disable_stats=true&enable_queue_totals=true&columns=vhost,name,\
     messages,messages_ready,messages_unacknowledged";
 
@@ -80,6 +81,7 @@ pub(super) async fn queues(
         let is_confirmed = api.hidden_queues.swap(missing, Ordering::Relaxed) == missing;
         let are_hidden = later == count && (is_confirmed || missing > SHORT_LIVED);
         if missing == 0 || are_hidden || looks >= LOOKS {
+            gaps::fill(&mut page, api, host).await;
             return Ok(api.bounded(host, page).await);
         }
         (count, looks) = (later, looks + 1);
@@ -125,7 +127,9 @@ pub(super) async fn plain(
         "queues/{vhost}?disable_stats=true&enable_queue_totals=true&columns={PLAIN},messages,\
          messages_ready,messages_unacknowledged"
     );
-    read(api, host, &path, FEW_LIMIT).await
+    let mut page = read(api, host, &path, FEW_LIMIT).await?;
+    gaps::define(&mut page, api, host).await;
+    Ok(page)
 }
 
 /// The queues of a vhost, without any figures. `vhost` is percent-encoded.
@@ -139,10 +143,9 @@ pub(super) async fn states(
 }
 
 async fn list(api: &Api, host: &HostName, count: Count) -> Result<QueuePage, SourceFailure> {
-    let whole = format!("queues?columns={ROW}");
     let few = count.is_some_and(|count| count <= FEW);
     if few {
-        let mut page = read_short(api, host, &format!("{whole},{LOOP}")).await?;
+        let mut page = read_short(api, host, &format!("queues?columns={ROW},{LOOP}")).await?;
         if page.rows.iter().any(|row| row.figures().messages.is_none()) {
             // No statistics yet, or they are disabled: get the counts from the queues directly.
             fill_in(&mut page, api, host).await;
@@ -150,19 +153,8 @@ async fn list(api: &Api, host: &HostName, count: Count) -> Result<QueuePage, Sou
         return Ok(page);
     }
     let limit = SourceKind::Queues.spec().limit;
-    if !api.has_mirrors.load(Ordering::Relaxed) {
-        let plain = format!("queues?disable_stats=true&columns={PLAIN}");
-        let page = read(api, host, &plain, limit).await?;
-        if !page.rows.iter().any(is_mirrored) {
-            return Ok(page);
-        }
-        api.has_mirrors.store(true, Ordering::Relaxed);
-    }
-    // Only the statistics show mirrors.
-    let page = read(api, host, &whole, limit).await?;
-    let has_mirrors = page.rows.iter().any(is_mirrored);
-    api.has_mirrors.store(has_mirrors, Ordering::Relaxed);
-    Ok(page)
+    let plain = format!("queues?disable_stats=true&columns={PLAIN},{MIRRORS}");
+    read(api, host, &plain, limit).await
 }
 
 /// Parses a short list in place, which is less work than handing it to another thread.

@@ -3,7 +3,7 @@
 
 use super::cluster::OneThing;
 use super::lists::{self, ROW};
-use super::{Api, expect_ok, rows};
+use super::{Api, expect_ok, gaps, rows};
 use crate::invocation::api::encoded;
 use crate::model::broker::{QueueFacts, QueuePage, QueueRow};
 use crate::model::name::{HostName, NodeName, QueueName, VhostName};
@@ -82,11 +82,8 @@ impl OneQueue {
     /// A queue whose node does not run is listed, but not found by its name (seen on 3.10.8). That must
     /// not count as deleted.
     async fn rule_out_down(&self, api: &Api, host: &HostName) -> Result<(), SourceFailure> {
-        let nodes = api
-            .get(host, "nodes?columns=name,running")
-            .await
-            .and_then(expect_ok);
-        if nodes.is_ok_and(|nodes| !rows::any_stopped(&nodes)) {
+        let stopped = gaps::stopped_members(api, host).await;
+        if stopped.is_some_and(|nodes| nodes.is_empty()) {
             return Ok(());
         }
         let all = lists::states(api, host, &encoded(self.vhost.0.raw())).await;

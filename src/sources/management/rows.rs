@@ -84,7 +84,7 @@ mod queue;
 mod report;
 
 pub(super) use client::{channels, connections};
-pub(super) use exporter::{Exporter, any_stopped, exporters};
+pub(super) use exporter::{Exporter, exporters, stopped};
 pub(super) use queue::{Known as KnownQueues, each_queue, queues, single as queue_row};
 pub(super) use report::queue;
 

@@ -182,7 +182,10 @@ fn ages(scene: &Scene<'_>) -> Vec<Span<'static>> {
     }
     let again = sweep.last().map_or("", |_| " again");
     let failure = failure.map(|why| format!("  not counted{again}: {why}"));
-    let existed = model.queues.last().and_then(|page| page.exist);
+    let existed = model
+        .queues
+        .last()
+        .and_then(|page| page.exist.and(page.exist.max(page.total)));
     let unlisted = model.queue_count(scene.at).zip(existed);
     let unlisted = unlisted.and_then(|(now, then)| now.checked_sub(then).filter(|more| *more > 0));
     let unlisted = unlisted.map(|more| format!("  {more} more are not listed yet"));

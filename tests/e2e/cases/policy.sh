@@ -4,6 +4,7 @@
 # reported before anything is sent.
 
 only_on "3.10 4.3" a_policy_is_set_proved_and_cleared
+only_on 3.10 policies_and_mirrors_are_seen_among_very_many_queues
 
 HA_TWO='{"ha-mode":"exactly","ha-params":2,"ha-sync-mode":"manual"}'
 
@@ -42,6 +43,8 @@ case_a_policy_is_set_proved_and_cleared() {
     local definition='{"max-length":1000}' key=max-length
     ! has_mirrors || definition='{"ha-mode":"all"}' key=ha-mode
     declare_queue orders classic
+    declare_queue paid quorum
+    eventually 30 "it has statistics" counts_ready paid 0
     record_requests
     rmqtop plan policy-set ha-all --pattern '^' --definition "$definition"
     expect_code 0
@@ -64,6 +67,7 @@ case_a_policy_is_set_proved_and_cleared() {
     expect_code 0
     expect_same "the policy by rabbitmqctl" "[\"^\",$definition,0,\"all\"]" "$(policy_by_ctl node2 ha-all)"
     expect "in force on the queue, as another node says" is_under orders ha-all
+    has_mirrors || expect "the run waited for the quorum queue" says 'in force on 2 queues'
     ! has_mirrors || expect "three copies" has_copies orders 3
     expect_writes 'PUT /api/policies/%2F/ha-all'
     rmqtop run policy-set ha-all --pattern '^' --definition "$definition" --execute
@@ -86,9 +90,37 @@ case_a_policy_is_set_proved_and_cleared() {
     expect_not "the password in the journal" grep -rqF "$(< "$LAB_STATE/password")" "$CASE_DIR/state"
 }
 
-lags() {
+has_replicas() { lists queues ".[0].replicas == \"$2\"" --filter "$1" --sort queue; }
+
+# They are listed without statistics, which lack what a policy sets before 4.3.
+case_policies_and_mirrors_are_seen_among_very_many_queues() {
+    declare_many 2010
+    declare_queue mail classic
+    put_message mail
+    expect_done policy-set cap --vhost many --pattern '000$' --definition '{"max-length":99}'
+    expect "where it applies" says 'cap is in force on 2 queues'
+    if has_mirrors; then
+        expect_done policy-set ha-two --pattern '^mail' --definition "$HA_TWO"
+        eventually 20 "its mirror lags" has_replicas mail '1/2 in sync'
+        expect "check reports it" lags mail
+        expect_done mirror-sync mail
+        expect "its mirror is in sync" has_replicas mail '2/2 in sync'
+        # Only this release applies the key to classic queues.
+        expect_done policy-set low --vhost many --pattern '999$' --definition '{"max-in-memory-length":9}'
+        expect "where that applies" says 'low is in force on 2 queues'
+    fi
+    api rabbit-node3 queues/%2F/lone -X PUT --data-binary \
+        '{"durable":true,"arguments":{"x-queue-type":"stream","x-initial-cluster-size":1}}'
+    eventually 30 "the stream has its replica" has_replicas lone 'single copy'
+    rmqtop plan stop-node rabbit-node3
+    expect_code 2
+    expect "why it is refused" says 'would lose the quorum of lone'
+    remove_many
+}
+
+lags() { # [queue]
     rmqtop check
-    says 'orders has no mirror in sync'
+    says "${1:-orders} has no mirror in sync"
 }
 
 case_mirrors_follow_the_release() {

@@ -38,12 +38,14 @@ pub(in crate::sources::management) fn exporters(answer: &Answer) -> Option<Vec<E
     running.map(exporter).collect()
 }
 
-/// Whether a member does not run.
-pub(in crate::sources::management) fn any_stopped(answer: &Answer) -> bool {
+/// The members that do not run.
+pub(in crate::sources::management) fn stopped(answer: &Answer) -> Vec<NodeName> {
     let nodes: Vec<Node<'_>> = serde_json::from_str(&answer.body).unwrap_or_default();
     nodes
         .iter()
-        .any(|node| wire::flag(node.running) == Some(false))
+        .filter(|node| wire::flag(node.running) == Some(false))
+        .filter_map(|node| wire::node(node.name))
+        .collect()
 }
 
 fn exporter(node: &Node<'_>) -> Option<Exporter> {

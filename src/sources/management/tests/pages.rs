@@ -147,22 +147,29 @@ async fn the_count_is_no_longer_trusted_once_the_tag_is_gone() {
     assert_eq!(bench.queues().await.exist, None);
 }
 
-/// Only the statistics show mirrors.
+/// Without statistics, a row of 3.10.8 has its mirrors, but only the name of its policy.
 #[tokio::test]
-async fn many_queues_with_mirrors_are_listed_with_statistics() {
+async fn a_long_list_has_mirrors_and_what_their_policy_sets() {
     let server = counting(3000).await;
-    let policy = r#","node":"rabbit@a","effective_policy_definition":{"ha-mode":"all"}"#;
-    without_statistics(&server, &rows(3000, policy)).await;
-    let mirror = r#","slave_nodes":["rabbit@b"]"#;
-    with_statistics(&server, &rows(3000, &format!("{policy}{mirror}"))).await;
-    let bench = bench(&[&server.uri()]);
-    // Only the first round has to find out that there are mirrors.
-    for requests in [2, 3, 4] {
-        let page = bench.queues().await;
-        assert!(page.rows.iter().all(|row| row.members.len() == 2));
-        let asked = asked(&server).await;
-        assert_eq!(asked.iter().filter(|it| *it == QUEUES).count(), requests);
-    }
+    let row = r#","node":"rabbit@a","policy":"ha","slave_nodes":["rabbit@b"]"#;
+    without_statistics(&server, &rows(3000, row)).await;
+    let policies = r#"[{"vhost":"other","name":"ha","pattern":"","definition":{"expires":1}},
+        {"vhost":"/","name":"ha","pattern":"","definition":{"ha-mode":"all"}}]"#;
+    Mock::given(path("/api/policies"))
+        .respond_with(json(200, policies))
+        .mount(&server)
+        .await;
+    let page = bench(&[&server.uri()]).queues().await;
+    let (first, last) = (&page.rows[0], &page.rows[2999]);
+    assert_eq!(last.members.len(), 2);
+    assert_eq!(
+        last.effective.as_ref().unwrap().raw(),
+        r#"{"ha-mode":"all"}"#
+    );
+    assert!(std::ptr::eq(
+        &raw const first.members,
+        &raw const last.members
+    ));
 }
 
 /// A node that fails even to count its queues has done no work, and is retried soon.
@@ -264,4 +271,21 @@ async fn a_queue_that_another_one_replaces_is_not_hidden() {
         .await;
     with_statistics(&server, &rows(2, counted)).await;
     assert!(listed(&server).await.is_whole());
+}
+
+/// The rows are those of 3.10.8 after `stop_app` on the leader.
+#[tokio::test]
+async fn a_stream_without_a_state_is_down_only_if_its_node_has_stopped() {
+    let server = counting(2).await;
+    let rows = r#"[{"name":"dead","vhost":"/","type":"stream","node":"rabbit@b"},
+        {"name":"new","vhost":"/","type":"stream","node":"rabbit@a"}]"#;
+    with_statistics(&server, rows).await;
+    let nodes = r#"[{"name":"rabbit@a","running":true},{"name":"rabbit@b","running":false}]"#;
+    Mock::given(path("/api/nodes"))
+        .respond_with(json(200, nodes))
+        .mount(&server)
+        .await;
+    let page = bench(&[&server.uri()]).queues().await;
+    let down = page.rows.iter().map(crate::model::queue::is_stopped);
+    assert_eq!(down.collect::<Vec<_>>(), [true, false]);
 }

@@ -3,7 +3,8 @@
 
 use super::Page;
 use crate::model::broker::QueueRow;
-use crate::model::policy::effect::{InForce, Policies, Ready};
+use crate::model::policy::Support;
+use crate::model::policy::effect::{InForce, Policies};
 use crate::model::policy::usage::{PolicyUse, Standing};
 use crate::model::subject::Subject;
 use crate::view::theme::Role;
@@ -73,8 +74,12 @@ impl Page<'_> {
             return;
         };
         let policies = app.model.policies.last().map_or(&[][..], Vec::as_slice);
-        let policies = Policies::of(policies, &it.policy.vhost);
-        let ready = it.rule.clone().map(Ready::new);
+        let policies = Policies::of(
+            policies,
+            &it.policy.vhost,
+            Support::of(&app.model, self.scene.at),
+        );
+        let ready = it.rule.as_ref().map(|rule| policies.parse(rule));
         let is_about = |row: &&QueueRow| {
             let is_under =
                 row.vhost == it.policy.vhost && row.policy.as_ref() == Some(&it.policy.name);
