@@ -279,7 +279,7 @@ fn stream(
     args: &ListArgs,
     out: &Out,
 ) -> anyhow::Result<()> {
-    if !export.has_statistics && args.columns.is_empty() {
+    if args.columns.is_empty() {
         say(ONLY_MESSAGES);
     }
     if let Some(gap) = export.extent.gap(list.pane) {

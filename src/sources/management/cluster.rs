@@ -2,7 +2,9 @@
 //! member that is not standalone, starting with the last one that answered. A node that has left
 //! its cluster answers only for itself.
 
-use super::{Api, POLICIES, QueueExport, clients, expect_ok, export, lists, prometheus, rows};
+use super::{
+    Api, POLICIES, QueueExport, clients, expect_ok, export, gaps, lists, prometheus, rows,
+};
 use crate::model::broker::QueuePage;
 use crate::model::name::HostName;
 use crate::model::observation::{
@@ -277,7 +279,9 @@ impl ClusterView {
             .ask_any(async |host| lists::count(&self.api, &host).await)
             .await;
         let count = said.outcome.ok()?.filter(|count| *count > FEW)?;
-        prometheus::whole(prometheus::depths(&self.api, &said.host).await?, count)
+        let (api, host) = (&self.api, &said.host);
+        let (all_run, rows) = tokio::join!(gaps::all_run(api, host), prometheus::depths(api, host));
+        prometheus::whole(rows.filter(|_| all_run)?, count)
     }
 
     fn nobody<T>(&self) -> Said<T> {

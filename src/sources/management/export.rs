@@ -2,7 +2,8 @@
 //! temporary file at the broker's pace, so a slow reader delays nobody and no time limit ends it; the rows
 //! are then parsed from there, a page at a time.
 
-use super::lists::{MIRRORS, PLAIN, ROW};
+use super::gaps::{self, Gaps, Supplement};
+use super::lists::{MIRRORS, PLAIN};
 use super::prometheus::{self, Counts};
 use super::{Api, expect_ok, rows, wire};
 use crate::model::broker::{QueuePage, QueueRow};
@@ -17,16 +18,17 @@ use std::fs::File;
 use std::io::{self, Read, Seek, Write};
 use tokio::task::spawn_blocking;
 
+const TOTALS: &str = ",messages,messages_ready,messages_unacknowledged&enable_queue_totals=true";
+
 /// A complete and valid list of queues, in a file that has no name.
 #[derive(Debug)]
 pub struct QueueExport {
     file: File,
     /// The message counts, if the list lacks them.
     counts: Option<Counts>,
+    supplement: Supplement,
     /// How many queues were listed, and how many exist.
     pub extent: Page<()>,
-    /// Whether the rows have all their statistics, and not only message counts.
-    pub has_statistics: bool,
 }
 
 impl QueueExport {
@@ -41,12 +43,14 @@ impl QueueExport {
     ) -> Result<(), E> {
         let page = |rows: Vec<QueueRow>| {
             let total = Some(rows.len() as u64);
-            QueuePage {
+            let mut page = QueuePage {
                 exist: total,
                 total,
                 rows,
                 ..QueuePage::default()
-            }
+            };
+            self.supplement.add_to(&mut page);
+            page
         };
         let (mut some, mut result) = (Vec::new(), Ok(()));
         self.file.rewind()?;
@@ -66,6 +70,19 @@ impl QueueExport {
         read.map_err(io::Error::from)?;
         each(page(some))
     }
+
+    /// The message counts that the list itself has.
+    fn listed_counts(&mut self) -> io::Result<Counts> {
+        let mut queues = Vec::new();
+        self.file.rewind()?;
+        rows::each_queue(&self.file, |row| {
+            let both = row.figures().ready.zip(row.figures().unacknowledged);
+            queues.extend(
+                both.map(|(ready, unacknowledged)| (row.fingerprint(), ready, unacknowledged)),
+            );
+        })?;
+        Ok(Counts::new(queues))
+    }
 }
 
 /// Lists the queues, of which `count` exist, in the cheapest way that includes their messages.
@@ -74,17 +91,16 @@ pub(super) async fn queues(
     host: &HostName,
     count: u64,
 ) -> Result<QueueExport, SourceFailure> {
+    let plain = format!("queues?disable_stats=true&columns={PLAIN},{MIRRORS}");
     let counts = prometheus::counts(api, host).await;
-    let totals = match counts {
-        Some(_) => "",
-        None => ",messages,messages_ready,messages_unacknowledged&enable_queue_totals=true",
-    };
-    let plain = format!("queues?disable_stats=true&columns={PLAIN},{MIRRORS}{totals}");
-    let (mut export, has_mirrors) = spool(api, host, &plain).await?;
-    if has_mirrors && counts.is_none() {
-        // A list with totals may be wrong about which mirrors are in sync.
-        (export, _) = spool(api, host, &format!("queues?columns={ROW}")).await?;
-        export.has_statistics = true;
+    let totals = if counts.is_some() { "" } else { TOTALS };
+    let (mut export, has_mirrors) = spool(api, host, &format!("{plain}{totals}")).await?;
+    // A list with totals may be wrong about which mirrors are in sync (3.10.8), and omits queues whose
+    // node has stopped (4.0.5). Then only its counts are used.
+    if counts.is_none() && (has_mirrors || !gaps::all_run(api, host).await) {
+        let counts = export.listed_counts().map_err(|error| unsaved(&error))?;
+        (export, _) = spool(api, host, &plain).await?;
+        export.counts = Some(counts);
     } else {
         export.counts = counts;
     }
@@ -109,35 +125,38 @@ impl<R: Read> Read for Tee<'_, R> {
     }
 }
 
+fn unsaved(error: &dyn std::fmt::Display) -> SourceFailure {
+    let text = format!("the list could not be saved in a temporary file: {error}");
+    SourceFailure::new(FailureKind::Local, text)
+}
+
 /// Saves a list and checks it; also returns whether it has mirrored queues.
 async fn spool(
     api: &Api,
     host: &HostName,
     path: &str,
 ) -> Result<(QueueExport, bool), SourceFailure> {
-    let local = |error: &dyn std::fmt::Display| {
-        let text = format!("the list could not be saved in a temporary file: {error}");
-        SourceFailure::new(FailureKind::Local, text)
-    };
-    let file = tempfile::tempfile().map_err(|error| local(&error))?;
+    let file = tempfile::tempfile().map_err(|error| unsaved(&error))?;
     let (into, mut pieces) = arriving();
     let reading = spawn_blocking(move || {
-        let mut has_mirrors = false;
+        let (mut has_mirrors, mut gaps) = (false, Gaps::default());
         let extent = rows::each_queue(Tee(&mut pieces, &file), |row| {
             has_mirrors |= is_mirrored(&row);
+            gaps.note(&row);
         });
         (
             extent.map_err(|error| (pieces.beginning(), error)),
             file,
             has_mirrors,
+            gaps,
         )
     });
     let listed = api.get_within(host, path, SourceKind::Statistics.spec().limit, Some(into));
     let answer = expect_ok(api.unless_held_up(host, listed).await?)?;
-    let (extent, file, has_mirrors) = reading.await.map_err(|error| local(&error))?;
+    let (extent, file, has_mirrors, gaps) = reading.await.map_err(|error| unsaved(&error))?;
     let extent = extent.map_err(|(beginning, error)| {
         if error.is_io() {
-            local(&error)
+            unsaved(&error)
         } else {
             wire::broken(&answer.subject, beginning, &error)
         }
@@ -145,8 +164,8 @@ async fn spool(
     let export = QueueExport {
         file,
         counts: None,
+        supplement: gaps.ask(api, host).await,
         extent,
-        has_statistics: false,
     };
     Ok((export, has_mirrors))
 }

@@ -4,7 +4,7 @@
 use super::lists::PLAIN;
 use super::{Api, POLICIES, expect_ok, rows};
 use crate::invocation::api::encoded;
-use crate::model::broker::{QueueFacts, QueuePage, QueueRow, QueueType};
+use crate::model::broker::{Policy, QueueFacts, QueueFigures, QueuePage, QueueRow, QueueType};
 use crate::model::name::{HostName, NodeName};
 use crate::model::queue::is_mirrored;
 use crate::model::text::Shown;
@@ -16,74 +16,200 @@ const LIMIT: Duration = Duration::from_secs(3);
 /// How many streams are asked for their replicas, one request each.
 const STREAMS: usize = 200;
 
+/// What a list lacks. It does not grow with the list, so a list can be noted as it streams by.
+#[derive(Debug, Default)]
+pub(super) struct Gaps {
+    /// What is known before anything is asked.
+    known: Supplement,
+    lacks_definitions: bool,
+    streams: Vec<QueueRow>,
+    needs_members: bool,
+}
+
+/// The answers that close the gaps of a list.
+#[derive(Debug, Default)]
+pub(super) struct Supplement {
+    is_short: bool,
+    policies: Vec<Policy>,
+    streams: Vec<QueueRow>,
+    stopped: Vec<NodeName>,
+}
+
+impl Gaps {
+    /// Notes what `row` lacks.
+    pub(super) fn note(&mut self, row: &QueueRow) {
+        self.lacks_definitions |= row.lacks_definition();
+        self.needs_members |= may_overstate_replicas(row)
+            || may_be_down(row, self.known.is_short)
+            || (lacks_state(row) && row.lacks_definition());
+        if !self.known.is_short && is_unplaced_stream(row) && self.streams.len() < STREAMS {
+            self.streams.push(row.clone());
+        }
+    }
+
+    /// Asks for what was noted, and for nothing else.
+    pub(super) async fn ask(self, api: &Api, host: &HostName) -> Supplement {
+        let mut found = self.known;
+        let all = async {
+            if self.lacks_definitions {
+                found.policies = policies(api, host).await.unwrap_or_default();
+            }
+            if self.needs_members {
+                found.stopped = stopped_members(api, host).await.unwrap_or_default();
+            }
+            for stream in &self.streams {
+                found.streams.extend(placed(stream, api, host).await);
+            }
+        };
+        let _in_time = timeout(LIMIT, all).await;
+        found
+    }
+}
+
+impl Supplement {
+    /// Completes the list, or a part of it.
+    pub(super) fn add_to(&self, page: &mut QueuePage) {
+        page.define(&self.policies);
+        for row in &mut page.rows {
+            let is_own = |it: &&QueueRow| it.name == row.name && it.vhost == row.vhost;
+            if is_unplaced_stream(row)
+                && let Some(own) = self.streams.iter().find(is_own)
+            {
+                *row.facts_mut() = QueueFacts::clone(own);
+            }
+            let has_stopped = |node| self.stopped.contains(node);
+            if row.leader.as_ref().is_some_and(has_stopped) && may_be_down(row, self.is_short) {
+                row.facts_mut().state = Some(Shown::new("down"));
+            }
+            if may_overstate_replicas(row) && row.online.iter().any(|it| self.stopped.contains(it))
+            {
+                row.facts_mut()
+                    .online
+                    .retain(|it| !self.stopped.contains(it));
+            }
+            // During an election, 4.0.5 reports a quorum queue as down and empty.
+            if row.state.as_ref().is_some_and(|it| it.raw() == "down")
+                && row.figures().messages == Some(0)
+            {
+                row.count(QueueFigures::default());
+            }
+        }
+    }
+}
+
 /// Adds all that is missing.
 pub(super) async fn fill(page: &mut QueuePage, api: &Api, host: &HostName) {
-    let all = async {
-        define(page, api, host).await;
-        if page.is_long() {
-            place_streams(page, api, host).await;
-        }
-        mark_down(page, api, host).await;
-    };
-    let _in_time = timeout(LIMIT, all).await;
+    let mut gaps = Gaps::default();
+    gaps.known.is_short = !page.is_long();
+    for row in &page.rows {
+        gaps.note(row);
+    }
+    gaps.ask(api, host).await.add_to(page);
 }
 
 /// Without statistics, 3.10.8 and 4.0.5 only name the policy of a queue. Adds what it sets; if that
 /// fails, it stays unknown.
 pub(super) async fn define(page: &mut QueuePage, api: &Api, host: &HostName) {
     if page.rows.iter().any(QueueRow::lacks_definition) {
-        let answer = api.get(host, POLICIES).await.and_then(expect_ok);
-        if let Ok(policies) = answer.and_then(|it| rows::policies(&it)) {
-            page.define(&policies);
-        }
+        page.define(&policies(api, host).await.unwrap_or_default());
     }
+}
+
+async fn policies(api: &Api, host: &HostName) -> Option<Vec<Policy>> {
+    let answer = api.get(host, POLICIES).await.and_then(expect_ok);
+    rows::policies(&answer.ok()?).ok()
 }
 
 fn is_unplaced_stream(row: &QueueRow) -> bool {
     row.queue_type == Some(QueueType::Stream) && row.members.is_empty()
 }
 
-/// On 3.10.8 only the statistics of a stream name its replicas.
-async fn place_streams(page: &mut QueuePage, api: &Api, host: &HostName) {
-    let streams = page.rows.iter_mut().filter(|row| is_unplaced_stream(row));
-    for row in streams.take(STREAMS).collect::<Vec<_>>() {
-        let (vhost, name) = (encoded(row.vhost.0.raw()), encoded(row.name.0.raw()));
-        let path = format!("queues/{vhost}/{name}?columns={PLAIN}");
-        let answer = api.get(host, &path).await.and_then(expect_ok);
-        if let Ok(own) = answer.and_then(|it| rows::queue_row(&it))
-            && !own.members.is_empty()
-        {
-            *row.facts_mut() = QueueFacts::clone(&own);
-        }
+/// A stream with its replicas. On 3.10.8 only its statistics name them; 4.0.5 omits them from a list
+/// with totals.
+async fn placed(row: &QueueRow, api: &Api, host: &HostName) -> Option<QueueRow> {
+    let (vhost, name) = (encoded(row.vhost.0.raw()), encoded(row.name.0.raw()));
+    let path = format!("queues/{vhost}/{name}?columns={PLAIN}");
+    let answer = api.get(host, &path).await.and_then(expect_ok);
+    let own = rows::queue_row(&answer.ok()?).ok()?;
+    (!own.members.is_empty()).then_some(own)
+}
+
+/// Without a majority, the coordinator of streams cannot record that a replica has stopped: 3.10.8 lists
+/// it as online for as long as that lasts.
+fn may_overstate_replicas(facts: &QueueFacts) -> bool {
+    facts.queue_type == Some(QueueType::Stream) && facts.online.len() > 1
+}
+
+/// Removes the replicas of stopped members from those that a single queue reports as online.
+pub(super) async fn correct_replicas(facts: &mut QueueFacts, api: &Api, host: &HostName) {
+    if may_overstate_replicas(facts)
+        && let Ok(Some(stopped)) = timeout(LIMIT, stopped_members(api, host)).await
+    {
+        facts.online.retain(|it| !stopped.contains(it));
     }
 }
 
-/// 3.10.8 does not call a stream or a mirrored queue `down` if its leader stops without a successor. Its
-/// row has no state, or is `live`.
-async fn mark_down(page: &mut QueuePage, api: &Api, host: &HostName) {
-    let is_short = !page.is_long();
-    let is_suspect = |row: &QueueRow| {
-        // In a short list, such a queue has lost its policy too.
-        let is_blank = is_short
-            && row.queue_type == Some(QueueType::Classic)
-            && row.figures().messages.is_none();
-        row.state.as_ref().is_none_or(|state| state.raw() == "live")
-            && (is_unplaced_stream(row)
-                || (row.members.len() == 1 && (is_blank || is_mirrored(row))))
-    };
-    if !page.rows.iter().any(is_suspect) {
-        return;
-    }
-    let stopped = stopped_members(api, host).await.unwrap_or_default();
-    for row in &mut page.rows {
-        if is_suspect(row) && row.leader.as_ref().is_some_and(|it| stopped.contains(it)) {
-            row.facts_mut().state = Some(Shown::new("down"));
-        }
-    }
+fn lacks_state(row: &QueueRow) -> bool {
+    row.state.as_ref().is_none_or(|state| state.raw() == "live")
+}
+
+/// 3.10.8 does not call a stream or a mirrored queue `down` if its leader stops without a successor.
+fn may_be_down(row: &QueueRow, is_short: bool) -> bool {
+    // In a short list, such a queue has lost its policy too.
+    let is_blank =
+        is_short && row.queue_type == Some(QueueType::Classic) && row.figures().messages.is_none();
+    lacks_state(row)
+        && (is_unplaced_stream(row) || (row.members.len() == 1 && (is_blank || is_mirrored(row))))
+}
+
+/// Whether every member is known to run. Otherwise the count of queues may lack those that are down.
+pub(super) async fn all_run(api: &Api, host: &HostName) -> bool {
+    stopped_members(api, host)
+        .await
+        .is_some_and(|it| it.is_empty())
 }
 
 /// The members that do not run, if the node of `host` tells.
 pub(super) async fn stopped_members(api: &Api, host: &HostName) -> Option<Vec<NodeName>> {
     let nodes = api.get(host, "nodes?columns=name,running").await;
     Some(rows::stopped(&nodes.and_then(expect_ok).ok()?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Gaps, Supplement, rows};
+    use crate::model::broker::QueueRow;
+    use crate::model::name::NodeName;
+    use crate::model::queue::{Trouble, trouble};
+
+    /// The row with these fields while only the member `r@a` runs.
+    fn completed(fields: &str) -> QueueRow {
+        let list =
+            format!(r#"[{{"vhost":"/","name":"q","members":["r@a","r@b","r@c"],{fields}}}]"#);
+        let mut page = rows::queues(list.as_bytes(), &mut rows::KnownQueues::default()).unwrap();
+        let (mut gaps, mut found) = (Gaps::default(), Supplement::default());
+        gaps.note(&page.rows[0]);
+        if gaps.needs_members {
+            found.stopped = ["r@b", "r@c"].map(|it| NodeName::parse(it).unwrap()).into();
+        }
+        found.add_to(&mut page);
+        page.rows.remove(0)
+    }
+
+    #[test]
+    fn a_replica_on_a_stopped_member_is_not_online() {
+        let row =
+            completed(r#""type":"stream","state":"running","node":"r@a","online":["r@a","r@c"]"#);
+        assert_eq!(trouble(&row), Some(Trouble::NoMajority));
+    }
+
+    #[test]
+    fn a_queue_that_is_down_is_not_known_to_be_empty() {
+        for (state, messages) in [("down", None), ("running", Some(0))] {
+            let row = completed(&format!(
+                r#""type":"quorum","state":"{state}","messages":0"#
+            ));
+            assert_eq!(row.figures().messages, messages);
+        }
+    }
 }

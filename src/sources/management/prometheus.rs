@@ -125,6 +125,15 @@ struct Nameless {
 }
 
 impl Counts {
+    /// Takes the fingerprint, the ready and the unacknowledged messages of each queue.
+    pub(super) fn new(mut queues: Vec<(u64, u64, u64)>) -> Self {
+        queues.sort_unstable();
+        Self(vec![Nameless {
+            queues,
+            ..Nameless::default()
+        }])
+    }
+
     /// The counts of a queue. A former leader may report it too, so its leader comes first.
     pub(super) fn of(&self, row: &QueueRow) -> Option<QueueFigures> {
         let key = row.fingerprint();

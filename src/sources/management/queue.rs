@@ -74,6 +74,7 @@ impl OneThing for OneQueue {
                 report.facts = QueueFacts::clone(&row);
             }
         }
+        gaps::correct_replicas(&mut report.facts, api, host).await;
         Ok(Payload::Queue(Box::new(report)))
     }
 }
