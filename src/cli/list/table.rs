@@ -99,18 +99,10 @@ impl Table<'_> {
         Ok(to.flush()?)
     }
 
-    fn text_rows(&self, to: &mut impl Write, widths: &[usize]) -> anyhow::Result<()> {
+    fn text_rows(&self, to: &mut impl Write, places: &[Place]) -> anyhow::Result<()> {
         for row in self.index {
-            let cells = self.cells(*row).zip(widths);
-            let cells = cells.map(|(value, width)| {
-                let word = word(&value, "–");
-                let gap = " ".repeat(width.saturating_sub(text::width(&word)));
-                if matches!(value, Value::Number(_) | Value::Signed(_) | Value::Rate(_)) {
-                    format!("{gap}{word}")
-                } else {
-                    format!("{word}{gap}")
-                }
-            });
+            let cells = self.cells(*row).zip(places);
+            let cells = cells.map(|(value, place)| place.padded(&word(&value, "–")));
             let line = cells.collect::<Vec<_>>().join("  ");
             writeln!(to, "{}", line.trim_end())?;
         }
@@ -118,34 +110,54 @@ impl Table<'_> {
     }
 }
 
+/// The room of one column of text.
+struct Place {
+    width: usize,
+    has_numbers: bool,
+}
+
+impl Place {
+    fn padded(&self, word: &str) -> String {
+        let gap = " ".repeat(self.width.saturating_sub(text::width(word)));
+        if self.has_numbers {
+            format!("{gap}{word}")
+        } else {
+            format!("{word}{gap}")
+        }
+    }
+}
+
 /// Writes a list that may come in several parts.
 pub(super) struct Printer {
     format: Format,
-    /// The width of each column of text.
-    widths: Vec<usize>,
+    places: Vec<Place>,
     /// How many rows were written; `None` before the first part.
     written: Option<usize>,
 }
 
 impl Printer {
     pub(super) fn new(format: Format) -> Self {
-        let (widths, written) = (Vec::new(), None);
+        let (places, written) = (Vec::new(), None);
         Self {
             format,
-            widths,
+            places,
             written,
         }
     }
 
     /// Widens the columns for these rows. Text needs this for every part before the first is printed.
     pub(super) fn measure(&mut self, table: &Table<'_>) {
-        if self.widths.is_empty() {
-            self.widths
-                .extend(table.columns.iter().map(|name| name.len()));
+        if self.places.is_empty() {
+            self.places.extend(table.columns.iter().map(|name| Place {
+                width: name.len(),
+                has_numbers: false,
+            }));
         }
         for row in table.index {
-            for (width, value) in self.widths.iter_mut().zip(table.cells(*row)) {
-                *width = text::width(&word(&value, "–")).max(*width);
+            for (place, value) in self.places.iter_mut().zip(table.cells(*row)) {
+                place.width = text::width(&word(&value, "–")).max(place.width);
+                place.has_numbers |=
+                    matches!(value, Value::Number(_) | Value::Signed(_) | Value::Rate(_));
             }
         }
     }
@@ -166,9 +178,8 @@ impl Printer {
             // The ids of columns need no quotes.
             Format::Csv => writeln!(to, "{}", table.columns.join(","))?,
             Format::Table => {
-                let heading = table.columns.iter().zip(&self.widths);
-                let heading =
-                    heading.map(|(name, width)| format!("{:<width$}", name.to_uppercase()));
+                let heading = table.columns.iter().zip(&self.places);
+                let heading = heading.map(|(name, place)| place.padded(&name.to_uppercase()));
                 let heading = heading.collect::<Vec<_>>().join("  ");
                 let heading = heading.trim_end();
                 writeln!(
@@ -181,7 +192,7 @@ impl Printer {
         match self.format {
             Format::Json => table.json_rows(to, before.unwrap_or(0)),
             Format::Csv => table.csv_rows(to),
-            Format::Table => table.text_rows(to, &self.widths),
+            Format::Table => table.text_rows(to, &self.places),
         }
     }
 
