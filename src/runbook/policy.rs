@@ -5,6 +5,7 @@ mod typing;
 mod words;
 
 use super::arg;
+use super::judge::policy::{is_under, lacks};
 use super::judge::rule::{check, known};
 use super::prelude::*;
 use crate::invocation::api::{ApiAddress, ApiCall};
@@ -88,7 +89,12 @@ pub(super) static SET: RunbookSpec = RunbookSpec {
     }),
     tier: |_| Tier::Change,
     foretells: typing::foretells,
-    asks: &[Ask::Queues, Ask::Of(SourceKind::User), Ask::Messages],
+    asks: &[
+        Ask::Queues,
+        Ask::Of(SourceKind::User),
+        Ask::Of(SourceKind::OperatorPolicies),
+        Ask::Messages,
+    ],
     ..USUAL
 };
 
@@ -212,6 +218,15 @@ pub(super) fn set(target: Target<'_>, rule: &PolicyRule) -> Result<Plan, Refusal
     check(&mut checks, target, &ready);
     let before = Policies::of(known(target), vhost, support);
     let (rows, _) = target.model.queue_rows(target.now);
+    let is_set = Question::policy_is(rule);
+    let in_force = Question::policy_in_force(rule, target.node);
+    let behind: Vec<_> = rows
+        .iter()
+        .filter(|row| lacks(&before, row, rule))
+        .collect();
+    if !behind.is_empty() {
+        return only_waiting(checks, target, &behind, [is_set, in_force]);
+    }
     let after = before.with(rule);
     let preview = preview(&before, &after, &ready, rows);
     let mut blast = words::of_set(target, rule, &preview);
@@ -221,8 +236,8 @@ pub(super) fn set(target: Target<'_>, rule: &PolicyRule) -> Result<Plan, Refusal
     let call = ApiCall::SetPolicy { rule: rule.clone() };
     let step = asks(target, "policy-set", title, DEADLINE, call)
         .only_if(may_change(target, &before, vhost, name))
-        .proved_by([Question::policy_is(rule)])
-        .and_until([Question::policy_in_force(rule, target.node)]);
+        .proved_by([is_set])
+        .and_until([in_force]);
     Ok(checks.plan(target, blast, vec![step])?.undone_with(back))
 }
 
@@ -236,6 +251,12 @@ pub(super) fn clear(
     checks.make(&MAY_CHANGE_POLICIES, target);
     let before = Policies::of(known(target), vhost, Support::of(target.model, target.now));
     let (rows, _) = target.model.queue_rows(target.now);
+    let is_gone = Question::no_policy(vhost, name);
+    let nowhere = Question::policy_nowhere(vhost, name, target.node);
+    let under: Vec<_> = rows
+        .iter()
+        .filter(|row| is_under(row, vhost, name))
+        .collect();
     let back = way_back(&before, vhost, name);
     let blast = match before.named(name) {
         Some(rule) => {
@@ -247,7 +268,8 @@ pub(super) fn clear(
             blast
         }
         None if before.unread.contains(name) => vec![words::unread(known(target), name)],
-        None => vec![words::absent(&before, vhost, name)],
+        None if under.is_empty() => vec![words::absent(&before, vhost, name)],
+        None => return only_waiting(checks, target, &under, [is_gone, nowhere]),
     };
     let title = format!("remove the policy {name} of vhost {vhost}");
     let before = may_change(target, &before, vhost, name);
@@ -257,9 +279,24 @@ pub(super) fn clear(
     };
     let step = asks(target, "policy-clear", title, DEADLINE, call)
         .only_if(before)
-        .proved_by([Question::no_policy(vhost, name)])
-        .and_until([Question::policy_nowhere(vhost, name, target.node)]);
+        .proved_by([is_gone])
+        .and_until([nowhere]);
     Ok(checks.plan(target, blast, vec![step])?.undone_with(back))
+}
+
+/// The plan for a change that was made before, but that some queues do not report. Their statistics may
+/// only be late, so it waits, and does not refuse.
+fn only_waiting(
+    mut checks: Checks<'_>,
+    target: Target<'_>,
+    behind: &[&QueueRow],
+    proof: [Question; 2],
+) -> Result<Plan, Refusal> {
+    let title = "wait until the queues follow the policies".to_owned();
+    let step = target
+        .step("await-policy", title, DEADLINE)
+        .proved_by(proof);
+    checks.plan(target, vec![words::behind(behind)], vec![step])
 }
 
 /// The action that restores a policy's current state; `None` if the policy cannot be read.

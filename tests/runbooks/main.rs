@@ -53,6 +53,8 @@ mod plans;
 #[cfg(test)]
 mod policy;
 #[cfg(test)]
+mod policy_gaps;
+#[cfg(test)]
 mod power;
 #[cfg(test)]
 mod preview;

@@ -4,8 +4,11 @@
 
 use super::pattern::Pattern;
 use super::{Definition, PolicyName, PolicyRule, Support};
+use crate::model::Model;
 use crate::model::broker::{Policy, QueueRow, QueueType};
+use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
+use crate::model::queue::is_unavailable;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -141,6 +144,35 @@ impl Policies {
             _ => InForce::Chance(first),
         }
     }
+
+    /// The name of the policy that must be in force on `row`, if that is certain.
+    fn winner(&self, row: &QueueRow) -> Option<PolicyName> {
+        match self.in_force(row) {
+            InForce::One(rule) => Some(rule.name.clone()),
+            InForce::Nothing | InForce::Chance(_) => None,
+        }
+    }
+
+    /// The policy that `row` is under. A queue that is down reports none on 3.10.8 and 4.0.5.
+    pub fn policy_of(&self, row: &QueueRow) -> Option<PolicyName> {
+        let reported = row.policy.clone().map(PolicyName);
+        reported.or_else(|| is_unavailable(row).then(|| self.winner(row))?)
+    }
+
+    /// The operator policies of `vhost`, as far as they are known.
+    pub fn of_operators(model: &Model, vhost: &VhostName, now: Moment) -> Self {
+        let known = model
+            .operator_policies
+            .last()
+            .map_or(&[][..], Vec::as_slice);
+        Self::of(known, vhost, Support::of(model, now))
+    }
+
+    /// Which of these operator policies `row` is under. Long lists omit it on 3.10.8 and 4.0.5.
+    pub fn operator_policy_of(&self, row: &QueueRow) -> Option<PolicyName> {
+        let reported = row.operator_policy.clone().map(PolicyName);
+        reported.or_else(|| self.winner(row))
+    }
 }
 
 /// The effect of a policy change on queues that are affected in the same way.
@@ -195,7 +227,8 @@ pub fn preview<'a>(
     let mut preview = Preview::default();
     for row in rows {
         let is_for = changed.is_for(row);
-        let had = row.policy.as_ref() == Some(&changed.rule.name.0);
+        let had = row.vhost == changed.rule.vhost
+            && before.policy_of(row).as_ref() == Some(&changed.rule.name);
         if is_for.is_none() {
             preview.unclear += 1;
         }
@@ -222,7 +255,7 @@ pub fn preview<'a>(
 }
 
 fn shift(before: &Policies, after: &Policies, row: &QueueRow) -> Shift {
-    let from = row.policy.clone().map(PolicyName);
+    let from = before.policy_of(row);
     let keys =
         |rule: Option<&PolicyRule>| rule.map_or_else(BTreeMap::new, |rule| rule.definition.keys());
     let was = keys(from.as_ref().and_then(|name| before.named(name)));

@@ -210,14 +210,31 @@ fn has(row: &QueueRow, rule: &PolicyRule) -> bool {
     sets && row.policy.as_ref() == Some(&rule.name.0)
 }
 
+/// Whether `rule` is among `policies` and wins on this queue, which works but does not have it.
+pub(crate) fn lacks(policies: &Policies, row: &QueueRow, rule: &PolicyRule) -> bool {
+    policies.in_force(row) == InForce::One(rule) && will_report(row) && !has(row, rule)
+}
+
+/// Whether the queue reports this policy.
+pub(crate) fn is_under(row: &QueueRow, vhost: &VhostName, name: &PolicyName) -> bool {
+    row.vhost == *vhost && row.policy.as_ref() == Some(&name.0)
+}
+
 pub(crate) fn nowhere(
     Others { said, by, .. }: &Others<'_>,
     vhost: &VhostName,
     name: &PolicyName,
 ) -> Answer {
-    let is_under = |row: &&QueueRow| row.vhost == *vhost && row.policy.as_ref() == Some(&name.0);
+    let mut silent = 0;
     for (host, view) in said {
-        let mut still = view.queues.rows.iter().filter(is_under).peekable();
+        let own = view.queues.rows.iter().filter(|row| row.vhost == *vhost);
+        silent = own.filter(|row| is_unavailable(row)).count().max(silent);
+        let mut still = view
+            .queues
+            .rows
+            .iter()
+            .filter(|row| is_under(row, vhost, name))
+            .peekable();
         if still.peek().is_some() {
             let still = some(still.map(|row| &row.name));
             return no(format!(
@@ -225,7 +242,11 @@ pub(crate) fn nowhere(
             ));
         }
     }
-    yes(format!("{name} is in force on no queue, {by}"))
+    let doubt = match silent {
+        0 => String::new(),
+        some => format!("; not confirmed for {} (unavailable)", count(some, "queue")),
+    };
+    yes(format!("{name} is in force on no queue, {by}{doubt}"))
 }
 
 pub(crate) fn in_sync(

@@ -216,7 +216,8 @@ pub(super) fn foretells(asked: Asked<'_>) -> Vec<Hint> {
     let (after, ready) = (before.with(rule), before.parse(rule));
     let preview = preview(&before, &after, &ready, rows);
     let mut effects = words::effects(&preview);
-    effects.extend(words::capped(rows, rule, &preview));
+    let operators = Policies::of_operators(asked.model, &rule.vhost, asked.now);
+    effects.extend(words::capped(&operators, rows, rule, &preview));
     let mut hints: Vec<Hint> = doubts.chain(effects.into_iter().map(Hint::Fact)).collect();
     if hints.is_empty() {
         hints.push(Hint::Fact("no queue changes".to_owned()));

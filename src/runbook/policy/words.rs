@@ -6,7 +6,8 @@ use crate::model::broker::{Policy, QueueFigures};
 use crate::model::format::{age, bytes};
 use crate::model::list::Tally;
 use crate::model::policy::effect::{Policies, Preview, Shift};
-use crate::model::policy::{ApplyTo, PolicyName, PolicyRule};
+use crate::model::policy::{ApplyTo, PolicyName, PolicyRule, Support};
+use crate::model::queue::is_unavailable;
 use crate::runbook::prelude::*;
 use serde_json::Value;
 
@@ -17,7 +18,10 @@ pub(super) fn of_set(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -
         sentences
             .push("no existing queue changes; it may apply to queues declared later".to_owned());
     }
-    sentences.extend(capped(target.model.queue_rows(target.now).0, rule, preview));
+    sentences.extend(missed(target, &rule.vhost, preview));
+    let operators = Policies::of_operators(target.model, &rule.vhost, target.now);
+    let (rows, _) = target.model.queue_rows(target.now);
+    sentences.extend(capped(&operators, rows, rule, preview));
     sentences.extend(losses(target, rule, preview));
     sentences.extend(not_listed(target));
     let exchanges = match rule.apply_to {
@@ -33,6 +37,41 @@ pub(super) fn of_set(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -
     sentences
 }
 
+/// Sending the same policy again does nothing (seen on 3.10.8).
+const CATCH_UP: &str =
+    "RabbitMQ applies all policies again when any policy of the vhost changes, even in priority";
+
+/// On 3.10.8 a classic queue returns with the policy that it had when it went down. 4.0.5 updates it.
+fn missed(target: Target<'_>, vhost: &VhostName, preview: &Preview) -> Option<String> {
+    if Support::of(target.model, target.now) != Support::Early {
+        return None;
+    }
+    let mut rows = shifted_rows(target, vhost, preview);
+    rows.retain(|row| row.queue_type == Some(QueueType::Classic) && is_unavailable(row));
+    let names = names(&rows, |_| true)?;
+    Some(format!(
+        "on this release a classic queue that is down misses this change, even after it returns: \
+         {names}; {CATCH_UP}"
+    ))
+}
+
+/// The text for a change that the cluster has already, but these queues have not.
+pub(super) fn behind(rows: &[&QueueRow]) -> String {
+    let names = some(rows.iter().map(|row| &row.name));
+    format!(
+        "this change was made before, but has not reached {names}; the run only waits for that. \
+         A queue may miss a change while it is down; {CATCH_UP}"
+    )
+}
+
+/// The queues for which something changes.
+fn shifted_rows<'a>(target: Target<'a>, vhost: &VhostName, preview: &Preview) -> Vec<&'a QueueRow> {
+    let moved: BTreeSet<&QueueName> = preview.shifts.values().flatten().collect();
+    let rows = target.model.queue_rows(target.now).0.iter();
+    rows.filter(|row| row.vhost == *vhost && moved.contains(&row.name))
+        .collect()
+}
+
 /// The queues that come under `rule`.
 fn coming<'a>(rows: &'a [QueueRow], rule: &PolicyRule, preview: &Preview) -> Vec<&'a QueueRow> {
     let coming = preview.shifts.iter();
@@ -43,9 +82,14 @@ fn coming<'a>(rows: &'a [QueueRow], rule: &PolicyRule, preview: &Preview) -> Vec
 }
 
 /// Says where an operator policy may override `rule` (RabbitMQ documentation, Operator Policies).
-pub(super) fn capped(rows: &[QueueRow], rule: &PolicyRule, preview: &Preview) -> Option<String> {
+pub(super) fn capped(
+    operators: &Policies,
+    rows: &[QueueRow],
+    rule: &PolicyRule,
+    preview: &Preview,
+) -> Option<String> {
     let mut rows = coming(rows, rule, preview);
-    rows.retain(|row| row.operator_policy.is_some());
+    rows.retain(|row| operators.operator_policy_of(row).is_some());
     let names = names(&rows, |_| true)?;
     Some(format!(
         "an operator policy applies too, and the lower limit wins: {names}"
@@ -165,6 +209,7 @@ pub(super) fn of_clear(target: Target<'_>, rule: &PolicyRule, preview: &Preview)
         let name = &rule.name;
         sentences.push(format!("{name} is in force on no queue that is listed"));
     }
+    sentences.extend(missed(target, &rule.vhost, preview));
     sentences.extend(not_listed(target));
     if matches!(rule.apply_to, ApplyTo::All | ApplyTo::Exchanges) {
         sentences.push("exchanges lose it too; they are not listed here".to_owned());
@@ -222,13 +267,8 @@ fn blocked(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -> Option<S
     if keys.get("ha-sync-mode") != Some(&automatic) {
         return None;
     }
-    let moved: BTreeSet<&QueueName> = preview.shifts.values().flatten().collect();
-    let messages: Tally = target
-        .model
-        .queue_rows(target.now)
-        .0
+    let messages: Tally = shifted_rows(target, &rule.vhost, preview)
         .iter()
-        .filter(|row| row.vhost == rule.vhost && moved.contains(&row.name))
         .map(|row| row.figures().messages)
         .collect();
     Some(format!(

@@ -5,6 +5,7 @@
 
 only_on "3.10 4.3" a_policy_is_set_proved_and_cleared
 only_on 3.10 policies_and_mirrors_are_seen_among_very_many_queues
+only_on 3.10 a_policy_changes_while_its_queue_is_down
 
 HA_TWO='{"ha-mode":"exactly","ha-params":2,"ha-sync-mode":"manual"}'
 
@@ -97,12 +98,15 @@ case_policies_and_mirrors_are_seen_among_very_many_queues() {
     declare_many 2010
     declare_queue mail classic
     put_message mail
+    ctl node1 set_operator_policy -p many limit '1000$' '{"max-length":50}' --apply-to queues
     expect_done policy-set cap --vhost many --pattern '000$' --definition '{"max-length":99}'
     expect "where it applies" says 'cap is in force on 2 queues'
+    expect "the operator policy" says 'an operator policy applies too'
     if has_mirrors; then
         expect_done policy-set ha-two --pattern '^mail' --definition "$HA_TWO"
         eventually 20 "its mirror lags" has_replicas mail '1/2 in sync'
         expect "check reports it" lags mail
+        expect "an export has both facts" exports mail '.replicas == "1/2 in sync" and .ready == 1'
         expect_done mirror-sync mail
         expect "its mirror is in sync" has_replicas mail '2/2 in sync'
         # Only this release applies the key to classic queues.
@@ -115,7 +119,38 @@ case_policies_and_mirrors_are_seen_among_very_many_queues() {
     rmqtop plan stop-node rabbit-node3
     expect_code 2
     expect "why it is refused" says 'would lose the quorum of lone'
+    expect "an export has the replica" exports lone '.replicas == "single copy"'
+    ctl node3 stop_app
+    eventually 30 "an export has the fault" exports lone '.state | IN("down", "no replica", "no majority")'
+    ctl node3 start_app
     remove_many
+}
+
+# Without --sort, a long list is printed while it is read.
+exports() { lists queues ".[0] | $2" --filter "$1"; } # queue condition
+
+plans_to_wait() {
+    rmqtop plan policy-clear cap
+    says 'has not reached late'
+}
+
+case_a_policy_changes_while_its_queue_is_down() {
+    api rabbit-node3 queues/%2F/late -X PUT --data-binary '{"durable":true,"arguments":{"x-queue-type":"classic"}}'
+    expect_done policy-set cap --pattern '^late' --definition '{"max-length":9}'
+    ctl node3 stop_app
+    expect_done policy-clear cap
+    expect "what it loses" says 'loses max-length=9: late'
+    expect "what is not proved" says 'not confirmed for 1 queue'
+    [[ $RELEASE != 3.10 ]] || expect "the warning" says 'misses this change'
+    ctl node3 start_app
+    if [[ $RELEASE == 3.10 ]]; then
+        expect_same "the policy that the broker kept" cap "$(ctl node2 list_queues policy --no-table-headers)"
+        eventually 30 "a second plan says so" plans_to_wait
+        # The remedy that the plan names.
+        expect_done policy-set other --pattern '^other' --definition '{"max-length":9}'
+    fi
+    expect_done policy-clear cap
+    expect_same "its policy" "" "$(ctl node2 list_queues policy --no-table-headers)"
 }
 
 lags() { # [queue]

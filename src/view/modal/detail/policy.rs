@@ -6,6 +6,7 @@ use crate::model::broker::QueueRow;
 use crate::model::policy::Support;
 use crate::model::policy::effect::{InForce, Policies};
 use crate::model::policy::usage::{PolicyUse, Standing};
+use crate::model::queue::is_unavailable;
 use crate::model::subject::Subject;
 use crate::view::theme::Role;
 use crate::view::words;
@@ -97,20 +98,28 @@ impl Page<'_> {
                 force",
             );
         }
-        self.some(&rows, LISTED, |page, row| page.policy_queue(row, &policies));
+        let operators =
+            Policies::of_operators(&self.scene.app.model, &it.policy.vhost, self.scene.at);
+        self.some(&rows, LISTED, |page, row| {
+            page.policy_queue(row, &policies, &operators);
+        });
     }
 
     /// A queue with the policy in force on it, as the broker reports it, and its settings.
-    fn policy_queue(&mut self, row: &QueueRow, policies: &Policies) {
+    fn policy_queue(&mut self, row: &QueueRow, policies: &Policies, operators: &Policies) {
         let name = row.name.to_string();
         let mut spans = match &row.policy {
             Some(policy) => vec![self.scene.span_raw(Role::Text, policy.to_string())],
+            None if is_unavailable(row) => vec![
+                self.scene
+                    .span(Role::Unknown, "not known: the queue is unavailable"),
+            ],
             None => vec![self.scene.span(Role::Unknown, "none yet")],
         };
         if let Some(effective) = &row.effective {
             spans.push(self.scene.span_raw(Role::Dim, format!("  {effective}")));
         }
-        if let Some(operator) = &row.operator_policy {
+        if let Some(operator) = operators.operator_policy_of(row) {
             let words = format!("  with operator policy {operator}");
             spans.push(self.scene.span_raw(Role::Dim, words));
         }

@@ -11,7 +11,7 @@ use crate::model::freshness_limit;
 use crate::model::observation::{FailureKind, SourceKind};
 use crate::model::queue::report::{Binding, Consumer, QueueReport, SAMPLE};
 use crate::model::queue::settings::{Origin, Setting};
-use crate::model::queue::{is_mirrored, is_stopped, may_hide_mirrors, trouble};
+use crate::model::queue::{is_mirrored, is_stopped, is_unavailable, may_hide_mirrors, trouble};
 use crate::model::reading::{Freshness, Reading};
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
@@ -48,14 +48,7 @@ pub(super) fn detail(page: &mut Page<'_>, thing: &Subject) {
     backlog(page, listed, row);
     replicas(page, row);
     messages(page, row, report.filter(|_| latest.is_some()));
-    page.heading("Policy");
-    for (label, policy) in [
-        ("policy", &row.policy),
-        ("operator policy", &row.operator_policy),
-    ] {
-        let name = policy.as_ref().map_or("none", Shown::as_str);
-        page.figure(label, Some(name.to_owned()));
-    }
+    policies(page, row, latest.is_some() || !app.model.counts_apart);
     let Some(report) = report else {
         return say_why(page, listed, reading);
     };
@@ -74,6 +67,23 @@ pub(super) fn detail(page: &mut Page<'_>, thing: &Subject) {
         set(page, setting);
     }
     bindings(page, &report.bindings);
+}
+
+/// Only the statistics of a working queue prove that it has no policy of either kind.
+fn policies(page: &mut Page<'_>, row: &QueueRow, has_statistics: bool) {
+    page.heading("Policy");
+    let absent = if has_statistics && !is_unavailable(row) {
+        "none"
+    } else {
+        "not reported"
+    };
+    for (label, policy) in [
+        ("policy", &row.policy),
+        ("operator policy", &row.operator_policy),
+    ] {
+        let name = policy.as_ref().map_or(absent, Shown::as_str);
+        page.figure(label, Some(name.to_owned()));
+    }
 }
 
 fn state(page: &mut Page<'_>, row: &QueueRow, report: Option<&QueueReport>) {
