@@ -81,7 +81,8 @@ impl Engine {
         let state = self.state.open()?;
         let holder = holder(seen);
         let lock = ClusterLock::take(&state, &seen.plan.cluster, &holder)?;
-        let hosts = HostLocks::take(&seen.plan, &self.links, permit, &holder).await?;
+        let hosts = HostLocks::take(&seen.plan, &self.links, permit, &holder).await;
+        let hosts = hosts.map_err(|error| StartError::of_resuming(error, &seen.run))?;
         self.bring_home(&state, seen, &hosts).await?;
         let reopened = reopen(&state, seen)?;
         Ok(Prepared {
@@ -158,6 +159,17 @@ pub enum StartError {
     /// Another run has locked a host, or a host cannot be locked.
     #[error(transparent)]
     Host(#[from] HostLockError),
+    /// A run cannot be resumed, because a host that its steps use cannot be reached.
+    #[error(
+        "{error}; this run needs that host: resume it when the host is back, or close it \
+         (rmqtop abandon {run}) and plan again"
+    )]
+    HostGone {
+        /// Which host, and why.
+        error: HostLockError,
+        /// Which run.
+        run: RunId,
+    },
     /// A node does not return the definitions that must be copied: no copy, no action.
     #[error("copy the definitions of {node}: {failure}")]
     Definitions {
@@ -181,6 +193,15 @@ pub enum StartError {
 }
 
 impl StartError {
+    fn of_resuming(error: HostLockError, run: &RunId) -> Self {
+        if matches!(error, HostLockError::Failed { .. }) {
+            let run = run.clone();
+            Self::HostGone { error, run }
+        } else {
+            Self::Host(error)
+        }
+    }
+
     /// The outcome of a run that ended this way, for its followers.
     pub fn outcome(&self) -> RunOutcome {
         if matches!(self, Self::Stopped) {
@@ -238,6 +259,22 @@ fn holder(record: &RunRecord) -> Holder {
 mod tests {
     use super::{StartError, unless_stopped, user};
     use crate::executor::control::{Controller, channel};
+
+    #[test]
+    fn a_run_whose_host_is_gone_can_be_abandoned() {
+        let host = crate::model::name::HostName::parse("mq1").unwrap();
+        let source = crate::remote::outcome::RemoteError {
+            destination: super::Shown::new("mq1"),
+            kind: crate::model::observation::FailureKind::Lost,
+            message: super::Shown::new("no route"),
+        };
+        let error = super::HostLockError::Failed { host, source };
+        let said = StartError::of_resuming(error, &super::RunId("r1".to_owned())).to_string();
+        assert!(
+            said.starts_with("lock mq1: ") && said.contains("rmqtop abandon r1"),
+            "{said}"
+        );
+    }
 
     #[test]
     fn user_name_falls_back_from_the_environment_to_the_system() {
