@@ -51,6 +51,39 @@ fn a_queue_that_is_down_is_not_empty_and_has_not_grown_when_it_returns() {
 }
 
 #[test]
+fn a_queue_that_is_down_may_have_a_policy() {
+    let mut scene = Scene::healthy("4.0.5");
+    let mut stage = Stage::on(&scene);
+    lists(&mut scene, &mut stage, None);
+    stage.types("3/mail");
+    stage.press("enter enter");
+    shows(
+        &stage.text(200, 50),
+        &[&["operator policy", "not reported"]],
+    );
+}
+
+/// A baseline is taken about once a minute; the election hits each poll around that time.
+#[test]
+fn a_queue_that_seems_empty_during_an_election_has_not_grown() {
+    for election in 28..35 {
+        let mut scene = Scene::healthy("4.0.5");
+        let mut stage = Stage::on(&scene);
+        stage.app.changes = rmqtop::app::changes::Changes::default();
+        for poll in 0..70 {
+            lists(
+                &mut scene,
+                &mut stage,
+                Some(if poll == election { 0 } else { 5600 }),
+            );
+            assert_eq!(stage.app.changes.depth.growing, [], "{election}, {poll}");
+        }
+        lists(&mut scene, &mut stage, Some(5700));
+        assert_eq!(stage.app.changes.depth.growing.len(), 1);
+    }
+}
+
+#[test]
 fn an_alarm_marks_its_node_without_statistics_too() {
     let mut scene = Scene::healthy("4.3.6");
     for by in 0..3 {

@@ -228,4 +228,10 @@ fn queues_that_are_newer_than_a_long_list_are_counted() {
     let mut stage = Stage::on(&scene);
     stage.press("3");
     shows(&stage.text(200, 50), &[&["7 more are not listed yet"]]);
+    // Queues that are down are listed, but were not counted.
+    let mut page = scene.model.queues.last().unwrap().clone();
+    page.exist = Some(2000);
+    scene.sees(0, Payload::Queues(page));
+    stage.shows(&scene);
+    shows(&stage.text(200, 50), &[&[" 7 more are not listed yet"]]);
 }

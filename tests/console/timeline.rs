@@ -69,6 +69,30 @@ fn leaders_move_because_of_the_member_that_they_leave() {
 }
 
 #[test]
+fn a_leader_move_gets_a_cause_that_is_seen_a_moment_later() {
+    let (mut scene, mut changes) = (app_stopped(), Changes::default());
+    let findings = rmqtop::findings::all(&scene.model, scene.now);
+    for (leader, known) in [(2, &[][..]), (0, &[]), (0, &findings)] {
+        let mut page = queues::with_ready(&[("paid", 1)]);
+        page.rows[0].facts_mut().leader = Some(scene.model.members()[leader].clone());
+        (page.total, page.exist) = (Some(1), Some(1));
+        scene.sees(0, Payload::Queues(page));
+        changes.look(&scene.model, known, None, scene.now);
+    }
+    let moved = changes
+        .entries()
+        .find(|it| it.words().contains("leader moved"));
+    assert!(
+        moved
+            .unwrap()
+            .cause
+            .as_ref()
+            .unwrap()
+            .contains("rabbit-node3")
+    );
+}
+
+#[test]
 fn the_initial_state_is_not_a_change() {
     let mut stage = Stage::on(&healthy());
     stage.press("0");

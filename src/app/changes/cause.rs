@@ -8,7 +8,7 @@ use crate::findings::Finding;
 use crate::model::Model;
 use crate::model::balancer::ServerStatus;
 use crate::model::moment::Moment;
-use crate::model::name::HostName;
+use crate::model::name::{HostName, NodeName};
 use crate::model::node::NodeState;
 use crate::model::subject::Subject;
 use crate::model::vrrp::Daemon;
@@ -124,6 +124,8 @@ impl Changes {
                 named(&finding.id)
                     .filter(|_| !finding.expected)
                     .and_then(|it| behind(it, findings))
+            } else if let Change::Leaders { from, .. } = &**change {
+                why_left(from, findings)
             } else if matches!(**change, Change::Source { error: Some(_), .. }) {
                 let silences = all.filter(|it| it.id == "S1" && it.subject == *about);
                 silences
@@ -153,13 +155,7 @@ pub(super) fn of(
     run: Option<&str>,
 ) -> Option<String> {
     if let Change::Leaders { from, .. } = change {
-        // Leaders leave a member that is away or drained; nothing on their new member explains it.
-        let from = Subject::Node(from.clone());
-        let mut all = findings
-            .iter()
-            .filter(|it| it.subject == from && !it.expected);
-        let away = all.find(|it| matches!(it.id.as_str(), "N1" | "N2"));
-        return away.map(|it| it.title.clone());
+        return why_left(from, findings).cloned();
     }
     let same = findings
         .iter()
@@ -171,6 +167,16 @@ pub(super) fn of(
     behind(finding, findings)
         .filter(|_| !has_recovered(change))
         .cloned()
+}
+
+/// Leaders leave a member that is away or drained; nothing on their new member explains it.
+fn why_left<'a>(member: &NodeName, findings: &'a [Finding]) -> Option<&'a String> {
+    let member = Subject::Node(member.clone());
+    let mut all = findings
+        .iter()
+        .filter(|it| it.subject == member && !it.expected);
+    let away = all.find(|it| matches!(it.id.as_str(), "N1" | "N2"));
+    away.map(|it| &it.title)
 }
 
 /// Whether findings about its subject can describe it. Those about a policy or the cluster do not say

@@ -17,6 +17,10 @@ pub const KEPT: usize = 5;
 /// Growth is measured over at least this time, so that one burst does not count as a trend.
 const WINDOW: Duration = Duration::from_secs(60);
 
+/// A new leader reports 0 messages until its first statistics (seen on 4.0.5), which follow within five
+/// seconds and are listed by the next poll.
+const SETTLING: Duration = Duration::from_secs(12);
+
 /// A queue with the value it is ranked by.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Ranked {
@@ -56,6 +60,8 @@ pub struct Depth {
     base: Option<Levels>,
     /// The next baseline, which takes over once it is old enough.
     next: Option<Levels>,
+    /// Whether a new baseline was already due at the last scan.
+    was_due: bool,
 }
 
 impl Depth {
@@ -106,10 +112,6 @@ impl Depth {
     /// Ranks the queues, whose messages were counted at `now`.
     fn scan(&mut self, page: &QueuePage, now: Moment) {
         self.is_counted = page.is_counted();
-        let uncounted = page
-            .rows
-            .iter()
-            .filter(|row| row.figures().messages.is_none());
         // A new list with the counts from the same sweep says nothing about growth.
         let earlier = self
             .base
@@ -135,8 +137,28 @@ impl Depth {
         self.deepest = deepest.ranked(|messages| messages);
         let span = self.measured_over.unwrap_or_default();
         self.growing = growing.ranked(|more| more / span.as_secs_f64().max(1.0));
-        let is_due = |levels: &Levels| now.since(levels.at) >= WINDOW;
-        if self.next.as_ref().is_none_or(is_due) {
+        self.rebase(page, &filled, now);
+    }
+
+    /// Takes a new baseline if one is due. `filled` has the messages and fingerprints of non-empty queues.
+    fn rebase(&mut self, page: &QueuePage, filled: &[(&QueueRow, u64, u64)], now: Moment) {
+        if let Some(next) = self.next.as_mut().filter(|it| now.since(it.at) <= SETTLING) {
+            for (_, messages, fingerprint) in filled {
+                next.messages.entry(*fingerprint).or_insert(Some(*messages));
+            }
+        }
+        let is_due = self
+            .next
+            .as_ref()
+            .is_some_and(|it| now.since(it.at) >= WINDOW);
+        // The first list after an outage has counts from before it, so the next one is taken.
+        let is_trusted = std::mem::replace(&mut self.was_due, is_due) || self.swept_at.is_some();
+        if self.next.is_none() || (is_due && is_trusted) {
+            self.was_due = false;
+            let uncounted = page
+                .rows
+                .iter()
+                .filter(|row| row.figures().messages.is_none());
             let messages = filled.iter();
             let messages =
                 messages.map(|(_, messages, fingerprint)| (*fingerprint, Some(*messages)));

@@ -95,3 +95,17 @@ fn a_fault_that_another_rule_takes_over_has_not_cleared() {
     let words: Vec<String> = changes.entries().map(super::Entry::words).collect();
     assert_eq!(words, ["critical: a partition"; 2]);
 }
+
+#[test]
+fn a_known_holder_is_named_while_the_standby_is_silent() {
+    let change = Change::Vip {
+        address: "10.0.0.9".parse().unwrap(),
+        from: None,
+        to: VipState {
+            holders: vec![HostName::parse("b").unwrap()],
+            verdict: VipVerdict::Unknown,
+        },
+        left: None,
+    };
+    assert_eq!(change.words(), "VIP 10.0.0.9: held by b, standby not known");
+}

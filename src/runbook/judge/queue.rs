@@ -4,7 +4,7 @@
 use crate::model::alarm::Alarm;
 use crate::model::policy::DEFAULT_VHOST;
 use crate::model::queue::settings::Setting;
-use crate::model::queue::{NoQueue, absent, trouble};
+use crate::model::queue::{NoQueue, Trouble, absent, trouble};
 use crate::model::reading::Reading;
 use crate::model::resource::{Cell, Resource, ResourceRow};
 use crate::runbook::prelude::*;
@@ -103,12 +103,12 @@ pub(crate) fn served(row: &QueueRow) -> Answer {
         Some(trouble) => {
             let away = absent(row);
             let away = (!away.is_empty()).then(|| format!(" (offline: {})", and(away)));
-            warning(format!(
-                "{} is {}: the broker may refuse{}",
-                row.name,
-                trouble.words(),
-                away.unwrap_or_default()
-            ))
+            let (name, away) = (&row.name, away.unwrap_or_default());
+            warning(if trouble == Trouble::Thin {
+                format!("{name} works, but stops if it loses one more replica{away}")
+            } else {
+                format!("{name} is {}: the broker may refuse{away}", trouble.words())
+            })
         }
         None => yes(format!(
             "{} has a leader and a majority of its replicas",

@@ -7,7 +7,7 @@ only_on 4.0 a_move_is_stopped_and_resumed a_look_at_a_full_queue_loses_nothing \
     a_quorum_queue_that_has_just_got_a_message_is_not_empty a_user_who_may_not_publish_takes_no_last_delivery
 only_on 3.10 chosen_messages_are_moved_wherever_they_are
 only_on 4.3 a_long_look_keeps_the_order a_quorum_queue_with_a_slow_leader_is_not_empty
-only_on long a_consumer_that_acknowledges_nothing_is_reported
+only_on long a_move_whose_leader_dies_at_the_end_doubles_nothing_unseen a_consumer_that_acknowledges_nothing_is_reported
 only_on 3.10 no_message_is_lost_though_their_mover_is_killed
 only_on "3.10 4.3" a_queue_that_is_down_is_not_called_absent messages_are_shown_and_dead_letters_published_again
 
@@ -212,14 +212,14 @@ case_a_quorum_queue_that_has_just_got_a_message_is_not_empty() {
     expect_same "the queues left" "" "$(names_of_queues)"
 }
 
-# Freezes the leader of a queue on node1 for 8 s, as soon as it has a message.
-freeze_at_first_message() { # queue
+# Freezes the leader of a queue on node1 for 8 s, as soon as it has this many ready messages.
+freeze_at() { # queue messages [Erlang to run on Leader afterwards]
     inside rabbit-node1 rabbitmqctl -q eval "
         {ok, Queue} = rabbit_amqqueue:lookup(rabbit_misc:r(<<\"/\">>, queue, <<\"$1\">>)),
         Leader = whereis('%2F_$1'),
         spawn(fun Wait() ->
             case rabbit_amqqueue:stat(Queue) of
-                {ok, 1, _} -> erlang:suspend_process(Leader), timer:sleep(8000);
+                {ok, $2, _} -> erlang:suspend_process(Leader), timer:sleep(8000), ${3:-ok};
                 _ -> is_process_alive(Leader) andalso timer:sleep(1) == ok andalso Wait()
             end
         end)."
@@ -229,7 +229,7 @@ freeze_at_first_message() { # queue
 case_a_quorum_queue_with_a_slow_leader_is_not_empty() {
     declare_queue slow quorum
     eventually 30 "it is counted as empty" counts_ready slow 0
-    freeze_at_first_message slow
+    freeze_at slow 1
     put_message_again slow
     rmqtop run queue-delete slow --if-empty --execute --confirm slow --confirm lab
     expect "why it stays" says 'slow has 1 message'
@@ -239,6 +239,21 @@ case_a_quorum_queue_with_a_slow_leader_is_not_empty() {
         '{"durable":true,"arguments":{"x-queue-type":"quorum","x-single-active-consumer":true}}'
     eventually 30 "it is counted as empty" counts_ready single 0
     expect_done queue-delete single --if-empty --confirm single --confirm lab
+}
+
+# The acknowledgement dies with the leader, which until then seems to have an empty queue.
+case_a_move_whose_leader_dies_at_the_end_doubles_nothing_unseen() {
+    declare_queue from quorum
+    declare_queue to quorum
+    put_numbers from 20
+    freeze_at from 0 'exit(Leader, kill)'
+    rmqtop run queue-move from --to to --execute --confirm from
+    expect "all arrived once" cmp <(seq 20) <(numbers_in to)
+    if ((code == 0)); then
+        expect_same "what is left" "" "$(numbers_in from)"
+    else
+        expect "that some may be doubled" says 'may be in both places'
+    fi
 }
 
 has_policy_cap() { api rabbit-node1 queues/%2F/full | jq -e '.policy == "cap"'; }
