@@ -101,11 +101,16 @@ expect_code() { # wanted
 
 # eventually SECONDS WHAT COMMAND...
 eventually() {
-    local end=$(($(now_cs) + $1 * 100)) what=$2 limit=$1
+    local end=$(($(now_cs) + $1 * 100)) what=$2 limit=$1 tried_at failed_at rest_cs
     shift 2
-    until "$@" > /dev/null; do
-        (($(now_cs) < end)) || fail "within $limit s: $what"
-        sleep 0.1
+    until tried_at=$(now_cs) && "$@" > /dev/null; do
+        failed_at=$(now_cs)
+        ((failed_at < end)) || fail "within $limit s: $what"
+        # A costly check rests as long as it took, or it starves the hosts that it waits for.
+        rest_cs=$((failed_at - tried_at))
+        ((rest_cs < 100)) || rest_cs=100
+        ((rest_cs > 10 && failed_at + rest_cs < end)) || rest_cs=10
+        sleep "${rest_cs}e-2"
     done
 }
 

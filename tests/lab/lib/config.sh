@@ -22,6 +22,8 @@ Host *
     GlobalKnownHostsFile /dev/null
     StrictHostKeyChecking yes
     ConnectTimeout 5
+    # The default, sntrup761, takes ten times the processor time, and the tests log in all the time.
+    KexAlgorithms curve25519-sha256
 END
     } > "$LAB_STATE/ssh_config"
     write_names "$LAB_STATE/hosts.txt"

@@ -41,6 +41,9 @@ write_common() { # host
     tr -d '-' < /proc/sys/kernel/random/uuid > "$root/etc/machine-id"
     ssh-keygen -q -t ed25519 -N '' -C "$host" -f "$root/etc/ssh/ssh_host_ed25519_key"
     install -m 600 "$LAB_STATE/id.pub" "$root/root/.ssh/authorized_keys"
+    # A broker pins its busiest scheduler to the first core. Here, all hosts would compete for that one.
+    mkdir -p "$root/etc/systemd/system.conf.d"
+    printf '[Manager]\nDefaultEnvironment=RABBITMQ_SCHEDULER_BIND_TYPE=u\n' > "$root/etc/systemd/system.conf.d/lab.conf"
     # The article's roles: only the balancers run haproxy and keepalived.
     is_balancer "$host" || disable_unit "$host" haproxy keepalived
 }
