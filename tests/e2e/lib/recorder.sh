@@ -41,7 +41,7 @@ record_requests() {
     local host
     for host in "${LAB_HOSTS[@]}"; do
         # Only packets with data; the first packet of a request begins with its method.
-        start "requests-$host" inside "$host" tcpdump -i eth0 -n -l -A -s 120 \
+        start "requests-$host" inside "$host" tcpdump -i eth0 -n -l -A -s "${RECORDED_BYTES:-120}" \
             'tcp dst port 15672 and tcp[tcpflags] & tcp-push != 0'
     done
     for host in "${LAB_HOSTS[@]}"; do

@@ -8,7 +8,9 @@ WAITS=${WAITS:-20}
 ROLLS=${ROLLS:-2}
 PLANS=${PLANS:-5}
 QUEUES=${QUEUES:-20000}
-LOAD_SECONDS=${LOAD_SECONDS:-60}
+# Every 120 s a broker collects the garbage of its metrics (`rabbit_core_metrics_gc`, `rabbit_mgmt_gc`).
+# At 20,000 queues that costs more than a console does, so each window must hold it equally often.
+LOAD_SECONDS=${LOAD_SECONDS:-120}
 SNAPSHOTS=10
 MEASURED=rabbit@rabbit-node3
 
@@ -348,16 +350,20 @@ brokers_ms() {
     printf '%s' "$sum"
 }
 
+median() { printf '%s\n' "$@" | sort -n | sed -n "$((($# + 1) / 2))p"; }
+
 # costs WORDS TIMES COMMAND...: the time of one run, and what it costs all members together beyond
-# $idle, which is in milliseconds a second. Both are left in $wall and $used, in milliseconds.
+# $idle, which is in milliseconds a second. The medians are left in $wall and $used, in milliseconds.
 costs() {
-    local words=$1 times=$2 before begun i
+    local words=$1 times=$2 before begun i walls=() uses=()
     shift 2
-    before=$(brokers_ms) begun=$(now_us)
-    for ((i = 0; i < times; i++)); do "$@" > /dev/null; done
-    wall=$((($(now_us) - begun) / 1000))
-    used=$(($(brokers_ms) - before - idle * wall / 1000))
-    wall=$((wall / times)) used=$((used / times))
+    for ((i = 0; i < times; i++)); do
+        before=$(brokers_ms) begun=$(now_us)
+        "$@" > /dev/null
+        wall=$((($(now_us) - begun) / 1000))
+        walls+=("$wall") uses+=($(($(brokers_ms) - before - idle * wall / 1000)))
+    done
+    wall=$(median "${walls[@]}") used=$(median "${uses[@]}")
     printf '  %-40s %6d ms, brokers %6d ms\n' "$words" "$wall" "$used"
 }
 
@@ -372,41 +378,64 @@ bare_metrics() { # host
     in_operator curl -sf --compressed "http://${LAB_ADDRESS[$1]}:15692/metrics/detailed?family=queue_coarse_metrics"
 }
 
-costs_of_queues() {
-    local idle=0 api_used ctl_wall
-    costs "nobody asks" 1 sleep "$LOAD_SECONDS"
-    idle=$((used / LOAD_SECONDS))
+# Sends the requests that were recorded again, one after the other.
+replay_requests() {
+    local host
+    for host in "${LAB_HOSTS[@]}"; do
+        grep -aoE 'GET /api[^ ]* HTTP' "$CASE_DIR/requests-$host.out" |
+            awk -v at="${LAB_ADDRESS[$host]}" '{ print "url = http://" at ":15672" $2 }'
+    done > "$CASE_DIR/replay"
+    in_operator curl -s --compressed --config "$LAB_STATE/guest.curl" --config "$CASE_DIR/replay"
+}
+
+# Idle brokers take ten times the limit, and drift by more than it. So the cost is taken twice: as a
+# difference, and by a replay that is too short for any drift.
+costs_of_the_pane() {
+    local open steady
     open_console monitor
     press 3
     eventually 60 "the rows have figures" on_screen 'orders\..* 0 B'
     # The brokers collect the garbage of the first list.
     sleep 20
+    RECORDED_BYTES=800 record_requests
     costs "the pane of queues is open" 1 sleep "$LOAD_SECONDS"
-    ratio "its share of one core of the brokers" "$used" "$wall" 20
+    open=$used
     stop_background
-    costs "nobody asks again" 1 sleep "$LOAD_SECONDS"
-    ratio "the drift of the idle brokers, which is the noise" "$used" "$wall" 20
-    costs "/api/queues" 2 api rabbit-node1 queues -m 120
+    costs "nobody asks again: the drift" 1 sleep "$LOAD_SECONDS"
+    ratio "the pane's share of a core, less half the drift" $((open - used / 2)) "$wall" 20
+    idle=$((idle + used / LOAD_SECONDS))
+    costs "the requests of the pane, replayed" 3 replay_requests
+    steady=$((used * 240 / LOAD_SECONDS))
+    costs "the bare list, every four minutes" 3 api rabbit-node1 'queues?disable_stats=true' -m 120
+    ratio "the share of both, for $(wc -l < "$CASE_DIR/replay") requests" $((steady + used)) 240000 20
+}
+
+costs_of_queues() {
+    local idle=0 api_used ctl_wall
+    costs "nobody asks" 1 sleep "$LOAD_SECONDS"
+    idle=$((used / LOAD_SECONDS))
+    costs_of_the_pane
+    costs "/api/queues" 3 api rabbit-node1 queues -m 120
     api_used=$used
-    costs "rabbitmqctl list_queues" 1 ctl node1 list_queues -p many name messages
+    costs "rabbitmqctl list_queues" 3 ctl node1 list_queues -p many name messages
     ctl_wall=$wall
-    costs "the requests of a sweep by Prometheus" 3 each bare_metrics -- "${LAB_HOSTS[@]}"
+    costs "the requests of a sweep by Prometheus" 5 each bare_metrics -- "${LAB_HOSTS[@]}"
     ratio "the brokers' time, of that for /api/queues" "$used" "$api_used" 6
     ratio "the wait, of that for rabbitmqctl list_queues" "$wall" "$ctl_wall" 20
-    costs "rmqtop queues: list, sweep and print" 3 rmqtop queues --sort ready
+    costs "rmqtop queues: list, sweep and print" 5 rmqtop queues --sort ready
     ratio "the brokers' time, of that for /api/queues" "$used" "$api_used" 6
     ratio "the wait, of that for rabbitmqctl list_queues" "$wall" "$ctl_wall" 20
-    costs "the same with --columns queue,ready" 3 rmqtop queues --sort ready --columns queue,ready
+    costs "the same with --columns queue,ready" 5 rmqtop queues --sort ready --columns queue,ready
     ratio "the brokers' time, of that for /api/queues" "$used" "$api_used" 6
     ratio "the wait, of that for rabbitmqctl list_queues" "$wall" "$ctl_wall" 20
-    costs "the bare list that a plan needs" 2 api rabbit-node1 'queues?disable_stats=true' -m 120
-    costs "rmqtop plan restart-app" 2 rmqtop plan restart-app "$MEASURED"
+    costs "the bare list that a plan needs" 5 api rabbit-node1 'queues?disable_stats=true' -m 120
+    costs "rmqtop plan restart-app" 5 rmqtop plan restart-app "$MEASURED"
 }
 
 figures_of_queues20k() {
     local wall used plan_wall
     each with_prometheus -- "${LAB_HOSTS[@]}"
-    idle=0 costs "rmqtop plan restart-app, no queues" 2 rmqtop plan restart-app "$MEASURED"
+    idle=0 costs "rmqtop plan restart-app, no queues" 5 rmqtop plan restart-app "$MEASURED"
     plan_wall=$wall
     declare_many "$QUEUES"
     # New queues report their statistics, and then hibernate.
