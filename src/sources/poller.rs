@@ -4,7 +4,7 @@
 use super::{Beat, Source, seen};
 use crate::model::freshness_limit;
 use crate::model::observation::{FailureKind, Observation, Payload, SourceFailure, SourceKind};
-use crate::model::queue::depths::{FEW, RARELY};
+use crate::model::queue::depths::{FEW, LASTS, RARELY};
 use crate::model::queue::trouble;
 use crate::model::source::{Cost, Pace};
 use crate::remote::backoff::{Backoff, roll};
@@ -236,16 +236,20 @@ fn pause_after_answer(cadence: Cadence, answer: &Payload, took: Duration) -> Pau
     let kind = SourceKind::from(answer);
     let share = work(answer, took).saturating_mul(IDLE_SHARE);
     // However slow the server is, an answer must not go stale before the next one.
-    let longest = freshness_limit(kind).mul_f64(0.8);
-    let polite = share.saturating_mul(sharers(answer)).min(longest);
-    let usual = polite.max(cadence.interval);
+    let polite = |lasts: Duration| {
+        share
+            .saturating_mul(sharers(answer))
+            .min(lasts.mul_f64(0.8))
+    };
+    let usual = polite(freshness_limit(kind)).max(cadence.interval);
     // Very long queue lists are the exception: limiting the broker's load comes first.
     let (least, usual) =
         if let Some(page) = answer.try_as_queues_ref().filter(|page| page.is_long()) {
             let least = usual.max(share);
             // No signal tells us when a queue recovers.
             let is_well = page.rows.iter().all(|row| trouble(row).is_none());
-            let usual = if is_well { least.max(RARELY) } else { least };
+            let rarely = polite(LASTS).max(RARELY);
+            let usual = if is_well { least.max(rarely) } else { least };
             (least, usual)
         } else if matches!(kind, SourceKind::Depths | SourceKind::Statistics) {
             (usual.max(share), usual.max(share))
@@ -278,14 +282,14 @@ fn work(answer: &Payload, took: Duration) -> Duration {
 }
 
 /// How many sources share one `IDLE_SHARE` budget. With very many queues, three are expensive at
-/// the same time: the list, the totals and the rows on screen.
+/// the same time: the list, the totals and the rows on screen. A fourth part is left for all others.
 fn sharers(answer: &Payload) -> u32 {
     let listed = answer.try_as_queues_ref().and_then(|page| page.total);
     let counted = answer
         .try_as_totals_ref()
         .and_then(|totals| totals.objects.queues);
     let has_many = listed.or(counted) > Some(FEW) || matches!(answer, Payload::OnScreen(_));
-    if has_many { 3 } else { 1 }
+    if has_many { 4 } else { 1 }
 }
 
 /// Polls `source` until it is cancelled.

@@ -15,11 +15,10 @@ use std::time::Duration;
 /// Up to this many queues are listed with their statistics, in a fraction of a second.
 pub const FEW: u64 = 2000;
 
-/// Longer lists are polled this often, unless there is a reason to poll sooner. If the list includes
-/// metrics, as it does for mirrored queues, they are still fresh when the next list arrives.
+/// Longer lists are polled at most this often, unless there is a reason to poll sooner.
 pub const RARELY: Duration = Duration::from_secs(4 * 60);
 /// How long such a list counts as current: longer than the pause after the slowest one.
-const LASTS: Duration = Duration::from_secs(10 * 60);
+pub const LASTS: Duration = Duration::from_secs(10 * 60);
 
 /// The message counts of all queues, collected on request.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -66,7 +65,7 @@ impl Readings {
             self.queues_are_well = page.rows.iter().all(is_well);
             self.counts_apart = page.is_long() && !page.rows.is_empty();
             if self.counts_apart && page.is_counted() {
-                // Mirrored queues are listed with their statistics, which is as good as a sweep.
+                // A list with statistics is as good as a sweep.
                 self.depths.succeed(SweptBy::Api, seen.at);
                 self.statistics.succeed(SweptBy::Api, seen.at);
             } else if let Some(before) = self.queues.last().filter(|_| self.counts_apart) {
