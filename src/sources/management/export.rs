@@ -94,16 +94,17 @@ pub(super) async fn queues(
     let plain = format!("queues?disable_stats=true&columns={PLAIN},{MIRRORS}");
     let counts = prometheus::counts(api, host).await;
     let totals = if counts.is_some() { "" } else { TOTALS };
-    let (mut export, has_mirrors) = spool(api, host, &format!("{plain}{totals}")).await?;
+    let (mut export, mut gaps, has_mirrors) = spool(api, host, &format!("{plain}{totals}")).await?;
     // A list with totals may be wrong about which mirrors are in sync (3.10.8), and omits queues whose
     // node has stopped (4.0.5). Then only its counts are used.
     if counts.is_none() && (has_mirrors || !gaps::all_run(api, host).await) {
         let counts = export.listed_counts().map_err(|error| unsaved(&error))?;
-        (export, _) = spool(api, host, &plain).await?;
+        (export, gaps, _) = spool(api, host, &plain).await?;
         export.counts = Some(counts);
     } else {
         export.counts = counts;
     }
+    export.supplement = gaps.ask(api, host).await;
     export.extent.user = Some(Shown::new(api.user())).filter(|user| !user.is_empty());
     export.extent.exist = Some(count);
     if export.extent.total < Some(count) {
@@ -130,12 +131,12 @@ fn unsaved(error: &dyn std::fmt::Display) -> SourceFailure {
     SourceFailure::new(FailureKind::Local, text)
 }
 
-/// Saves a list and checks it; also returns whether it has mirrored queues.
+/// Saves a list and checks it; also returns what it lacks, and whether it has mirrored queues.
 async fn spool(
     api: &Api,
     host: &HostName,
     path: &str,
-) -> Result<(QueueExport, bool), SourceFailure> {
+) -> Result<(QueueExport, Gaps, bool), SourceFailure> {
     let file = tempfile::tempfile().map_err(|error| unsaved(&error))?;
     let (into, mut pieces) = arriving();
     let reading = spawn_blocking(move || {
@@ -164,8 +165,8 @@ async fn spool(
     let export = QueueExport {
         file,
         counts: None,
-        supplement: gaps.ask(api, host).await,
+        supplement: Supplement::default(),
         extent,
     };
-    Ok((export, has_mirrors))
+    Ok((export, gaps, has_mirrors))
 }

@@ -81,11 +81,8 @@ impl Supplement {
             if row.leader.as_ref().is_some_and(has_stopped) && may_be_down(row, self.is_short) {
                 row.facts_mut().state = Some(Shown::new("down"));
             }
-            if may_overstate_replicas(row) && row.online.iter().any(|it| self.stopped.contains(it))
-            {
-                row.facts_mut()
-                    .online
-                    .retain(|it| !self.stopped.contains(it));
+            if may_overstate_replicas(row) && !self.stopped.is_empty() {
+                take_offline(row.facts_mut(), &self.stopped);
             }
             // During an election, 4.0.5 reports a quorum queue as down and empty.
             if row.state.as_ref().is_some_and(|it| it.raw() == "down")
@@ -145,8 +142,12 @@ pub(super) async fn correct_replicas(facts: &mut QueueFacts, api: &Api, host: &H
     if may_overstate_replicas(facts)
         && let Ok(Some(stopped)) = timeout(LIMIT, stopped_members(api, host)).await
     {
-        facts.online.retain(|it| !stopped.contains(it));
+        take_offline(facts, &stopped);
     }
+}
+
+fn take_offline(facts: &mut QueueFacts, stopped: &[NodeName]) {
+    facts.online.retain(|it| !stopped.contains(it));
 }
 
 fn lacks_state(row: &QueueRow) -> bool {
