@@ -298,6 +298,16 @@ fn a_load_balancer_without_keepalived_is_no_standby() {
 }
 
 #[test]
+fn a_load_balancer_whose_keepalived_is_not_seen_is_no_certain_standby() {
+    let mut cluster = Scene::healthy("4.3.6");
+    assert!(!Stage::on(&cluster).text(80, 24).contains("standby?"));
+    cluster.model.vrrp.remove(&host(1));
+    cluster.fails(1, SourceKind::Keepalived, FailureKind::Timeout);
+    let text = Stage::on(&cluster).text(80, 24);
+    shows(&text, &[&["HAProxy rabbit-node2", "standby?"]]);
+}
+
+#[test]
 fn a_vip_between_two_holders_is_not_called_well() {
     let mut cluster = policies::article("4.3.6");
     cluster.sees(0, Payload::Vip(addresses(0, Vip::Absent)));

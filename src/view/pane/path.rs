@@ -248,18 +248,20 @@ fn balancer(scene: &Scene<'_>, host: &HostName, spans: &mut Vec<Span<'static>>) 
     }
     spans.extend(sessions(scene, host, model.balancer(host, scene.at)));
     if traffic == Traffic::Standby {
-        let is_out = model
-            .vips(scene.at)
-            .iter()
-            .all(|vip| vip.verdict == VipVerdict::NoStandby);
-        spans.push(scene.span(
-            Role::Dim,
-            if is_out {
-                "  cannot take over"
-            } else {
-                "  standby"
-            },
-        ));
+        spans.push(scene.span(Role::Dim, format!("  {}", readiness(scene, host))));
+    }
+}
+
+/// What a load balancer without clients is good for. It is a standby only if it is known to be ready.
+fn readiness(scene: &Scene<'_>, host: &HostName) -> &'static str {
+    let model = &scene.app.model;
+    let (vips, speaker) = (model.vips(scene.at), model.inventory.speaker(host));
+    if vips.iter().any(|vip| vip.standbys.contains(speaker)) {
+        "standby"
+    } else if vips.iter().all(|vip| vip.verdict == VipVerdict::NoStandby) {
+        "cannot take over"
+    } else {
+        "standby?"
     }
 }
 
