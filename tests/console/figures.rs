@@ -66,11 +66,11 @@ fn a_queue_that_is_down_may_have_a_policy() {
 /// A baseline is taken about once a minute; the election hits each poll around that time.
 #[test]
 fn a_queue_that_seems_empty_during_an_election_has_not_grown() {
-    for election in 28..35 {
+    for election in 28..40 {
         let mut scene = Scene::healthy("4.0.5");
         let mut stage = Stage::on(&scene);
         stage.app.changes = rmqtop::app::changes::Changes::default();
-        for poll in 0..70 {
+        for poll in 0..80 {
             lists(
                 &mut scene,
                 &mut stage,
@@ -81,6 +81,23 @@ fn a_queue_that_seems_empty_during_an_election_has_not_grown() {
         lists(&mut scene, &mut stage, Some(5700));
         assert_eq!(stage.app.changes.depth.growing.len(), 1);
     }
+}
+
+/// The queue gets ten messages a second throughout; for ten seconds the broker repeats its old count.
+#[test]
+fn counts_from_before_an_outage_do_not_inflate_growth() {
+    let mut scene = Scene::healthy("4.0.5");
+    let mut stage = Stage::on(&scene);
+    stage.app.changes = rmqtop::app::changes::Changes::default();
+    lists(&mut scene, &mut stage, Some(100));
+    scene.passes(Duration::from_secs(60));
+    stage.passes(Duration::from_secs(60));
+    for second in (62..160).step_by(2) {
+        let more = if second < 72 { 0 } else { second * 10 };
+        lists(&mut scene, &mut stage, Some(100 + more));
+    }
+    let text = stage.text(200, 50);
+    shows(&text, &[&["Fastest growing over 1m"], &["mail", " 10.0/s"]]);
 }
 
 #[test]

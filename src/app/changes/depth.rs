@@ -60,8 +60,8 @@ pub struct Depth {
     base: Option<Levels>,
     /// The next baseline, which takes over once it is old enough.
     next: Option<Levels>,
-    /// Whether a new baseline was already due at the last scan.
-    was_due: bool,
+    /// The first scan at which a new baseline was due.
+    due_since: Option<Moment>,
 }
 
 impl Depth {
@@ -151,10 +151,11 @@ impl Depth {
             .next
             .as_ref()
             .is_some_and(|it| now.since(it.at) >= WINDOW);
-        // The first list after an outage has counts from before it, so the next one is taken.
-        let is_trusted = std::mem::replace(&mut self.was_due, is_due) || self.swept_at.is_some();
-        if self.next.is_none() || (is_due && is_trusted) {
-            self.was_due = false;
+        // The first lists after an outage have counts from before it, so a later one is taken.
+        self.due_since = self.due_since.or(is_due.then_some(now));
+        let is_trusted = |since| now.since(since) >= SETTLING || self.swept_at.is_some();
+        if self.next.is_none() || self.due_since.is_some_and(is_trusted) {
+            self.due_since = None;
             let uncounted = page
                 .rows
                 .iter()
