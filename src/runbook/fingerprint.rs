@@ -67,7 +67,11 @@ pub fn moved(plan: &Plan, model: &Model, now: Moment) -> Vec<String> {
     if of(&fresh) == plan.fingerprint {
         return Vec::new();
     }
-    let (before, after) = (by_subject(&plan.basis), by_subject(&fresh));
+    differences(&plan.basis, &fresh)
+}
+
+fn differences(before: &[String], after: &[String]) -> Vec<String> {
+    let (before, after) = (by_subject(before), by_subject(after));
     let (mut words, mut doubts) = (Vec::new(), Vec::new());
     for (subject, was) in &before {
         match after.get(subject) {
@@ -114,7 +118,21 @@ pub fn digest(bytes: &[u8]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::digest;
+    use super::{differences, digest};
+
+    #[test]
+    fn a_missing_type_is_named_only_if_nothing_else_changed() {
+        let before = ["a: running disc", "b: running disc"].map(String::from);
+        let since = |after: [&str; 2]| differences(&before, &after.map(String::from));
+        assert_eq!(
+            since(["a: running", "b: running disc"]),
+            ["a no longer reports its type"]
+        );
+        assert_eq!(
+            since(["a: running", "b: down"]),
+            ["b was running disc, now down"]
+        );
+    }
 
     /// Vectors of the FNV reference (isthe.com/chongo/tech/comp/fnv).
     #[test]

@@ -8,6 +8,7 @@ only_on 4.3 \
 only_on 3.10 \
     a_member_is_removed_though_its_operator_is_killed \
     a_member_joins_though_its_runtime_is_killed
+only_on long a_run_whose_host_has_no_power_names_the_way_out
 
 sent_by() { # run verb
     any_line ".what | .event == \"sending\" and (.command | contains(\"$2\"))" < "$CASE_DIR/$1.out"
@@ -172,4 +173,18 @@ case_a_colleague_finishes_the_run_of_a_machine_that_is_gone() {
     rmqtop resume "$id" --execute --confirm "$THIRD"
     expect_code 2
     expect "the first machine learns that it is done" says 'it is done'
+}
+
+case_a_run_whose_host_has_no_power_names_the_way_out() {
+    local id
+    begin first restart-app "$THIRD"
+    eventually 60 "stop_app is sent" sent_by first stop_app
+    kill_rmqtop
+    id=$(newest_run)
+    use_up_lab
+    "$LAB" kill rabbit-node3
+    rmqtop resume "$id" --execute --confirm "$THIRD"
+    expect "the way out" says "rmqtop abandon $id"
+    rmqtop abandon "$id"
+    expect_code 0
 }

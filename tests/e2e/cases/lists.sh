@@ -28,6 +28,9 @@ case_lists_say_what_the_cluster_says() {
     expect_same "a heading and two rows" 3 "$(wc -l < "$out")"
     rmqtop queues --format csv --sort queue --columns type,queue
     expect_same "the chosen columns" "type,queue classic,mail quorum,orders" "$(xargs < "$out")"
+    eventually 20 "both are counted" lists queues 'map(.ready) == [0, 0]'
+    rmqtop queues --sort queue --columns queue,ready
+    expect_same "numbers end with their heading" $'QUEUE   READY\nmail        0\norders      0' "$(< "$out")"
     rmqtop queues --columns queue,size
     expect_code 1
     rmqtop queues --sort size

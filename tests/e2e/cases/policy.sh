@@ -122,6 +122,7 @@ case_policies_and_mirrors_are_seen_among_very_many_queues() {
     expect "an export has the replica" exports lone '.replicas == "single copy"'
     ctl node3 stop_app
     eventually 30 "an export has the fault" exports lone '.state | IN("down", "no replica", "no majority")'
+    without_logins expect "also without SSH" exports lone '.state | IN("down", "no replica", "no majority")'
     ctl node3 start_app
     remove_many
 }
@@ -137,6 +138,7 @@ plans_to_wait() {
 case_a_policy_changes_while_its_queue_is_down() {
     api rabbit-node3 queues/%2F/late -X PUT --data-binary '{"durable":true,"arguments":{"x-queue-type":"classic"}}'
     expect_done policy-set cap --pattern '^late' --definition '{"max-length":9}'
+    expect_done policy-set other --pattern '^other' --definition '{"max-length":9}'
     ctl node3 stop_app
     expect_done policy-clear cap
     expect "what it loses" says 'loses max-length=9: late'
@@ -147,7 +149,7 @@ case_a_policy_changes_while_its_queue_is_down() {
         expect_same "the policy that the broker kept" cap "$(ctl node2 list_queues policy --no-table-headers)"
         eventually 30 "a second plan says so" plans_to_wait
         # The remedy that the plan names.
-        expect_done policy-set other --pattern '^other' --definition '{"max-length":9}'
+        expect_done policy-set other --pattern '^other' --definition '{"max-length":9}' --priority 1
     fi
     expect_done policy-clear cap
     expect_same "its policy" "" "$(ctl node2 list_queues policy --no-table-headers)"
