@@ -102,6 +102,14 @@ impl App {
 
     /// Writes the end of a run into the timeline, and shows a message if the run is not on screen.
     fn say_end(&mut self, id: &RunId, now: Moment) {
+        if self
+            .runs
+            .get(id)
+            .is_some_and(|run| run.stop == StopAsked::AfterStep && run.ended().is_some())
+        {
+            // It promises a stop that has now happened.
+            self.notice = None;
+        }
         let ended = self.runs.get(id).and_then(|run| {
             let outcome = run.ended()?.clone();
             Some((run.record.plan.action.brief(), outcome))

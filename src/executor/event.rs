@@ -181,6 +181,11 @@ pub enum StepOutcome {
         /// Why.
         reason: String,
     },
+    /// The operator stopped a move of messages half-way, and nothing went wrong.
+    Stopped {
+        /// How far it got.
+        reason: String,
+    },
     /// It is unknown whether the change happened.
     Unknown {
         /// Why, and what to check.
@@ -199,6 +204,7 @@ impl fmt::Display for StepOutcome {
             Self::Done { proof } => write!(f, "done: {}", proof.join("; ")),
             Self::AlreadySo { proof } => write!(f, "nothing to do: {}", proof.join("; ")),
             Self::Failed { reason } => write!(f, "failed: {reason}"),
+            Self::Stopped { reason } => write!(f, "stopped: {reason}"),
             Self::Unknown { reason } => write!(f, "unknown: {reason}"),
             Self::NotRun { reason } => write!(f, "not run: {reason}"),
         }

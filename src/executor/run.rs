@@ -306,6 +306,7 @@ impl Run<'_> {
             StepOutcome::Done { .. }
             | StepOutcome::AlreadySo { .. }
             | StepOutcome::Failed { .. }
+            | StepOutcome::Stopped { .. }
             | StepOutcome::Unknown { .. } => index + 1,
         };
         let in_full =
@@ -319,6 +320,9 @@ impl Run<'_> {
                     reason: in_full(reason),
                 })
             }
+            StepOutcome::Stopped { reason } => Some(RunOutcome::Interrupted {
+                reason: in_full(reason),
+            }),
             StepOutcome::Failed { reason } => Some(RunOutcome::Failed {
                 reason: in_full(reason),
             }),

@@ -16,6 +16,10 @@ pub const WINDOW: usize = 25;
 /// A move holds at most this many messages that stay in their queue, while it fetches those behind them.
 pub const HELD: usize = 1000;
 
+/// The exit code of a move that the operator stopped and that left no message in two places. A shell
+/// gives the same code to a command that ctrl-c ended.
+pub const STOPPED: i32 = 130;
+
 /// An operation on messages.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

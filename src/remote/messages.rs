@@ -13,7 +13,7 @@ use super::way::{self, Endpoint};
 use crate::config::Cluster;
 use crate::config::secret::SecretSource;
 use crate::guard::Permit;
-use crate::invocation::messages::{AmqpAddress, CheckedDelete, MessageCall};
+use crate::invocation::messages::{AmqpAddress, CheckedDelete, MessageCall, STOPPED};
 use crate::model::name::VhostName;
 use crate::model::observation::FailureKind;
 use crate::model::text::Shown;
@@ -22,7 +22,7 @@ use lapin::protocol::{AMQPErrorKind, AMQPSoftError};
 use lapin::types::{FieldTable, ShortString};
 use lapin::uri::{AMQPAuthority, AMQPQueryString, AMQPScheme, AMQPUri, AMQPUserInfo};
 use lapin::{Channel, Connection, ConnectionProperties, ErrorKind, Queue};
-use passing::Transfer;
+use passing::{Moved, Transfer};
 use secrecy::ExposeSecret;
 use source::Source;
 use std::path::PathBuf;
@@ -128,7 +128,10 @@ impl Courier {
                     let moved = timeout(limit, way.go(&connection, end)).await;
                     way.report();
                     on_their_way = way.in_both();
-                    moved.unwrap_or_else(late).map(|()| ended(0, printed, ""))
+                    moved.unwrap_or_else(late).map(|moved| match moved {
+                        Moved::All => ended(0, printed, ""),
+                        Moved::UntilStopped(words) => ended(STOPPED, printed, &words),
+                    })
                 }
             }
         };

@@ -141,6 +141,7 @@ pub fn sysexit_words(code: i32) -> &'static str {
         78 => "wrong configuration",
         126 => "not permitted to run",
         127 => "command not found",
+        130 => "interrupted",
         _ => "failed",
     }
 }

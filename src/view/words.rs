@@ -362,6 +362,7 @@ pub fn outcome(outcome: &StepOutcome) -> Mark {
         StepOutcome::Done { .. } => Mark::new(Glyph::Well, Role::Ok, "done"),
         StepOutcome::AlreadySo { .. } => Mark::new(Glyph::Well, Role::Dim, "already so"),
         StepOutcome::Failed { .. } => Mark::new(Glyph::Broken, Role::Crit, "failed"),
+        StepOutcome::Stopped { .. } => Mark::new(Glyph::Resting, Role::Warn, "stopped"),
         StepOutcome::Unknown { .. } => Mark::new(Glyph::Unknown, Role::Unknown, "unknown"),
         StepOutcome::NotRun { .. } => Mark::new(Glyph::Resting, Role::Dim, "not run"),
     }

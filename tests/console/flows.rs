@@ -210,6 +210,21 @@ fn first_interrupt_stops_after_the_step_and_second_quits() {
 }
 
 #[test]
+fn a_run_that_has_ended_is_not_said_to_stop_later() {
+    let mut stage = confirming();
+    stage.types("rabbit@rabbit-node3");
+    stage.press("enter");
+    for (number, event) in run_events(12).into_iter().enumerate() {
+        if number == 3 {
+            stage.press("ctrl-c");
+        }
+        assert_eq!(stage.text(120, 40).contains("the run stops"), number >= 3);
+        stage.ran(event);
+    }
+    assert!(!stage.text(120, 40).contains("the run stops"));
+}
+
+#[test]
 fn run_view_can_be_closed_and_reopened_after_the_run_ends() {
     let mut stage = confirming();
     stage.types("rabbit@rabbit-node3");

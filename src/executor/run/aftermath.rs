@@ -22,7 +22,10 @@ use tokio::time::Instant;
 pub(super) fn patience(end: Option<&StepOutcome>, step: &Step, passed: Duration) -> Duration {
     match end {
         Some(
-            StepOutcome::Failed { .. } | StepOutcome::Done { .. } | StepOutcome::AlreadySo { .. },
+            StepOutcome::Failed { .. }
+            | StepOutcome::Stopped { .. }
+            | StepOutcome::Done { .. }
+            | StepOutcome::AlreadySo { .. },
         ) => Duration::ZERO,
         _ if matches!(step.change, Some(Change::Messages { .. })) => COUNTED,
         None | Some(StepOutcome::Unknown { .. } | StepOutcome::NotRun { .. }) => {
@@ -100,6 +103,7 @@ impl Run<'_> {
             }
             (
                 other @ (StepOutcome::Unknown { .. }
+                | StepOutcome::Stopped { .. }
                 | StepOutcome::AlreadySo { .. }
                 | StepOutcome::NotRun { .. }),
                 _,

@@ -30,6 +30,8 @@ const REPORT_PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::fr
 /// How long messages that stay are held: `consumer_timeout` is 30 minutes.
 const HELD_FOR: Duration = Duration::from_secs(20 * 60);
 
+const BY_THE_OPERATOR: &str = "the operator stopped it";
+
 /// A move in progress.
 pub(super) struct Transfer<'a> {
     call: &'a MessageMove,
@@ -56,6 +58,13 @@ pub(super) struct Transfer<'a> {
     printed: &'a Printed,
     begun: Instant,
     reported_at: Instant,
+}
+
+/// How far a move got that met no fault.
+pub(super) enum Moved {
+    All,
+    /// The operator stopped it; the text says how many are left.
+    UntilStopped(String),
 }
 
 /// Where one message goes, and with which properties.
@@ -92,7 +101,11 @@ impl<'a> Transfer<'a> {
     }
 
     /// Moves the messages. If nobody reads the progress any more, it stops after those in flight.
-    pub(super) async fn go(&mut self, connection: &Connection, end: Instant) -> Result<(), Ended> {
+    pub(super) async fn go(
+        &mut self,
+        connection: &Connection,
+        end: Instant,
+    ) -> Result<Moved, Ended> {
         let is_one_queue = matches!(self.call.to, Destination::Queue(_));
         let held = Instant::now();
         let mut is_empty = false;
@@ -104,10 +117,7 @@ impl<'a> Transfer<'a> {
                 break;
             }
             let is_late = (Instant::now() + ANSWER > end).then_some("the time for this step is up");
-            cut_short = is_late.or(self
-                .printed
-                .is_closed()
-                .then_some("the operator stopped it"));
+            cut_short = is_late.or(self.printed.is_closed().then_some(BY_THE_OPERATOR));
             if cut_short.is_some() {
                 break;
             }
@@ -135,9 +145,18 @@ impl<'a> Transfer<'a> {
                 self.report();
             }
         }
+        self.finish(cut_short, is_empty).await
+    }
+
+    /// Puts back the messages that stay. `cut_short` is why the move ended early, if it did.
+    async fn finish(&mut self, cut_short: Option<&str>, is_empty: bool) -> Result<Moved, Ended> {
         timeout(ANSWER, self.prove_empty())
             .await
             .unwrap_or_else(mute)?;
+        if cut_short == Some(BY_THE_OPERATOR) && self.unsettled == 0 && self.stay.is_empty() {
+            self.restore().await?;
+            return Ok(Moved::UntilStopped(format!("{} left to move", self.left())));
+        }
         let unproved = "the source queue did not show that it removed the last messages, or has a new consumer";
         let cut_short = cut_short.or((self.unsettled > 0).then_some(unproved));
         let cut_short = cut_short.map(|reason| format!("{reason}{}", self.in_both()));
@@ -149,7 +168,7 @@ impl<'a> Transfer<'a> {
             )
         });
         match cut_short.or(stay).or_else(|| self.missing(is_empty)) {
-            None => self.restore().await,
+            None => self.restore().await.map(|()| Moved::All),
             Some(reason) => Err(self.give_up(reason).await),
         }
     }

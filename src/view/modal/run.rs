@@ -278,6 +278,7 @@ fn description(step: &Step, record: &StepRecord) -> Vec<(Role, String)> {
             details.extend(proof.iter().map(|line| (Role::Dim, line.clone())));
         }
         (Some(StepOutcome::Failed { reason }), _) => details.push((Role::Crit, reason.clone())),
+        (Some(StepOutcome::Stopped { reason }), _) => details.push((Role::Warn, reason.clone())),
         (Some(StepOutcome::Unknown { reason }), _) => details.push((Role::Unknown, reason.clone())),
         (Some(StepOutcome::NotRun { reason }), _) => details.push((Role::Dim, reason.clone())),
     }

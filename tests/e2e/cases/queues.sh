@@ -118,6 +118,9 @@ case_a_move_is_stopped_and_resumed() {
     signal_rmqtop TERM
     eventually 30 "the run is over" gone "${background[-1]}"
     expect "it was interrupted" jq -se '.[-1].what.outcome.outcome == "interrupted"' "$CASE_DIR/move.out"
+    rmqtop runs "$(newest_run)"
+    expect "its step was stopped" grep -qE 'stopped: [0-9]+ left to move' "$out"
+    expect_not "a failure" says failed
     move_resumed "$(newest_run)"
     expect_code 0
     expect "the first 3000, in order" cmp <(seq 3000) <(numbers_in to)

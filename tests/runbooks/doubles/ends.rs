@@ -50,12 +50,14 @@ impl Ran {
         self.sent.is_empty() && acts.all(|(_, told)| is_so(told.outcome()))
     }
 
-    /// One mark for each step: `+` done, `=` not needed, `X` failed, `?` unknown, `-` not run.
+    /// One mark for each step: `+` done, `=` not needed, `X` failed, `|` stopped, `?` unknown,
+    /// `-` not run.
     pub(crate) fn marks(&self) -> String {
         let mark = |end: &StepOutcome| match end {
             StepOutcome::Done { .. } => '+',
             StepOutcome::AlreadySo { .. } => '=',
             StepOutcome::Failed { .. } => 'X',
+            StepOutcome::Stopped { .. } => '|',
             StepOutcome::Unknown { .. } => '?',
             StepOutcome::NotRun { .. } => '-',
         };
@@ -74,6 +76,7 @@ impl Ran {
                 StepOutcome::Done { proof } => format!("done: {}", proof.join(" | ")),
                 StepOutcome::AlreadySo { proof } => format!("already so: {}", proof.join(" | ")),
                 StepOutcome::Failed { reason } => format!("FAILED: {reason}"),
+                StepOutcome::Stopped { reason } => format!("stopped: {reason}"),
                 StepOutcome::Unknown { reason } => format!("UNKNOWN: {reason}"),
                 StepOutcome::NotRun { reason } => format!("not run: {reason}"),
             };
