@@ -92,6 +92,20 @@ impl Answer {
     }
 }
 
+/// A long list. Its rows take far less memory as text than as trees.
+impl FromIterator<Value> for Answer {
+    fn from_iter<I: IntoIterator<Item = Value>>(rows: I) -> Self {
+        let mut text = String::from("[");
+        for (number, row) in rows.into_iter().enumerate() {
+            text.extend([if number == 0 { "" } else { "," }, &row.to_string()]);
+        }
+        Self {
+            status: 200,
+            body: Body::Whole(text + "]"),
+        }
+    }
+}
+
 /// Whether a node can answer this path without contacting its peers.
 pub(crate) fn is_own_word(path: &str) -> bool {
     matches!(path, "whoami" | "version" | "cluster-name")
@@ -194,11 +208,11 @@ fn get(world: &World, at: usize, path: &[&str], query: &str) -> Answer {
         ["feature-flags"] => Answer::of(&json::flags(release)),
         ["deprecated-features"] if !release.has_mirrors() => Answer::of(&listed::deprecated()),
         ["exchanges"] => Answer::of(&listed::exchanges(world).into()),
-        ["bindings"] => Answer::of(&listed::bindings(world).into()),
+        ["bindings"] => listed::bindings(world),
         ["vhosts"] => Answer::of(&listed::vhosts(world, at).into()),
         ["users"] => Answer::of(&listed::users().into()),
         ["permissions"] => Answer::of(&listed::permissions().into()),
-        ["consumers"] => Answer::of(&listed::consumers(world, |_| true).into()),
+        ["consumers"] => listed::consumers(world, |_| true),
         ["definitions"] => Answer::of(&listed::definitions(world)),
         ["vhost-limits" | "operator-policies"] => Answer::of(&json!([])),
         ["connections"] => Answer::of(&asked.page(match asked.stats {

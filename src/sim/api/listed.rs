@@ -35,7 +35,7 @@ pub(super) fn exchanges(world: &World) -> Vec<Value> {
 }
 
 /// Each queue is bound to the default exchange and to the applications' exchange.
-pub(super) fn bindings(world: &World) -> Vec<Value> {
+pub(super) fn bindings<C: FromIterator<Value>>(world: &World) -> C {
     let names = world.queues().iter().map(|queue| queue.name.0.raw());
     let of = |name: &str| {
         ["", "events"].map(|source| {
@@ -100,7 +100,7 @@ pub(super) fn definitions(world: &World) -> Value {
     };
     let mut exchanges = exchanges(world);
     exchanges.retain(|row| own(row, "name"));
-    let mut bindings = bindings(world);
+    let mut bindings: Vec<Value> = bindings(world);
     bindings.retain(|row| own(row, "source"));
     let queues = world.queues().iter();
     let queues = queues.map(|queue| json!({ "name": queue.name.0.raw(), "vhost": "/" }));
@@ -114,7 +114,10 @@ pub(super) fn definitions(world: &World) -> Value {
 }
 
 /// The consumers of the wanted queues, pairing all consumers with the consuming channels.
-pub(super) fn consumers(world: &World, is_wanted: impl Fn(&Queue) -> bool) -> Vec<Value> {
+pub(super) fn consumers<C: FromIterator<Value>>(
+    world: &World,
+    is_wanted: impl Fn(&Queue) -> bool,
+) -> C {
     let channels = clients::channels(world);
     let channels = channels.iter().flat_map(|channel| {
         let count = channel["consumer_count"].as_u64().unwrap_or(0);
