@@ -144,6 +144,16 @@ impl NodeView {
     }
 }
 
+/// Parses an answer that may be very long, without delaying the screen or other polls.
+async fn parse_aside<T: Send + 'static>(
+    answer: Answer,
+    parse: impl FnOnce(&Answer) -> Result<T, SourceFailure> + Send + 'static,
+) -> Result<T, SourceFailure> {
+    let text = format!("{}: the list could not be read", answer.subject);
+    let parsed = tokio::task::spawn_blocking(move || parse(&answer)).await;
+    parsed.map_err(|_ended| SourceFailure::new(FailureKind::Local, text))?
+}
+
 fn expect_ok(answer: Answer) -> Result<Answer, SourceFailure> {
     if answer.status.is_success() {
         Ok(answer)

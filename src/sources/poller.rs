@@ -253,6 +253,9 @@ fn pause_after_answer(cadence: Cadence, answer: &Payload, took: Duration) -> Pau
             (least, usual)
         } else if matches!(kind, SourceKind::Depths | SourceKind::Statistics) {
             (usual.max(share), usual.max(share))
+        } else if matches!(kind, SourceKind::Resources | SourceKind::Channels) {
+            // No finding needs them, and their panes show their age.
+            (share, usual.max(share))
         } else {
             (share.min(usual), usual)
         };

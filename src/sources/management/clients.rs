@@ -2,7 +2,7 @@
 //! statistics for five times as long as it took to collect them. Very many connections are
 //! requested without statistics.
 
-use super::{Api, expect_ok, rows, wire};
+use super::{Api, expect_ok, parse_aside, rows, wire};
 use crate::model::client::FEW;
 use crate::model::name::HostName;
 use crate::model::observation::{Payload, SourceFailure, SourceKind};
@@ -39,14 +39,14 @@ pub(super) async fn connections(
         WITHOUT_STATISTICS
     };
     let answer = list(api, host, path).await?;
-    let page = rows::connections(&answer)?;
+    let page = parse_aside(answer, rows::connections).await?;
     Ok(Payload::Connections(api.bounded(host, page).await))
 }
 
 /// All channels that the node of `host` shows this user.
 pub(super) async fn channels(api: &Api, host: &HostName) -> Result<Payload, SourceFailure> {
     let answer = list(api, host, CHANNELS).await?;
-    let page = rows::channels(&answer)?;
+    let page = parse_aside(answer, rows::channels).await?;
     Ok(Payload::Channels(api.bounded(host, page).await))
 }
 

@@ -167,12 +167,14 @@ impl ClusterView {
         let mut candidates = self.api.in_order_of_preference().into_iter();
         let mut asked = FuturesUnordered::new();
         let (mut first_failure, mut first_alone): (Option<Said<T>>, Option<Said<T>>) = (None, None);
-        asked.extend(candidates.next().map(&put));
+        let mut latest = candidates.next();
+        asked.extend(latest.clone().map(&put));
         loop {
             let said = tokio::select! {
                 said = asked.next() => said,
-                () = tokio::time::sleep(STAGGER), if candidates.len() > 0 => {
-                    asked.extend(candidates.next().map(&put));
+                () = self.overdue(latest.clone()), if candidates.len() > 0 => {
+                    latest = candidates.next();
+                    asked.extend(latest.clone().map(&put));
                     continue;
                 }
             };
@@ -191,7 +193,8 @@ impl ClusterView {
                     {
                         first_failure = Some(said);
                     }
-                    asked.extend(candidates.next().map(&put));
+                    latest = candidates.next();
+                    asked.extend(latest.clone().map(&put));
                 }
                 // If every node answers and each is standalone, there is no cluster that one could
                 // have left; and a node that rejects the cluster's login is not a member.
@@ -201,6 +204,22 @@ impl ClusterView {
                     (Some(failure), _) => return failure,
                     (None, None) => return self.nobody(),
                 },
+            }
+        }
+    }
+
+    /// Ends when another node should be asked besides `host`. Many rows take their time on any node, so
+    /// they are awaited for as long as this one answers a small query.
+    async fn overdue(&self, host: Option<HostName>) {
+        let has_many_rows = matches!(self.kind, SourceKind::Resources | SourceKind::OnScreen);
+        loop {
+            tokio::time::sleep(STAGGER).await;
+            let Some(host) = host.as_ref().filter(|_| has_many_rows) else {
+                return;
+            };
+            let counted = timeout(STAGGER * 2, Box::pin(lists::count(&self.api, host))).await;
+            if !matches!(counted, Ok(Ok(_))) {
+                return;
             }
         }
     }

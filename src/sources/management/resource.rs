@@ -3,7 +3,7 @@
 //! in full, and only their counts are kept.
 
 use super::cluster::OneThing;
-use super::{Api, expect_ok, lists, wire};
+use super::{Api, expect_ok, lists, parse_aside, wire};
 use crate::model::name::HostName;
 use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceKind};
 use crate::model::queue::depths::FEW;
@@ -12,6 +12,7 @@ use crate::model::resource::{
 };
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
+use crate::sources::client::Answer;
 use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
@@ -29,7 +30,7 @@ impl OneThing for AllOf {
     }
 
     async fn ask(&self, api: &Api, host: &HostName) -> Result<Payload, SourceFailure> {
-        let Self(spec) = self;
+        let spec = self.0;
         let path = self.path(api, host).await?;
         let limit = SourceKind::Resources.spec().limit;
         let answer = expect_ok(api.get_within(host, &path, limit, None).await?);
@@ -40,43 +41,47 @@ impl OneThing for AllOf {
             let words = format!("this broker cannot list them: that needs {}", spec.needs);
             SourceFailure::new(FailureKind::Absent, words)
         })?;
-        let row = |row: &Value| ResourceRow(spec.fields.iter().map(|it| cell(row, it)).collect());
-        let mut page = match spec.holds {
-            Holds::Them => wire::rows(&answer, |it| Some(row(&wire::exactly(it)?)))?,
-            Holds::Queues(of) => {
-                let mut page = wire::rows(&answer, |it| {
-                    let queue: Value = wire::exactly(it)?;
-                    let is_meant = queue.get("type").and_then(Value::as_str) == Some(of);
-                    Some(is_meant.then(|| row(&queue)))
-                })?;
-                let rows = std::mem::take(&mut page.rows).into_iter().flatten();
-                let rows: Vec<ResourceRow> = rows.collect();
-                ResourcePage {
-                    total: page
-                        .total
-                        .map(|_| rows.len() as u64 + page.skipped_rows as u64),
-                    rows,
-                    skipped_rows: page.skipped_rows,
-                    ..ResourcePage::default()
-                }
-            }
-            Holds::Definitions => {
-                // Keep the response body out of the error.
-                let parts = wire::whole(&answer).map_err(|failure| {
-                    SourceFailure::new(failure.kind, "the definitions could not be parsed")
-                })?;
-                let rows: Vec<ResourceRow> = counted(&parts).map(|it| row(&it)).collect();
-                ResourcePage {
-                    total: Some(rows.len() as u64),
-                    rows,
-                    ..ResourcePage::default()
-                }
-            }
-        };
-        // There is no separate count to compare with: the list is whatever this user may see.
-        page.exist = page.total;
-        Ok(Payload::Resources(page))
+        parse_aside(answer, move |answer| parse(spec, answer)).await
     }
+}
+
+fn parse(spec: &ResourceSpec, answer: &Answer) -> Result<Payload, SourceFailure> {
+    let row = |row: &Value| ResourceRow(spec.fields.iter().map(|it| cell(row, it)).collect());
+    let mut page = match spec.holds {
+        Holds::Them => wire::rows(answer, |it| Some(row(&wire::exactly(it)?)))?,
+        Holds::Queues(of) => {
+            let mut page = wire::rows(answer, |it| {
+                let queue: Value = wire::exactly(it)?;
+                let is_meant = queue.get("type").and_then(Value::as_str) == Some(of);
+                Some(is_meant.then(|| row(&queue)))
+            })?;
+            let rows = std::mem::take(&mut page.rows).into_iter().flatten();
+            let rows: Vec<ResourceRow> = rows.collect();
+            ResourcePage {
+                total: page
+                    .total
+                    .map(|_| rows.len() as u64 + page.skipped_rows as u64),
+                rows,
+                skipped_rows: page.skipped_rows,
+                ..ResourcePage::default()
+            }
+        }
+        Holds::Definitions => {
+            // Keep the response body out of the error.
+            let parts = wire::whole(answer).map_err(|failure| {
+                SourceFailure::new(failure.kind, "the definitions could not be parsed")
+            })?;
+            let rows: Vec<ResourceRow> = counted(&parts).map(|it| row(&it)).collect();
+            ResourcePage {
+                total: Some(rows.len() as u64),
+                rows,
+                ..ResourcePage::default()
+            }
+        }
+    };
+    // There is no separate count to compare with: the list is whatever this user may see.
+    page.exist = page.total;
+    Ok(Payload::Resources(page))
 }
 
 impl AllOf {

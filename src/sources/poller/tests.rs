@@ -325,6 +325,13 @@ fn slow_source_is_polled_less_often_but_never_goes_stale() {
     assert!(pause(Duration::from_secs(3)) < limit);
 }
 
+#[test]
+fn a_slow_list_of_resources_keeps_to_its_share_of_the_broker() {
+    let mut seen = observed(None, Duration::from_secs(10));
+    seen.outcome = Ok(Payload::Resources(crate::model::list::Page::default()));
+    assert_eq!(pause_after(CADENCE, &seen, 0, 0.5).usual.as_secs(), 200);
+}
+
 proptest! {
     #[test]
     fn pauses_after_failures_grow_up_to_the_cap(failures in 1_u32..50, roll in 0.0..1.0_f64) {
