@@ -15,6 +15,7 @@ mod logins;
 mod policies;
 mod prometheus;
 mod queue;
+mod replicas;
 mod resource;
 mod rows;
 #[cfg(test)]

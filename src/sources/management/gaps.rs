@@ -2,17 +2,18 @@
 //! cannot be added in time stays unknown.
 
 use super::lists::PLAIN;
-use super::{Api, POLICIES, expect_ok, rows};
-use crate::invocation::api::encoded;
+use super::replicas::{self, Online};
+use super::{Api, POLICIES, expect_ok, queue, rows};
 use crate::model::broker::{Policy, QueueFacts, QueueFigures, QueuePage, QueueRow, QueueType};
 use crate::model::name::{HostName, NodeName};
 use crate::model::queue::is_mirrored;
 use crate::model::text::Shown;
+use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::time::timeout;
 
 /// The time limit for all these requests: a node may wait for a dead peer.
-const LIMIT: Duration = Duration::from_secs(3);
+pub(super) const LIMIT: Duration = Duration::from_secs(3);
 /// How many streams are asked for their replicas, one request each.
 const STREAMS: usize = 200;
 
@@ -24,6 +25,8 @@ pub(super) struct Gaps {
     lacks_definitions: bool,
     streams: Vec<QueueRow>,
     needs_members: bool,
+    /// The members whose replicas are not online, according to statistics.
+    missing: BTreeSet<NodeName>,
 }
 
 /// The answers that close the gaps of a list.
@@ -33,16 +36,19 @@ pub(super) struct Supplement {
     policies: Vec<Policy>,
     streams: Vec<QueueRow>,
     stopped: Vec<NodeName>,
+    online: Online,
 }
 
 impl Gaps {
     /// Notes what `row` lacks.
     pub(super) fn note(&mut self, row: &QueueRow) {
         self.lacks_definitions |= row.lacks_definition();
-        self.needs_members |= may_overstate_replicas(row)
+        self.needs_members |= replicas::may_overstate(row)
             || may_be_down(row, self.known.is_short)
             || (lacks_state(row) && row.lacks_definition());
-        if !self.known.is_short && is_unplaced_stream(row) && self.streams.len() < STREAMS {
+        if self.known.is_short {
+            self.missing.extend(replicas::missing(row).cloned());
+        } else if is_unplaced_stream(row) && self.streams.len() < STREAMS {
             self.streams.push(row.clone());
         }
     }
@@ -54,14 +60,17 @@ impl Gaps {
             if self.lacks_definitions {
                 found.policies = policies(api, host).await.unwrap_or_default();
             }
-            if self.needs_members {
+            if self.needs_members || !self.missing.is_empty() {
                 found.stopped = stopped_members(api, host).await.unwrap_or_default();
             }
             for stream in &self.streams {
                 found.streams.extend(placed(stream, api, host).await);
             }
+            let (online, stopped) = (&mut found.online, &found.stopped);
+            online.ask_all(&self.missing, stopped, api, host).await;
+            online.ask_each(&found.streams, stopped, api, host).await;
         };
-        let _in_time = timeout(LIMIT, all).await;
+        let _in_time = timeout(LIMIT, Box::pin(all)).await;
         found
     }
 }
@@ -81,9 +90,7 @@ impl Supplement {
             if row.leader.as_ref().is_some_and(has_stopped) && may_be_down(row, self.is_short) {
                 row.facts_mut().state = Some(Shown::new("down"));
             }
-            if may_overstate_replicas(row) && !self.stopped.is_empty() {
-                take_offline(row.facts_mut(), &self.stopped);
-            }
+            self.online.correct(row, &self.stopped);
             // During an election, 4.0.5 reports a quorum queue as down and empty.
             if row.state.as_ref().is_some_and(|it| it.raw() == "down")
                 && row.figures().messages == Some(0)
@@ -124,30 +131,8 @@ fn is_unplaced_stream(row: &QueueRow) -> bool {
 /// A stream with its replicas. On 3.10.8 only its statistics name them; 4.0.5 omits them from a list
 /// with totals.
 async fn placed(row: &QueueRow, api: &Api, host: &HostName) -> Option<QueueRow> {
-    let (vhost, name) = (encoded(row.vhost.0.raw()), encoded(row.name.0.raw()));
-    let path = format!("queues/{vhost}/{name}?columns={PLAIN}");
-    let answer = api.get(host, &path).await.and_then(expect_ok);
-    let own = rows::queue_row(&answer.ok()?).ok()?;
+    let own = queue::again(row, &format!("columns={PLAIN}"), api, host).await?;
     (!own.members.is_empty()).then_some(own)
-}
-
-/// Without a majority, the coordinator of streams cannot record that a replica has stopped: 3.10.8 lists
-/// it as online for as long as that lasts.
-fn may_overstate_replicas(facts: &QueueFacts) -> bool {
-    facts.queue_type == Some(QueueType::Stream) && facts.online.len() > 1
-}
-
-/// Removes the replicas of stopped members from those that a single queue reports as online.
-pub(super) async fn correct_replicas(facts: &mut QueueFacts, api: &Api, host: &HostName) {
-    if may_overstate_replicas(facts)
-        && let Ok(Some(stopped)) = timeout(LIMIT, stopped_members(api, host)).await
-    {
-        take_offline(facts, &stopped);
-    }
-}
-
-fn take_offline(facts: &mut QueueFacts, stopped: &[NodeName]) {
-    facts.online.retain(|it| !stopped.contains(it));
 }
 
 fn lacks_state(row: &QueueRow) -> bool {

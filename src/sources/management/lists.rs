@@ -158,7 +158,11 @@ async fn list(api: &Api, host: &HostName, count: Count) -> Result<QueuePage, Sou
 }
 
 /// Parses a short list in place, which is less work than handing it to another thread.
-async fn read_short(api: &Api, host: &HostName, path: &str) -> Result<QueuePage, SourceFailure> {
+pub(super) async fn read_short(
+    api: &Api,
+    host: &HostName,
+    path: &str,
+) -> Result<QueuePage, SourceFailure> {
     let listed = api.get_within(host, path, FEW_LIMIT, None);
     let answer = expect_ok(api.unless_held_up(host, listed).await?)?;
     let mut known = api.take_known_queues();

@@ -3,7 +3,7 @@
 
 use super::cluster::OneThing;
 use super::lists::{self, ROW};
-use super::{Api, expect_ok, gaps, rows};
+use super::{Api, expect_ok, gaps, replicas, rows};
 use crate::invocation::api::encoded;
 use crate::model::broker::{QueueFacts, QueuePage, QueueRow};
 use crate::model::name::{HostName, NodeName, QueueName, VhostName};
@@ -74,7 +74,9 @@ impl OneThing for OneQueue {
                 report.facts = QueueFacts::clone(&row);
             }
         }
-        gaps::correct_replicas(&mut report.facts, api, host).await;
+        let mut row = report.row(&self.name);
+        replicas::correct(std::slice::from_mut(&mut row), api, host).await;
+        report.facts.online.clone_from(&row.online);
         Ok(Payload::Queue(Box::new(report)))
     }
 }
@@ -118,6 +120,20 @@ impl Api {
     }
 }
 
+/// The row of a listed queue, requested by its name with this `query`.
+pub(super) async fn again(
+    row: &QueueRow,
+    query: &str,
+    api: &Api,
+    host: &HostName,
+) -> Option<QueueRow> {
+    let (vhost, name) = (encoded(row.vhost.0.raw()), encoded(row.name.0.raw()));
+    let answer = api
+        .get(host, &format!("queues/{vhost}/{name}?{query}"))
+        .await;
+    rows::queue_row(&answer.and_then(expect_ok).ok()?).ok()
+}
+
 /// The queues on screen, when there are very many in total.
 #[derive(Debug)]
 pub(crate) struct SomeQueues(pub(crate) Vec<(VhostName, QueueName)>);
@@ -149,6 +165,7 @@ impl OneThing for SomeQueues {
                 }
             }
         }
+        replicas::correct(&mut page.rows, api, host).await;
         Ok(Payload::OnScreen(page))
     }
 }

@@ -6,6 +6,7 @@ mod clients;
 mod company;
 mod pages;
 mod prefix;
+mod replicas;
 mod resources;
 
 use super::{Api, ClusterView, NodeView, OneNode, QuorumCheck, VirtualHostCheck};

@@ -3,7 +3,8 @@
 # and an operator whose machine fails half-way.
 
 only_on 4.3 every_member_is_restarted_while_a_client_publishes \
-    hosts_reboot_while_a_client_publishes
+    hosts_reboot_while_a_client_publishes \
+    a_replica_that_is_back_is_online_whatever_old_statistics_say
 
 PUBLISHER=rabbit-node3
 NOTES=/root/publish.notes
@@ -20,7 +21,7 @@ noted() { # how many lines with these words
     inside "$PUBLISHER" grep -c "$1" "$NOTES" || true
 }
 
-has_published() { (($(noted '^orders ') > ${1:-0})); }
+has_published() { inside "$PUBLISHER" test -e "$NOTES" && (($(noted '^orders ') > ${1:-0})); }
 
 server_is() { # host server status
     in_operator curl -sS -f -m 5 "http://${LAB_ADDRESS[$1]}:8100/stats;csv" |
@@ -143,4 +144,31 @@ case_hosts_reboot_while_a_client_publishes() {
     done
     eventually 30 "rabbit-node1 holds the VIP again" holder_is node1
     eventually 60 "check ends with 0" check_ends_with 0
+}
+
+node1_reports_online() { # how many replicas of its only queue
+    ctl node1 eval '[length(proplists:get_value(online, element(2, R))) || R <- ets:tab2list(queue_metrics)].' |
+        grep -Fx "[$1]"
+}
+
+# 4.0 writes both the reported and the current list, and jq would keep only the last.
+api_lists_two_online() { api rabbit-node1 'queues?columns=online' | grep -E '"online":\[[^],]+,[^],]+]'; }
+
+# A rolling restart may move a leader within seconds of a member's return. The former leader's last
+# report then lasts for up to two minutes, and the API may prefer it. Here the reports are frozen
+# instead, which leaves nothing to chance.
+case_a_replica_that_is_back_is_online_whatever_old_statistics_say() {
+    # There, only statistics name the replicas of a stream.
+    [[ $RELEASE != 3.10 ]] || return 0
+    use_up_lab
+    expect "a stream" declare_queue events stream
+    eventually 40 "node1 reports three replicas" node1_reports_online 3
+    ctl node3 stop_app
+    eventually 40 "node1 reports two replicas" node1_reports_online 2
+    ctl node1 eval 'sys:suspend(rabbit_osiris_metrics).'
+    eventually 20 "the missing replica is seen" lists queues '.[0].replicas == "2/3 online"'
+    ctl node3 start_app
+    eventually 60 "check ends with 0" check_ends_with 0
+    without_logins expect "all replicas, also without SSH" lists queues '.[0].replicas == "3/3 online"'
+    expect "the statistics are still outdated" api_lists_two_online
 }

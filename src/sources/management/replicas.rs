@@ -1,0 +1,99 @@
+//! Owns the correction of which replicas are online. A queue's statistics can be wrong both ways: they
+//! may list a replica that has stopped, or lack one that is back.
+
+use super::gaps::{LIMIT, stopped_members};
+use super::{Api, lists, queue};
+use crate::model::broker::{QueueRow, QueueType};
+use crate::model::name::{HostName, NodeName};
+use std::collections::{BTreeMap, BTreeSet};
+use tokio::time::timeout;
+
+/// Without statistics, the broker looks the replicas up when it is asked.
+const CURRENT: &str = "disable_stats=true&columns=vhost,name,type,online";
+
+/// The replicas that are online now, by the fingerprint of their queue.
+#[derive(Debug, Default)]
+pub(super) struct Online(BTreeMap<u64, Vec<NodeName>>);
+
+impl Online {
+    /// Asks about all queues in one request, unless every `missing` member has `stopped`.
+    pub(super) async fn ask_all(
+        &mut self,
+        missing: &BTreeSet<NodeName>,
+        stopped: &[NodeName],
+        api: &Api,
+        host: &HostName,
+    ) {
+        if missing.iter().any(|node| !stopped.contains(node))
+            && let Ok(page) = lists::read_short(api, host, &format!("queues?{CURRENT}")).await
+        {
+            self.learn(&page.rows);
+        }
+    }
+
+    /// Asks about each of `rows` that lacks a replica on a member that has not `stopped`.
+    pub(super) async fn ask_each(
+        &mut self,
+        rows: &[QueueRow],
+        stopped: &[NodeName],
+        api: &Api,
+        host: &HostName,
+    ) {
+        for row in rows {
+            if missing(row).any(|node| !stopped.contains(node)) {
+                self.learn(queue::again(row, CURRENT, api, host).await.as_slice());
+            }
+        }
+    }
+
+    fn learn(&mut self, rows: &[QueueRow]) {
+        let online = rows
+            .iter()
+            .map(|row| (row.fingerprint(), row.online.clone()));
+        self.0.extend(online);
+    }
+
+    /// Adds the replicas that are back to `row`, and removes those of `stopped` members.
+    pub(super) fn correct(&self, row: &mut QueueRow, stopped: &[NodeName]) {
+        if missing(row).next().is_some()
+            && let Some(online) = self.0.get(&row.fingerprint())
+            && online.len() > row.online.len()
+        {
+            row.facts_mut().online.clone_from(online);
+        }
+        if may_overstate(row) && !stopped.is_empty() {
+            row.facts_mut().online.retain(|it| !stopped.contains(it));
+        }
+    }
+}
+
+/// The members of a quorum queue or a stream that are not listed as online. They may be back: the
+/// statistics of a former leader outlive it by up to two minutes (seen on 4.3.6, for a stream).
+pub(super) fn missing(row: &QueueRow) -> impl Iterator<Item = &NodeName> {
+    let is_raft = matches!(row.queue_type, Some(QueueType::Quorum | QueueType::Stream));
+    let members = row.members.iter();
+    members.filter(move |node| is_raft && !row.online.contains(node))
+}
+
+/// Without a majority, the coordinator of streams cannot record that a replica has stopped: 3.10.8 lists
+/// it as online for as long as that lasts.
+pub(super) fn may_overstate(row: &QueueRow) -> bool {
+    row.queue_type == Some(QueueType::Stream) && row.online.len() > 1
+}
+
+/// Corrects queues that were requested by name. What cannot be checked in time stays as reported.
+pub(super) async fn correct(rows: &mut [QueueRow], api: &Api, host: &HostName) {
+    let is_doubtful = |row: &QueueRow| may_overstate(row) || missing(row).next().is_some();
+    if !rows.iter().any(is_doubtful) {
+        return;
+    }
+    let (mut online, mut stopped) = (Online::default(), Vec::new());
+    let all = Box::pin(async {
+        stopped = stopped_members(api, host).await.unwrap_or_default();
+        online.ask_each(rows, &stopped, api, host).await;
+    });
+    let _in_time = timeout(LIMIT, all).await;
+    for row in rows {
+        online.correct(row, &stopped);
+    }
+}
