@@ -298,6 +298,16 @@ fn a_load_balancer_without_keepalived_is_no_standby() {
 }
 
 #[test]
+fn a_load_balancer_without_keepalived_is_no_standby_even_if_a_third_host_may_be() {
+    let mut cluster = Scene::healthy("4.3.6");
+    let hosts = &mut cluster.model.inventory.hosts;
+    hosts[2].keepalived = hosts[1].keepalived;
+    cluster.sees(1, Payload::Keepalived(keepalived(1, Daemon::Inactive)));
+    let text = Stage::on(&cluster).text(80, 24);
+    shows(&text, &[&["HAProxy rabbit-node2", "cannot take over"]]);
+}
+
+#[test]
 fn a_load_balancer_whose_keepalived_is_not_seen_is_no_certain_standby() {
     let mut cluster = Scene::healthy("4.3.6");
     assert!(!Stage::on(&cluster).text(80, 24).contains("standby?"));

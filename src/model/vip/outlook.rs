@@ -10,15 +10,15 @@ use crate::model::text::Shown;
 use crate::model::vrrp::{Daemon, Link, VrrpInstance, VrrpReport};
 use std::net::IpAddr;
 
-/// Whether a host could hold a virtual address now.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// Whether a host could hold a virtual address now, from worst to best.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Outlook {
-    /// No known obstacle prevents a takeover.
-    Ready,
-    /// Something prevents it.
+    /// Something prevents a takeover.
     Unable,
     /// The outlook is unknown.
     Unknown,
+    /// No known obstacle prevents it.
+    Ready,
 }
 
 impl Model {
@@ -66,6 +66,17 @@ impl Model {
             ),
             Some(_) => (Outlook::Ready, daemon.on(name)),
         }
+    }
+
+    /// Whether the machine of `host` could take over any of the VIPs.
+    pub fn readiness(&self, host: &HostName, now: Moment) -> Outlook {
+        let speaker = self.inventory.speaker(host);
+        let Some(entry) = self.inventory.vrrp_hosts().find(|it| it.name == *speaker) else {
+            return Outlook::Unknown;
+        };
+        let vips = self.inventory.vips.iter();
+        let best = vips.map(|vip| self.outlook(entry, *vip, now).0).max();
+        best.unwrap_or(Outlook::Unknown)
     }
 
     /// A host that does not answer from here may be healthy: it only counts as unable if its peers miss

@@ -18,7 +18,7 @@ use crate::model::format;
 use crate::model::front::BalancerState;
 use crate::model::name::HostName;
 use crate::model::subject::Subject;
-use crate::model::vip::{VipVerdict, VipView};
+use crate::model::vip::{Outlook, VipVerdict, VipView};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
@@ -248,20 +248,12 @@ fn balancer(scene: &Scene<'_>, host: &HostName, spans: &mut Vec<Span<'static>>) 
     }
     spans.extend(sessions(scene, host, model.balancer(host, scene.at)));
     if traffic == Traffic::Standby {
-        spans.push(scene.span(Role::Dim, format!("  {}", readiness(scene, host))));
-    }
-}
-
-/// What a load balancer without clients is good for. It is a standby only if it is known to be ready.
-fn readiness(scene: &Scene<'_>, host: &HostName) -> &'static str {
-    let model = &scene.app.model;
-    let (vips, speaker) = (model.vips(scene.at), model.inventory.speaker(host));
-    if vips.iter().any(|vip| vip.standbys.contains(speaker)) {
-        "standby"
-    } else if vips.iter().all(|vip| vip.verdict == VipVerdict::NoStandby) {
-        "cannot take over"
-    } else {
-        "standby?"
+        let words = match model.readiness(host, scene.at) {
+            Outlook::Ready => "  standby",
+            Outlook::Unknown => "  standby?",
+            Outlook::Unable => "  cannot take over",
+        };
+        spans.push(scene.span(Role::Dim, words));
     }
 }
 
