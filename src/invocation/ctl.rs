@@ -168,7 +168,8 @@ impl QueuesVerb {
         match self {
             Self::Grow { onto } => vec!["grow", onto.as_str(), "all"],
             Self::Shrink { off } => vec!["shrink", off.as_str()],
-            Self::Rebalance => vec!["rebalance", "all"],
+            // Its usual table is drawn with escape sequences, even into a pipe.
+            Self::Rebalance => vec!["rebalance", "all", "--formatter", "json"],
         }
     }
 }

@@ -266,7 +266,12 @@ impl Machine<'_> {
         let vips = vips.map(|address| Question::vip_with(*address, None::<HostName>));
         let programs = self.fronts.iter().map(|(_, program)| program.to_string());
         let all = std::iter::once(self.target.node.to_string()).chain(programs);
-        let title = format!("wait until {} runs again on {}", and(all), self.name());
+        let verb = if self.fronts.is_empty() {
+            "runs"
+        } else {
+            "run"
+        };
+        let title = format!("wait until {} {verb} again on {}", and(all), self.name());
         let mut runs: Vec<Question> = self.fronts.iter().map(runs).collect();
         runs.extend(vips);
         let step = self.target.step("back", title, BACK);
