@@ -1,5 +1,5 @@
-//! Owns the correction of which replicas are online. A queue's statistics can be wrong both ways: they
-//! may list a replica that has stopped, or lack one that is back.
+//! Owns the correction of which replicas of a stream are online. Its statistics can be wrong both ways:
+//! they may list a replica that has stopped, or lack one that is back.
 
 use super::gaps::{LIMIT, stopped_members};
 use super::{Api, lists, queue};
@@ -67,12 +67,13 @@ impl Online {
     }
 }
 
-/// The members of a quorum queue or a stream that are not listed as online. They may be back: the
-/// statistics of a former leader outlive it by up to two minutes (seen on 4.3.6, for a stream).
+/// The members of a stream that are not listed as online. They may be back: the statistics of a former
+/// leader outlive it by up to two minutes (seen on 4.3.6). Quorum queues are left as reported, because
+/// without statistics 4.3.6 lists the stopped replica of a drained member as online.
 pub(super) fn missing(row: &QueueRow) -> impl Iterator<Item = &NodeName> {
-    let is_raft = matches!(row.queue_type, Some(QueueType::Quorum | QueueType::Stream));
+    let is_stream = row.queue_type == Some(QueueType::Stream);
     let members = row.members.iter();
-    members.filter(move |node| is_raft && !row.online.contains(node))
+    members.filter(move |node| is_stream && !row.online.contains(node))
 }
 
 /// Without a majority, the coordinator of streams cannot record that a replica has stopped: 3.10.8 lists

@@ -62,12 +62,13 @@ async fn online(server: &MockServer) -> [usize; 3] {
 }
 
 #[rstest]
-#[case::back(ALL, 3)]
-#[case::still_offline(TWO, 2)]
-#[case::not_told("null", 2)]
+#[case::back("stream", ALL, 3)]
+#[case::still_offline("stream", TWO, 2)]
+#[case::not_told("stream", "null", 2)]
+#[case::drained("quorum", ALL, 2)]
 #[tokio::test]
-async fn a_replica_that_is_missing_on_a_running_member_is_looked_up(
-    #[values("stream", "quorum")] kind: &str,
+async fn only_the_missing_replica_of_a_stream_is_looked_up(
+    #[case] kind: &str,
     #[case] current: &str,
     #[case] expected: usize,
 ) {
