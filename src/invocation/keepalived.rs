@@ -2,8 +2,9 @@
 //! scripts are constants and only read.
 //!
 //! Secrets are removed on the host, before anything is sent: the whole `authentication` block, the
-//! values of keywords that name a password, arguments of scripts, comments, and the values of
-//! definitions unless they are a number, an address, an interface, a path, or configuration.
+//! keys of `auth_hmac`, the values of keywords that name a password, arguments of scripts, comments,
+//! and the values of definitions unless they are a number, an address, an interface, a path, or
+//! configuration.
 
 use super::Argv;
 use crate::model::name::ServiceName;
@@ -37,7 +38,8 @@ for process in /proc/[0-9]*; do
 done
 folders=${main%/*}/*
 for pattern; do folders="$folders ${pattern%/*}/*"; done
-named=$(grep -hsE 'auth_pass|passw|secret|token' $folders 2> /dev/null | tr '${}' '\n  ' | awk '
+named=$(grep -hsE -e 'auth_pass|passw|secret|token' -e '(^|[[:space:]])key([[:space:]]+[^[:space:]]+){2}' $folders 2> /dev/null |
+    tr '${}' '\n  ' | awk '
     NR > 1 { sub(/[^A-Za-z0-9_].*/, ""); printf " %s", $0 }')
 links=$(ls /sys/class/net | tr '\n' ' ')
 print_file() {
@@ -54,7 +56,51 @@ print_file() {
             value ~ /^[0-9a-fA-F]*:[0-9a-fA-F]*:[0-9a-fA-F:]*(\/[0-9]+)?$/ ||
             value ~ /^\/[^ \t]*$/ || index(links, " " value " ")
     }
-    function rule(part,    lead, word, rest, tail, program) {
+    # Where the keyword of a script ends, or 0. After other words it counts only before a quote,
+    # a path or a parameter: it may be a name.
+    function script_end(part,    keyword) {
+        keyword = "(script|misc_path|quorum_up|quorum_down|notify|notify_[a-z_]*|" \
+            "(startup|shutdown|vrrp_notify_fifo|lvs_notify_fifo)_script)"
+        if (!match(part " ", "^[ \t]*(@[^ \t]*[ \t]+)?" keyword "[ \t\"\047]") &&
+            !match(part, "[ \t)]" keyword "[ \t]*[\"\047/$]")) return 0
+        part = substr(part, 1, RSTART + RLENGTH - 2)
+        sub(/[ \t]+$/, "", part)
+        return length(part)
+    }
+    # The same for a key of auth_hmac, which has a number; the key of SSL is a path.
+    function key_end(part) {
+        return match(" " part, /[ \t)]key[ \t]+"?[0-9$]/) ? RSTART + 2 : 0
+    }
+    # Whether it defines a parameter as a command line, or as options for one.
+    function defines_command(part) {
+        return part ~ /^[ \t]*(@[^ \t]*[ \t]+)?\$[A-Za-z0-9_]+[ \t]*=[ \t]*["\047]?(-|(\$[{]_PWD[}])?\/)[^ \t]*[ \t]+[^ \t\\]/
+    }
+    function without_arguments(part,    size, rest, quote, program) {
+        if (!(size = script_end(part))) return part
+        rest = substr(part, size + 1)
+        part = substr(part, 1, size)
+        sub(/^[ \t]+/, "", rest)
+        quote = rest ~ /^"/ ? "\"" : ""
+        gsub(/"/, "", rest)
+        sub(/[ \t]+$/, "", rest)
+        program = rest
+        sub(/[ \t=].*/, "", program)
+        if (program == rest || program ~ /(^|\/)(killall|pidof|pgrep|systemctl)$/ && rest !~ /[^A-Za-z0-9_. \t\/-]/)
+            return part " " quote rest quote
+        sub(/^\047/, "", program)
+        return part " \"" program " <removed>\""
+    }
+    # Whether the brace that `rest` starts with is inside an argument or a key, not part of a block.
+    function is_in_value(part, rest,    inside, copy) {
+        if (defines_command(part) || rest ~ /^[{]/ && defines_command(part rest)) return 1
+        inside = rest ~ /^([{]|[}][^ \t}#!\\])/
+        if (key_end(part)) return inside
+        if (!script_end(part)) return 0
+        copy = substr(part, script_end(part) + 1)
+        if (copy ~ /^[ \t]*\047/) return gsub(/\047/, "", copy) % 2
+        return copy ~ /[^ \t]/ && inside
+    }
+    function rule(part,    lead, word, rest, tail) {
         if (part !~ /[^ \t]/) return part
         if (hidden) return ""
         match(part, /^[ \t]*(@[^ \t]*[ \t]+)?/)
@@ -70,7 +116,8 @@ print_file() {
             sub(/^[ \t]+/, "", rest)
             tail = sub(/[ \t]*\\$/, "", rest) ? " \\" : ""
             sub(/[ \t]+$/, "", rest)
-            if (index(named, " " substr(word, 2) " ") || tolower(word) ~ /pass|pw|secret|auth|key|token/) {
+            if (index(named, " " substr(word, 2) " ") || tolower(word) ~ /pass|pw|secret|auth|key|token/ ||
+                defines_command(part)) {
                 muted = tail != ""
                 return lead word "=<removed>"
             }
@@ -79,29 +126,18 @@ print_file() {
             return lead word "=<removed>"
         }
         if (word ~ /^~/) {
-            rest = part
-            gsub(/[^A-Za-z0-9_]+/, " ", rest)
             if (part ~ /auth_pass|passw|secret|token/) return lead "<removed>"
+            if (word ~ /^~LST/ && script_end(part)) return lead "<removed>"
             tail = substr(part, index(part, "(") + 1)
             sub(/[^A-Za-z0-9_].*/, "", tail)
             if (index(named, " " tail " ")) return lead "<removed>"
-            return lead part
         }
+        # Every rule applies to what the others left, so their order cannot let a secret through.
+        if (word ~ /^(path|url|digest)$/) part = word " <removed>"
+        part = without_arguments(part)
+        if (key_end(part)) part = substr(part, 1, key_end(part)) " <removed>"
         if (match(part, /(auth_pass|passwd|password|passphrase|secret|token)/))
-            return lead substr(part, 1, RSTART + RLENGTH - 1) " <removed>"
-        if (word ~ /^(script|misc_path|notify|notify_.*|quorum_up|quorum_down|path|url|digest)$/) {
-            rest = substr(part, length(word) + 1)
-            sub(/^[ \t]+/, "", rest)
-            tail = rest ~ /^"/ ? "\"" : ""
-            gsub(/"/, "", rest)
-            sub(/[ \t]+$/, "", rest)
-            program = rest
-            sub(/[ \t].*/, "", program)
-            if (word ~ /^(path|url|digest)$/) return lead word " <removed>"
-            if (program == rest || program ~ /(^|\/)(killall|pidof|pgrep|systemctl)$/ && rest !~ /[^A-Za-z0-9_. \t\/-]/)
-                return lead word " " tail rest tail
-            return lead word " \"" program " <removed>\""
-        }
+            part = substr(part, 1, RSTART + RLENGTH - 1) " <removed>"
         return lead part
     }
     {
@@ -118,7 +154,7 @@ print_file() {
         for (i = 1; i <= size; i++) {
             c = substr(line, i, 1)
             if (c == "\"") quoted = !quoted
-            if (!quoted && c == "\\" && i < size) { part = part c substr(line, ++i, 1); continue }
+            if (c == "\\" && i < size) { part = part c substr(line, ++i, 1); continue }
             if (!quoted && (c == "#" || c == "!")) {
                 note = substr(line, i)
                 if (note !~ /^[#!]+ *rmqtop:/) note = c
@@ -130,6 +166,11 @@ print_file() {
                 continue
             }
             if (!quoted && (c == "{" || c == "}")) {
+                if (is_in_value(part, substr(line, i))) {
+                    # Where such a value ends is unclear, so it takes the rest of the line.
+                    part = part " " substr(line, i)
+                    break
+                }
                 out = out rule(part) c
                 if (c == "{" && last == "authentication") hidden = 1
                 if (c == "}") hidden = 0
@@ -248,6 +289,78 @@ mod tests {
         );
         assert!(!lines.contains("geheim"), "{lines}");
         assert!(lines.contains("} nopreempt\n"), "{lines}");
+    }
+
+    /// Each text is a file of its own, so that one rule cannot cover for another.
+    fn assert_withheld(texts: &[&str]) {
+        let all = texts.iter().map(|text| sent(&format!("{text}\n")));
+        let leaks: Vec<String> = all.filter(|lines| lines.contains("geheim")).collect();
+        assert!(leaks.is_empty(), "{leaks:#?}");
+    }
+
+    #[test]
+    fn every_script_keyword_loses_its_arguments() {
+        let keywords = "script misc_path quorum_up quorum_down startup_script shutdown_script \
+                        notify notify_master notify_backup notify_fault notify_stop notify_deleted \
+                        notify_master_rx_lower_pri notify_up notify_down notify_fifo_script \
+                        vrrp_notify_fifo_script lvs_notify_fifo_script";
+        let file = |arguments: &str, lead: &str| {
+            let line = |keyword| format!("{lead} {keyword} \"/bin/tell {arguments}\"\n");
+            keywords.split(' ').map(line).collect::<String>()
+        };
+        assert_eq!(sent(&file("geheim", "")), file("<removed>", "|"));
+    }
+
+    #[test]
+    fn one_rule_does_not_let_through_what_another_removes() {
+        assert_withheld(&[
+            r#"script "/usr/bin/curl -u admin:geheim http://x/api?token=1""#,
+            r#"notify "/bin/tell geheim --password x""#,
+            r#"script "/bin/systemctl is-active x" auth_pass geheim"#,
+            "path /health?user=geheim&token=1",
+            "key 1 geheim-secret",
+        ]);
+    }
+
+    #[test]
+    fn arguments_are_removed_however_the_script_is_written() {
+        assert_withheld(&[
+            r#"script "/bin/curl -d \"{\"pin\":\"geheim\"}\" http://x""#,
+            r#"script '/bin/curl -d {"pin":"geheim"} http://x'"#,
+            "script /bin/curl -d {pin:geheim} http://x",
+            r#"script "PIN=geheim /bin/check""#,
+            r#"vrrp_script a { interval 2 script "/bin/check geheim" }"#,
+            r#"@host startup_script "/bin/tell geheim""#,
+            r#"~SEQ(N, 1, 2) notify_up "/bin/tell $N geheim""#,
+            r#"~LST(PIN, geheim) notify_up "/bin/tell $PIN""#,
+            "$CHECK=/bin/curl -u me:geheim ${HOST}\nscript \"$CHECK\"",
+            "$CHECK=${_PWD}/check {geheim}\nscript \"$CHECK\"",
+            "$LOGIN=-u me:geheim ${HOST}\nscript \"/bin/curl $LOGIN\"",
+        ]);
+    }
+
+    #[test]
+    fn the_keys_of_auth_hmac_are_removed() {
+        assert_withheld(&[
+            "auth_hmac {\n key 1 hex:geheim\n key 2 \"a geheim}geheim\"\n}",
+            "auth_hmac { active_key 1 key 1 geheim }",
+            "auth_hmac {\n key 1 a{geheim}geheim\n}",
+            "auth_hmac {\n @host key\t1 /geheim\n}",
+            "$K=/geheim\nauth_hmac {\n key 1 $K\n}",
+            "~LST(K, geheim) key 1 $K",
+        ]);
+        assert_eq!(
+            sent("auth_hmac { key 1 hex:00 } nopreempt\n"),
+            "|auth_hmac { key <removed>} nopreempt\n"
+        );
+    }
+
+    #[test]
+    fn keywords_that_only_resemble_those_with_secrets_keep_their_values() {
+        let text = "startup_script_timeout 10\nscript_user keepalived script\nactive_key 2\n\
+                    key /etc/ssl/check.key\ntrack_script {\n chk weight 2\n}\n\
+                    $VIP=10.0.${N}.1/24 dev eth0\n~SEQ(N, 1, 2) 10.0.$N.9\n";
+        assert_eq!(sent(text).replace('|', ""), text);
     }
 
     #[test]
