@@ -4,11 +4,12 @@
 pub mod effect;
 pub mod keys;
 pub mod pattern;
+mod support;
 pub mod usage;
 
-use super::Model;
+pub use support::Support;
+
 use super::broker::{Policy, QueueType, Version};
-use super::moment::Moment;
 use super::name::VhostName;
 use super::text::Shown;
 use serde::{Deserialize, Serialize};
@@ -25,90 +26,6 @@ const MIRRORING: [&str; 6] = [
     "ha-promote-on-shutdown",
     "ha-promote-on-failure",
 ];
-
-/// Keys that classic queues do not support. One of them in a policy is enough: it then does not apply
-/// to such queues at all. These lists are the `unsupported_policies` of `rabbit_classic_queue`,
-/// `rabbit_quorum_queue` and `rabbit_stream_queue` (4.0.5, 4.3.6).
-const NOT_CLASSIC: [&str; 8] = [
-    "dead-letter-strategy",
-    "delivery-limit",
-    "initial-cluster-size",
-    "max-age",
-    "max-in-memory-bytes",
-    "max-in-memory-length",
-    "stream-max-segment-size-bytes",
-    "target-group-size",
-];
-
-/// The same on 3.10.8, where only this list differs.
-const NOT_CLASSIC_3_10: [&str; 6] = [
-    "dead-letter-strategy",
-    "delivery-limit",
-    "initial-cluster-size",
-    "max-age",
-    "queue-leader-locator",
-    "stream-max-segment-size-bytes",
-];
-
-/// Keys that quorum queues do not support.
-const NOT_QUORUM: [&str; 11] = [
-    "ha-mode",
-    "ha-params",
-    "ha-promote-on-failure",
-    "ha-promote-on-shutdown",
-    "ha-sync-mode",
-    "initial-cluster-size",
-    "max-age",
-    "max-priority",
-    "queue-master-locator",
-    "queue-mode",
-    "stream-max-segment-size-bytes",
-];
-
-/// Keys that streams do not support.
-const NOT_STREAM: [&str; 19] = [
-    "dead-letter-exchange",
-    "dead-letter-routing-key",
-    "dead-letter-strategy",
-    "delivery-limit",
-    "expires",
-    "ha-mode",
-    "ha-params",
-    "ha-promote-on-failure",
-    "ha-promote-on-shutdown",
-    "ha-sync-mode",
-    "max-in-memory-bytes",
-    "max-in-memory-length",
-    "max-length",
-    "max-priority",
-    "message-ttl",
-    "overflow",
-    "queue-master-locator",
-    "queue-mode",
-    "target-group-size",
-];
-
-/// Which keys the queue types of a release support.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Support {
-    /// Up to 3.10.
-    Early,
-    /// Later releases, and unknown ones.
-    #[default]
-    Current,
-}
-
-impl Support {
-    /// That of the cluster's release.
-    pub fn of(model: &Model, now: Moment) -> Self {
-        let version = model.capability(now).version;
-        if version.is_some_and(|it| it.series() <= (3, 10)) {
-            Self::Early
-        } else {
-            Self::Current
-        }
-    }
-}
 
 /// Why a part of a policy cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -314,15 +231,8 @@ impl Definition {
     /// Whether queues of this type support all of its keys: a policy with any other key does not
     /// apply to them. A row without a type is a classic queue.
     pub fn suits(&self, queue_type: Option<&QueueType>, support: Support) -> bool {
-        let unsupported: &[&str] = match queue_type {
-            Some(QueueType::Classic) | None if support == Support::Early => &NOT_CLASSIC_3_10,
-            Some(QueueType::Classic) | None => &NOT_CLASSIC,
-            Some(QueueType::Quorum) => &NOT_QUORUM,
-            Some(QueueType::Stream) => &NOT_STREAM,
-            Some(QueueType::Other(_)) => &[],
-        };
-        let keys = self.keys();
-        !unsupported.iter().any(|key| keys.contains_key(*key))
+        let kind = queue_type.unwrap_or(&QueueType::Classic);
+        self.keys().keys().all(|key| support.allows(kind, key))
     }
 }
 
