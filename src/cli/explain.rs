@@ -3,6 +3,7 @@
 use super::output::Out;
 use crate::findings::{explanation, explanations};
 use crate::lint::rules;
+use crate::model::words::and;
 use crate::runbook::checks::{self, Severity};
 use anyhow::bail;
 use clap::Args;
@@ -32,6 +33,46 @@ const COVERED_BY: [(&str, &str); 8] = [
     ("L1", "D14"),
     // HAProxy's servers are not the cluster's members.
     ("L3", "S4"),
+];
+
+/// Ids of checks in the plans and journals of earlier releases, each with the checks that it stood for.
+const RENAMED: [(&str, &[checks::Check]); 11] = [
+    ("R3", &[checks::DEATH]),
+    (
+        "R4",
+        &[checks::ALL_DOWN, checks::LOST_FOR_GOOD, checks::SURVIVORS],
+    ),
+    ("R5", &[checks::DISC]),
+    ("R7", &[checks::STRANGER, checks::DATA]),
+    (
+        "R8",
+        &[
+            checks::DATA_THERE,
+            checks::STARTABLE,
+            checks::LAST_STOPPED,
+            checks::SAME_STOP,
+            checks::STARTS_FIRST,
+            checks::DISC_STOPPED_LAST,
+            checks::LAST_CAN_START,
+            checks::OUT_OF_REACH,
+        ],
+    ),
+    ("R9", &[checks::WHOLE]),
+    (
+        "R10",
+        &[
+            checks::MAY_CHANGE_POLICIES,
+            checks::POLICY_RELEASE,
+            checks::POLICY_PATTERN,
+        ],
+    ),
+    ("R11", &[checks::MIRRORS_FOLLOW, checks::MAY_SYNCHRONISE]),
+    (
+        "R12",
+        &[checks::REPLICAS, checks::UNREPLICATED, checks::LISTED],
+    ),
+    ("R14", &[checks::DRAINABLE]),
+    ("R17", &[checks::COOKIE_CAN_MOVE]),
 ];
 
 /// D22 is no finding of its own.
@@ -67,12 +108,27 @@ pub fn run(args: &ExplainArgs, out: &Out) -> anyhow::Result<u8> {
         section("What it means", EXPECTED, out)?;
         return Ok(0);
     }
+    if let Some((old, successors)) = renamed(id) {
+        let ids = and(successors.iter().map(|check| check.id));
+        out.line(&format!("{old} is now {ids}."))?;
+        for check in successors {
+            out.line("")?;
+            explain(check.id, out)?;
+        }
+        return Ok(0);
+    }
     let Some((asked, own)) = covering(id) else {
         return explain(id, out);
     };
     out.line(&format!("{asked} is covered by {own}."))?;
     out.line("")?;
     explain(own, out)
+}
+
+fn renamed(id: &str) -> Option<(&'static str, &'static [checks::Check])> {
+    RENAMED
+        .into_iter()
+        .find(|(old, _)| old.eq_ignore_ascii_case(id))
 }
 
 fn covering(id: &str) -> Option<(&'static str, &'static str)> {

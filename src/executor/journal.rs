@@ -4,6 +4,7 @@
 //! error, never anything else.
 
 pub mod copy;
+mod released;
 mod reserve;
 
 use super::event::{RunEvent, RunEventKind};
@@ -307,7 +308,7 @@ pub fn path_of(state: &StateDir, run: &RunId) -> PathBuf {
 }
 
 fn line(seq: u64, event: &RunEvent) -> serde_json::Result<String> {
-    let text = serde_json::to_string(event)?;
+    let text = released::write(event)?;
     let (len, crc) = (text.len(), crc32(text.as_bytes()));
     Ok(format!(
         "{{\"seq\":{seq},\"len\":{len},\"crc32\":\"{crc:08x}\",\"event\":{text}}}\n"
@@ -429,7 +430,7 @@ fn parse_line(seq: u64, text: &[u8], first: Option<&RunEvent>) -> Result<RunEven
     if line.len != body.len() || line.crc32 != format!("{:08x}", crc32(body.as_bytes())) {
         return Err("its length or checksum is wrong".to_owned());
     }
-    let event: RunEvent = serde_json::from_str(body).map_err(|error| error.to_string())?;
+    let event = released::read(body).map_err(|error| error.to_string())?;
     match first {
         Some(first) if first.run != event.run => Err(format!("it belongs to run {}", event.run)),
         None if !matches!(event.what, RunEventKind::Announced { .. }) => {

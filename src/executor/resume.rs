@@ -25,6 +25,7 @@ pub fn foreign(plan: &Plan, model: &Model, now: Moment) -> Vec<String> {
         }
     }
     faults.dedup();
+    faults.extend(rerouted(plan, model));
     let was = subjects(&plan.basis);
     let fresh = fingerprint::basis(model, now);
     let is = subjects(&fresh);
@@ -37,6 +38,22 @@ pub fn foreign(plan: &Plan, model: &Model, now: Moment) -> Vec<String> {
     }
     faults.extend(strangers(plan, &was, model, now));
     faults
+}
+
+/// The first step whose host would get another command than the plan shows, because the configuration
+/// has moved a program into a container or out of one.
+fn rerouted(plan: &Plan, model: &Model) -> Option<String> {
+    plan.steps.iter().find_map(|step| {
+        let host = model.inventory.host(&step.host)?;
+        let sent = host.services.containers.change(step.change.as_ref()?);
+        (sent != step.argv()?).then(|| {
+            let (id, sent) = (&step.id, sent.brief());
+            format!(
+                "with your configuration, {id} would run `{sent}` on {}",
+                host.name
+            )
+        })
+    })
 }
 
 const STORE: &str = "metadata store";

@@ -1,6 +1,8 @@
 //! Owns the plan as data: checks with their answers, blast radius, and steps with their conditions.
 //! A plan is complete before it starts; the same value is shown, confirmed, exported and executed.
 
+mod json;
+
 use super::question::Question;
 use crate::action::Action;
 use crate::invocation::haproxy::ServerState;
@@ -186,11 +188,14 @@ pub struct Step {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contained: Option<Argv>,
     /// Must hold right before the command is sent.
+    #[serde(serialize_with = "json::questions")]
     pub before: Vec<Question>,
     /// If all of these already hold, the step is `AlreadySo` and nothing is sent. Empty: it is
     /// always sent.
+    #[serde(serialize_with = "json::questions")]
     pub already: Vec<Question>,
     /// Must all hold before the step counts as done. Never empty.
+    #[serde(serialize_with = "json::questions")]
     pub after: Vec<Question>,
     /// The time limit from sending the command until the postcondition holds.
     pub deadline: Duration,

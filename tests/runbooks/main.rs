@@ -67,6 +67,8 @@ mod quorum;
 #[cfg(test)]
 mod reboot;
 #[cfg(test)]
+mod released;
+#[cfg(test)]
 mod resume;
 #[cfg(test)]
 mod returned;
