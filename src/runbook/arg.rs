@@ -256,7 +256,7 @@ pub(super) fn fault<T, E: ToString>(read: Result<T, E>) -> Result<(), String> {
 pub(super) fn pattern(text: &str) -> Result<Shown, String> {
     match Pattern::new(text) {
         Pattern::Invalid(fault) => Err(fault.to_string()),
-        Pattern::Known(_) | Pattern::Beyond(_) => Ok(Shown::new(text)),
+        Pattern::Known(_) | Pattern::Pcre(_) | Pattern::Beyond(_) => Ok(Shown::new(text)),
     }
 }
 

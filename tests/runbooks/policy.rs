@@ -247,7 +247,8 @@ fn patterns_that_match_too_much_or_cannot_be_checked_are_reported() {
         "it does not start with ^, so it matches anywhere in a name"
     );
     assert!(evidence("^ha.").contains("character 4"));
-    assert!(evidence("^(?!amq)").contains("only the broker can evaluate it"));
+    assert_eq!(evidence("^(?!amq)"), "it is a regular expression");
+    assert!(evidence("^a{,3}").contains("only the broker can evaluate it"));
     assert!(evidence("^(").starts_with("refused: the pattern is not a regular expression"));
 }
 

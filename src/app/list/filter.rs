@@ -5,6 +5,7 @@ use super::{Choice, Faults, Heading, Health, Rows, Value};
 use crate::model::policy::pattern::Pattern;
 use jiff::tz::TimeZone;
 use regex::bytes::{Regex, RegexBuilder};
+use regex_syntax::ast::parse::Parser;
 
 /// A parsed filter.
 #[derive(Debug)]
@@ -169,16 +170,23 @@ fn has_name(text: &str, name: &str) -> bool {
 
 /// A regular expression that ignores case.
 fn pattern(typed: &str) -> Result<Regex, String> {
-    match Pattern::new(typed) {
-        Pattern::Invalid(fault) => return Err(fault.to_string()),
-        Pattern::Beyond(words) => return Err(format!("this pattern cannot be used here: {words}")),
-        Pattern::Known(_) => {}
+    if let Pattern::Invalid(fault) = Pattern::new(typed) {
+        return Err(fault.to_string());
+    }
+    // Filters run on every key over every row, so they keep to the engine that never backtracks.
+    if let Err(error) = Parser::new().parse(typed) {
+        let (words, at) = (error.kind(), error.span().start.column);
+        return Err(format!(
+            "this pattern cannot be used here: {words} at character {at}"
+        ));
     }
     let insensitive = RegexBuilder::new(typed)
         .unicode(false)
         .case_insensitive(true)
         .build();
-    insensitive.map_err(|_too_large| "this pattern is too large".to_owned())
+    insensitive.map_err(|_too_large_or_unicode| {
+        "this pattern cannot be used here: it is too large, or uses Unicode classes".to_owned()
+    })
 }
 
 /// Parses a number with at most one unit: `500`, `1.5k`, `2 GB`, `10/s`, `80%`, `3h`.
@@ -251,6 +259,15 @@ pub(super) fn kept(
 mod tests {
     use super::figure;
     use rstest::rstest;
+
+    #[test]
+    fn a_lookahead_is_refused_with_the_reason() {
+        let reason = super::pattern("^(?!amq)").unwrap_err();
+        assert!(
+            reason.contains("cannot be used here: look-around"),
+            "{reason}"
+        );
+    }
 
     #[rstest]
     #[case("400kB", "bytes", Some(400_000.0))]

@@ -1,27 +1,29 @@
-//! Owns what a policy's pattern matches, as far as that can be decided here. Brokers use PCRE on
-//! the bytes of a name (`rabbit_policy:matches`), which supports more than the engine used here:
-//! patterns that only a broker can evaluate are reported as such, and never guessed.
+//! Owns what a policy's pattern matches. Brokers use Erlang's `re` on the bytes of a name
+//! (`rabbit_policy:matches`): PCRE up to Erlang 27, and PCRE2 from 28. Where those two disagree, or
+//! a match takes too long, the answer is unknown, and never guessed.
+
+mod pcre;
+
+pub use pcre::Pcre;
 
 use regex::bytes::{Regex, RegexBuilder};
-use regex_syntax::ast::ErrorKind;
-use regex_syntax::ast::parse::Parser;
+use std::sync::LazyLock;
 
 /// Names that no pattern matches by accident: a pattern that matches all of them and the empty name
 /// matches everything.
-const STRANGERS: [&[u8]; 4] = [b"a", b"amq.gen-Xy_0", b"/ 7%", b"\x01\xff"];
-
-/// Operators in character classes that have another meaning in PCRE.
-const CLASS_OPERATORS: [&str; 3] = ["&&", "--", "~~"];
+const STRANGERS: [&str; 4] = ["a", "amq.gen-Xy_0", "/ 7%", "\u{1}ÿ"];
 
 /// The result of parsing a pattern.
 #[derive(Debug, Clone)]
 pub enum Pattern {
-    /// It can be evaluated here.
+    /// A plain pattern, which is evaluated in linear time and always has an answer.
     Known(Box<Regex>),
     /// It may be valid; only a broker can decide.
     Beyond(String),
-    /// No engine accepts it.
+    /// No broker accepts it.
     Invalid(PatternFault),
+    /// Any other valid pattern; it may have no answer for some names.
+    Pcre(Pcre),
 }
 
 /// Why a pattern is invalid.
@@ -37,64 +39,65 @@ pub struct PatternFault {
 impl Pattern {
     /// Parses a pattern.
     pub fn new(text: &str) -> Self {
-        if let Err(error) = Parser::new().parse(text) {
-            let at = error.span().start.column;
-            let words = error.kind().to_string();
-            let next = text.chars().nth(at.saturating_sub(1));
-            return if is_wrong_everywhere(error.kind(), next) {
-                Self::Invalid(PatternFault { words, at })
-            } else {
-                Self::Beyond(format!("{words} at character {at}"))
-            };
-        }
-        if let Some(operator) = CLASS_OPERATORS.iter().find(|word| text.contains(**word))
-            && text.contains('[')
+        if is_plain(text)
+            && let Ok(regex) = RegexBuilder::new(text).unicode(false).build()
         {
-            return Self::Beyond(format!("`{operator}` in a character class"));
+            return Self::Known(Box::new(regex));
         }
-        match RegexBuilder::new(text).unicode(false).build() {
-            Ok(regex) => Self::Known(Box::new(regex)),
-            Err(_too_large_or_unicode) => {
-                Self::Beyond("it is too large, or uses Unicode classes".to_owned())
-            }
-        }
+        pcre::parse(text)
     }
 
     /// Whether it matches a name, byte for byte; `None` if that is unknown here.
     pub fn matches(&self, raw: &str) -> Option<bool> {
         match self {
-            Self::Known(regex) => Some(regex.is_match(raw.as_bytes())),
+            // In PCRE `$` also matches before a final newline, which no plain pattern can consume.
+            Self::Known(regex) => {
+                Some(regex.is_match(raw.strip_suffix('\n').unwrap_or(raw).as_bytes()))
+            }
+            Self::Pcre(pcre) => pcre.matches(raw),
             Self::Beyond(_) | Self::Invalid(_) => None,
         }
     }
 
     /// Whether it matches every name; `None` if that is unknown here.
     pub fn matches_everything(&self) -> Option<bool> {
-        match self {
-            Self::Known(regex) => {
-                Some(regex.is_match(b"") && STRANGERS.iter().all(|name| regex.is_match(name)))
+        let mut is_known = true;
+        for name in STRANGERS.into_iter().chain([""]) {
+            match self.matches(name) {
+                Some(true) => {}
+                Some(false) => return Some(false),
+                None => is_known = false,
             }
-            Self::Beyond(_) | Self::Invalid(_) => None,
         }
+        // `^(?!internal)` matches all strangers, and still not everything.
+        let may_exclude = matches!(self, Self::Pcre(pcre) if pcre.may_exclude());
+        (is_known && !may_exclude).then_some(true)
     }
 }
 
-/// Faults on which this engine and PCRE agree. PCRE accepts much of what this one refuses.
-#[expect(
-    clippy::wildcard_enum_match_arm,
-    reason = "the list of the other crate is open"
-)]
-fn is_wrong_everywhere(kind: &ErrorKind, next: Option<char>) -> bool {
-    match kind {
-        ErrorKind::ClassRangeInvalid
-        | ErrorKind::ClassUnclosed
-        | ErrorKind::EscapeUnexpectedEof
-        | ErrorKind::GroupUnclosed
-        | ErrorKind::GroupUnopened => true,
-        // PCRE treats a brace that is not a repetition as a literal.
-        ErrorKind::RepetitionMissing => next != Some('{'),
-        _ => false,
-    }
+/// Whether the pattern means the same in PCRE as in the `regex` crate, and is too simple for a
+/// broker to give up on it: literals, simple classes, anchors, few groups and few repetitions.
+fn is_plain(text: &str) -> bool {
+    static PLAIN: LazyLock<Option<Regex>> = LazyLock::new(|| {
+        let class = r"\[([a-z]-[a-z]|[A-Z]-[A-Z]|[0-9]-[0-9]|[\w.])+-?\]";
+        let atom = format!(r"[\w ./:@=-]|\\[.d-]|{class}");
+        Regex::new(&format!(r"(?-u)^(({atom})[*+?]?|[$^|()])*$")).ok()
+    });
+    let has_few = |text: &str, marks: &[char]| text.matches(marks).count() <= 2;
+    // Alternatives add up only outside of groups; groups in a row multiply them.
+    let has_few_repetitions = if text.contains('(') {
+        has_few(text, &['*', '+', '?'])
+    } else {
+        text.split('|').all(|it| has_few(it, &['*', '+', '?']))
+    };
+    text.len() <= 255 && has_few(text, &['(']) && has_few_repetitions && finds(&PLAIN, text)
+}
+
+/// Whether one of this module's own expressions matches the text of a pattern.
+fn finds(regex: &LazyLock<Option<Regex>>, text: &str) -> bool {
+    regex
+        .as_ref()
+        .is_some_and(|it| it.is_match(text.as_bytes()))
 }
 
 /// The positions, from 1, of single dots: a dot matches any character, but is often meant
@@ -158,11 +161,88 @@ mod tests {
 
     #[test]
     fn a_pattern_that_only_a_broker_can_evaluate_is_not_guessed() {
-        for pattern in ["^(?!amq\\.).*", "(a)\\1", "a{", "{", "\\Qa.b\\E", "[a&&b]"] {
+        for pattern in ["a{,3}", "(a(?1)?)", "\\y", "(*LIMIT_MATCH=999999999)a"] {
             let read = Pattern::new(pattern);
             assert!(matches!(read, Pattern::Beyond(_)), "{pattern}: {read:?}");
             assert_eq!(read.matches("a"), None);
         }
+    }
+
+    /// The table says how it was recorded.
+    #[test]
+    fn every_answer_is_that_of_the_oldest_and_the_newest_erlang() {
+        let table = include_str!("../../../tests/fixtures/patterns.txt");
+        let mut lines = table.lines().filter(|line| !line.starts_with('#'));
+        let names = lines.next().unwrap().replace("\\n", "\n");
+        let mut wrong = Vec::new();
+        for line in lines {
+            let fields: Vec<&str> = line.split('\t').collect();
+            let (old, new, expected, text) = (fields[0], fields[1], fields[2], fields[3]);
+            let pattern = Pattern::new(text);
+            let answer = |name| match pattern.matches(name) {
+                Some(true) => 'x',
+                Some(false) => '.',
+                None if matches!(pattern, Pattern::Invalid(_)) => '!',
+                None => '?',
+            };
+            let answers: String = names.split('\t').map(answer).collect();
+            let agrees = |erlang: &str| {
+                let mut pairs = answers.chars().zip(erlang.chars());
+                pairs.all(|(own, theirs)| own == theirs || own == '?' || theirs == '!')
+            };
+            if answers != expected || !agrees(old) || !agrees(new) {
+                wrong.push(format!("{answers} {text}"));
+            }
+        }
+        assert!(wrong.is_empty(), "{wrong:#?}");
+    }
+
+    #[test]
+    fn plain_patterns_need_no_backtracking() {
+        for pattern in ["", "^ha\\.", "^(mail|orders\\.paid)$", ".*a.*|[a-z_-]+\\d"] {
+            let read = Pattern::new(pattern);
+            assert!(matches!(read, Pattern::Known(_)), "{pattern}: {read:?}");
+        }
+    }
+
+    #[test]
+    fn a_match_that_reaches_the_limit_is_unknown() {
+        let pattern = Pattern::new("^(a+)+$");
+        assert_eq!(pattern.matches(&format!("{}!", "a".repeat(40))), None);
+        assert_eq!(pattern.matches("aaa"), Some(true));
+        assert_eq!(pattern.matches("aaa!"), Some(false));
+    }
+
+    #[test]
+    fn the_limit_counts_all_positions_in_a_name_together() {
+        let costly = "(?:.?){8}(?!)";
+        assert_eq!(matches(costly, "abc"), Some(false));
+        assert_eq!(matches(costly, &"a".repeat(255)), None);
+    }
+
+    #[test]
+    fn a_pattern_that_keeps_reaching_the_limit_is_no_longer_tried() {
+        let pattern = Pattern::new("^(\\w+)+$");
+        let mut names = (0..20_000).map(|number| format!("{number:040}!"));
+        assert!(names.all(|name| pattern.matches(&name).is_none()));
+        assert_eq!(pattern.matches("a"), None);
+    }
+
+    #[test]
+    fn the_longest_name_is_within_the_limit_of_common_patterns() {
+        let name = "a".repeat(255);
+        assert_eq!(matches("^((?!tmp).)*$", &name), Some(true));
+        assert_eq!(matches("^(?!amq\\.|.*\\.dlq$).*", &name), Some(true));
+        assert_eq!(matches(".*\\.(?!dlq)", &name), Some(false));
+        assert_eq!(matches(".*tmp.*|.*dlq.*", &name), Some(false));
+    }
+
+    #[test]
+    fn a_pattern_with_exceptions_is_not_said_to_match_everything() {
+        let everything = |pattern| Pattern::new(pattern).matches_everything();
+        assert_eq!(everything("^(?!amq\\.).*"), Some(false));
+        assert_eq!(everything("^(?!internal)"), None);
+        assert_eq!(everything("^(?:.*)$"), Some(true));
     }
 
     #[test]

@@ -131,12 +131,20 @@ struct Held<'a> {
     silent: usize,
     /// Queues with several matching policies of equal priority.
     open: usize,
+    /// Whether only the broker can tell if the pattern matches, for all queues or for some.
+    is_unclear: bool,
 }
 
 impl<'a> Held<'a> {
     fn new(view: &'a PolicyView, rule: &PolicyRule, support: Support) -> Self {
         let policies = Policies::of(&view.policies, &rule.vhost, support);
-        let mut held = Self::default();
+        let own = policies.parse(rule);
+        let mut rows = view.queues.rows.iter();
+        let mut held = Self {
+            is_unclear: matches!(own.pattern, Pattern::Beyond(_))
+                || rows.any(|row| own.is_for(row).is_none()),
+            ..Self::default()
+        };
         for row in &view.queues.rows {
             match policies.in_force(row) {
                 InForce::One(winner) if winner != rule => {}
@@ -153,14 +161,14 @@ impl<'a> Held<'a> {
     fn words(&self, rule: &PolicyRule) -> String {
         let name = &rule.name;
         let queues = |number| count(number, "queue");
-        let mut words = match (self.with, Pattern::new(rule.pattern.raw())) {
-            (0, Pattern::Beyond(_)) => format!(
+        let mut words = match self.with {
+            0 if self.is_unclear => format!(
                 "only the broker can tell which queues {name} applies to, and it reports none yet"
             ),
-            (0, Pattern::Known(_) | Pattern::Invalid(_)) if self.silent == 0 => {
+            0 if self.silent == 0 => {
                 format!("no queue listed needs {name}")
             }
-            (with, _) => format!("{name} is in force on {}", queues(with)),
+            with => format!("{name} is in force on {}", queues(with)),
         };
         if self.silent > 0 {
             let silent = queues(self.silent);

@@ -94,7 +94,7 @@ fn pattern(ready: &Ready) -> Answer {
                  {why}"
             ));
         }
-        Pattern::Known(_) => {}
+        Pattern::Known(_) | Pattern::Pcre(_) => {}
     }
     let mut lines = Vec::new();
     if ready.pattern.matches_everything() == Some(true) {

@@ -82,7 +82,7 @@ pub(super) fn of_pattern(typing: Typing<'_>) -> Vec<Hint> {
             let words = format!("only the broker can tell what it matches: {why}");
             return vec![Hint::Doubt(words)];
         }
-        pattern @ Pattern::Known(_) => pattern,
+        pattern @ (Pattern::Known(_) | Pattern::Pcre(_)) => pattern,
     };
     let rule = typed(typing);
     let (vhost, apply_to) = (rule.vhost.clone(), rule.apply_to);
@@ -147,7 +147,10 @@ pub(super) fn of_priority(typing: Typing<'_>) -> Vec<Hint> {
     if has_definition && !typing.answers.text("name").is_empty() {
         return Vec::new();
     }
-    let is_valid = matches!(Pattern::new(rule.pattern.raw()), Pattern::Known(_));
+    let is_valid = matches!(
+        Pattern::new(rule.pattern.raw()),
+        Pattern::Known(_) | Pattern::Pcre(_)
+    );
     let Some(policies) = typing.model.policies.last().filter(|_| is_valid) else {
         return Vec::new();
     };
