@@ -1,0 +1,122 @@
+"""Runs rmqtop as an operator's script would, and reads its plans."""
+
+import json
+import math
+import os
+import re
+import subprocess
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from functools import cache
+from pathlib import Path
+
+from broker import Broker, holds_within
+
+CLUSTER = "lab"
+# The user of rmqtop; its password is in RMQTOP_PASSWORD.
+OPERATOR = "rmqtop"
+RUN_SECONDS = 120
+
+
+@dataclass(frozen=True)
+class Ended:
+    command: list[str]
+    # Negative after a signal.
+    code: int
+    out: bytes
+    err: bytes
+
+    @property
+    def text(self) -> str:
+        return (self.out + self.err).decode(errors="replace")
+
+
+@dataclass(frozen=True)
+class Plan:
+    sentences: str = ""
+    # Upper bounds by fate; infinite where the plan names a loss that it cannot count.
+    losses: dict[str, float] = field(default_factory=dict)
+
+    @property
+    def lost(self) -> float:
+        return self.losses.get("dropped", 0) + self.losses.get("unknown", 0)
+
+    def names(self, words: str) -> bool:
+        return re.search(rf"\b{re.escape(words)}", self.sentences) is not None
+
+
+@cache
+def lists_losses(binary: str) -> bool:
+    """False for releases before --accept-loss, which count losses only in sentences."""
+    usage = subprocess.run([binary, "run", "queue-move", "--help"], capture_output=True, check=True)
+    return b"--accept-loss" in usage.stdout
+
+
+class Product:
+    """Without SSH and with a state folder of its own, a run locks out no other scenario."""
+
+    def __init__(self, binary: str, broker: Broker, folder: Path) -> None:
+        self.binary = binary
+        self.folder = folder
+        self.history: list[Ended] = []
+        (folder / "config.toml").write_text(f"""
+            default_cluster = "{CLUSTER}"
+            [clusters.{CLUSTER}.management]
+            username = "{OPERATOR}"
+            password_env = "RMQTOP_PASSWORD"
+            [[clusters.{CLUSTER}.hosts]]
+            name = "broker"
+            address = "{broker.address}"
+            node = "{broker.overview['node']}"
+        """)
+
+    def call(self, command: list[str], kill_when: Callable[[], bool] | None = None) -> Ended:
+        homes = {f"XDG_{it.upper()}_HOME": str(self.folder / it) for it in ("state", "config", "cache")}
+        out, err = self.folder / "out", self.folder / "err"
+        with out.open("wb") as stdout, err.open("wb") as stderr:
+            process = subprocess.Popen(
+                [self.binary, "--config", str(self.folder / "config.toml"), *command],
+                stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr, env=os.environ | homes)
+        try:
+            if kill_when:
+                holds_within(RUN_SECONDS, lambda: process.poll() is not None or kill_when(),
+                             pause=0.02, longest=0.02)
+            else:
+                holds_within(RUN_SECONDS, lambda: process.poll() is not None, longest=0.1)
+        finally:
+            process.kill()
+        ended = Ended(command, process.wait(), out.read_bytes(), err.read_bytes())
+        self.history.append(ended)
+        return ended
+
+    def plan(self, command: list[str]) -> tuple[Ended, Plan]:
+        ended = self.call(["plan", *command, "--format", "json"])
+        if ended.code != 0:
+            return ended, Plan()
+        plan = json.loads(ended.out)
+        sentences = "\n".join(plan["blast_radius"])
+        losses: dict[str, float] = {}
+        for loss in plan.get("losses", []):
+            count = math.inf if loss["count"] is None else loss["count"]
+            losses[loss["fate"]] = losses.get(loss["fate"], 0) + count
+        if not lists_losses(self.binary) and command[0] in ("queue-purge", "queue-delete", "policy-set"):
+            losses["dropped"] = sum(map(counted_in, plan["blast_radius"]))
+        return ended, Plan(sentences, losses)
+
+    def run(self, command: list[str], kill_when: Callable[[], bool] | None = None) -> Ended:
+        return self.call(["run", *command, *confirmation(command)], kill_when)
+
+    def resume(self, command: list[str]) -> Ended:
+        (journal,) = (self.folder / "state/rmqtop/runs").glob("*.jsonl")
+        return self.call(["resume", journal.stem, *confirmation(command)])
+
+
+def confirmation(command: list[str]) -> list[str]:
+    return ["--execute", "--confirm", command[1], "--confirm", CLUSTER]
+
+
+def counted_in(sentence: str) -> float:
+    if not re.search("be (dropped|deleted)", sentence):
+        return 0
+    number = re.search(r"(\d+) (ready )?message", sentence)
+    return int(number[1]) if number else math.inf

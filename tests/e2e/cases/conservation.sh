@@ -1,0 +1,44 @@
+# shellcheck shell=bash disable=SC2154
+# After any runbook every message still exists, or the confirmed plan named its loss. The scenarios
+# and the client that counts are in tests/conservation; CONSERVATION_SEED chooses other scenarios.
+
+only_on "3.10 4.3" messages_are_conserved
+only_on long messages_are_conserved_in_500_scenarios
+may_take 1800 messages_are_conserved_in_500_scenarios
+
+# Leaves rabbit-node1 as a new broker on its own, whose statistics lag by a second instead of five.
+single_broker() {
+    local root
+    root=$(host_root rabbit-node1)
+    use_up_lab
+    "$LAB" kill rabbit-node2
+    "$LAB" kill rabbit-node3
+    inside rabbit-node1 systemctl kill --signal KILL rabbitmq-server
+    inside rabbit-node1 systemctl stop rabbitmq-server haproxy keepalived
+    rm -rf "$root/var/lib/rabbitmq/mnesia"/*
+    echo '[{rabbit, [{collect_statistics_interval, 1000}, {quorum_tick_interval, 1000}]}].' \
+        > "$root/etc/rabbitmq/advanced.config"
+    inside rabbit-node1 systemctl start rabbitmq-server
+    eventually 60 "the broker has the operator's user" make_user
+}
+
+# Debian's own Python, because another one on the path would not find Debian's pika.
+conserve() { # option...
+    local report=$CASE_DIR/conservation
+    single_broker
+    if ! as_operator /usr/bin/python3 -B "$E2E_DIR/../conservation" "$RMQTOP" \
+        "${LAB_ADDRESS[rabbit-node1]}" --seed "${CONSERVATION_SEED:-1}" "$@" > "$report" 2>&1; then
+        head -n -12 "$report" | sed -n 1,200p
+        tail -n 12 "$report"
+        fail "every message exists, or the plan named its loss"
+    fi
+    figure "$(tail -n 1 "$report")"
+}
+
+case_messages_are_conserved() {
+    conserve --seconds 45
+}
+
+case_messages_are_conserved_in_500_scenarios() {
+    conserve --scenarios 500
+}
