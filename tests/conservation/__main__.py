@@ -6,6 +6,7 @@ broker. Run it in the lab: tests/e2e/cases/conservation.sh shows how.
 import argparse
 import itertools
 import os
+import re
 import sys
 import tempfile
 import threading
@@ -99,8 +100,11 @@ def evidence(vhost: Vhost, product: Product) -> list[str]:
              for line, times in Counter(vhost.log).items()]
     for ended in product.history:
         lines.append(f"rmqtop {' '.join(ended.command)} (exit {ended.code})")
-        if ended.command[0] != "plan" or ended.code != 0:
-            lines += [f"  {line[:300]}" for line in ended.text.splitlines()[-40:] if line]
+        if ended.command[0] == "plan":
+            shown = re.findall(r'"(?:reason|instead)": .*|"losses": \[[^]]*', ended.text)
+        else:
+            shown = [it for it in ended.text.splitlines() if it and not it.strip().startswith("passed")]
+        lines += [f"  {' '.join(line.split())[:400]}" for line in shown[:60]]
     return lines
 
 

@@ -16,6 +16,10 @@ CLUSTER = "lab"
 # The user of rmqtop; its password is in RMQTOP_PASSWORD.
 OPERATOR = "rmqtop"
 RUN_SECONDS = 120
+# A host's lock is in /run and its journals are in /var/lib. Both are private and empty here, which
+# also hides this machine's own services.
+OWN_HOST = ["unshare", "--mount", "sh", "-ec",
+            'mount -n -t tmpfs run /run; mount -n -t tmpfs lib /var/lib; exec "$@"', "sh"]
 
 
 @dataclass(frozen=True)
@@ -53,7 +57,10 @@ def lists_losses(binary: str) -> bool:
 
 
 class Product:
-    """Without SSH and with a state folder of its own, a run locks out no other scenario."""
+    """Runs in a state folder and on a "host" of its own, so that scenarios share no lock.
+
+    These runbooks use only the management API and AMQP, but every run needs a host to lock.
+    """
 
     def __init__(self, binary: str, broker: Broker, folder: Path) -> None:
         self.binary = binary
@@ -66,6 +73,7 @@ class Product:
             password_env = "RMQTOP_PASSWORD"
             [[clusters.{CLUSTER}.hosts]]
             name = "broker"
+            ssh = "local"
             address = "{broker.address}"
             node = "{broker.overview['node']}"
         """)
@@ -75,7 +83,7 @@ class Product:
         out, err = self.folder / "out", self.folder / "err"
         with out.open("wb") as stdout, err.open("wb") as stderr:
             process = subprocess.Popen(
-                [self.binary, "--config", str(self.folder / "config.toml"), *command],
+                [*OWN_HOST, self.binary, "--config", str(self.folder / "config.toml"), *command],
                 stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr, env=os.environ | homes)
         try:
             if kill_when:
@@ -93,7 +101,8 @@ class Product:
         ended = self.call(["plan", *command, "--format", "json"])
         if ended.code != 0:
             return ended, Plan()
-        plan = json.loads(ended.out)
+        document = json.loads(ended.out)
+        plan = document | document["plan"]
         sentences = "\n".join(plan["blast_radius"])
         losses: dict[str, float] = {}
         for loss in plan.get("losses", []):

@@ -22,10 +22,21 @@ single_broker() {
     eventually 60 "the broker has the operator's user" make_user
 }
 
+# The scenarios run rmqtop without SSH, because they would share the host's lock. To ask for the
+# broker's unit it gets this systemctl, which is that of the broker's host.
+lend_systemctl() {
+    mkdir -p "$CASE_DIR/bin"
+    printf '#!/bin/sh\nexec nsenter --target %s --mount --pid -- /usr/bin/systemctl "$@"\n' \
+        "$(host_init rabbit-node1)" > "$CASE_DIR/bin/systemctl"
+    chmod +x "$CASE_DIR/bin/systemctl"
+    PATH=$CASE_DIR/bin:$PATH
+}
+
 # Debian's own Python, because another one on the path would not find Debian's pika.
 conserve() { # option...
     local report=$CASE_DIR/conservation
     single_broker
+    lend_systemctl
     if ! as_operator /usr/bin/python3 -B "$E2E_DIR/../conservation" "$RMQTOP" \
         "${LAB_ADDRESS[rabbit-node1]}" --seed "${CONSERVATION_SEED:-1}" "$@" > "$report" 2>&1; then
         head -n -12 "$report" | sed -n 1,200p
