@@ -43,7 +43,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("binary", help="the rmqtop to test")
     parser.add_argument("address", help="the address of the broker")
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--workers", type=int, default=16, help="how many scenarios run at once")
+    parser.add_argument("--workers", type=int, default=24, help="how many scenarios run at once")
     parser.add_argument("--verbose", action="store_true", help="also show scenarios that pass")
     extent = parser.add_mutually_exclusive_group()
     extent.add_argument("--scenarios", type=int, default=100, help="how many random scenarios")
@@ -103,8 +103,9 @@ def evidence(vhost: Vhost, product: Product) -> list[str]:
         if ended.command[0] == "plan":
             shown = re.findall(r'"(?:reason|instead)": .*|"losses": \[[^]]*', ended.text)
         else:
-            shown = [it for it in ended.text.splitlines() if it and not it.strip().startswith("passed")]
-        lines += [f"  {' '.join(line.split())[:400]}" for line in shown[:60]]
+            # Without the checks that passed and their evidence.
+            shown = re.sub(r"(?m)^ *(passed|not applicable) .*\n( {10,}.*\n)*", "", ended.text).splitlines()
+        lines += [f"  {' '.join(line.split())[:400]}" for line in shown[:60] if line]
     return lines
 
 
@@ -125,7 +126,7 @@ def summarise(results: list[Result], heading: str) -> None:
     if failed:
         kinds = Counter(kind for it in failed for kind in {fault.kind for fault in it.faults})
         print(f"scenarios by fault: {listed(kinds)}")
-        print(f"to repeat them: --only {' '.join(it.name for it in failed)}")
+        print(f"to repeat them (--only): {' '.join(it.name for it in failed)}")
     situations = sum(it.name in SITUATIONS for it in results)
     print(f"{heading}: {situations} situations and {len(results) - situations} random scenarios, "
           f"{len(failed)} failed")

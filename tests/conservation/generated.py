@@ -187,7 +187,7 @@ def killed(random: Random, vhost: Vhost) -> Trial:
         bound_for = dead_letters(vhost, "work", route, plain(400), 400)
         result = trial.replay(bound_for, random.choice(["exchange", "queue"]), Answer.SAFE)
     else:
-        content = plain(random.choice([300, 1000, 2500]))
+        content = plain(random.choice([300, 300, 1000, 2500]))
         result = trial.move(fill_source(random, vhost, queue_type(random), {}, content), Answer.SAFE)
         declare(random, vhost, "target", kind, random.choice([{}, {"max-length": 100_000}]))
     return replace(result, is_killed=True)

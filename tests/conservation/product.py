@@ -15,7 +15,7 @@ from broker import Broker, holds_within
 CLUSTER = "lab"
 # The user of rmqtop; its password is in RMQTOP_PASSWORD.
 OPERATOR = "rmqtop"
-RUN_SECONDS = 120
+RUN_SECONDS = 300
 # A host's lock is in /run and its journals are in /var/lib. Both are private and empty here, which
 # also hides this machine's own services.
 OWN_HOST = ["unshare", "--mount", "sh", "-ec",

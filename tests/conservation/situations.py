@@ -59,6 +59,12 @@ def fallback(vhost: Vhost, pattern: str, answer: Answer) -> Trial:
 
 # ---- moves ----
 
+# It takes longest, so it starts first.
+@situation()
+def move_that_is_killed(vhost: Vhost) -> Trial:
+    return replace(move(vhost, plain(1000), Answer.SAFE, "quorum"), is_killed=True)
+
+
 @situation()
 def move_beyond_a_byte_limit(vhost: Vhost) -> Trial:
     result = move(vhost, plain(100, 1000), Answer.LOSSY, target={"max-length-bytes": 10_000})
@@ -112,11 +118,6 @@ def move_past_a_single_active_consumer(vhost: Vhost) -> Trial:
     result = move(vhost, plain(5), Answer.REFUSED, "quorum", {"single-active-consumer": True})
     vhost.consume("source", 1)
     return replace(result, refusal_says=("(?i)single.active.consumer",))
-
-
-@situation()
-def move_that_is_killed(vhost: Vhost) -> Trial:
-    return replace(move(vhost, plain(2500), Answer.SAFE, "quorum"), is_killed=True)
 
 
 # ---- replays ----

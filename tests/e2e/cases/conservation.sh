@@ -23,20 +23,29 @@ single_broker() {
 }
 
 # The scenarios run rmqtop without SSH, because they would share the host's lock. To ask for the
-# broker's unit it gets this systemctl, which is that of the broker's host.
-lend_systemctl() {
+# broker's unit and to save definitions, it gets these programs of the broker's host.
+lend_programs() {
+    local program
     mkdir -p "$CASE_DIR/bin"
-    printf '#!/bin/sh\nexec nsenter --target %s --mount --pid -- /usr/bin/systemctl "$@"\n' \
-        "$(host_init rabbit-node1)" > "$CASE_DIR/bin/systemctl"
-    chmod +x "$CASE_DIR/bin/systemctl"
+    for program in systemctl rabbitmqctl; do
+        cat > "$CASE_DIR/bin/$program" << END
+#!/bin/sh
+exec nsenter --target $(host_init rabbit-node1) --mount --uts --ipc --net --pid -- \\
+    env -i PATH=/usr/sbin:/usr/bin HOME=/root LANG=C.UTF-8 $program "\$@"
+END
+        chmod +x "$CASE_DIR/bin/$program"
+    done
     PATH=$CASE_DIR/bin:$PATH
 }
 
+# CONSERVATION_ONLY repeats single scenarios, by their numbers or names.
 # Debian's own Python, because another one on the path would not find Debian's pika.
 conserve() { # option...
-    local report=$CASE_DIR/conservation
+    local report=$CASE_DIR/conservation only
+    read -ra only <<< "${CONSERVATION_ONLY:-}"
+    ((${#only[@]} == 0)) || set -- --verbose --only "${only[@]}"
     single_broker
-    lend_systemctl
+    lend_programs
     if ! as_operator /usr/bin/python3 -B "$E2E_DIR/../conservation" "$RMQTOP" \
         "${LAB_ADDRESS[rabbit-node1]}" --seed "${CONSERVATION_SEED:-1}" "$@" > "$report" 2>&1; then
         head -n -12 "$report" | sed -n 1,200p

@@ -1,0 +1,59 @@
+"""An AMQP client for measurements, independent of rmqtop: fills, watches and counts queues."""
+
+import sys
+import time
+
+import pika
+from pika.adapters.blocking_connection import BlockingChannel
+
+USAGE = "usage: numbered.py ADDRESS fill|await|count QUEUE MESSAGES"
+SIZE = 1000
+PATIENCE_SECONDS = 1800
+
+
+def fill(channel: BlockingChannel, queue: str, messages: int) -> None:
+    persistent = pika.BasicProperties(delivery_mode=2)
+    for number in range(messages):
+        channel.basic_publish("", queue, (b"%d" % number).ljust(SIZE), persistent)
+    wait_for(channel, queue, messages)
+
+
+def ready(channel: BlockingChannel, queue: str) -> int:
+    return int(channel.queue_declare(queue, passive=True).method.message_count)
+
+
+def wait_for(channel: BlockingChannel, queue: str, messages: int) -> None:
+    deadline = time.monotonic() + PATIENCE_SECONDS
+    while (found := ready(channel, queue)) < messages:
+        if time.monotonic() > deadline:
+            sys.exit(f"{queue} has {found} of {messages} messages")
+        time.sleep(0.02)
+
+
+def count(channel: BlockingChannel, queue: str, messages: int) -> None:
+    """Empties the queue, and fails unless it held every number once."""
+    found = ready(channel, queue)
+    numbers: list[int] = []
+    for delivery, _, body in channel.consume(queue, auto_ack=True, inactivity_timeout=60):
+        if delivery is not None:
+            numbers.append(int(body))
+        if delivery is None or len(numbers) == found:
+            break
+    if sorted(numbers) != list(range(messages)):
+        sys.exit(f"{queue} held {len(numbers)} messages, {len(set(numbers))} distinct, of {messages}")
+
+
+def main() -> None:
+    verbs = {"fill": fill, "await": wait_for, "count": count}
+    if len(sys.argv) != 5 or sys.argv[2] not in verbs:
+        sys.exit(USAGE)
+    address, verb, queue, messages = sys.argv[1:]
+    with pika.BlockingConnection(pika.ConnectionParameters(address, heartbeat=0)) as connection:
+        verbs[verb](connection.channel(), queue, int(messages))
+        if verb == "await":
+            # In microseconds, and before the connection is closed, which is not part of the wait.
+            print(time.time_ns() // 1000)
+
+
+if __name__ == "__main__":
+    main()
