@@ -24,18 +24,22 @@ use crate::model::source::{Demand, Scope};
 use crate::model::subject::Subject;
 use crate::remote::knock::{Knock, OverNetwork};
 use crate::runbook;
+use crate::runbook::loss::Consent;
 use crate::runbook::plan::{Plan, Refusal};
 use crate::runbook::spec::Ask;
+use crate::runbook::survey::{missing_vhost, rests_on_statistics};
 use crate::sources::Fleet;
 use futures_util::future::join_all;
 use run::OwnRuns;
 use std::sync::Arc;
 use std::time::Duration;
 use strum::IntoEnumIterator;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, sleep_until};
 
 /// A sweep this short leaves the other answers fresh enough for a plan.
 const QUICK_SWEEP: Duration = Duration::from_secs(2);
+/// By default a queue reports its figures every five seconds.
+const STATISTICS: Duration = Duration::from_millis(5500);
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// One cluster, with the links to its hosts and everything else that its runs need.
@@ -96,11 +100,20 @@ impl Engine {
 
     /// Plans from fresh observations. If a refusal may resolve itself, it retries for a while.
     pub async fn plan(&self, action: &Action) -> Result<Plan, Refusal> {
+        self.plan_with(action, Consent::Withheld).await
+    }
+
+    /// Like `plan`; `consent` says whether messages may be lost as a side effect.
+    pub(crate) async fn plan_with(
+        &self,
+        action: &Action,
+        consent: Consent,
+    ) -> Result<Plan, Refusal> {
         let begun = Instant::now();
         let patience = action.spec().patience;
         let mut is_first = true;
         loop {
-            match self.plan_once(action).await {
+            match Box::pin(self.plan_once(action, consent, begun)).await {
                 // On a busy machine the first attempt alone may use up the whole time limit.
                 Err(refusal) if refusal.may_pass && (is_first || begun.elapsed() < patience) => {
                     is_first = false;
@@ -129,6 +142,8 @@ impl Engine {
         }
         self.look_into(&(action.spec().looks_into)(action), &mut model)
             .await;
+        let vhost = missing_vhost(action, &model, crate::clock::now());
+        self.look_into(&vhost, &mut model).await;
         model
     }
 
@@ -163,18 +178,29 @@ impl Engine {
         }
     }
 
-    async fn plan_once(&self, action: &Action) -> Result<Plan, Refusal> {
+    async fn plan_once(
+        &self,
+        action: &Action,
+        consent: Consent,
+        begun: Instant,
+    ) -> Result<Plan, Refusal> {
         let mut model = self.survey_for(action).await;
+        // A queue that looks empty may have filled just before the operator asked.
+        if begun.elapsed() < STATISTICS && rests_on_statistics(action, &model, crate::clock::now())
+        {
+            sleep_until(begun + STATISTICS).await;
+            model = self.survey_for(action).await;
+        }
         if model.needs_sweep() && runbook::counts_messages(action) {
             self.sweep(action, &mut model).await;
         }
         self.recall(action, &mut model);
-        let mut plan = runbook::plan(action, &model, crate::clock::now())?;
+        let mut plan = runbook::plan_with(action, consent, &model, crate::clock::now())?;
         let sockets = self.try_sockets(&plan).await;
         if !sockets.faults.is_empty() {
             // Replan without the sockets that reject commands: the plan names them but does not use them.
             model.socket_faults.clone_from(&sockets.faults);
-            plan = runbook::plan(action, &model, crate::clock::now())?;
+            plan = runbook::plan_with(action, consent, &model, crate::clock::now())?;
         }
         self.check_rights(&mut plan).await?;
         self.check_clients(&mut plan).await?;

@@ -140,7 +140,7 @@ pub fn needs(plan: &Plan) -> Vec<Need> {
         kind,
         name: name.to_owned(),
     });
-    match plan.action.tier() {
+    match plan.tier() {
         Tier::Change => Vec::new(),
         Tier::Disrupt => vec![target.unwrap_or_else(cluster)],
         Tier::Destroy => target.into_iter().chain([cluster()]).collect(),

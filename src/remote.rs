@@ -27,8 +27,9 @@ use crate::invocation::api::ApiAddress;
 use crate::invocation::journals::JournalPart;
 use crate::invocation::keep::{HostLock, Rights, UnitName};
 use crate::invocation::{Argv, Change, Read};
+use crate::model::fate::topology::Topology;
 use crate::model::inventory::Access;
-use crate::model::name::HostName;
+use crate::model::name::{HostName, QueueName};
 use filled::FilePasswords;
 use futures_util::future::BoxFuture;
 use hold::{Hold, HoldError};
@@ -47,6 +48,25 @@ pub type Lines = mpsc::Receiver<Result<String, RemoteError>>;
 
 /// Everything a command has printed so far, up to 64 KiB, sent again whenever it grows.
 pub type Printed = watch::Sender<String>;
+
+/// What a move knows about the queues that get its messages.
+#[derive(Debug, Clone)]
+pub struct Watch {
+    /// Their settings and routes, read again while the move runs.
+    pub(crate) topology: watch::Receiver<Arc<Topology>>,
+    /// The queues in which the operator has accepted a loss.
+    pub(crate) accepted: Vec<QueueName>,
+}
+
+impl Watch {
+    /// Knows no queue, so that nothing can be moved.
+    fn blind() -> Self {
+        Self {
+            topology: watch::channel(Arc::default()).1,
+            accepted: Vec::new(),
+        }
+    }
+}
 
 /// How a link is used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -107,6 +127,19 @@ pub trait Operate: Observe {
         _printed: &'a Printed,
     ) -> BoxFuture<'a, CommandOutcome> {
         self.change(permit, change, limit)
+    }
+
+    /// Like `change_in`, for a move of messages, which stops before a queue in `watch` overflows.
+    fn change_watching<'a>(
+        &'a self,
+        permit: &'a Permit,
+        change: &'a Change,
+        unit: &'a UnitName,
+        limit: Duration,
+        printed: &'a Printed,
+        _watch: Watch,
+    ) -> BoxFuture<'a, CommandOutcome> {
+        self.change_in(permit, change, unit, limit, printed)
     }
 
     /// Like `change`, for a command that reads a secret on standard input. A simulated host needs

@@ -25,6 +25,7 @@ mod lb_deploy;
 mod lb_server;
 mod leave;
 mod logs_setup;
+pub(crate) mod loss;
 mod membership;
 mod mirror;
 mod node;
@@ -47,6 +48,7 @@ mod rotation;
 mod service;
 pub mod spec;
 mod steps;
+pub(crate) mod survey;
 pub mod target;
 mod unmanaged;
 mod upgrade_advice;
@@ -62,13 +64,14 @@ use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::node::NodeState;
 use crate::model::observation::SourceKind;
+use loss::Consent;
 use plan::{Plan, Refusal};
 use spec::{Ask, RunbookSpec};
 use target::Asked;
 
 /// Generates `Runbook::spec` and `planner` from lines of `Action { fields }: its row, its planner;`.
 macro_rules! runbooks {
-    ($asked:ident; $($name:ident $({ $($field:ident),* })?: $spec:path, $planner:expr;)*) => {
+    ($asked:ident, $consent:ident; $($name:ident $({ $($field:ident),* })?: $spec:path, $planner:expr;)*) => {
         impl Runbook {
             /// The runbook's spec.
             pub fn spec(self) -> &'static RunbookSpec {
@@ -76,14 +79,14 @@ macro_rules! runbooks {
             }
         }
 
-        fn planner($asked: Asked<'_>) -> Result<Plan, Refusal> {
+        fn planner($asked: Asked<'_>, $consent: Consent) -> Result<Plan, Refusal> {
             match $asked.action { $(Action::$name $({ $($field),* })? => $planner,)* }
         }
     };
 }
 
 // The table of all runbooks. Add new ones here.
-runbooks! { asked;
+runbooks! { asked, consent;
     RestartApp { node }: node::RESTART_APP, node::restart_app(asked.at(node)?);
     StopApp { node }: node::STOP_APP, node::stop_app(asked.at(node)?);
     StartApp { node }: node::START_APP, node::start_app(asked.at(node)?);
@@ -106,20 +109,20 @@ runbooks! { asked;
     QuorumGrow { node }: replicas::GROW, replicas::grow(asked.through(node, None)?);
     QuorumShrink { node }: replicas::SHRINK, replicas::shrink(asked.through(node, None)?);
     QueueMove { vhost, queues, to, which }: queue_move::MOVE,
-        queue_move::plan(asked.anywhere()?, vhost, queues, to, which);
+        queue_move::plan(asked.anywhere()?, vhost, queues, to, which, consent);
     QueueLook { vhost, queue, limit, from }: queue_look::LOOK,
-        queue_look::plan(asked.anywhere()?, vhost, queue, *limit, *from);
+        queue_look::plan(asked.anywhere()?, vhost, queue, *limit, *from, consent);
     QueueReplay { vhost, queues, into, which }: queue_replay::REPLAY,
-        queue_replay::plan(asked.anywhere()?, vhost, queues, *into, which);
+        queue_replay::plan(asked.anywhere()?, vhost, queues, *into, which, consent);
     QueuePurge { vhost, queues }: queue::PURGE, queue::purge(asked.anywhere()?, vhost, queues);
     QueueDelete { vhost, queues, only }: queue::DELETE,
         queue::delete(asked.anywhere()?, vhost, queues, only);
     ConnectionClose { connections, user, reason }: connection_close::CLOSE,
         connection_close::plan(asked.anywhere()?, connections, user.as_ref(), reason);
-    PolicySet { rule }: policy::SET, policy::set(asked.anywhere()?, rule);
-    PolicyClear { vhost, name }: policy::CLEAR, policy::clear(asked.anywhere()?, vhost, name);
+    PolicySet { rule }: policy::SET, policy::set(asked.anywhere()?, rule, consent);
+    PolicyClear { vhost, name }: policy::CLEAR, policy::clear(asked.anywhere()?, vhost, name, consent);
     MirrorMajority { vhost, pattern }: mirror::MAJORITY,
-        mirror::majority(asked.anywhere()?, vhost, pattern);
+        mirror::majority(asked.anywhere()?, vhost, pattern, consent);
     MirrorSync { vhost, queue }: mirror::SYNC, mirror::sync(asked.anywhere()?, vhost, queue);
     LbServer { server, to, shut_after, manner }: lb_server::LB_SERVER,
         lb_server::plan(asked, server, *to, *shut_after, *manner);
@@ -169,11 +172,21 @@ impl Action {
 /// A refusal with every check that was made, if the action would do harm, or if too little is known to
 /// rule that out.
 pub fn plan(action: &Action, model: &Model, now: Moment) -> Result<Plan, Refusal> {
+    plan_with(action, Consent::Withheld, model, now)
+}
+
+/// Like `plan`; `consent` says whether messages may be lost as a side effect.
+pub(crate) fn plan_with(
+    action: &Action,
+    consent: Consent,
+    model: &Model,
+    now: Moment,
+) -> Result<Plan, Refusal> {
     let asked = Asked { action, model, now };
     if let Some((reason, outside)) = contained::forbids(asked).zip(action.spec().outside) {
         return checks::Checks::new(action).refuse(reason, outside.instead);
     }
-    planner(asked)
+    planner(asked, consent)
 }
 
 /// Why `action` cannot start with its node in this state, or on this cluster. An unknown state

@@ -73,6 +73,10 @@ pub trait Backend: Send {
     fn glance(&mut self, cluster: &str) -> BoxFuture<'static, Result<ClusterLine, String>>;
     /// Re-reads what `action` depends on and plans it. Changes nothing.
     fn plan(&mut self, action: Action) -> BoxFuture<'static, Result<Plan, Refusal>>;
+    /// Like `plan`, for an operator who accepts the loss of messages.
+    fn plan_accepting_loss(&mut self, action: Action) -> BoxFuture<'static, Result<Plan, Refusal>> {
+        self.plan(action)
+    }
     /// Runs a plan that was shown and confirmed; `guard` compares what was typed. `follow` reports
     /// its events.
     fn execute(&mut self, plan: Plan, confirmation: Confirmation) -> Begun;

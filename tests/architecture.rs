@@ -132,6 +132,8 @@ const ROOMS: &[Room] = &[
             "model::text",
             "model::inventory",
             "model::message",
+            "model::fate",
+            "model::format",
             "model::observation::FailureKind",
             "model::observation::{FailureKind",
         ],

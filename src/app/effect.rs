@@ -46,6 +46,13 @@ pub enum Effect {
         /// The action that the operator asked for.
         action: Action,
     },
+    /// Like `Plan`, if the operator accepts the loss of the messages that the plan will name.
+    PlanAcceptingLoss {
+        /// Returned with the answer.
+        ticket: Ticket,
+        /// The action that the operator asked for.
+        action: Action,
+    },
     /// Run a plan that was shown completely and confirmed; answered by `Msg::Begun`. The plan is
     /// passed by value, so that exactly the plan that was read is run.
     Execute {
@@ -112,6 +119,7 @@ impl Effect {
             | Self::Keep(_)
             | Self::Suspend => true,
             Self::Plan { .. }
+            | Self::PlanAcceptingLoss { .. }
             | Self::Execute { .. }
             | Self::Review { .. }
             | Self::Resume { .. }

@@ -77,7 +77,7 @@ impl App {
     /// every source is polled again: a fault that the run repaired must not raise an alarm while the
     /// next poll is pending, and what it removed must not stay on screen.
     fn closely(&mut self, now: Moment, fold: impl FnOnce(&mut Self)) -> Vec<Effect> {
-        let is_grave = |run: &Run| run.has_sent() && run.record.plan.action.tier() > Tier::Change;
+        let is_grave = |run: &Run| run.has_sent() && run.record.plan.tier() > Tier::Change;
         let changes = !self.expects(now).is_empty() || self.under_way().is_some_and(is_grave);
         fold(self);
         self.judge(now);

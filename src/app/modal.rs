@@ -6,6 +6,7 @@ pub mod form;
 pub mod interrupted;
 pub mod menu;
 pub mod palette;
+mod planning;
 
 use super::App;
 use super::availability::Availability;
@@ -335,29 +336,6 @@ impl App {
         }
     }
 
-    /// Requests the plan for the answers in the form; the form stays below it, so that nothing
-    /// typed is lost.
-    fn submit(&mut self, mut form: Form, now: Moment) -> Vec<Effect> {
-        let asked = self.form_action(&form, now);
-        let is_asking = !form.fields.is_empty();
-        match asked {
-            Ok(action) => {
-                if is_asking {
-                    self.modals.push(Modal::Form(Box::new(form)));
-                }
-                self.ask_for_plan(action, now)
-            }
-            Err(fault) if is_asking => {
-                form.object(fault);
-                self.stays(Modal::Form(Box::new(form)))
-            }
-            Err(fault) => {
-                self.say(Tone::Refused, fault.words, now);
-                Vec::new()
-            }
-        }
-    }
-
     /// Takes note of what is only known after drawing. The scroll offset is clamped; otherwise a key
     /// held too long would need as many presses to scroll back.
     pub fn settle(&mut self, fit: Fit) {
@@ -408,19 +386,6 @@ impl App {
     fn stays(&mut self, top: Modal) -> Vec<Effect> {
         self.modals.push(top);
         Vec::new()
-    }
-
-    pub(super) fn ask_for_plan(&mut self, action: Action, now: Moment) -> Vec<Effect> {
-        if !self.may_change() {
-            return Vec::new();
-        }
-        let ticket = self.next_ticket();
-        self.modals.push(Modal::Surveying(Surveying {
-            ticket,
-            action: action.clone(),
-            since: now,
-        }));
-        vec![Effect::Plan { ticket, action }]
     }
 
     fn answered(&mut self, top: Modal, answer: Answer, now: Moment) -> Vec<Effect> {

@@ -20,6 +20,7 @@ use crate::model::moment::Moment;
 use crate::model::name::RunId;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
+use crate::runbook::loss::Consent;
 use crokey::key;
 use strum::IntoEnumIterator;
 
@@ -97,15 +98,14 @@ impl App {
         match command {
             Command::Pane(name) => self.visit(name),
             Command::Plan => {
-                return self
-                    .aside
-                    .clone()
-                    .map_or_else(Vec::new, |action| self.ask_for_plan(action, now));
+                return self.aside.clone().map_or_else(Vec::new, |action| {
+                    self.ask_for_plan(action, Consent::Withheld, now)
+                });
             }
             Command::Undo => {
-                return self
-                    .way_back(now)
-                    .map_or_else(Vec::new, |action| self.ask_for_plan(action, now));
+                return self.way_back(now).map_or_else(Vec::new, |action| {
+                    self.ask_for_plan(action, Consent::Withheld, now)
+                });
             }
             Command::LastView => self.trail.toggle_last(),
             Command::HistoryBack => self.trail.back(),
@@ -350,6 +350,7 @@ impl App {
             | Subject::Clients
             | Subject::Run(_)
             | Subject::Queues(_)
+            | Subject::Vhost(_)
             | Subject::Resources(_)
             | Subject::Resource { .. }
             | Subject::Message(_) => None,

@@ -21,6 +21,7 @@ use crate::model::name::RunId;
 use crate::model::observation::{Observation, SourceKind};
 use crate::model::source::Pace;
 use crate::model::subject::Subject;
+use crate::runbook::loss::Consent;
 use crate::runbook::plan::{Plan, Refusal};
 use crate::sources::Watch;
 use crate::tui::{self, Backend, Begun};
@@ -243,6 +244,11 @@ impl Backend for Client {
     fn plan(&mut self, action: Action) -> BoxFuture<'static, Result<Plan, Refusal>> {
         let engine = self.engine.clone();
         Box::pin(async move { engine.plan(&action).await })
+    }
+
+    fn plan_accepting_loss(&mut self, action: Action) -> BoxFuture<'static, Result<Plan, Refusal>> {
+        let engine = self.engine.clone();
+        Box::pin(async move { engine.plan_with(&action, Consent::Given).await })
     }
 
     fn execute(&mut self, plan: Plan, confirmation: Confirmation) -> Begun {

@@ -38,7 +38,7 @@ pub async fn run(cluster: &Cluster, args: &PlanArgs, out: &Out) -> anyhow::Resul
     let action = args.runbook.action(&cluster.inventory)?;
     let engine = Engine::open(cluster);
     announce(cluster);
-    let planned = engine.plan(&action).await;
+    let planned = engine.plan_with(&action, args.runbook.consent()).await;
     engine.close();
     print(&planned, cluster, args.format, out)
 }

@@ -18,6 +18,7 @@ use crate::guard::{self, Confirmation, Denied, Execute, Mode};
 use crate::invocation::brief;
 use crate::model::message::Looked;
 use crate::model::name::RunId;
+use crate::model::text::Shown;
 use crate::runbook::plan::{Plan, Refusal};
 use anyhow::Context;
 use clap::{Args, ValueEnum};
@@ -110,7 +111,7 @@ pub async fn run(cluster: &Cluster, mode: &Mode, args: &RunArgs, out: &Out) -> a
     };
     let engine = Engine::open(cluster);
     announce(cluster);
-    let planned = engine.plan(&action).await;
+    let planned = engine.plan_with(&action, args.runbook.consent()).await;
     show(&planned, cluster, args.format, execute, out)?;
     let Ok(plan) = planned else {
         engine.close();
@@ -271,6 +272,13 @@ fn show_messages(looked: &Looked, format: Format, out: &Out) -> anyhow::Result<(
             message.digest
         );
         out.line(&out.bold(title))?;
+        let properties = message.properties.iter();
+        let properties = properties.map(|(name, value)| format!("{name}: {value}"));
+        let headers = message.headers.iter();
+        let headers = headers.map(|(name, value)| Shown::new(&format!("header {name}: {value}")));
+        for line in properties.chain(headers.map(|it| it.to_string())) {
+            out.line(&out.dim(format!("  {line}")))?;
+        }
         for death in &message.deaths {
             let line = format!("  died in {}: {}", death.queue, death.reason);
             out.line(&out.dim(line))?;

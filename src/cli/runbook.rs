@@ -5,6 +5,7 @@ use crate::action::{Action, Runbook};
 use crate::model::inventory::Inventory;
 use crate::model::name::NodeName;
 use crate::runbook::arg::{Answers, Arg, Place, Takes};
+use crate::runbook::loss::Consent;
 use crate::runbook::spec::RunbookSpec;
 use crate::runbook::written::sentence;
 use anyhow::{anyhow, bail};
@@ -35,6 +36,15 @@ impl Given {
         self.spec
             .action(&answers)
             .map_err(|fault| anyhow!(fault.words))
+    }
+
+    /// Whether the operator accepts the loss of messages.
+    pub(super) fn consent(&self) -> Consent {
+        let mut answers = Answers::default();
+        for (arg, value) in &self.values {
+            answers.add(arg.key, value);
+        }
+        Consent::of(&answers)
     }
 }
 

@@ -10,8 +10,8 @@ use crate::invocation::{Change, Read};
 use crate::model::name::HostName;
 use crate::model::observation::FailureKind;
 use crate::model::text::Shown;
-use crate::remote::Printed;
 use crate::remote::outcome::{CommandOutcome, Output, RemoteError};
+use crate::remote::{Printed, Watch};
 use crate::runbook::plan::Step;
 use std::borrow::Cow;
 use std::time::Duration;
@@ -21,6 +21,7 @@ const LIMIT: Duration = Duration::from_secs(20);
 const NO_WAY: &str = "no commands can be run on it";
 
 /// Sends the change of a step, once, in `unit`, with the material it needs from another host.
+/// Only a move has a `watch`.
 pub(super) async fn send(
     links: &Links,
     permit: &Permit,
@@ -28,16 +29,19 @@ pub(super) async fn send(
     change: &Change,
     unit: &UnitName,
     printed: &Printed,
+    watch: Option<Watch>,
 ) -> CommandOutcome {
     let Some(link) = links.get(&step.host) else {
         return CommandOutcome::NotSent(fault(&step.host, NO_WAY));
     };
-    match ready(links, permit, &step.host, change).await {
-        Ok(change) => {
-            link.change_in(permit, &change, unit, step.deadline, printed)
+    let limit = step.deadline;
+    match (ready(links, permit, &step.host, change).await, watch) {
+        (Ok(change), Some(watch)) => {
+            link.change_watching(permit, &change, unit, limit, printed, watch)
                 .await
         }
-        Err(error) => CommandOutcome::NotSent(error),
+        (Ok(change), None) => link.change_in(permit, &change, unit, limit, printed).await,
+        (Err(error), _) => CommandOutcome::NotSent(error),
     }
 }
 

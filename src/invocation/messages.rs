@@ -9,9 +9,17 @@ use crate::model::text::Shown;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// How many messages are moved at once. If a move is killed, this many may be in both queues.
+/// How many messages a small move takes at once. If it is killed, this many may be in both queues.
 /// It is below the default `quorum_commands_soft_limit` of 32, so that no acknowledgement is held back.
 pub const WINDOW: usize = 25;
+
+/// How many messages a move of `count` takes at once. Each window waits for the disks of two queues,
+/// so a large move takes more, though never more than a thirtieth of all.
+pub(crate) fn window(count: u64) -> usize {
+    usize::try_from(count / 30).map_or(WIDEST, |share| share.clamp(WINDOW, WIDEST))
+}
+
+const WIDEST: usize = 2000;
 
 /// A move holds at most this many messages that stay in their queue, while it fetches those behind them.
 pub const HELD: usize = 1000;
@@ -100,7 +108,7 @@ impl MessageMove {
     /// How many messages were left to move at the last line of `progress` in `output`.
     pub fn left_after(&self, output: &[Shown]) -> u64 {
         let left = |line: &Shown| {
-            let (moved, count) = line.raw().strip_suffix(" moved")?.split_once(" of ")?;
+            let (moved, count) = line.raw().split_once(" moved")?.0.split_once(" of ")?;
             count.parse::<u64>().ok()?.checked_sub(moved.parse().ok()?)
         };
         output.iter().rev().find_map(left).unwrap_or(self.count)

@@ -1,5 +1,5 @@
 //! Owns the table of sources: one row for each kind of query, with the type of its answer and its place
-//! in the model. To add a source, this is the only file of `model` to change.
+//! in the model. To add a source, this file and `readings` are the only ones of `model` to change.
 
 pub mod adverts;
 pub mod config_check;
@@ -10,11 +10,13 @@ mod firewall;
 pub mod logs;
 pub mod machine;
 pub mod packages;
+mod readings;
 pub mod settings;
 mod spec;
 mod unit;
 mod usual;
 
+pub use readings::Readings;
 pub use spec::{Cost, Demand, Pace, Scope, Script, SourceSpec, System};
 
 use super::alarm::Alarm;
@@ -28,19 +30,16 @@ use super::data::DataReport;
 use super::firewall::FirewallReport;
 use super::host::{AddressReport, CanaryReport, NameReport, ServiceReport};
 use super::impact::QuorumVerdict;
-use super::log::{LogPage, Logs};
+use super::log::LogPage;
 use super::name::VhostName;
-use super::queue::depths::{Sweep, SweptBy};
-use super::queue::deserted::DesertedQueues;
-use super::queue::looping::LoopingQueues;
+use super::queue::depths::Sweep;
 use super::queue::report::QueueReport;
-use super::queue::stalled::StalledQueues;
-use super::reading::{ByHost, OfFew, Reading};
 use super::refusals::Refused;
 use super::resource::ResourcePage;
 use super::shutdown::NodeFiles;
 use super::sudo::Sudoer;
 use super::text::Shown;
+use super::vhost::VhostReport;
 use super::vrrp::VrrpReport;
 use adverts::Advert;
 use config_check::ConfigCheck;
@@ -164,109 +163,8 @@ pub enum Payload {
     Settings(SettingsReport),
     /// A host's new log entries since the last poll, over SSH.
     Logs(LogPage),
-}
-
-/// The latest answer to every query: one per host, or one for the whole cluster.
-#[derive(Debug, Clone, Default)]
-pub struct Readings {
-    /// Each node's own view of the cluster.
-    pub brokers: ByHost<BrokerReport>,
-    /// Message totals.
-    pub totals: Reading<MessageTotals>,
-    /// Metadata store.
-    pub metadata_store: Reading<MetadataStoreReport>,
-    /// Alarms anywhere in the cluster.
-    pub alarm_check: Reading<Vec<Alarm>>,
-    /// The queues.
-    pub queues: Reading<QueuePage>,
-    /// Whether no listed queue has a problem. Cached, because findings are computed many times per list.
-    pub queues_are_well: bool,
-    /// How many working queues of a very long list the last sweep did not cover.
-    pub queues_uncounted: usize,
-    /// Queues whose last consumer left while rmqtop was watching.
-    pub deserted: DesertedQueues,
-    /// Queues that only redeliver, as of the last list.
-    pub looping: LoopingQueues,
-    /// Queues whose consumers take no more messages, as of the last list.
-    pub stalled: StalledQueues,
-    /// Whether there are too many queues to keep all their metrics up to date.
-    pub counts_apart: bool,
-    /// Where the latest on-demand message count of a very long queue list came from.
-    pub depths: Reading<SweptBy>,
-    /// Where the latest on-demand count of their other metrics came from.
-    pub statistics: Reading<SweptBy>,
-    /// The queues that were last on screen, out of very many.
-    pub on_screen: Reading<QueuePage>,
-    /// The queues most recently viewed or changed.
-    pub queue: OfFew<Box<QueueReport>, 64>,
-    /// The details of the node that was opened last.
-    pub inside: OfFew<InsideReport, 1>,
-    /// The list-only resources of the most recently viewed kind.
-    pub resources: OfFew<ResourcePage, 1>,
-    /// The connections, as of when they were last viewed.
-    pub connections: Reading<ConnectionPage>,
-    /// The channels, as of when they were last viewed.
-    pub channels: Reading<ChannelPage>,
-    /// Policies.
-    pub policies: Reading<Vec<Policy>>,
-    /// Operator policies.
-    pub operator_policies: Reading<Vec<Policy>>,
-    /// The configured user.
-    pub user: Reading<ApiUser>,
-    /// The logins that each node has refused since its start.
-    pub logins: ByHost<Refused>,
-    /// The rights of our login on each host that needs `sudo`.
-    pub sudoers: ByHost<Sudoer>,
-    /// The adverts that each host sent and received.
-    pub adverts: ByHost<Vec<Advert>>,
-    /// Features in use that a later release removes.
-    pub deprecated: Reading<Vec<Shown>>,
-    /// What each node reports about policies and queues.
-    pub policy_views: ByHost<PolicyView>,
-    /// Whether stopping a node would lose a quorum, judged by that node.
-    pub quorum: ByHost<QuorumVerdict>,
-    /// Virtual hosts that are down on a running node.
-    pub vhosts_down: ByHost<Vec<VhostName>>,
-    /// What a node reports about its cluster over SSH.
-    pub statuses: ByHost<NodeStatus>,
-    /// The members that a node itself knows, and what it holds.
-    pub contents: ByHost<NodeStatus>,
-    /// What a node left on its host's disk.
-    pub files: ByHost<NodeFiles>,
-    /// HAProxy.
-    pub balancers: ByHost<BalancerReport>,
-    /// Whether each statistics page accepts commands.
-    pub stats_admin: ByHost<bool>,
-    /// Addresses.
-    pub addresses: ByHost<AddressReport>,
-    /// Services.
-    pub services: ByHost<ServiceReport>,
-    /// keepalived.
-    pub vrrp: ByHost<VrrpReport>,
-    /// AMQP handshakes, by the host that they went through.
-    pub canaries: ByHost<CanaryReport>,
-    /// AMQP handshakes with the broker of each host itself.
-    pub direct_canaries: ByHost<CanaryReport>,
-    /// How each host resolves and reaches the others.
-    pub names: ByHost<NameReport>,
-    /// What may be known about each host's Erlang cookie.
-    pub cookies: ByHost<CookieReport>,
-    /// The data directory of each host's node.
-    pub data: ByHost<DataReport>,
-    /// What each host reports about itself.
-    pub machines: ByHost<MachineReport>,
-    /// What the package manager of each host says.
-    pub packages: ByHost<PackageReport>,
-    /// The firewall of each host.
-    pub firewalls: ByHost<FirewallReport>,
-    /// What HAProxy and keepalived on each host say about their files.
-    pub config_checks: ByHost<ConfigCheck>,
-    /// The configuration files of each host.
-    pub config_files: ByHost<ConfigFiles>,
-    /// The startup settings of each host's programs.
-    pub settings: ByHost<SettingsReport>,
-    /// The logs of all hosts, as of when they were last viewed.
-    pub logs: Logs,
+    /// The queues, exchanges and bindings of one virtual host.
+    Vhost(VhostReport),
 }
 
 /// Every source; add new ones here.
@@ -491,5 +389,10 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         kind: SourceKind::Logs, scope: Scope::Host, demand: Demand::Looking, cost: Cost::Little, interval: secs(2), script: Some(logs::SCRIPT),
         keep: |known, seen| known.logs.keep(seen),
         ..SSH
+    },
+    SourceSpec {
+        kind: SourceKind::Vhost, scope: Scope::Thing,
+        keep: |known, seen| seen.keep(&mut known.vhost, Payload::try_as_vhost),
+        ..CLIENTS
     },
 ];

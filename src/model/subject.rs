@@ -59,6 +59,8 @@ pub enum Subject {
         /// Its name.
         name: QueueName,
     },
+    /// A virtual host, with all its queues and routes.
+    Vhost(VhostName),
     /// Some queues out of very many: those on screen.
     Queues(Vec<(VhostName, QueueName)>),
     /// All resources of one kind.
@@ -131,6 +133,7 @@ impl Subject {
             Self::Connection(name) | Self::Channel(name) | Self::Resource { name, .. } => {
                 name.to_string()
             }
+            Self::Vhost(vhost) => vhost.0.raw().to_owned(),
             Self::Queues(some) => format!("{} queues", some.len()),
             Self::Resources(kind) => kind.spec().name.to_owned(),
             Self::Message(number) => number.to_string(),
@@ -190,6 +193,7 @@ impl fmt::Display for Subject {
             Self::Run(run) => write!(f, "run {run}"),
             Self::Policy { vhost, name } => write!(f, "policy {name} of vhost {vhost}"),
             Self::Queue { vhost, name } => write!(f, "queue {name} of vhost {vhost}"),
+            Self::Vhost(vhost) => write!(f, "vhost {vhost}"),
             Self::Connection(name) => write!(f, "connection {name}"),
             Self::Channel(name) => write!(f, "channel {name}"),
             Self::Finding { id, about, .. } => write!(f, "{id} on {about}"),

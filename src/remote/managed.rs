@@ -8,7 +8,7 @@ use super::messages::{Courier, Login};
 use super::outcome::{CommandOutcome, Leftover, Output, RemoteError};
 use super::page::PageWriter;
 use super::way::Forward;
-use super::{Lines, Observe, Operate, Printed};
+use super::{Lines, Observe, Operate, Printed, Watch};
 use crate::config::Canary;
 use crate::guard::Permit;
 use crate::invocation::files::FileVerb;
@@ -198,8 +198,22 @@ impl Operate for ManagedHost {
         limit: Duration,
         printed: &'a Printed,
     ) -> BoxFuture<'a, CommandOutcome> {
+        self.change_watching(permit, change, unit, limit, printed, Watch::blind())
+    }
+
+    fn change_watching<'a>(
+        &'a self,
+        permit: &'a Permit,
+        change: &'a Change,
+        unit: &'a UnitName,
+        limit: Duration,
+        printed: &'a Printed,
+        watch: Watch,
+    ) -> BoxFuture<'a, CommandOutcome> {
         if let (Change::Messages { call, at }, Some(courier)) = (change, &self.courier) {
-            courier.send(permit, call, at, limit, printed).boxed()
+            courier
+                .send(permit, call, at, limit, (printed, watch))
+                .boxed()
         } else if change.needs_unit() {
             self.link.change_in(permit, change, unit, limit, printed)
         } else {

@@ -1,15 +1,19 @@
 //! Owns the AMQP connection over which messages are moved or inspected: the login, the time limits,
 //! and what a broken connection means. `passing` moves messages, `looking` inspects them.
 
+mod destinations;
 mod looking;
 mod passing;
 mod properties;
+mod publisher;
+mod relay;
+mod short_strings;
 mod source;
 
-use super::Printed;
 use super::outcome::{CommandOutcome, Output, RemoteError};
 use super::password::password;
 use super::way::{self, Endpoint};
+use super::{Printed, Watch};
 use crate::config::Cluster;
 use crate::config::secret::SecretSource;
 use crate::guard::Permit;
@@ -17,6 +21,7 @@ use crate::invocation::messages::{AmqpAddress, CheckedDelete, MessageCall, STOPP
 use crate::model::name::VhostName;
 use crate::model::observation::FailureKind;
 use crate::model::text::Shown;
+use destinations::Destinations;
 use lapin::options::{BasicGetOptions, QueueDeclareOptions, QueueDeleteOptions};
 use lapin::protocol::{AMQPErrorKind, AMQPSoftError};
 use lapin::types::{FieldTable, ShortString};
@@ -24,8 +29,10 @@ use lapin::uri::{AMQPAuthority, AMQPQueryString, AMQPScheme, AMQPUri, AMQPUserIn
 use lapin::{Channel, Connection, ConnectionProperties, ErrorKind, Queue};
 use passing::{Moved, Transfer};
 use secrecy::ExposeSecret;
+use short_strings::StandIns;
 use source::Source;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout};
@@ -79,22 +86,24 @@ impl From<lapin::Error> for Ended {
 }
 
 impl Courier {
-    /// Runs `call` on up to as many messages as it specifies.
+    /// Runs `call` on up to as many messages as it specifies. A move sends messages only to queues that
+    /// `watch` knows.
     pub(super) async fn send(
         &self,
         _permit: &Permit,
         call: &MessageCall,
         at: &AmqpAddress,
         limit: Duration,
-        printed: &Printed,
+        (printed, watch): (&Printed, Watch),
     ) -> CommandOutcome {
+        let stand_ins = Arc::new(StandIns::default());
         let end = Instant::now() + limit;
         let fault = |kind, words: &str| RemoteError {
             destination: Shown::new(&at.to_string()),
             kind,
             message: Shown::new(words),
         };
-        let connection = match timeout(CONNECT, self.connect(call.vhost(), at)).await {
+        let connection = match timeout(CONNECT, self.connect(call.vhost(), at, &stand_ins)).await {
             Ok(Ok(connection)) => connection,
             Ok(Err((kind, words))) => return CommandOutcome::NotSent(fault(kind, &words)),
             Err(_elapsed) => {
@@ -113,7 +122,7 @@ impl Courier {
                     looking::at_stream(channel, call, start).await
                 } else {
                     let opened = Source::open(&connection, &call.queue, call.taking).await?;
-                    looking::at_queue(source.insert(opened), call).await
+                    looking::at_queue(&connection, source.insert(opened), call).await
                 }
                 .map(CommandOutcome::Looked),
                 MessageCall::Delete(call) => {
@@ -124,7 +133,9 @@ impl Courier {
                 }
                 MessageCall::Move(call) => {
                     let source = Source::open(&connection, &call.from, call.taking).await?;
-                    let way = transfer.insert(Transfer::new(call, source, &at.user, printed));
+                    let to =
+                        Destinations::new(&connection, (&call.to, &at.user), &stand_ins, watch);
+                    let way = transfer.insert(Transfer::new(call, source, to, printed));
                     let moved = timeout(limit, way.go(&connection, end)).await;
                     way.report();
                     on_their_way = way.in_both();
@@ -150,6 +161,7 @@ impl Courier {
         &self,
         vhost: &VhostName,
         at: &AmqpAddress,
+        stand_ins: &Arc<StandIns>,
     ) -> Result<Connection, (FailureKind, String)> {
         let password = password(self.login.password.clone());
         let password = password.await.map_err(|fault| (fault.kind, fault.words))?;
@@ -165,6 +177,8 @@ impl Courier {
         } else {
             self.way.once(&to).await
         };
+        let near = near.map_err(|fault| (fault.kind, fault.words))?;
+        let near = relay::open(&near, Arc::clone(stand_ins)).await;
         let near = near.map_err(|fault| (fault.kind, fault.words))?;
         let uri = AMQPUri {
             scheme: AMQPScheme::AMQP,

@@ -17,7 +17,7 @@ use std::io;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use tokio::io::{AsyncRead, AsyncWrite, copy_bidirectional};
+use tokio::io::{AsyncRead, AsyncWrite, copy_bidirectional_with_sizes};
 use tokio::net::{TcpListener, TcpStream, UnixStream};
 use tokio::time::timeout;
 
@@ -161,13 +161,17 @@ impl Way {
             return relay(ready(Ok(far.map_err(broken)?))).await;
         }
         let far = TcpStream::connect((to.host.as_str(), to.port)).await;
+        let far = far.and_then(|far| far.set_nodelay(true).map(|()| far));
         let far = tls::encrypt(far.map_err(lost)?, &to.host, ca_file, client_cert).await;
         relay(ready(Ok(far.map_err(broken)?))).await
     }
 }
 
+/// How many bytes a relay passes on at once.
+const BUFFER: usize = 64 << 10;
+
 /// A local port that relays to `far`. Accepts one connection, within seconds.
-async fn relay<S>(
+pub(super) async fn relay<S>(
     far: impl Future<Output = io::Result<S>> + Send + 'static,
 ) -> Result<Endpoint, HttpFault>
 where
@@ -187,8 +191,10 @@ where
         if let Ok(Ok((mut near, _))) = accepted
             && let Ok(mut far) = far.await
         {
+            // A request must not wait for the answer to the one before it.
+            let _prompt = near.set_nodelay(true);
             // Both ends notice when the connection closes.
-            let _over = copy_bidirectional(&mut near, &mut far).await;
+            let _over = copy_bidirectional_with_sizes(&mut near, &mut far, BUFFER, BUFFER).await;
         }
     });
     Ok(Endpoint {

@@ -1,7 +1,63 @@
 //! Owns what message runbooks share: where they connect, and how many messages they can take.
 
+use super::judge::fate::known;
+use super::loss;
 use super::prelude::*;
-use crate::invocation::messages::{AmqpAddress, MessageCall};
+use crate::invocation::messages::{AmqpAddress, MessageCall, Taking};
+use crate::model::fate::Outcome;
+use crate::model::fate::settings::Kind;
+use crate::model::fate::topology::{Queue, Topology};
+
+/// An operator policy may set the limits of a queue.
+pub(super) const ASKS: &[Ask] = &[Ask::Of(SourceKind::OperatorPolicies)];
+
+/// A queue from which messages are to be fetched.
+///
+/// # Errors
+///
+/// If its settings are not known, or its single active consumer gets all messages.
+pub(super) fn source<'t>(
+    topology: &'t Topology,
+    target: Target<'_>,
+    (vhost, name): (&VhostName, &QueueName),
+    checks: &mut Checks<'_>,
+) -> Result<&'t Queue, Refusal> {
+    let found = known(topology, target.model, vhost, name, target.now);
+    let queue = found.map_err(|gap| checks.refused(gap.words()))?;
+    if queue.settings.kind == Kind::Quorum && queue.settings.has_single_active_consumer {
+        let answer = if queue.has_consumers() {
+            no(format!("{name} is a quorum queue with a single active consumer, which gets all its messages"))
+                .instead("stop its consumers first")
+        } else {
+            yes(format!("{name} has no active consumer"))
+        };
+        checks.found(&QUEUE_FETCHABLE, answer);
+        checks.verdict()?;
+    }
+    Ok(queue)
+}
+
+/// How `queue` treats the messages that are fetched from it.
+pub(super) fn taking(queue: &Queue) -> Taking {
+    Taking {
+        delivery_limit: queue.settings.requeue_limit(),
+        is_quorum: queue.settings.kind == Kind::Quorum,
+    }
+}
+
+/// Whether all messages of `queue` survive being put back, by the `outcome` of that.
+pub(super) fn takes_copies(queue: &QueueName, outcome: &Outcome) -> Answer {
+    let instead = "raise that limit, or move the messages to a classic queue and look there";
+    let answer = loss::answer(
+        outcome.losses(),
+        format!("{queue} has room for copies"),
+        instead,
+    );
+    Answer {
+        may_pass: false,
+        ..answer
+    }
+}
 
 /// The step that handles messages through the target, and is done when `proof` holds.
 ///

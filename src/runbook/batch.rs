@@ -4,17 +4,19 @@
 use super::amqp;
 use super::arg::{Answers, number};
 use super::hint::Hint;
-use super::judge::queue::{takes_copies, unblocked};
+use super::judge::queue::unblocked;
+use super::loss::{self, Consent};
 use super::prelude::*;
 use super::queue::{QUEUES, id, of_queues, purgeable};
-use super::queue_look::{Deliveries, deliveries};
 use crate::action::Selection;
-use crate::invocation::messages::{Destination, HELD, MessageCall, MessageMove, WINDOW};
+use crate::invocation::messages::{Destination, HELD, MessageCall, MessageMove, window};
+use crate::model::fate::topology::{Load, Queue, Topology};
+use crate::model::fate::transfer::REPUBLISHING;
 use crate::model::message::Message;
 use crate::model::name::MessageDigest;
 use crate::model::subject::Subject;
 
-/// A few hundred messages move per second; another run moves any that remain.
+/// Another run moves any messages that remain.
 const DEADLINE: Duration = Duration::from_secs(3600);
 
 /// The maximum number of messages to move.
@@ -96,16 +98,15 @@ pub(super) fn selection(given: &Answers) -> Result<Selection, Fault> {
 }
 
 /// The messages that leave one queue.
-struct Part {
-    row: QueueRow,
+struct Part<'a> {
+    queue: &'a Queue,
     count: u64,
-    deliveries: Deliveries,
 }
 
 /// The messages that leave one or more queues.
 pub(super) struct Batch<'a> {
     target: Target<'a>,
-    parts: Vec<Part>,
+    parts: Vec<Part<'a>>,
     only: Vec<MessageDigest>,
     /// The chosen queues in which no message is ready.
     empty: Vec<QueueRow>,
@@ -119,9 +120,10 @@ impl<'a> Batch<'a> {
     /// If a queue cannot give messages, or none has any.
     pub(super) fn of(
         target: Target<'a>,
-        vhost: &VhostName,
-        queues: &[QueueName],
+        topology: &'a Topology,
+        (vhost, queues): (&VhostName, &[QueueName]),
         which: &Selection,
+        consent: Consent,
     ) -> Result<(Checks<'a>, Self), Refusal> {
         let (mut checks, mut rows) = of_queues(target, vhost, queues)?;
         checks.found(
@@ -137,25 +139,19 @@ impl<'a> Batch<'a> {
         let mut parts = Vec::new();
         for row in rows {
             let mut count = amqp::taken(&row, which.limit, &mut checks)?;
-            let deliveries = deliveries(target, &row);
+            let queue = amqp::source(topology, target, (vhost, &row.name), &mut checks)?;
             if !which.only.is_empty() {
                 count = which.only.len() as u64;
-                if deliveries.puts_last() && row.figures().ready > Some(HELD as u64) {
+                if queue.requeues_last() && row.figures().ready > Some(HELD as u64) {
                     return checks.refuse(format!("a look sends messages to the end of {}, and only its first {HELD} are searched", row.name), "move all of them to a classic queue, and choose there");
                 }
                 // The search for them is a look at the others.
-                if deliveries.at_risk().is_some() {
-                    checks.found(
-                        &QUEUE_TAKES_COPIES,
-                        takes_copies(target.model, &row, HELD as u64),
-                    );
+                if queue.settings.requeue_limit().is_some() {
+                    let answer = amqp::takes_copies(&row.name, &queue.requeue(HELD as u64));
+                    loss::weigh(&mut checks, &QUEUE_TAKES_COPIES, answer, consent);
                 }
             }
-            parts.push(Part {
-                row,
-                count,
-                deliveries,
-            });
+            parts.push(Part { queue, count });
         }
         checks.found(&PUBLISHING, unblocked(target.model, target.now));
         Ok((
@@ -174,17 +170,49 @@ impl<'a> Batch<'a> {
         self.parts.iter().map(|part| part.count).sum()
     }
 
+    /// The messages, taken to be of average size for their queues.
+    pub(super) fn load(&self) -> Load {
+        let each = self
+            .parts
+            .iter()
+            .map(|it| it.queue.contents().all().part(it.count));
+        each.fold(Load::NOTHING, Load::and)
+    }
+
+    /// The safe alternative if not all fit: the largest `--limit` for which `fits` holds.
+    pub(super) fn fewer(&self, fits: impl Fn(Load) -> bool) -> Option<String> {
+        let with = |limit: u64| {
+            let each = self
+                .parts
+                .iter()
+                .map(|it| it.queue.contents().all().part(it.count.min(limit)));
+            fits(each.fold(Load::NOTHING, Load::and))
+        };
+        let (mut low, mut high) = (0, self.count());
+        while low < high {
+            let middle = low + (high - low).div_ceil(2);
+            (low, high) = if with(middle) {
+                (middle, high)
+            } else {
+                (low, middle - 1)
+            };
+        }
+        (low > 0 && self.only.is_empty())
+            .then(|| format!("take only those that fit, with --limit {low}"))
+    }
+
     /// The queues, each with its share if there are several.
     pub(super) fn sources(&self) -> String {
         match self.parts.as_slice() {
-            [one] => one.row.name.to_string(),
+            [one] => one.queue.name().to_string(),
             several => and(several
                 .iter()
-                .map(|it| format!("{} ({})", it.row.name, it.count))),
+                .map(|it| format!("{} ({})", it.queue.name(), it.count))),
         }
     }
 
-    /// One step for each queue; `describe` gives its title and its proof.
+    /// One step for each queue; `describe` gives its title and its proof. The run watches the queues in
+    /// `scope`, except those in which a loss is `accepted`.
     ///
     /// # Errors
     ///
@@ -194,33 +222,42 @@ impl<'a> Batch<'a> {
         checks: &mut Checks<'_>,
         verb: &str,
         to: &Destination,
+        (scope, accepted): (&Subject, &Vec<QueueName>),
         mut describe: impl FnMut(&MessageMove) -> (String, Question),
     ) -> Result<Vec<Step>, Refusal> {
-        let step = |(place, part): (usize, &Part)| {
+        let step = |(place, part): (usize, &Part<'_>)| {
+            let row = &part.queue.row;
             let call = MessageMove {
-                vhost: part.row.vhost.clone(),
-                from: part.row.name.clone(),
+                vhost: row.vhost.clone(),
+                from: row.name.clone(),
                 to: to.clone(),
                 count: part.count,
                 only: self.only.clone(),
-                taking: part.deliveries.taking(),
-                had: part.row.figures().messages.unwrap_or(0).max(part.count),
+                taking: amqp::taking(part.queue),
+                had: row.figures().messages.unwrap_or(0).max(part.count),
             };
             let (title, proof) = describe(&call);
             let (id, call) = (id(verb, self.parts.len(), place), MessageCall::Move(call));
-            amqp::step(self.target, checks, &id, title, DEADLINE, call, proof)
+            let mut step = amqp::step(self.target, checks, &id, title, DEADLINE, call, proof)?;
+            step.before
+                .push(Question::room_known(&row.vhost, &row.name, scope, accepted));
+            Ok(step)
         };
         self.parts.iter().enumerate().map(step).collect()
     }
 
     /// What the operator must know besides where the messages go, in sentences.
     pub(super) fn caveats(&self) -> Vec<String> {
-        let mut lines = Vec::new();
+        let mut lines = REPUBLISHING.map(str::to_owned).to_vec();
         if !self.empty.is_empty() {
             let names = some(self.empty.iter().map(|row| &row.name));
             lines.push(format!("left out, because no message is ready: {names}"));
         }
-        let at_once = self.count().min(WINDOW as u64);
+        let each = self
+            .parts
+            .iter()
+            .map(|it| it.count.min(window(it.count) as u64));
+        let at_once = each.max().unwrap_or(0);
         lines.push(format!(
             "ctrl-c stops it cleanly; if it is killed, up to {at_once} may be in both places"
         ));
@@ -232,15 +269,12 @@ impl<'a> Batch<'a> {
                 "only the chosen messages go; to find them, those before them (at most {HELD}) are \
                  fetched and put back, as in a look"
             ));
-            lines.extend(
-                self.parts
-                    .iter()
-                    .filter_map(|it| it.deliveries.costs(&it.row.name)),
-            );
+            let costs = self.parts.iter().map(|it| it.queue.requeue(HELD as u64));
+            lines.extend(costs.flat_map(|outcome| loss::effects(&outcome)));
         } else if self
             .parts
             .iter()
-            .any(|it| it.row.figures().ready > Some(it.count))
+            .any(|it| it.queue.row.figures().ready > Some(it.count))
         {
             lines.push(
                 "these are the first ones now, perhaps not those that queue-look showed; --only \
@@ -248,14 +282,13 @@ impl<'a> Batch<'a> {
                     .to_owned(),
             );
         }
-        if let Some(names) = self.those(|it| it.deliveries.is_limited()) {
+        if let Some(names) = self.those(|it| it.queue.settings.delivery_limit.is_some()) {
             lines.push(format!(
                 "if this run is killed, messages in flight return to {names}; that counts as a \
                  delivery, and a message at its delivery limit is dropped or dead-lettered"
             ));
         }
-        let is_full = |it: &Part| !takes_copies(self.target.model, &it.row, at_once).holds();
-        if let Some(names) = self.those(|it| it.deliveries.at_risk().is_some() && is_full(it)) {
+        if let Some(names) = self.those(|it| it.queue.requeue(at_once).losses().next().is_some()) {
             lines.push(format!(
                 "so is one that cannot be moved: there may be no room for its copy in {names}"
             ));
@@ -263,20 +296,44 @@ impl<'a> Batch<'a> {
         lines
     }
 
-    fn those(&self, holds: impl Fn(&Part) -> bool) -> Option<String> {
+    fn those(&self, holds: impl Fn(&Part<'_>) -> bool) -> Option<String> {
         let parts = self.parts.iter().filter(|part| holds(part));
-        let names: Vec<_> = parts.map(|part| &part.row.name).collect();
+        let names: Vec<_> = parts.map(|part| part.queue.name()).collect();
         (!names.is_empty()).then(|| some(names))
     }
 }
 
-impl Question {
-    /// What must still hold when the messages of `call` go, with `later` more after them.
-    pub(crate) fn before_moving(call: &MessageMove, later: u64) -> Vec<Self> {
-        let mut all = vec![Self::Unblocked];
-        if let Destination::Queue(to) = &call.to {
-            all.push(Self::queue_takes(&call.vhost, to, call.count + later));
+impl Step {
+    /// What must hold when the messages of `call` go, with `later` more after them; and the question
+    /// whose answer the move watches while it runs. Plans of earlier releases lack that one.
+    pub(crate) fn before_moving(
+        &self,
+        call: &MessageMove,
+        later: u64,
+    ) -> (Vec<Question>, Question) {
+        let is_watch = |it: &Question| matches!(it, Question::RoomKnown { .. });
+        let (watch, mut all): (Vec<_>, Vec<_>) = self.before.iter().cloned().partition(is_watch);
+        let watch = watch.into_iter().next().unwrap_or_else(|| {
+            let scope = Subject::Vhost(call.vhost.clone());
+            Question::room_known(&call.vhost, &call.from, scope, Vec::new())
+        });
+        all.push(Question::Unblocked);
+        if let Destination::Queue(to) = &call.to
+            && !watch.accepted_losses().contains(to)
+        {
+            all.push(Question::queue_takes(&call.vhost, to, call.count + later));
         }
-        all
+        (all, watch)
+    }
+}
+
+impl Question {
+    /// The queues whose room a move does not watch.
+    pub(crate) fn accepted_losses(&self) -> &[QueueName] {
+        if let Self::RoomKnown { accepted, .. } = self {
+            accepted
+        } else {
+            &[]
+        }
     }
 }

@@ -173,8 +173,16 @@ checks! {
     QUEUE_EMPTY "P58" Forbids "the queue has no messages" => by_runbook;
     QUEUE_UNUSED "P59" Forbids "the queue has no consumers" => by_runbook;
     QUEUE_TARGET "P60" Forbids "the target queue exists and is not exclusive" => by_runbook;
-    /// A full queue drops its oldest messages, or refuses new ones.
-    QUEUE_ROOM "P61" Forbids "the target queue has room for the messages" => by_runbook;
+    /// A full queue drops its oldest messages, or refuses new ones; a short TTL drops them too.
+    QUEUE_ROOM "P61" Forbids "the receiving queues have room for the messages, and keep them"
+        => by_runbook;
+    /// Another policy takes over, a limit is lowered, or dead letters lose their route.
+    NO_SIDE_LOSS "P93" Forbids "no message is dropped as a side effect" => by_runbook;
+    /// Shown only with `--accept-loss`; the plan is then confirmed like one that destroys data.
+    LOSS_ACCEPTED "P94" Warns "a loss of messages would refuse the plan" => by_runbook;
+    /// A subscription would wait behind the active consumer, and a quorum queue allows no other fetch.
+    QUEUE_FETCHABLE "P95" Forbids "no single active consumer keeps others from the messages"
+        => by_runbook;
     /// Up to 4.2 a look at a quorum queue counts as a delivery. Only a copy saves a message that has none
     /// left.
     QUEUE_TAKES_COPIES "P91" Forbids "a message at its delivery limit can be replaced by a copy" => by_runbook;

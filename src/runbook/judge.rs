@@ -8,6 +8,7 @@ pub(super) mod canary;
 pub(super) mod cluster;
 pub(super) mod config;
 pub(super) mod disk;
+pub(super) mod fate;
 pub(super) mod fresh;
 pub(super) mod front;
 pub(super) mod joining;

@@ -2,6 +2,7 @@
 //! mirrors: there the runbooks are refused, with the alternative.
 
 use super::judge::queues::is_classic;
+use super::loss::{ACCEPT_LOSS, Consent};
 use super::policy;
 use super::prelude::*;
 use crate::invocation::api::ApiCall;
@@ -23,10 +24,15 @@ pub(super) static MAJORITY: RunbookSpec = RunbookSpec {
             ..policy::PATTERN
         },
         policy::VHOST,
+        ACCEPT_LOSS,
     ],
     tier: |_| Tier::Change,
     forbids: |asked| lacks_mirrors(asked.model, asked.now),
-    asks: &[Ask::Queues, Ask::Of(SourceKind::User)],
+    asks: &[
+        Ask::Queues,
+        Ask::Of(SourceKind::User),
+        Ask::Of(SourceKind::OperatorPolicies),
+    ],
     ..USUAL
 };
 
@@ -109,6 +115,7 @@ pub(super) fn majority(
     target: Target<'_>,
     vhost: &VhostName,
     pattern: &Shown,
+    consent: Consent,
 ) -> Result<Plan, Refusal> {
     still_mirrors(target, vhost)?;
     let mut members = target.model.members();
@@ -121,7 +128,7 @@ pub(super) fn majority(
         );
     }
     let copies = copies(members);
-    let mut plan = policy::set(target, &rule(vhost, pattern, members))?;
+    let mut plan = policy::set(target, &rule(vhost, pattern, members), consent)?;
     let why = [
         format!(
             "{copies} copies are a majority of {members} members; run it again when members come or go"

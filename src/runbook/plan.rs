@@ -3,8 +3,9 @@
 
 mod json;
 
+use super::checks::LOSS_ACCEPTED;
 use super::question::Question;
-use crate::action::Action;
+use crate::action::{Action, Tier};
 use crate::invocation::haproxy::ServerState;
 use crate::invocation::messages::{AmqpAddress, MessageCall, MessageMove};
 use crate::invocation::{Argv, Change, CtlVerb, QueuesVerb, UpgradeVerb};
@@ -77,6 +78,19 @@ pub struct Capture {
 }
 
 impl Plan {
+    /// How much harm it can do: that of its action, unless it accepts the loss of messages.
+    pub(crate) fn tier(&self) -> Tier {
+        if self
+            .preflight
+            .iter()
+            .any(|check| check.id == LOSS_ACCEPTED.id)
+        {
+            Tier::Destroy
+        } else {
+            self.action.tier()
+        }
+    }
+
     /// Whether it moves single messages. The journal only counts those, so it cannot be resumed.
     pub fn picks_messages(&self) -> bool {
         self.steps

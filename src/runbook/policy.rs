@@ -1,12 +1,14 @@
 //! Owns `policy-set` and `policy-clear`: one request to the management API of one node, confirmed
 //! by the other nodes. Keys are never merged: a queue has one policy in force, or none.
 
+mod messages;
 mod typing;
 mod words;
 
 use super::arg;
 use super::judge::policy::{is_under, lacks};
 use super::judge::rule::{check, known};
+use super::loss::{ACCEPT_LOSS, Consent};
 use super::prelude::*;
 use crate::invocation::api::{ApiAddress, ApiCall};
 use crate::model::policy::effect::{Policies, Ready, preview};
@@ -73,6 +75,7 @@ pub(super) static SET: RunbookSpec = RunbookSpec {
             completes: typing::completions,
             ..OPTION
         },
+        ACCEPT_LOSS,
     ],
     make: Some(|given| {
         let rule = PolicyRule {
@@ -103,9 +106,14 @@ pub(super) static CLEAR: RunbookSpec = RunbookSpec {
     known_as: &["clear_policy"],
     group: Group::Policies,
     words: "remove a policy; the plan says how to restore it",
-    args: &[NAME, VHOST_OF_CHOICE],
+    details: "It is refused if the policy that takes over would drop messages.",
+    args: &[NAME, VHOST_OF_CHOICE, ACCEPT_LOSS],
     tier: |_| Tier::Change,
-    asks: &[Ask::Queues, Ask::Of(SourceKind::User)],
+    asks: &[
+        Ask::Queues,
+        Ask::Of(SourceKind::User),
+        Ask::Of(SourceKind::OperatorPolicies),
+    ],
     ..USUAL
 };
 
@@ -210,7 +218,11 @@ fn policies(asking: &Asking<'_>) -> Prompt {
 const DEADLINE: Duration = Duration::from_secs(60);
 
 /// The target is the member whose management API gets the request.
-pub(super) fn set(target: Target<'_>, rule: &PolicyRule) -> Result<Plan, Refusal> {
+pub(super) fn set(
+    target: Target<'_>,
+    rule: &PolicyRule,
+    consent: Consent,
+) -> Result<Plan, Refusal> {
     let (vhost, name) = (&rule.vhost, &rule.name);
     let mut checks = changing(target, [vhost.0.raw(), name.raw()])?;
     let support = Support::of(target.model, target.now);
@@ -229,13 +241,14 @@ pub(super) fn set(target: Target<'_>, rule: &PolicyRule) -> Result<Plan, Refusal
     }
     let after = before.with(rule);
     let preview = preview(&before, &after, &ready, rows);
-    let mut blast = words::of_set(target, rule, &preview);
+    let (losses, still) = messages::check(&mut checks, target, (vhost, name), Some(rule), consent);
+    let mut blast = words::of_set(target, rule, &preview, losses);
     let back = way_back(&before, vhost, name);
     blast.push(words::undo(target, back.as_ref(), name));
     let title = format!("set the policy {name} of vhost {vhost}");
     let call = ApiCall::SetPolicy { rule: rule.clone() };
     let step = asks(target, "policy-set", title, DEADLINE, call)
-        .only_if(may_change(target, &before, vhost, name))
+        .only_if(may_change(target, &before, (vhost, name), still))
         .proved_by([is_set])
         .and_until([in_force]);
     Ok(checks.plan(target, blast, vec![step])?.undone_with(back))
@@ -246,6 +259,7 @@ pub(super) fn clear(
     target: Target<'_>,
     vhost: &VhostName,
     name: &PolicyName,
+    consent: Consent,
 ) -> Result<Plan, Refusal> {
     let mut checks = changing(target, [vhost.0.raw(), name.raw()])?;
     checks.make(&MAY_CHANGE_POLICIES, target);
@@ -258,21 +272,25 @@ pub(super) fn clear(
         .filter(|row| is_under(row, vhost, name))
         .collect();
     let back = way_back(&before, vhost, name);
+    let (losses, still) = messages::check(&mut checks, target, (vhost, name), None, consent);
     let blast = match before.named(name) {
         Some(rule) => {
             let gone = before.parse(rule);
             let after = before.without(name);
             let preview = preview(&before, &after, &gone, rows);
             let mut blast = words::of_clear(target, rule, &preview);
+            blast.extend(losses);
             blast.push(words::undo(target, back.as_ref(), name));
             blast
         }
-        None if before.unread.contains(name) => vec![words::unread(known(target), name)],
+        None if before.unread.contains(name) => {
+            [vec![words::unread(known(target), name)], losses].concat()
+        }
         None if under.is_empty() => vec![words::absent(&before, vhost, name)],
         None => return only_waiting(checks, target, &under, [is_gone, nowhere]),
     };
     let title = format!("remove the policy {name} of vhost {vhost}");
-    let before = may_change(target, &before, vhost, name);
+    let before = may_change(target, &before, (vhost, name), still);
     let call = ApiCall::ClearPolicy {
         vhost: vhost.clone(),
         name: name.clone(),
@@ -344,11 +362,12 @@ pub(super) fn asks(
 }
 
 /// The policies from the time of planning must be unchanged, so that the undo is still valid.
+/// `harmless` says that no more messages go than the plan names.
 fn may_change(
     target: Target<'_>,
     before: &Policies,
-    vhost: &VhostName,
-    name: &PolicyName,
+    (vhost, name): (&VhostName, &PolicyName),
+    harmless: Option<Question>,
 ) -> Vec<Question> {
     let mut questions = vec![target.seen(NodeState::Running)];
     if let Some(rule) = before.named(name) {
@@ -356,5 +375,6 @@ fn may_change(
     } else if !before.unread.contains(name) {
         questions.push(Question::no_policy(vhost, name));
     }
+    questions.extend(harmless);
     questions
 }

@@ -18,8 +18,8 @@ use super::clients_rebalance;
 use super::connection_close;
 use super::judge::balancers::Admission;
 use super::judge::{
-    balancers, boot, canary, cluster, config, disk, front, members, packages, policy, power, queue,
-    queues,
+    balancers, boot, canary, cluster, config, disk, fate, front, members, packages, policy, power,
+    queue, queues,
 };
 use crate::invocation::haproxy::{ServerState, SetServer};
 use crate::model::Model;
@@ -39,7 +39,7 @@ use crate::model::source::config_files::ConfigKind;
 use crate::model::source::packages::Package;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
-use crate::model::words::{and, count};
+use crate::model::words::{and, count, some};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::borrow::Borrow;
@@ -52,6 +52,12 @@ const STATES: &[SourceKind] = &[SourceKind::Management, SourceKind::Services];
 const FILES: &[SourceKind] = &[SourceKind::Management, SourceKind::NodeFiles];
 const STATUS: &[SourceKind] = &[SourceKind::NodeStatus];
 const QUEUES: &[SourceKind] = &[SourceKind::Queues];
+/// What decides the settings of a queue, besides its arguments.
+const SETTINGS: &[SourceKind] = &[
+    SourceKind::Management,
+    SourceKind::Policies,
+    SourceKind::OperatorPolicies,
+];
 /// No sources: questions about single queues look each one up separately, see `Question::looks_into`.
 const ALONE: &[SourceKind] = &[];
 const QUORUMS: &[SourceKind] = &[SourceKind::QuorumCritical, SourceKind::Management];
@@ -290,21 +296,32 @@ questions! { model, now;
 
     /// `from` is how many were ready before.
     QueuePurged as queue_purged { vhost: VhostName, queue: QueueName, from: u64 }
-        ("few of the {from} ready messages are left in {queue} of vhost {vhost}")
+        ("few of the {from} messages are left in {queue} of vhost {vhost}")
         into [Subject::queue(vhost, queue)]
-        about [], needs ALONE, queue::of(model, vhost, queue, now, |row| queue::purged(row, *from));
+        about [], needs ALONE, queue::of(model, vhost, queue, now, |row| queue::purged(row, *from, model.series(now)));
     /// `had` is how many messages both held before.
     QueueMoved as queue_moved { vhost: VhostName, from: QueueName, to: QueueName, count: u64, had: (u64, u64) }
-        ("in vhost {vhost}, {to} has {count} more messages, or {from} {count} fewer")
+        ("in vhost {vhost}, {to} has got {count} more messages, or {from} has {count} fewer")
         into [Subject::queue(vhost, from), Subject::queue(vhost, to)]
         about [], needs ALONE, queue::moved(model, vhost, from, to, *count, *had, now);
     /// `had` is how many messages it held before.
     QueueLeft as queue_left { vhost: VhostName, queue: QueueName, count: u64, had: u64 }
-        ("{count} fewer messages are in {queue} of vhost {vhost}") into [Subject::queue(vhost, queue)]
+        ("{count} fewer messages are in {queue} of vhost {vhost}, or their own queues have them")
+        into [Subject::queue(vhost, queue)]
         about [], needs ALONE, queue::of(model, vhost, queue, now, |row| queue::left(row, *count, *had));
     QueueTakes as queue_takes { vhost: VhostName, queue: QueueName, count: u64 }
         ("{queue} of vhost {vhost} has room for {count} messages") into [Subject::queue(vhost, queue)]
-        about [], needs ALONE, queue::of(model, vhost, queue, now, |row| queue::takes(model, row, *count));
+        about [], needs SETTINGS, fate::takes(model, vhost, queue, *count, now);
+    /// `scope` is the target of a move, or the whole vhost. The run watches the room of every queue
+    /// that gets messages, except those in which the operator has `accepted` a loss.
+    RoomKnown as room_known { vhost: VhostName, from: QueueName, scope: Subject, accepted: Vec<QueueName> }
+        ("the limits in {scope} are known{}", except(accepted)) into [scope.clone(), Subject::queue(vhost, from)]
+        about [], needs SETTINGS, fate::room_known(model, vhost, scope, now);
+    /// `rule` is the new form of the policy, unless it is removed.
+    PolicyLosesOnly as policy_loses_only { vhost: VhostName, name: PolicyName, rule: Option<PolicyRule>, named: Vec<QueueName> }
+        ("no queue loses messages{}", except(named)) into [Subject::Vhost(vhost.clone())]
+        about [], needs SETTINGS,
+        fate::loses_only(fate::of_policy(model, (vhost, name), rule.as_ref(), now)?, named);
     Unblocked
         ("{}", PUBLISHING.title)
         about [], needs &[SourceKind::Alarms, SourceKind::Management], queue::unblocked(model, now);
@@ -362,6 +379,14 @@ fn closed(names: &[Shown]) -> String {
             "none of the {} is still open",
             count(several.len(), "connection")
         ),
+    }
+}
+
+fn except(queues: &[QueueName]) -> String {
+    if queues.is_empty() {
+        String::new()
+    } else {
+        format!(", except {}", some(queues))
     }
 }
 

@@ -9,6 +9,8 @@ use super::{amqp, policy};
 use crate::invocation::api::ApiCall;
 use crate::invocation::messages::{CheckedDelete, MessageCall};
 use crate::model::broker::QueueFigures;
+use crate::model::fate::settings::Series;
+use crate::model::fate::topology::Contents;
 use crate::model::list::Tally;
 use crate::model::policy::given_name;
 use crate::model::queue::Condition;
@@ -18,7 +20,8 @@ pub(super) static PURGE: RunbookSpec = RunbookSpec {
     known_as: &["purge_queue"],
     group: Group::Queues,
     words: "delete all ready messages from queues",
-    details: "Unacknowledged messages stay. Purged messages are not dead-lettered.",
+    details: "A quorum queue also loses its delayed messages and the dead letters that it still holds. \
+        Unacknowledged messages stay. Purged messages are not dead-lettered.",
     args: &[WHOLE_QUEUES, policy::VHOST_OF_CHOICE],
     make: Some(|given| {
         let (vhost, queues) = named(given)?;
@@ -244,7 +247,7 @@ pub(super) fn id(verb: &str, queues: usize, place: usize) -> String {
 }
 
 /// Each queue with its share of a sum, where there are several.
-fn shares(rows: &[QueueRow], share: fn(&QueueFigures) -> Option<u64>) -> Option<String> {
+fn shares(rows: &[QueueRow], share: impl Fn(&QueueFigures) -> Option<u64>) -> Option<String> {
     let share = |row: &QueueRow| {
         let share = share(&row.figures());
         let share = share.map_or_else(|| "unknown".to_owned(), |share| share.to_string());
@@ -270,22 +273,8 @@ pub(super) fn purge(
     let (mut checks, rows) = of_queues(target, vhost, queues)?;
     let answers = rows.iter().map(purgeable);
     checks.found(&QUEUE_PURGEABLE, Answer::gravest(answers));
-    let ready: Tally = rows.iter().map(|row| row.figures().ready).collect();
-    let mut blast = vec![format!(
-        "{} in {} of vhost {vhost}, as last counted, will be deleted for good: no copy is kept, and \
-         no dead-letter exchange gets them",
-        ready.of("ready message"),
-        these(&rows)
-    )];
-    blast.extend(shares(&rows, |figures| figures.ready));
-    let held = rows.iter().filter_map(|row| row.figures().unacknowledged);
-    let held: u64 = held.sum();
-    if held > 0 {
-        blast.push(format!(
-            "{} held by consumers will stay, and will be requeued unless acknowledged",
-            count(held, "message")
-        ));
-    }
+    let series = target.model.series(target.now);
+    let blast = purge_effects(vhost, &rows, series);
     let step = |(place, row): (usize, &QueueRow)| {
         let queue = &row.name;
         let call = ApiCall::PurgeQueue {
@@ -293,13 +282,54 @@ pub(super) fn purge(
             queue: queue.clone(),
         };
         let title = format!("purge {queue} in vhost {vhost}");
-        let from = row.figures().ready.unwrap_or(0);
+        let from = Contents(row.figures()).purgeable(series).unwrap_or(0);
         let id = id("purge", rows.len(), place);
         policy::asks(target, &id, title, DEADLINE, call)
             .done_when([Question::queue_purged(vhost, queue, from)])
     };
     let steps = rows.iter().enumerate().map(step).collect();
     checks.plan(target, blast, steps)
+}
+
+/// What a purge deletes, and what it leaves.
+fn purge_effects(vhost: &VhostName, rows: &[QueueRow], series: Series) -> Vec<String> {
+    let purgeable = |figures: &QueueFigures| Contents(*figures).purgeable(series);
+    let sum = |of: fn(QueueFigures) -> Option<u64>| -> u64 {
+        rows.iter().filter_map(|row| of(row.figures())).sum()
+    };
+    let purged: Tally = rows.iter().map(|row| purgeable(&row.figures())).collect();
+    let are_ready = rows
+        .iter()
+        .all(|row| purgeable(&row.figures()) == row.figures().ready);
+    let mut lines = vec![format!(
+        "{} in {} of vhost {vhost}, as last counted, will be deleted for good: no copy is kept, and \
+         no dead-letter exchange gets them",
+        purged.of(if are_ready {
+            "ready message"
+        } else {
+            "message"
+        }),
+        these(rows)
+    )];
+    lines.extend(match sum(|figures| Contents(figures).withheld()) {
+        0 => None,
+        some if are_ready => Some(format!(
+            "{} waiting to be dead-lettered will stay",
+            count(some, "message")
+        )),
+        some => Some(format!(
+            "{some} of them are not ready: they wait to be dead-lettered, or for a retry"
+        )),
+    });
+    lines.extend(shares(rows, purgeable));
+    let held = sum(|figures| figures.unacknowledged);
+    if held > 0 {
+        lines.push(format!(
+            "{} held by consumers will stay, and will be requeued unless acknowledged",
+            count(held, "message")
+        ));
+    }
+    lines
 }
 
 /// The target is the member whose management API gets the requests.

@@ -2,19 +2,22 @@
 //! before it is acknowledged here.
 
 use super::batch::{Batch, LIMIT, ONLY, selection};
-use super::judge::queue::{free, room, there};
+use super::judge::fate::known;
+use super::judge::queue::{free, there};
+use super::loss::{self, ACCEPT_LOSS, Consent};
 use super::prelude::*;
 use super::queue::{QUEUES, named};
 use crate::action::Selection;
 use crate::invocation::messages::Destination;
+use crate::model::fate::Fate;
 use crate::model::policy::given_name;
 
 pub(super) static MOVE: RunbookSpec = RunbookSpec {
     name: "queue-move",
     group: Group::Queues,
     words: "move messages from queues to another one",
-    details: "Each message is acknowledged only after the broker has confirmed the copy, so none \
-        is lost.",
+    details: "It is refused if the target would not keep them all. Each message leaves its queue only \
+        after the broker has confirmed the copy.",
     args: &[
         QUEUES,
         super::policy::VHOST_OF_CHOICE,
@@ -28,6 +31,7 @@ pub(super) static MOVE: RunbookSpec = RunbookSpec {
         },
         LIMIT,
         ONLY,
+        ACCEPT_LOSS,
     ],
     make: Some(|given| {
         let (vhost, queues) = named(given)?;
@@ -44,6 +48,7 @@ pub(super) static MOVE: RunbookSpec = RunbookSpec {
     }),
     tier: |_| Tier::Disrupt,
     forbids: no_member_runs,
+    asks: super::amqp::ASKS,
     looks_into: super::queue::looked_up,
     ..USUAL
 };
@@ -55,24 +60,51 @@ pub(super) fn plan(
     from: &[QueueName],
     to: &QueueName,
     which: &Selection,
+    consent: Consent,
 ) -> Result<Plan, Refusal> {
-    let (mut checks, batch) = Batch::of(target, vhost, from, which)?;
+    let Target { model, now, .. } = target;
+    let topology = model.topology(vhost, from.iter().chain([to]), now);
+    let (mut checks, batch) = Batch::of(target, &topology, (vhost, from), which, consent)?;
     if from.contains(to) {
         return checks.refuse(
             format!("{to} is both a source and the target"),
             "name another target: --to QUEUE",
         );
     }
-    let (answer, row) = there(target.model, vhost, to, target.now);
+    let (answer, row) = there(model, vhost, to, now);
     checks.found(&QUEUE_TARGET, row.as_ref().map_or(answer, free));
     checks.verdict()?;
-    let sink = row.ok_or_else(|| checks.refused(format!("{to} is not known")))?;
-    checks.found(&QUEUE_ROOM, room(target.model, &sink, batch.count()));
-    let mut has = sink.figures().messages.unwrap_or(0);
+    let sink =
+        known(&topology, model, vhost, to, now).map_err(|gap| checks.refused(gap.words()))?;
+    let outcome = topology.move_into(sink, batch.load());
+    let fewer = batch.fewer(|load| topology.move_into(sink, load).misfits().next().is_none());
+    let instead =
+        fewer.unwrap_or_else(|| format!("raise the limits of {to}, or name another target"));
+    let answer = loss::answer(
+        outcome.misfits(),
+        format!("{to} has room for them"),
+        instead,
+    );
+    if outcome
+        .misfits()
+        .any(|it| it.queue == *to && it.fate == Fate::Rejected)
+    {
+        // Nothing would be lost, and no consent makes them fit.
+        checks.found(&QUEUE_ROOM, answer);
+    } else {
+        loss::weigh(&mut checks, &QUEUE_ROOM, answer, consent);
+    }
+    let scope = if topology.is_whole() {
+        Subject::Vhost(vhost.clone())
+    } else {
+        Subject::queue(vhost, to)
+    };
+    let mut has = sink.row.figures().messages.unwrap_or(0);
     let steps = batch.steps(
         &mut checks,
         "move",
         &Destination::Queue(to.clone()),
+        (&scope, &loss::queues(outcome.misfits())),
         |call| {
             let (from, messages) = (&call.from, count(call.count, "message"));
             let proof = Question::queue_moved(vhost, from, to, call.count, (call.had, has));
@@ -81,12 +113,12 @@ pub(super) fn plan(
         },
     )?;
     let mut effects = vec![format!(
-        "{} move from {} to the end of {to} (vhost {vhost}); body and headers stay the same, the \
-         routing key becomes {to}",
+        "{} move from {} to the end of {to} (vhost {vhost}); the routing key becomes {to}",
         count(batch.count(), "ready message"),
         batch.sources()
     )];
-    if sink.figures().consumers > Some(0) {
+    effects.extend(loss::effects(&outcome));
+    if sink.has_consumers() {
         effects.push(format!("{to} has consumers, who get them at once"));
     }
     effects.extend(batch.caveats());

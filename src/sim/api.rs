@@ -186,7 +186,7 @@ fn get(world: &World, at: usize, path: &[&str], query: &str) -> Answer {
             Some(row) => Answer::of(&asked.only(row)),
             None => Answer::fault(404, "Object Not Found", "Not Found"),
         },
-        ["queues"] => Answer {
+        ["queues"] | ["queues", "/"] => Answer {
             status: 200,
             body: Body::Queues(Listing {
                 viewer: at,
@@ -207,8 +207,8 @@ fn get(world: &World, at: usize, path: &[&str], query: &str) -> Answer {
         ["policies"] => Answer::of(&json::policies(world)),
         ["feature-flags"] => Answer::of(&json::flags(release)),
         ["deprecated-features"] if !release.has_mirrors() => Answer::of(&listed::deprecated()),
-        ["exchanges"] => Answer::of(&listed::exchanges(world).into()),
-        ["bindings"] => listed::bindings(world),
+        ["exchanges"] | ["exchanges", "/"] => Answer::of(&listed::exchanges(world).into()),
+        ["bindings"] | ["bindings", "/"] => listed::bindings(world),
         ["vhosts"] => Answer::of(&listed::vhosts(world, at).into()),
         ["users"] => Answer::of(&listed::users().into()),
         ["permissions"] => Answer::of(&listed::permissions().into()),

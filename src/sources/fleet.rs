@@ -16,7 +16,7 @@ use super::host::Services;
 use super::keepalived::Keepalived;
 use super::management::{
     AllOf, Api, ClusterView, InsideNode, Logins, NodeView, OneNode, OneQueue, PolicyCheck,
-    QuorumCheck, SomeQueues, ThingView, VirtualHostCheck,
+    QuorumCheck, SomeQueues, ThingView, VirtualHostCheck, WholeVhost,
 };
 use super::names::NamesOnHost;
 use super::poller;
@@ -306,6 +306,8 @@ impl Fleet {
         if let Subject::Queue { vhost, name } = thing {
             let (vhost, name) = (vhost.clone(), name.clone());
             vec![Arc::new(ThingView::new(api, OneQueue { vhost, name }))]
+        } else if let Subject::Vhost(vhost) = thing {
+            vec![Arc::new(ThingView::new(api, WholeVhost(vhost.clone())))]
         } else if let Subject::Queues(some) = thing {
             vec![Arc::new(ThingView::new(api, SomeQueues(some.clone())))]
         } else if let Subject::Node(node) = thing {

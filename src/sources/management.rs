@@ -21,6 +21,7 @@ mod rows;
 #[cfg(test)]
 mod tests;
 mod versions;
+mod vhost;
 mod wire;
 
 pub(crate) use api::Api;
@@ -32,6 +33,7 @@ pub(crate) use logins::Logins;
 pub(crate) use policies::PolicyCheck;
 pub(crate) use queue::{OneQueue, SomeQueues};
 pub(crate) use resource::AllOf;
+pub(crate) use vhost::WholeVhost;
 
 use super::AskOne;
 use super::client::Answer;

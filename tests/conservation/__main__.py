@@ -101,7 +101,7 @@ def evidence(vhost: Vhost, product: Product) -> list[str]:
     for ended in product.history:
         lines.append(f"rmqtop {' '.join(ended.command)} (exit {ended.code})")
         if ended.command[0] == "plan":
-            shown = re.findall(r'"(?:reason|instead)": .*|"losses": \[[^]]*', ended.text)
+            shown = re.findall(r'"(?:reason|instead)": .*', ended.text)
         else:
             # Without the checks that passed and their evidence.
             shown = re.sub(r"(?m)^ *(passed|not applicable) .*\n( {10,}.*\n)*", "", ended.text).splitlines()

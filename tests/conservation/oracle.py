@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from broker import holds_within
 from messages import Copy, changes
-from product import Ended, Plan, Product, lists_losses
+from product import Ended, Plan, Product, can_accept_loss
 from trial import Answer, Trial
 from vhost import Vhost
 
@@ -50,7 +50,7 @@ class Outcome:
 def carry_out(trial: Trial, vhost: Vhost, product: Product) -> Outcome:
     command = [*trial.command, "--vhost", vhost.name]
     first, plan = product.plan(command)
-    has_accepted = first.code == REFUSED and trial.accepts_loss and lists_losses(product.binary)
+    has_accepted = first.code == REFUSED and trial.accepts_loss and can_accept_loss(product.binary)
     if has_accepted:
         command.append("--accept-loss")
         _, plan = product.plan(command)

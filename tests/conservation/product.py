@@ -20,6 +20,9 @@ RUN_SECONDS = 300
 # also hides this machine's own services.
 OWN_HOST = ["unshare", "--mount", "sh", "-ec",
             'mount -n -t tmpfs run /run; mount -n -t tmpfs lib /var/lib; exec "$@"', "sh"]
+# How the sentences of a plan name each fate.
+FATES = {"dropped": "will be (dropped|deleted for good)", "unknown": "may be dropped",
+         "dead-lettered": "will be dead-lettered"}
 
 
 @dataclass(frozen=True)
@@ -50,8 +53,8 @@ class Plan:
 
 
 @cache
-def lists_losses(binary: str) -> bool:
-    """False for releases before --accept-loss, which count losses only in sentences."""
+def can_accept_loss(binary: str) -> bool:
+    """False for releases before --accept-loss."""
     usage = subprocess.run([binary, "run", "queue-move", "--help"], capture_output=True, check=True)
     return b"--accept-loss" in usage.stdout
 
@@ -104,12 +107,8 @@ class Product:
         document = json.loads(ended.out)
         plan = document | document["plan"]
         sentences = "\n".join(plan["blast_radius"])
-        losses: dict[str, float] = {}
-        for loss in plan.get("losses", []):
-            count = math.inf if loss["count"] is None else loss["count"]
-            losses[loss["fate"]] = losses.get(loss["fate"], 0) + count
-        if not lists_losses(self.binary) and command[0] in ("queue-purge", "queue-delete", "policy-set"):
-            losses["dropped"] = sum(map(counted_in, plan["blast_radius"]))
+        losses = {fate: sum(counted_in(it, verb) for it in plan["blast_radius"])
+                  for fate, verb in FATES.items()}
         return ended, Plan(sentences, losses)
 
     def run(self, command: list[str], kill_when: Callable[[], bool] | None = None) -> Ended:
@@ -124,8 +123,10 @@ def confirmation(command: list[str]) -> list[str]:
     return ["--execute", "--confirm", command[1], "--confirm", CLUSTER]
 
 
-def counted_in(sentence: str) -> float:
-    if not re.search("be (dropped|deleted)", sentence):
+def counted_in(sentence: str, verb: str) -> float:
+    """How many messages meet the fate that `verb` names; the first number of a sentence counts them."""
+    claim = sentence.partition(": ")[0]
+    if "message" not in claim or not re.search(verb, claim):
         return 0
-    number = re.search(r"(\d+) (ready )?message", sentence)
+    number = re.search(r"(\d+) (ready )?message", claim)
     return int(number[1]) if number else math.inf

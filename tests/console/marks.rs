@@ -119,6 +119,20 @@ fn messages_that_were_never_dead_lettered_are_moved() {
 }
 
 #[test]
+fn a_loss_is_accepted_in_the_form() {
+    let mut stage = messages("paid", 0);
+    stage.press("a enter tab");
+    stage.types("mail");
+    shows(&stage.text(120, 40), &[&["message loss", "refuse if any"]]);
+    let effects = stage.press("backtab backtab right enter");
+    assert!(
+        matches!(effects.as_slice(), [Effect::PlanAcceptingLoss { .. }]),
+        "{effects:?}\n{}",
+        stage.text(120, 40)
+    );
+}
+
+#[test]
 fn marked_messages_cannot_be_purged() {
     let mut stage = messages("paid", 1);
     stage.press("space j j space");

@@ -175,7 +175,7 @@ fn the_policy_form_shows_allowed_keys_and_matching_queues() {
         &["ha-all has priority 0 as well"],
     ];
     shows(&stage.text(120, 40), begun);
-    stage.press("backtab");
+    stage.press("backtab backtab");
     let text = stage.text(120, 40);
     shows(
         &text,
@@ -265,7 +265,7 @@ fn definition_keys_are_completed_and_validated() {
     let mut stage = pane(&article("4.0.5"));
     stage.press("/");
     stage.types("later");
-    stage.press("enter a enter backtab ctrl-u");
+    stage.press("enter a enter backtab backtab ctrl-u");
     stage.types(r#"{"max-l"#);
     let text = stage.text(120, 40);
     shows(
@@ -301,7 +301,7 @@ fn definition_keys_are_completed_and_validated() {
     );
     // There is nothing to complete, so tab moves to the next field.
     stage.press("tab");
-    shows(&stage.text(120, 40), &[&["▌ policy"]]);
+    shows(&stage.text(120, 40), &[&["▌ message loss"]]);
 }
 
 /// Text typed for one policy does not appear in the form of another.

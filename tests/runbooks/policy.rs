@@ -66,7 +66,7 @@ fn release(mut cluster: Cluster, version: &str) -> Cluster {
 
 fn planned(cluster: &Cluster, action: &Action) -> Result<Plan, Refusal> {
     let now = Moment::ORIGIN;
-    runbook::plan(action, &cluster.model(now), now)
+    runbook::plan(action, &cluster.surveyed(now), now)
 }
 
 /// The queue holds 40 messages.
@@ -74,16 +74,13 @@ fn planned(cluster: &Cluster, action: &Action) -> Result<Plan, Refusal> {
 #[case(r#"{"max-length":10}"#, Some("30 messages will be dropped"))]
 #[case(r#"{"max-length":40}"#, None)]
 #[case(r#"{"max-length":40,"overflow":"reject-publish"}"#, None)]
-#[case(
-    r#"{"max-length":10,"overflow":"reject-publish"}"#,
-    Some("declared with x-overflow drop-head loses")
-)]
-#[case(r#"{"max-length-bytes":5}"#, Some("whatever exceeds 5 B in orders"))]
+#[case(r#"{"max-length":10,"overflow":"reject-publish"}"#, None)]
+#[case(r#"{"max-length-bytes":5}"#, Some("orders: it holds at most 5 B"))]
 #[case(
     r#"{"expires":60000}"#,
-    Some("orders will be deleted with all messages")
+    Some("40 messages will be dropped from orders")
 )]
-#[case(r#"{"message-ttl":5000}"#, Some("wait in orders for more than 5s"))]
+#[case(r#"{"message-ttl":5000}"#, Some("orders: they expire after 5s"))]
 fn a_plan_says_what_a_limit_destroys(#[case] definition: &str, #[case] loss: Option<&str>) {
     let action = set(rule("limit", "^orders", 0, definition));
     let said = planned(&with_queues(), &action)

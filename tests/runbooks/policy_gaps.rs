@@ -50,7 +50,7 @@ fn a_queue_that_is_down_still_has_its_policy(
 ) {
     let mut cluster = cluster(Some(50));
     (cluster.version, cluster.khepri) = (version.to_owned(), Some(false));
-    let (mut model, mut page) = (cluster.model(NOW), cluster.queue_page());
+    let (mut model, mut page) = (cluster.surveyed(NOW), cluster.queue_page());
     *page.rows[0].facts_mut() = QueueFacts {
         state: Some(Shown::new("down")),
         policy: None,
@@ -68,7 +68,7 @@ fn a_queue_that_is_down_still_has_its_policy(
 #[case(Some(50), Some(90))]
 #[case(Some(50), None)]
 fn a_change_that_a_queue_missed_is_not_done(#[case] old: Option<u32>, #[case] new: Option<u32>) {
-    let mut model = cluster(new).model(NOW);
+    let mut model = cluster(new).surveyed(NOW);
     assert!(plan_for(new, &model).steps[0].change.is_some());
     model.queues.succeed(cluster(old).queue_page(), NOW);
     let plan = plan_for(new, &model);
@@ -83,7 +83,7 @@ fn a_change_that_a_queue_missed_is_not_done(#[case] old: Option<u32>, #[case] ne
 fn an_operator_policy_is_found_if_the_list_omits_it(#[case] pattern: &str, #[case] applies: bool) {
     let mut operators = Cluster::healthy();
     operators.policies = vec![rule("limit", pattern, 0, r#"{"max-length":60}"#)];
-    let mut model = cluster(None).model(NOW);
+    let mut model = cluster(None).surveyed(NOW);
     model
         .operator_policies
         .succeed(operators.policy_rows(), NOW);

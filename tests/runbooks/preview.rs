@@ -47,6 +47,8 @@ fn scene() -> impl Strategy<Value = (Cluster, PolicyRule)> {
                 };
                 cluster = cluster.with_queue(&format!("{name}{at}"), kind, &[0]);
             }
+            // A change that drops messages would be refused.
+            cluster.queues.iter_mut().for_each(|it| it.messages = 0);
             cluster.policies = [first, second, third].into_iter().take(count).collect();
             (cluster, changed)
         },
@@ -69,7 +71,7 @@ fn in_force(cluster: &Cluster) -> Vec<(String, Option<Shown>, Option<Shown>)> {
 
 fn told(cluster: &Cluster, action: &Action) -> Vec<String> {
     let now = Moment::ORIGIN;
-    let plan = runbook::plan(action, &cluster.model(now), now).unwrap();
+    let plan = runbook::plan(action, &cluster.surveyed(now), now).unwrap();
     plan.blast_radius
 }
 

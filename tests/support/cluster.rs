@@ -8,7 +8,7 @@ pub(crate) mod policies;
 mod reports;
 
 use rmqtop::model::Model;
-use rmqtop::model::broker::{MetadataStoreReport, ObjectTotals, QueueFacts, QueueType};
+use rmqtop::model::broker::{MetadataStoreReport, ObjectTotals, QueueFacts, QueueRow, QueueType};
 use rmqtop::model::host::PortKind;
 use rmqtop::model::inventory::{
     Access, AmqpEntry, BalancerEntry, BlueprintEntry, HostEntry, Inventory, Keepalived,
@@ -22,6 +22,7 @@ use rmqtop::model::observation::{
 use rmqtop::model::policy::PolicyRule;
 use rmqtop::model::queue::report::QueueReport;
 use rmqtop::model::subject::Subject;
+use serde_json::json;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -289,8 +290,21 @@ impl Cluster {
         seen
     }
 
-    /// What any member says about one queue.
+    /// The model after a survey of the whole virtual host, which a change of limits needs.
+    pub(crate) fn surveyed(&self, now: Moment) -> Model {
+        let mut model = self.model(now);
+        model.apply(self.look_into(&Subject::Vhost(VhostName::new("/")), now));
+        model
+    }
+
+    /// What any member says about one queue, or about a virtual host without exchanges.
     pub(crate) fn look_into(&self, thing: &Subject, now: Moment) -> Observation {
+        let report = |row: &QueueRow| QueueReport {
+            facts: QueueFacts::clone(row),
+            figures: row.figures(),
+            ..QueueReport::default()
+        };
+        let is_whole = matches!(thing, Subject::Vhost(_));
         let page = self.queue_page();
         let mut rows = page.rows.iter();
         let row =
@@ -298,17 +312,23 @@ impl Cluster {
         let runs = self.lives.contains(&Life::Running);
         let outcome = match row {
             _ if !runs => Err((FailureKind::Timeout, "no answer within 4 s")),
+            _ if is_whole => {
+                let queues: Vec<_> = page.rows.iter().map(|it| (&it.name, report(it))).collect();
+                let whole = json!({ "queues": queues, "exchanges": [], "bindings": [] });
+                Ok(Payload::Vhost(serde_json::from_value(whole).unwrap()))
+            }
             None => Err((FailureKind::Absent, "404: not supported there")),
-            Some(row) => Ok(Payload::Queue(Box::new(QueueReport {
-                facts: QueueFacts::clone(row),
-                figures: row.figures(),
-                ..QueueReport::default()
-            }))),
+            Some(row) => Ok(Payload::Queue(Box::new(report(row)))),
+        };
+        let kind = if is_whole {
+            SourceKind::Vhost
+        } else {
+            SourceKind::Queue
         };
         Observation {
             source: SourceId {
                 about: Some(thing.clone()),
-                ..SourceId::new(SourceKind::Queue, host(0))
+                ..SourceId::new(kind, host(0))
             },
             at: now,
             took: Duration::from_millis(5),

@@ -15,6 +15,7 @@ use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::runbook::arg::{Answers, Asking, Fault};
 use crate::runbook::hint::{Hint, Typing};
+use crate::runbook::loss::Consent;
 use crate::runbook::spec::RunbookSpec;
 use crate::runbook::target::Asked;
 use crokey::key;
@@ -83,6 +84,11 @@ impl Form {
             let _missing = field.answer(&mut answers);
         }
         answers
+    }
+
+    /// Whether the operator accepts the loss of messages.
+    pub(super) fn consent(&self) -> Consent {
+        Consent::of(&self.answers())
     }
 
     /// Copies the answers from `earlier`.

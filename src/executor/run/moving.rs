@@ -7,12 +7,39 @@ use super::{Earlier, Run};
 use crate::executor::control::Stop;
 use crate::executor::event::{RunEventKind, StepOutcome};
 use crate::invocation::Change;
-use crate::invocation::messages::{AmqpAddress, MessageCall, MessageMove};
+use crate::invocation::messages::{AmqpAddress, Destination, MessageCall, MessageMove};
+use crate::model::fate::topology::Topology;
 use crate::model::text::Shown;
+use crate::remote::Watch;
 use crate::runbook::plan::Step;
 use crate::runbook::question::Question;
 use std::collections::BTreeSet;
-use tokio::time::timeout;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep_until, timeout};
+
+/// The shortest pause between two readings of the queues that get the messages.
+const REFRESH: Duration = Duration::from_secs(2);
+
+/// The run's side of the watch on the queues that get the messages of a move.
+#[derive(Debug)]
+pub(super) struct Lookout {
+    call: MessageMove,
+    /// Says what must be read.
+    question: Question,
+    topology: watch::Sender<Arc<Topology>>,
+}
+
+impl Lookout {
+    /// The side that the move holds.
+    pub(super) fn watch(&self) -> Watch {
+        Watch {
+            topology: self.topology.subscribe(),
+            accepted: self.question.accepted_losses().to_vec(),
+        }
+    }
+}
 
 impl Run<'_> {
     /// Moves the messages, or those that an earlier process has left.
@@ -39,11 +66,75 @@ impl Run<'_> {
             .filter_map(Step::moves);
         let later: u64 = later.map(|(call, _)| call.count).sum();
         let mut guarded = step.clone();
-        guarded.before.extend(Question::before_moving(&rest, later));
-        let (call, at) = (MessageCall::Move(rest), at.clone());
-        match self.check(index, &guarded).await {
-            Some(outcome) => outcome,
-            None => self.act(index, step, &Change::Messages { call, at }).await,
+        let question;
+        (guarded.before, question) = step.before_moving(&rest, later);
+        if let Some(outcome) = self.check(index, &guarded).await {
+            return outcome;
+        }
+        let topology = match self.topology(&question, &rest).await {
+            Some((Ok(topology), _)) => watch::Sender::new(topology),
+            Some((Err(gap), _)) => return not_run(&gap),
+            None => return not_run(LEFT_BEFORE),
+        };
+        let (call, at) = (MessageCall::Move(rest.clone()), at.clone());
+        let lookout = Lookout {
+            call: rest,
+            question,
+            topology,
+        };
+        self.act(index, step, &Change::Messages { call, at }, Some(&lookout))
+            .await
+    }
+
+    /// Reads the queues that `question` is about, and says how long to rest before doing so again.
+    /// `None` if the operator left.
+    async fn topology(
+        &mut self,
+        question: &Question,
+        call: &MessageMove,
+    ) -> Option<(Result<Arc<Topology>, String>, Duration)> {
+        let seen = self.look([question].into_iter(), &BTreeSet::new()).await?;
+        let now = (self.setting.clock)();
+        let answer = question.ask(&seen.model, now);
+        let mut queues = vec![&call.from];
+        if let Destination::Queue(to) = &call.to {
+            queues.push(to);
+        }
+        let topology = if answer.holds() {
+            Ok(Arc::new(seen.model.topology(&call.vhost, queues, now)))
+        } else {
+            Err(answer.words())
+        };
+        Some((topology, seen.rest.max(REFRESH)))
+    }
+
+    /// Reports the progress of a move, and gives it new limits, routes and statistics as they come.
+    /// Returns only if the operator left.
+    pub(super) async fn keep_watch(
+        &mut self,
+        index: usize,
+        lookout: &Lookout,
+        mut heard: watch::Receiver<String>,
+    ) {
+        let mut due = Instant::now() + REFRESH;
+        loop {
+            tokio::select! {
+                Ok(()) = heard.changed() => {
+                    let text = heard.borrow_and_update().clone();
+                    self.report_printed(index, &text);
+                    continue;
+                }
+                () = sleep_until(due) => {}
+            }
+            let Some((topology, rest)) = self.topology(&lookout.question, &lookout.call).await
+            else {
+                return;
+            };
+            // If the API is silent, the move goes on with the settings that it has, and its own counts.
+            if let Ok(topology) = topology {
+                lookout.topology.send_replace(topology);
+            }
+            due = Instant::now() + rest;
         }
     }
 

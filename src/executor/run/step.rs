@@ -1,6 +1,7 @@
 //! Owns one step of a run: checks, decides, acts once, and waits for the cluster to confirm.
 //! Records through the run it belongs to; never sends a change twice.
 
+use super::moving::Lookout;
 use super::words::{
     Answer, CommandEnd, LEFT_BEFORE, done, end_words, given_up, left_unconfirmed,
     no_audit_no_action,
@@ -54,7 +55,7 @@ fn time_left(step: &Step, begun: Instant) -> Duration {
 pub(super) struct Seen {
     /// Boxed, because it is held while the run waits.
     pub(super) model: Box<Model>,
-    rest: Duration,
+    pub(super) rest: Duration,
 }
 
 impl Run<'_> {
@@ -73,7 +74,7 @@ impl Run<'_> {
             Some(outcome) => outcome,
             None => match &step.change {
                 None => self.settle(index, step, None, step.deadline).await,
-                Some(change) => self.act(index, step, change).await,
+                Some(change) => self.act(index, step, change, None).await,
             },
         }
     }
@@ -172,8 +173,14 @@ impl Run<'_> {
         }
     }
 
-    /// Sends the change, once, after it is in the journal.
-    pub(super) async fn act(&mut self, index: usize, step: &Step, change: &Change) -> StepOutcome {
+    /// Sends the change, once, after it is in the journal. Only a move has a `lookout`.
+    pub(super) async fn act(
+        &mut self,
+        index: usize,
+        step: &Step,
+        change: &Change,
+        lookout: Option<&Lookout>,
+    ) -> StepOutcome {
         let Some(link) = self.setting.links.get(&step.host).cloned() else {
             return StepOutcome::NotRun {
                 reason: format!("no commands can be run on {}", step.host),
@@ -203,7 +210,7 @@ impl Run<'_> {
         let sent_before = std::mem::replace(&mut self.sent, Sent::Something);
         self.acted.insert(index);
         let begun = Instant::now();
-        let Some(outcome) = self.send(index, step, change, &unit).await else {
+        let Some(outcome) = self.send(index, step, change, &unit, lookout).await else {
             return StepOutcome::Unknown {
                 reason: format!("the operator left while `{}` ran", change.argv()),
             };
@@ -253,21 +260,29 @@ impl Run<'_> {
         step: &Step,
         change: &Change,
         unit: &UnitName,
+        lookout: Option<&Lookout>,
     ) -> Option<CommandOutcome> {
         let links = self.setting.links;
         let permit = Arc::clone(&self.permit);
         let (printed, heard) = watch::channel(String::new());
         self.printed = 0;
         let control = self.setting.control.clone();
-        let sending = delivery::send(links, &permit, step, change, unit, &printed);
+        let watch = lookout.map(Lookout::watch);
+        let sending = delivery::send(links, &permit, step, change, unit, &printed, watch);
         tokio::pin!(sending);
+        let observing = async {
+            match lookout {
+                Some(lookout) => self.keep_watch(index, lookout, heard).await,
+                None => self.look_on(index, step, heard).await,
+            }
+        };
         tokio::select! {
             biased;
             () = control.wanted(Stop::Now) => return None,
             outcome = &mut sending => return Some(outcome),
             // A move may take an hour. It ends cleanly once nobody listens to it.
             () = control.wanted(Stop::AfterStep), if step.moves().is_some() => {}
-            () = self.look_on(index, step, heard) => return None,
+            () = Box::pin(observing) => return None,
         }
         tokio::select! {
             biased;
@@ -446,7 +461,7 @@ impl Run<'_> {
     }
 
     /// Reports the complete lines that a command has printed so far.
-    fn report_printed(&mut self, step: usize, text: &str) {
+    pub(super) fn report_printed(&mut self, step: usize, text: &str) {
         let whole = text.rsplit_once('\n').map_or("", |(whole, _)| whole);
         self.report_lines(step, shown_lines(whole));
     }

@@ -145,6 +145,25 @@ impl Policies {
         }
     }
 
+    /// Every policy that may be in force on `row`, and `None` if it may have none. There are several
+    /// if priorities are equal, or if a pattern cannot be evaluated here.
+    pub(crate) fn candidates(&self, row: &QueueRow) -> Vec<Option<&PolicyRule>> {
+        let all = self
+            .ready
+            .iter()
+            .map(|ready| (&ready.rule, ready.is_for(row)));
+        let possible: Vec<_> = all.filter(|(_, is_for)| *is_for != Some(false)).collect();
+        let certain = possible.iter().filter(|(_, is_for)| is_for.is_some());
+        let floor = certain.map(|(rule, _)| rule.priority).max();
+        let rules = possible
+            .iter()
+            .filter(|(rule, _)| Some(rule.priority) >= floor);
+        let mut rules: Vec<_> = rules.map(|(rule, _)| Some(*rule)).collect();
+        rules.extend(floor.is_none().then_some(None));
+        rules.sort();
+        rules
+    }
+
     /// The name of the policy that must be in force on `row`, if that is certain.
     fn winner(&self, row: &QueueRow) -> Option<PolicyName> {
         match self.in_force(row) {

@@ -14,9 +14,10 @@ use std::collections::BTreeMap;
 pub type Keys = BTreeMap<String, Value>;
 
 /// Settings where the queue argument wins over any policy.
-const ARGUMENT_FIRST: [&str; 5] = [
+const ARGUMENT_FIRST: [&str; 6] = [
     "dead-letter-exchange",
     "dead-letter-routing-key",
+    "dead-letter-strategy",
     "overflow",
     "queue-mode",
     "queue-version",
@@ -108,17 +109,23 @@ fn setting(key: &str, value: &Value, origin: Origin, counts: Option<bool>) -> Se
 }
 
 /// Whether an argument wins over a policy that sets the same key; `None` if unknown. For limits the
-/// lower one wins; for other settings the argument does, except for the overflow of quorum queues
-/// (`args_policy_lookup` in `rabbit_amqqueue_process` and `rabbit_quorum_queue`).
-fn is_argument_first(
+/// lower one wins, and a negative one sets no limit; for other settings the argument does. The policy
+/// wins for the overflow and the retries of quorum queues, and for the retention of streams
+/// (`args_policy_lookup` in each queue type).
+pub(in crate::model) fn is_argument_first(
     kind: Option<&QueueType>,
     key: &str,
     argument: &Value,
     policy: &Value,
 ) -> Option<bool> {
-    match (argument.as_u64(), policy.as_u64()) {
-        (Some(argument), Some(policy)) => Some(argument <= policy),
-        _ if key == "overflow" && kind == Some(&QueueType::Quorum) => Some(false),
+    let is_policy_first = match key {
+        "overflow" | "delayed-retry-type" => kind == Some(&QueueType::Quorum),
+        "max-length-bytes" | "max-age" => kind == Some(&QueueType::Stream),
+        _ => false,
+    };
+    match (argument.as_i64(), policy.as_i64()) {
+        _ if is_policy_first => Some(false),
+        (Some(argument), Some(policy)) => Some(policy < 0 || (0..=policy).contains(&argument)),
         _ => ARGUMENT_FIRST.contains(&key).then_some(true),
     }
 }
@@ -204,9 +211,12 @@ mod tests {
     fn unknown_policy_settings_are_not_guessed() {
         let model = Model::new(Inventory::default());
         let mut report = limited();
-        report.arguments = keys(r#"{"x-max-age":"1D"}"#);
-        report.effective = keys(r#"{"max-age":"2D"}"#);
+        report.arguments = keys(r#"{"x-plugin-mode":"a"}"#);
+        report.effective = keys(r#"{"plugin-mode":"b"}"#);
         let lines = described(&model, &QueueType::Stream, &report);
-        assert_eq!(lines, ["max-age 2D policies?", "max-age 1D argument?"]);
+        assert_eq!(
+            lines,
+            ["plugin-mode b policies?", "plugin-mode a argument?"]
+        );
     }
 }

@@ -3,16 +3,17 @@
 
 use super::Ended;
 use super::properties::digest;
+use super::short_strings::{StandIns, escaped, readable};
 use super::source::Source;
 use crate::clock;
 use crate::invocation::messages::MessageLook;
 use crate::model::message::{Body, Looked, Message, SHOWN, Start, deaths};
 use crate::model::text::Shown;
 use futures_util::StreamExt;
-use lapin::Channel;
 use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicCancelOptions, BasicConsumeOptions, BasicQosOptions};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
+use lapin::{Channel, Connection};
 use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
@@ -23,10 +24,14 @@ const IDLE: Duration = Duration::from_millis(700);
 const LONGEST: Duration = Duration::from_secs(3);
 
 /// Fetches the next messages of a queue, and requeues them.
-pub(super) async fn at_queue(source: &mut Source, call: &MessageLook) -> Result<Looked, Ended> {
-    let taken = source.take(most(call), 0).await?;
+pub(super) async fn at_queue(
+    connection: &Connection,
+    source: &mut Source,
+    call: &MessageLook,
+) -> Result<Looked, Ended> {
+    let taken = source.take(connection, most(call), 0).await?;
     let replaced = source.restore(&taken).await?;
-    Ok(looked(call, &taken, replaced))
+    Ok(looked(call, taken.iter().map(|held| &**held), replaced))
 }
 
 /// Reads messages of a stream.
@@ -46,8 +51,12 @@ fn most(call: &MessageLook) -> usize {
     usize::try_from(call.count).unwrap_or(usize::MAX)
 }
 
-fn looked(call: &MessageLook, taken: &[Delivery], replaced: usize) -> Looked {
-    let messages = taken.iter().zip(1..).map(|(delivery, place)| {
+fn looked<'d>(
+    call: &MessageLook,
+    taken: impl IntoIterator<Item = &'d Delivery>,
+    replaced: usize,
+) -> Looked {
+    let messages = taken.into_iter().zip(1..).map(|(delivery, place)| {
         let mut message = letter(delivery);
         message.number = offset(delivery).unwrap_or(place);
         let shown = delivery.data.get(..SHOWN).unwrap_or(&delivery.data);
@@ -129,7 +138,7 @@ async fn attach(
 
 pub(super) fn header(delivery: &Delivery, name: &str) -> Option<Value> {
     let headers = delivery.properties.headers().as_ref()?;
-    Some(json_of(headers.inner().get(name)?))
+    Some(json_of(headers.inner().get(name)?, &shown))
 }
 
 /// The offset of a message in its stream.
@@ -137,11 +146,25 @@ fn offset(delivery: &Delivery) -> Option<u64> {
     header(delivery, "x-stream-offset")?.as_u64()
 }
 
-/// Everything about a message but its body.
-pub(super) fn letter(delivery: &Delivery) -> Message {
+/// Only the headers and the deaths of a message, with stand-ins for what is not text, so that it can be
+/// sent again.
+pub(super) fn history(delivery: &Delivery, stand_ins: &StandIns) -> Message {
+    let text = |bytes: &[u8]| stand_ins.text(bytes).into_owned();
+    let headers = delivery.properties.headers().as_ref();
+    let mut headers = headers.map_or_else(Map::new, |it| table(it, &text));
+    Message {
+        deaths: deaths(headers.remove("x-death").as_ref()),
+        headers,
+        ..Message::default()
+    }
+}
+
+/// Everything about a message but its body, for the operator.
+fn letter(delivery: &Delivery) -> Message {
     let properties = &delivery.properties;
     let word = |name: &str, value: Option<String>| Some((Shown::new(name), Shown::new(&value?)));
-    let text = |value: &Option<ShortString>| value.as_ref().map(ToString::to_string);
+    let text =
+        |value: &Option<ShortString>| value.as_ref().map(|it| readable(it.as_str()).to_owned());
     let known = [
         word("content-type", text(properties.content_type())),
         word("content-encoding", text(properties.content_encoding())),
@@ -170,13 +193,13 @@ pub(super) fn letter(delivery: &Delivery) -> Message {
         word("app-id", text(properties.app_id())),
     ];
     let headers = properties.headers().as_ref();
-    let mut headers = headers.map_or_else(Map::new, table);
+    let mut headers = headers.map_or_else(Map::new, |it| table(it, &shown));
     let dead = headers.remove("x-death");
     Message {
         number: 0,
         digest: digest(delivery),
         exchange: Shown::new(delivery.exchange.as_str()),
-        key: Shown::new(delivery.routing_key.as_str()),
+        key: Shown::new(readable(delivery.routing_key.as_str())),
         redelivered: delivery.redelivered,
         properties: known.into_iter().flatten().collect(),
         headers,
@@ -186,14 +209,21 @@ pub(super) fn letter(delivery: &Delivery) -> Message {
     }
 }
 
-fn table(table: &FieldTable) -> Map<String, Value> {
+/// Turns the bytes of a header into text.
+type Text<'a> = &'a dyn Fn(&[u8]) -> String;
+
+fn shown(bytes: &[u8]) -> String {
+    str::from_utf8(bytes).map_or_else(|_| escaped(bytes), str::to_owned)
+}
+
+fn table(table: &FieldTable, text: Text<'_>) -> Map<String, Value> {
     let pairs = table.inner().iter();
     pairs
-        .map(|(key, value)| (key.to_string(), json_of(value)))
+        .map(|(key, value)| (readable(key.as_str()).to_owned(), json_of(value, text)))
         .collect()
 }
 
-fn json_of(value: &AMQPValue) -> Value {
+fn json_of(value: &AMQPValue, text: Text<'_>) -> Value {
     match value {
         AMQPValue::Boolean(it) => json!(it),
         AMQPValue::ShortShortInt(it) => json!(it),
@@ -207,12 +237,12 @@ fn json_of(value: &AMQPValue) -> Value {
         AMQPValue::Double(it) => json!(it),
         AMQPValue::DecimalValue(it) => json!(format!("{}e-{}", it.value, it.scale)),
         AMQPValue::ShortString(it) => json!(it.as_str()),
-        AMQPValue::LongString(it) => json!(it.to_string()),
-        AMQPValue::FieldArray(it) => it.as_slice().iter().map(json_of).collect(),
+        AMQPValue::LongString(it) => json!(text(it.as_bytes())),
+        AMQPValue::FieldArray(it) => it.as_slice().iter().map(|it| json_of(it, text)).collect(),
         AMQPValue::Timestamp(it) => json!(it),
-        AMQPValue::FieldTable(it) => Value::Object(table(it)),
+        AMQPValue::FieldTable(it) => Value::Object(table(it, text)),
         AMQPValue::ByteArray(it) => {
-            json!(String::from_utf8_lossy(it.as_slice()))
+            json!(text(it.as_slice()))
         }
         AMQPValue::Void => Value::Null,
     }

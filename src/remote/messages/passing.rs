@@ -1,34 +1,35 @@
-//! Moves messages. Each is published, confirmed by the broker, and only then acknowledged in the
-//! source queue, so an interruption never loses one. A message that was confirmed but not yet
-//! acknowledged ends up in both places.
+//! Moves messages, a window at a time. Each is published only where there is room for it, confirmed by
+//! the broker, and only then acknowledged in the source queue, so an interruption never loses one. A
+//! message that was confirmed but not yet acknowledged ends up in both places.
 
-use super::looking::letter;
-use super::properties::{copied, digest, reborn, unspent};
-use super::source::{Settled, Source};
+use super::destinations::{Destinations, Parcel, Stay};
+use super::properties::digest;
+use super::publisher::{Publisher, Receipt};
+use super::source::{Held, Settled, Source, holds};
 use super::{CLOSE, Ended};
-use crate::invocation::messages::{Destination, HELD, MessageMove, WINDOW};
+use crate::invocation::messages::{Destination, HELD, MessageMove, window};
+use crate::model::format::{age, rate};
 use crate::model::message::copies;
 use crate::model::name::MessageDigest;
 use crate::remote::Printed;
-use futures_util::future::join_all;
-use lapin::message::Delivery;
-use lapin::options::{
-    BasicAckOptions, BasicPublishOptions, ConfirmSelectOptions, ExchangeDeclareOptions,
-};
-use lapin::types::FieldTable;
-use lapin::{BasicProperties, Channel, Confirmation, Connection, ExchangeKind};
-use std::collections::BTreeMap;
+use lapin::Connection;
 use std::time::Duration;
 use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout};
 
 /// The time limit for moving one window of messages.
-const ANSWER: Duration = Duration::from_secs(30);
+const ANSWER: Duration = Duration::from_secs(45);
 /// The shortest and the longest time between two progress lines. The interval grows, because a run
 /// keeps 200 lines and may take an hour.
 const REPORT_PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
 /// How long messages that stay are held: `consumer_timeout` is 30 minutes.
 const HELD_FOR: Duration = Duration::from_secs(20 * 60);
+/// How many bytes a window holds, if its messages are no larger than those before.
+const WINDOW_BYTES: usize = 8 << 20;
+/// The first message goes alone, to see whether publishing works at all. Each window is this many times
+/// as wide as the last, unless that took longer than `SLOW`.
+const WIDENING: usize = 25;
+const SLOW: Duration = Duration::from_secs(5);
 
 const BY_THE_OPERATOR: &str = "the operator stopped it";
 
@@ -36,25 +37,24 @@ const BY_THE_OPERATOR: &str = "the operator stopped it";
 pub(super) struct Transfer<'a> {
     call: &'a MessageMove,
     source: Source,
-    user: &'a str,
+    destinations: Destinations<'a>,
+    publisher: Publisher,
     moved: u64,
-    /// How many of them were reported.
-    reported: u64,
     /// Messages that were published, and that the source queue may still have.
     unsettled: usize,
+    /// Messages that stay, though a queue may have got them.
+    doubtful: usize,
     /// What the source queue showed after the last window.
     settled: Settled,
     /// Messages that cannot be moved. They are held until the end, or they would be fetched
     /// repeatedly.
-    stay: Vec<(Delivery, String)>,
+    stay: Vec<(Held, String)>,
     /// The chosen messages that were not found yet.
     sought: Vec<MessageDigest>,
     /// Messages that were not chosen; they are held too.
-    others: Vec<Delivery>,
-    /// Whether these exchanges exist.
-    exchanges: BTreeMap<String, bool>,
-    /// The channel for publishing. The broker closes it if a message may not be published.
-    out: Option<Channel>,
+    others: Vec<Held>,
+    /// The length of the longest body so far.
+    largest: usize,
     printed: &'a Printed,
     begun: Instant,
     reported_at: Instant,
@@ -67,33 +67,31 @@ pub(super) enum Moved {
     UntilStopped(String),
 }
 
-/// Where one message goes, and with which properties.
-struct Parcel {
-    exchange: String,
-    key: String,
-    properties: BasicProperties,
-}
-
 impl<'a> Transfer<'a> {
     pub(super) fn new(
         call: &'a MessageMove,
-        source: Source,
-        user: &'a str,
+        mut source: Source,
+        destinations: Destinations<'a>,
         printed: &'a Printed,
     ) -> Self {
+        // The end of a subscription would delete a queue that deletes itself.
+        let queue = destinations.topology().queue(&call.from);
+        if call.only.is_empty() && queue.is_some_and(|it| it.auto_delete == Some(false)) {
+            source.prefer_subscribing();
+        }
         Self {
             call,
             source,
-            user,
+            destinations,
+            publisher: Publisher::default(),
             moved: 0,
-            reported: 0,
             unsettled: 0,
+            doubtful: 0,
             settled: Settled::Yes,
             stay: Vec::new(),
             sought: call.only.clone(),
             others: Vec::new(),
-            exchanges: BTreeMap::new(),
-            out: None,
+            largest: 1,
             printed,
             begun: Instant::now(),
             reported_at: Instant::now(),
@@ -106,14 +104,10 @@ impl<'a> Transfer<'a> {
         connection: &Connection,
         end: Instant,
     ) -> Result<Moved, Ended> {
-        let is_one_queue = matches!(self.call.to, Destination::Queue(_));
-        let held = Instant::now();
-        let mut is_empty = false;
-        // Send the first message alone, to see whether publishing works at all.
-        let (mut window, mut cut_short) = (1, None);
-        while self.left() > 0 {
+        let (mut width, mut is_empty, mut cut_short) = (1, false, None);
+        while self.left() > 0 && !is_empty {
             // A broker closes a channel that holds messages for half an hour.
-            if self.held() >= HELD || (self.held() > 0 && held.elapsed() > HELD_FOR) {
+            if self.held() >= HELD || (self.held() > 0 && self.begun.elapsed() > HELD_FOR) {
                 break;
             }
             let is_late = (Instant::now() + ANSWER > end).then_some("the time for this step is up");
@@ -121,36 +115,36 @@ impl<'a> Transfer<'a> {
             if cut_short.is_some() {
                 break;
             }
-            let most = window.min(usize::try_from(self.left()).unwrap_or(WINDOW));
-            let most = most.min(HELD - self.held());
+            let began = Instant::now();
             // The broker's host may have died without closing the connection.
-            let round = timeout(ANSWER, self.round(connection, most)).await;
+            let round = timeout(ANSWER, self.round(connection, width)).await;
             let round = round.unwrap_or_else(mute);
             if matches!(round, Err(Ended::Lost(_))) {
                 // Closing the channel would drop those that are on their last delivery.
                 let _tried = timeout(CLOSE, self.restore()).await;
             }
             is_empty = round?;
-            if is_empty {
-                break;
-            }
-            // If several were published at once, we could not tell which one was returned.
-            window = if is_one_queue && self.moved > 0 {
-                WINDOW
-            } else {
-                1
+            width = match began.elapsed() {
+                _ if self.moved == 0 => 1,
+                took if took > SLOW => width.div_ceil(2),
+                _ => (width * WIDENING).min(window(self.call.count)),
             };
             let pause = (self.begun.elapsed() / 5).clamp(REPORT_PAUSE.0, REPORT_PAUSE.1);
-            if self.reported_at.elapsed() >= pause {
-                self.report();
+            if self.reported_at.elapsed() >= pause && self.left() > 0 {
+                self.report_pace();
             }
         }
-        self.finish(cut_short, is_empty).await
+        self.finish(connection, cut_short, is_empty).await
     }
 
     /// Puts back the messages that stay. `cut_short` is why the move ended early, if it did.
-    async fn finish(&mut self, cut_short: Option<&str>, is_empty: bool) -> Result<Moved, Ended> {
-        timeout(ANSWER, self.prove_empty())
+    async fn finish(
+        &mut self,
+        connection: &Connection,
+        cut_short: Option<&str>,
+        is_empty: bool,
+    ) -> Result<Moved, Ended> {
+        timeout(ANSWER, self.prove_empty(connection))
             .await
             .unwrap_or_else(mute)?;
         if cut_short == Some(BY_THE_OPERATOR) && self.unsettled == 0 && self.stay.is_empty() {
@@ -167,21 +161,41 @@ impl<'a> Transfer<'a> {
                 self.in_both()
             )
         });
-        match cut_short.or(stay).or_else(|| self.missing(is_empty)) {
-            None => self.restore().await.map(|()| Moved::All),
-            Some(reason) => Err(self.give_up(reason).await),
+        if let Some(reason) = cut_short.or(stay).or_else(|| self.missing(is_empty)) {
+            return Err(self.give_up(reason).await);
         }
+        self.restore().await?;
+        timeout(ANSWER, self.prove_goal())
+            .await
+            .unwrap_or_else(mute)
     }
 
     /// Checks that a source queue which looks empty has a leader that says so.
-    async fn prove_empty(&mut self) -> Result<(), Ended> {
-        if self.settled == Settled::Seemingly {
-            self.others.extend(self.source.fetch().await?);
-            if self.source.settled(self.held()).await? != Settled::Unproved {
+    async fn prove_empty(&mut self, connection: &Connection) -> Result<(), Ended> {
+        if self.settled == Settled::Seemingly && self.held() == 0 {
+            self.others.extend(self.source.probe(connection).await?);
+            if self.source.settled(self.holds()).await? != Settled::Unproved {
                 self.unsettled = 0;
             }
         }
         Ok(())
+    }
+
+    /// Checks the end condition of the step by what the queues themselves count: the source has fewer
+    /// messages, or their destinations have got them.
+    async fn prove_goal(&mut self) -> Result<Moved, Ended> {
+        let (from, moved) = (&self.call.from, self.moved);
+        let now = self.destinations.count(from).await.map(|(ready, _)| ready);
+        let Some((before, now)) = self.source.began_with().zip(now) else {
+            return Ok(Moved::All);
+        };
+        if now <= before.saturating_sub(moved) || self.destinations.have_got(moved).await {
+            return Ok(Moved::All);
+        }
+        Err(Ended::Refused(format!(
+            "{moved} moved, but {from} has {now} messages, {before} before, and their destination does \
+             not show them: they came back, or new ones have arrived"
+        )))
     }
 
     /// How many more messages are to be fetched and moved.
@@ -191,6 +205,10 @@ impl<'a> Transfer<'a> {
 
     fn held(&self) -> usize {
         self.stay.len() + self.others.len()
+    }
+
+    fn holds(&self) -> usize {
+        holds(self.stay.iter().map(|(held, _)| held).chain(&self.others))
     }
 
     /// Says how many of the chosen messages were not found.
@@ -206,202 +224,119 @@ impl<'a> Transfer<'a> {
     }
 
     /// Whether this message is to be moved. Each digest stands for one message.
-    fn picks(&mut self, delivery: &Delivery) -> bool {
+    fn picks(&mut self, held: &Held) -> bool {
         if self.call.only.is_empty() {
             return true;
         }
-        let digest = digest(delivery);
+        let digest = digest(held);
         let place = self.sought.iter().position(|it| *it == digest);
         place.map(|place| self.sought.swap_remove(place)).is_some()
     }
 
-    /// Moves up to `most` messages; returns `true` if there were none to take.
-    async fn round(&mut self, connection: &Connection, most: usize) -> Result<bool, Ended> {
-        let taken = self.source.take(most, self.held()).await?;
+    /// Moves up to `width` messages; returns `true` if there were none to take.
+    async fn round(&mut self, connection: &Connection, width: usize) -> Result<bool, Ended> {
+        self.destinations.begin_window();
+        let places = match self.destinations.places(self.left()).await {
+            Ok(places) => usize::try_from(places).unwrap_or(width),
+            Err(full) => return Err(self.stop_short(&full.to_string()).await),
+        };
+        let most = width.min(places).min((WINDOW_BYTES / self.largest).max(1));
+        let most = if self.held() > 0 {
+            most.min(HELD - self.held())
+        } else {
+            most
+        };
+        let taken = self.source.take(connection, most, self.holds()).await?;
         if taken.is_empty() {
             return Ok(true);
         }
-        let mut parcels = Vec::with_capacity(taken.len());
-        for delivery in taken {
-            if !self.picks(&delivery) {
-                self.others.push(delivery);
+        let (mut parcels, mut full) = (Vec::with_capacity(taken.len()), None);
+        for held in taken {
+            self.largest = self.largest.max(held.data.len());
+            // Smaller messages must not overtake one that did not fit.
+            if full.is_some() || !self.picks(&held) {
+                self.others.push(held);
                 continue;
             }
-            match self.parcel(connection, &delivery).await? {
-                Ok(parcel) => parcels.push((delivery, parcel)),
-                Err(reason) => self.stay.push((delivery, reason)),
+            match self.destinations.admit(&held).await {
+                Ok(parcel) => parcels.push((held, parcel)),
+                Err(Stay::NoRoom(reason)) if self.has_one_target() => {
+                    full = Some(reason.to_string());
+                    self.others.push(held);
+                }
+                Err(reason) => self.stay.push((held, reason.to_string())),
             }
         }
-        self.pass_on(connection, parcels).await?;
-        Ok(false)
+        match self.pass_on(connection, parcels).await?.or(full) {
+            Some(reason) => Err(self.stop_short(&reason).await),
+            None => Ok(false),
+        }
     }
 
-    /// Where a message goes, or why it cannot be moved.
-    async fn parcel(
-        &mut self,
-        connection: &Connection,
-        delivery: &Delivery,
-    ) -> Result<Result<Parcel, String>, Ended> {
-        let properties = unspent(&delivery.properties, Some(self.user));
-        if let Destination::Queue(to) = &self.call.to {
-            return Ok(Ok(Parcel {
-                exchange: String::new(),
-                key: to.0.raw().to_owned(),
-                properties,
-            }));
-        }
-        let letter = letter(delivery);
-        let Some(death) = letter.first_death() else {
-            return Ok(Err("it was never dead-lettered".to_owned()));
-        };
-        let properties = reborn(&properties);
-        if self.call.to == Destination::OwnQueue {
-            return Ok(Ok(Parcel {
-                exchange: String::new(),
-                key: death.queue.raw().to_owned(),
-                properties,
-            }));
-        }
-        let exchange = death.exchange.raw().to_owned();
-        if !self.exists(connection, &exchange).await? {
-            let words = format!("there is no exchange {} any more", death.exchange);
-            return Ok(Err(words));
-        }
-        let key = death.keys.first().map_or("", |key| key.raw()).to_owned();
-        Ok(Ok(Parcel {
-            exchange,
-            key,
-            properties: copied(properties, death),
-        }))
+    fn has_one_target(&self) -> bool {
+        matches!(self.call.to, Destination::Queue(_))
     }
 
-    /// Whether the exchange exists: publishing to a missing one closes the channel.
-    async fn exists(&mut self, connection: &Connection, exchange: &str) -> Result<bool, Ended> {
-        if exchange.is_empty() {
-            return Ok(true);
-        }
-        if let Some(exists) = self.exchanges.get(exchange) {
-            return Ok(*exists);
-        }
-        let channel = connection.create_channel().await?;
-        let options = ExchangeDeclareOptions {
-            passive: true,
-            ..ExchangeDeclareOptions::default()
-        };
-        let kind = ExchangeKind::Direct;
-        let declared =
-            channel.exchange_declare(exchange.into(), kind, options, FieldTable::default());
-        let exists = declared.await.is_ok();
-        self.exchanges.insert(exchange.to_owned(), exists);
-        Ok(exists)
-    }
-
-    /// Publishes the messages, and acknowledges those that the broker confirms. The others are put
-    /// back.
+    /// Publishes the messages, and acknowledges those that the broker confirms; the others stay.
+    /// Returns why the move cannot go on, if it cannot. Dead letters go to different places, so one that
+    /// is plainly refused does not stop the others.
     async fn pass_on(
         &mut self,
         connection: &Connection,
-        parcels: Vec<(Delivery, Parcel)>,
-    ) -> Result<(), Ended> {
+        parcels: Vec<(Held, Parcel)>,
+    ) -> Result<Option<String>, Ended> {
         if parcels.is_empty() {
-            return Ok(());
+            return Ok(None);
         }
         self.unsettled = parcels.len();
-        let published = self.publish(connection, &parcels).await;
-        let mut refused = None;
-        match published {
-            Ok(confirmed) => {
-                // lapin attaches a returned message to the next confirmation, which may belong to
-                // another message: then none of them counts as moved.
-                let is_doubtful = parcels.len() > 1 && confirmed.iter().any(came_back);
-                for ((delivery, _), confirmation) in parcels.into_iter().zip(confirmed) {
-                    let reason = reason_of(&confirmation);
-                    if reason.is_none() && !is_doubtful {
-                        delivery.acker.ack(BasicAckOptions::default()).await?;
-                        self.moved += 1;
-                    } else {
-                        self.keep(delivery, reason, &mut refused);
+        let bodies: Vec<_> = parcels
+            .iter()
+            .map(|(held, parcel)| (held.data.as_slice(), parcel))
+            .collect();
+        let receipts = self.publisher.send(connection, &bodies).await?;
+        let (mut confirmed, mut fault) = (Vec::new(), None);
+        for ((held, _), receipt) in parcels.into_iter().zip(receipts) {
+            let is_doubtful = matches!(receipt, Receipt::Doubtful(_));
+            match receipt {
+                Receipt::Confirmed => confirmed.push(held),
+                Receipt::Refused(reason) | Receipt::Doubtful(reason) => {
+                    self.doubtful += usize::from(is_doubtful);
+                    if is_doubtful || self.has_one_target() {
+                        fault.get_or_insert_with(|| {
+                            format!("a message cannot be published: {reason}")
+                        });
                     }
-                }
-                if is_doubtful {
-                    refused = refused.map(|reason| format!("{reason}{}", self.in_both()));
+                    self.stay.push((held, reason));
                 }
             }
-            // One of the messages made the broker close the channel; we know which only if there
-            // was just one.
-            Err(error) if connection.status().connected() => {
-                self.out = None;
-                for (delivery, _) in parcels {
-                    let reason = Some(error.to_string());
-                    self.keep(delivery, reason, &mut refused);
-                }
-            }
-            Err(error) => return Err(error.into()),
         }
-        self.settled = self.source.settled(self.held()).await?;
+        Source::acknowledge(&confirmed, self.held()).await?;
+        self.moved += confirmed.len() as u64;
+        self.settled = self.source.settled(self.holds()).await?;
         if self.settled == Settled::Yes {
             self.unsettled = 0;
         }
-        let Some(reason) = refused else { return Ok(()) };
-        let reason = format!("a message cannot be published: {reason}");
-        Err(self.give_up(reason).await)
-    }
-
-    /// Publishes the messages, and waits until the broker has confirmed or returned each.
-    async fn publish(
-        &mut self,
-        connection: &Connection,
-        parcels: &[(Delivery, Parcel)],
-    ) -> Result<Vec<Confirmation>, lapin::Error> {
-        let out = if let Some(out) = &self.out {
-            out.clone()
-        } else {
-            let out = connection.create_channel().await?;
-            out.confirm_select(ConfirmSelectOptions::default()).await?;
-            self.out.insert(out).clone()
-        };
-        let mut confirms = Vec::with_capacity(parcels.len());
-        for (delivery, parcel) in parcels {
-            let options = BasicPublishOptions {
-                mandatory: true,
-                ..BasicPublishOptions::default()
-            };
-            let (exchange, key) = (parcel.exchange.as_str(), parcel.key.as_str());
-            let properties = parcel.properties.clone();
-            let sent = out.basic_publish(
-                exchange.into(),
-                key.into(),
-                options,
-                &delivery.data,
-                properties,
-            );
-            confirms.push(sent.await?);
-        }
-        join_all(confirms).await.into_iter().collect()
-    }
-
-    /// Holds a message until the end, when it returns to its source queue. Dead letters go to different
-    /// places, so the others can still be moved; else the move is `refused`.
-    fn keep(&mut self, delivery: Delivery, reason: Option<String>, refused: &mut Option<String>) {
-        if matches!(self.call.to, Destination::Queue(_)) {
-            *refused = refused.take().or(reason.clone());
-        }
-        self.stay.push((delivery, reason.unwrap_or_default()));
+        Ok(fault)
     }
 
     /// Returns the messages that are held to their source queue, in their order.
     async fn restore(&mut self) -> Result<(), Ended> {
-        let stay = self.stay.drain(..).map(|(delivery, _)| delivery);
-        let mut held: Vec<Delivery> = stay.chain(self.others.drain(..)).collect();
-        held.sort_by_key(|delivery| delivery.delivery_tag);
+        let stay = self.stay.drain(..).map(|(held, _)| held);
+        let mut held: Vec<Held> = stay.chain(self.others.drain(..)).collect();
+        held.sort_by_key(|held| held.delivery_tag);
         let replaced = self.source.restore(&held).await?;
         if replaced > 0 {
             self.printed
                 .send_modify(|text| text.extend([&copies(replaced), "\n"]));
-            // The progress must be the last line.
-            self.reported = 0;
         }
         Ok(())
+    }
+
+    /// Ends the move because no more messages can go.
+    async fn stop_short(&mut self, reason: &str) -> Ended {
+        let (left, from) = (self.call.count - self.moved, &self.call.from);
+        self.give_up(format!("{reason}; {left} stay in {from}{}", self.in_both()))
+            .await
     }
 
     /// Ends the move for `reason`.
@@ -413,19 +348,34 @@ impl<'a> Transfer<'a> {
         }
     }
 
-    /// Reports how many have moved since the last report.
-    pub(super) fn report(&mut self) {
-        if self.reported == self.moved {
+    /// Reports how many have moved, how fast, and how long the rest will take.
+    fn report_pace(&mut self) {
+        let per_second = self.moved as f64 / self.begun.elapsed().as_secs_f64();
+        let Ok(left) = Duration::try_from_secs_f64((self.left() as f64 / per_second).ceil()) else {
             return;
-        }
-        (self.reported_at, self.reported) = (Instant::now(), self.moved);
-        let line = self.call.progress(self.moved);
+        };
+        self.reported_at = Instant::now();
+        let progress = self.call.progress(self.moved);
+        let line = format!(
+            "{}, {}, {} left\n",
+            progress.trim_end(),
+            rate(per_second),
+            age(left)
+        );
         self.printed.send_modify(|text| text.push_str(&line));
+    }
+
+    /// Reports how many have moved in all.
+    pub(super) fn report(&self) {
+        if self.moved > 0 {
+            let line = self.call.progress(self.moved);
+            self.printed.send_modify(|text| text.push_str(&line));
+        }
     }
 
     /// How many messages were moved, and how many may be in both places, as the end of a sentence.
     pub(super) fn in_both(&self) -> String {
-        match self.unsettled {
+        match self.unsettled.max(self.doubtful) {
             0 => format!("; {} moved", self.moved),
             some => format!(
                 "; {} moved, and up to {some} may be in both places",
@@ -437,24 +387,4 @@ impl<'a> Transfer<'a> {
 
 fn mute<T>(_elapsed: Elapsed) -> Result<T, Ended> {
     Err(Ended::Lost("the broker no longer answers".to_owned()))
-}
-
-/// Whether a confirmation came with a returned, unroutable message.
-fn came_back(confirmation: &Confirmation) -> bool {
-    matches!(
-        confirmation,
-        Confirmation::Ack(Some(_)) | Confirmation::Nack(Some(_))
-    )
-}
-
-/// Why a message was not accepted; `None` if it was.
-fn reason_of(confirmation: &Confirmation) -> Option<String> {
-    match confirmation {
-        Confirmation::Ack(None) => None,
-        Confirmation::Ack(Some(returned)) | Confirmation::Nack(Some(returned)) => {
-            Some(returned.reply_text.to_string())
-        }
-        Confirmation::Nack(None) => Some("the queue does not accept it: it may be full".to_owned()),
-        Confirmation::NotRequested => Some("the broker sends no publisher confirms".to_owned()),
-    }
 }

@@ -1,11 +1,15 @@
 //! Owns the properties of a republished message: removes those that would take effect a second
 //! time, and the dead-letter history. Pure.
 
+use super::short_strings::StandIns;
+use crate::model::fate::room::Size;
 use crate::model::message::Death;
-use crate::model::name::MessageDigest;
+use crate::model::name::{MessageDigest, QueueName};
 use lapin::BasicProperties;
 use lapin::message::Delivery;
+use lapin::protocol::basic::gen_properties;
 use lapin::types::{AMQPValue, FieldArray, FieldTable, ShortString};
+use std::time::Duration;
 
 /// Headers that would have an effect again, such as `CC`, or that the broker adds itself.
 const SPENT: [&str; 4] = ["CC", "BCC", "x-delivery-count", "x-acquired-count"];
@@ -44,20 +48,62 @@ pub(super) fn reborn(properties: &BasicProperties) -> BasicProperties {
     without(properties, |name| name == DEATH || is_of_death(name))
 }
 
-/// Adds the other queues that the message was addressed to.
-pub(super) fn copied(properties: BasicProperties, death: &Death) -> BasicProperties {
-    let others: Vec<AMQPValue> = death
-        .keys
-        .iter()
-        .skip(1)
-        .map(|key| AMQPValue::LongString(key.raw().into()))
-        .collect();
-    if others.is_empty() {
+/// Adds the other routing keys that the message was addressed to.
+pub(super) fn copied(
+    properties: BasicProperties,
+    death: &Death,
+    stand_ins: &StandIns,
+) -> BasicProperties {
+    let others = death.keys.iter().skip(1);
+    let others = others.map(|key| stand_ins.bytes(key.raw().as_bytes()).into_owned());
+    with_keys(properties, "CC", others.collect())
+}
+
+/// Adds a queue as a routing key that its consumers do not see.
+pub(super) fn hidden(properties: BasicProperties, queue: &QueueName) -> BasicProperties {
+    with_keys(properties, "BCC", vec![queue.0.raw().into()])
+}
+
+fn with_keys(properties: BasicProperties, header: &str, keys: Vec<Vec<u8>>) -> BasicProperties {
+    if keys.is_empty() {
         return properties;
     }
+    let keys: Vec<AMQPValue> = keys
+        .into_iter()
+        .map(|key| AMQPValue::LongString(key.into()))
+        .collect();
     let mut headers = properties.headers().clone().unwrap_or_default();
-    headers.insert("CC".into(), AMQPValue::FieldArray(FieldArray::from(others)));
+    headers.insert(header.into(), AMQPValue::FieldArray(FieldArray::from(keys)));
     properties.with_headers(headers)
+}
+
+/// The TTL that a message had before `death`; dead-lettering moves it into the history.
+pub(super) fn original_ttl(properties: &BasicProperties, death: &Death) -> Option<Duration> {
+    let deaths = properties
+        .headers()
+        .as_ref()?
+        .inner()
+        .get(DEATH)?
+        .as_array()?;
+    let mut tables = deaths
+        .as_slice()
+        .iter()
+        .filter_map(AMQPValue::as_field_table);
+    tables.find_map(|table| {
+        let text = |name: &str| Some(table.inner().get(name)?.as_long_string()?.to_string());
+        let ttl = text("original-expiration")
+            .filter(|_| text("queue").as_deref() == Some(death.queue.raw()));
+        ttl?.parse().ok().map(Duration::from_millis)
+    })
+}
+
+/// The size of a message that is sent with these properties. A broker may add a few bytes of its own.
+pub(super) fn size(delivery: &Delivery, properties: &BasicProperties) -> Size {
+    let written = gen_properties(properties)(Vec::new().into());
+    Size {
+        body: delivery.data.len() as u64,
+        properties: written.map_or(0, |it| it.position),
+    }
 }
 
 fn without(properties: &BasicProperties, unwanted: impl Fn(&str) -> bool) -> BasicProperties {

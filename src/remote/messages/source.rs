@@ -2,45 +2,89 @@
 //!
 //! AMQP has no answer to an acknowledgement. A quorum queue gets each as a Raft command; our channel holds
 //! those beyond `quorum_commands_soft_limit` back, resends them after an election, and loses them if it
-//! closes first. Until the queue applies one, it counts the fetched message as a consumer (seen on 3.10.8,
-//! 4.0.5 and 4.3.6), so that count is the proof.
+//! closes first. Until the queue applies one, it counts the fetch or the cancelled subscription that holds
+//! the message as a consumer (seen on 3.10.8, 4.0.5 and 4.3.6), so that count is the proof.
 
 use super::looking::header;
 use super::properties::unspent;
-use super::{Ended, count, may_be_mute};
+use super::{Ended, count, is_locked, may_be_mute};
 use crate::invocation::messages::{Taking, WINDOW};
 use crate::model::message::copies;
 use crate::model::name::QueueName;
+use futures_util::StreamExt;
+use futures_util::future::try_join_all;
 use lapin::message::Delivery;
 use lapin::options::{
-    BasicAckOptions, BasicGetOptions, BasicNackOptions, BasicPublishOptions, BasicQosOptions,
-    ConfirmSelectOptions,
+    BasicAckOptions, BasicCancelOptions, BasicConsumeOptions, BasicGetOptions, BasicNackOptions,
+    BasicPublishOptions, BasicQosOptions, ConfirmSelectOptions,
 };
-use lapin::types::ShortString;
+use lapin::types::{FieldTable, ShortString};
 use lapin::{BasicProperties, Channel, Confirmation, Connection};
+use std::collections::BTreeSet;
+use std::ops::Deref;
 use std::time::Duration;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 /// How long a quorum queue may take to apply acknowledgements: a channel resends them after 10 s.
 const APPLIED_WITHIN: Duration = Duration::from_secs(15);
+
+/// A subscription that gets nothing for this long has taken all that there is.
+const IDLE: Duration = Duration::from_secs(3);
 
 /// A queue from which messages are fetched.
 pub(super) struct Source {
     channel: Channel,
     queue: ShortString,
-    delivery_limit: Option<u64>,
-    /// Only for a quorum queue that this user may count.
+    taking: Taking,
+    /// Only for a queue that this user may count.
     counter: Option<Counter>,
+    method: Method,
     /// How many messages were ready after the last fetch.
     ready: u32,
+    /// The number of the last fetch or subscription.
+    hold: u64,
 }
 
-/// Counts the consumers of a quorum queue.
+/// How messages are taken.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Method {
+    /// One by one.
+    Fetch,
+    /// By a subscription for each window, which is many times faster, while nobody else consumes.
+    SubscribeIfAlone,
+    /// The same, because a quorum queue with a single active consumer refuses a fetch.
+    Subscribe,
+}
+
+/// A message that we have taken, and neither acknowledged nor put back.
+pub(super) struct Held {
+    delivery: Delivery,
+    /// The fetch or subscription that took it.
+    hold: u64,
+}
+
+impl Deref for Held {
+    type Target = Delivery;
+
+    fn deref(&self) -> &Delivery {
+        &self.delivery
+    }
+}
+
+/// As how many consumers a quorum queue counts us while we hold these messages.
+pub(super) fn holds<'h>(held: impl IntoIterator<Item = &'h Held>) -> usize {
+    let each: BTreeSet<u64> = held.into_iter().map(|it| it.hold).collect();
+    each.len()
+}
+
+/// Counts the messages and consumers of the queue.
 struct Counter {
     /// An error closes a channel, so this is not the one that holds messages.
     channel: Channel,
     /// The consumers that are not ours.
     others: usize,
+    /// How many messages were ready before we took any.
+    began_with: u32,
 }
 
 /// What a queue shows of our acknowledgements.
@@ -73,61 +117,179 @@ impl Source {
             })?;
         }
         let queue = ShortString::from(queue.0.raw());
-        let mut counter = None;
-        if taking.is_quorum {
-            let channel = connection.create_channel().await?;
-            counter = count(&channel, &queue).await.ok().map(|found| Counter {
-                others: found.consumer_count() as usize,
-                channel,
-            });
-        }
+        let channel = connection.create_channel().await?;
+        let counter = count(&channel, &queue).await.ok().map(|found| Counter {
+            others: found.consumer_count() as usize,
+            began_with: found.message_count(),
+            channel,
+        });
         Ok(Self {
             channel: connection.create_channel().await?,
             queue,
-            delivery_limit: taking.delivery_limit,
+            taking,
             counter,
+            method: Method::Fetch,
             ready: 0,
+            hold: 0,
         })
     }
 
-    /// Fetches up to `most` messages in queue order. No other consumer gets them until they are
-    /// acknowledged or requeued. We already hold `held`.
+    /// Allows subscriptions. The caller must know that the queue does not delete itself after one.
+    pub(super) fn prefer_subscribing(&mut self) {
+        self.method = Method::SubscribeIfAlone;
+    }
+
+    /// How many messages were ready before we took any, if the queue may be counted.
+    pub(super) fn began_with(&self) -> Option<u64> {
+        let counted = self.counter.as_ref().map(|it| it.began_with.into());
+        // A slow leader reports none.
+        counted.filter(|ready| *ready > 0)
+    }
+
+    /// Takes up to `most` messages in queue order. No other consumer gets them until they are
+    /// acknowledged or requeued. We already have `held` holds.
     pub(super) async fn take(
         &mut self,
+        connection: &Connection,
         most: usize,
         held: usize,
-    ) -> Result<Vec<Delivery>, lapin::Error> {
+    ) -> Result<Vec<Held>, lapin::Error> {
         let mut taken = Vec::new();
-        while taken.len() < most
-            && let Some(delivery) = self.fetch().await?
-        {
-            taken.push(delivery);
+        if let Some(some) = self.subscribable(most, held).await {
+            taken = self.subscribe(some).await?;
+        }
+        let is_fetching = taken.is_empty() && self.method != Method::Subscribe;
+        while is_fetching && taken.len() < most {
+            match self.fetch().await {
+                Ok(Some(one)) => taken.push(one),
+                Ok(None) => break,
+                // It is the first fetch that is refused, so the closed channel held nothing.
+                Err(error) if is_locked(&error) => {
+                    self.channel = connection.create_channel().await?;
+                    self.method = Method::Subscribe;
+                    return Box::pin(self.take(connection, most, held)).await;
+                }
+                Err(error) => return Err(error),
+            }
         }
         // Each fetch went through the queue's log, behind our earlier acknowledgements.
-        if let Some(counter) = &mut self.counter
+        if let Some(counter) = self.counter.as_mut().filter(|_| self.taking.is_quorum)
             && let Ok(found) = count(&counter.channel, &self.queue).await
-            && let Some(others) = (found.consumer_count() as usize).checked_sub(held + taken.len())
+            && let Some(others) =
+                (found.consumer_count() as usize).checked_sub(held + holds(&taken))
         {
             counter.others = others;
         }
         Ok(taken)
     }
 
-    /// Fetches one message, if there is any. Only the queue's leader answers this.
-    pub(super) async fn fetch(&mut self) -> Result<Option<Delivery>, lapin::Error> {
+    /// How many messages a subscription should ask for; `None` if they must be fetched. It asks for no
+    /// more than are ready, so that none is on its way when it is cancelled.
+    async fn subscribable(&mut self, most: usize, held: usize) -> Option<u16> {
+        let most = u16::try_from(most).unwrap_or(u16::MAX);
+        let must = self.method == Method::Subscribe;
+        let found = match &self.counter {
+            _ if self.method == Method::Fetch => return None,
+            Some(counter) => count(&counter.channel, &self.queue).await.ok(),
+            None => None,
+        };
+        let ours = if self.taking.is_quorum { held } else { 0 };
+        let usable = found.filter(|it| must || it.consumer_count() as usize <= ours);
+        let Some(ready) = usable
+            .map(|it| it.message_count())
+            .filter(|ready| *ready > 0)
+        else {
+            self.ready = 0;
+            return must.then_some(most);
+        };
+        let some = u16::try_from(ready).map_or(most, |ready| ready.min(most));
+        self.ready = ready - u32::from(some);
+        Some(some)
+    }
+
+    async fn subscribe(&mut self, most: u16) -> Result<Vec<Held>, lapin::Error> {
+        self.hold += 1;
+        let (hold, tag) = (
+            self.hold,
+            ShortString::from(format!("rmqtop-{}", self.hold)),
+        );
+        self.channel
+            .basic_qos(most, BasicQosOptions::default())
+            .await?;
+        let (options, arguments) = (BasicConsumeOptions::default(), FieldTable::default());
+        let consumer =
+            self.channel
+                .basic_consume(self.queue.clone(), tag.clone(), options, arguments);
+        let (mut consumer, mut taken) = (consumer.await?, Vec::new());
+        while taken.len() < most.into()
+            && let Ok(Some(delivery)) = timeout(IDLE, consumer.next()).await
+        {
+            taken.push(Held {
+                delivery: delivery?,
+                hold,
+            });
+        }
+        self.channel
+            .basic_cancel(tag, BasicCancelOptions::default())
+            .await?;
+        while let Some(delivery) = consumer.next().await {
+            taken.push(Held {
+                delivery: delivery?,
+                hold,
+            });
+        }
+        Ok(taken)
+    }
+
+    /// Fetches one message, if there is any.
+    async fn fetch(&mut self) -> Result<Option<Held>, lapin::Error> {
         let options = BasicGetOptions::default();
         let message = self.channel.basic_get(self.queue.clone(), options).await?;
         self.ready = message.as_ref().map_or(0, |it| it.message_count);
-        Ok(message.map(|it| it.delivery))
+        self.hold += 1;
+        let hold = self.hold;
+        Ok(message.map(|it| Held {
+            delivery: it.delivery,
+            hold,
+        }))
     }
 
-    /// Waits until the queue has applied all acknowledgements, while we still hold `held` messages.
+    /// Asks for a message, which only the queue's leader answers. Nothing may be held.
+    pub(super) async fn probe(
+        &mut self,
+        connection: &Connection,
+    ) -> Result<Vec<Held>, lapin::Error> {
+        match self.fetch().await {
+            Err(error) if is_locked(&error) => {
+                self.channel = connection.create_channel().await?;
+                self.subscribe(1).await
+            }
+            fetched => fetched.map(Vec::from_iter),
+        }
+    }
+
+    /// Acknowledges messages, in their order, while `others` stay held.
+    pub(super) async fn acknowledge(held: &[Held], others: usize) -> Result<(), lapin::Error> {
+        if let Some(last) = held.last().filter(|_| others == 0) {
+            return last
+                .acker
+                .ack(BasicAckOptions { multiple: true })
+                .await
+                .map(drop);
+        }
+        let each = held
+            .iter()
+            .map(|it| it.acker.ack(BasicAckOptions::default()));
+        try_join_all(each).await.map(drop)
+    }
+
+    /// Waits until the queue has applied all acknowledgements, while we still have `held` holds.
     pub(super) async fn settled(&self, held: usize) -> Result<Settled, lapin::Error> {
         // The channel replies after it has handled them, which is enough for a classic queue.
         self.channel
             .basic_qos(0, BasicQosOptions::default())
             .await?;
-        let Some(counter) = &self.counter else {
+        let Some(counter) = self.counter.as_ref().filter(|_| self.taking.is_quorum) else {
             return Ok(Settled::Yes);
         };
         let begun = Instant::now();
@@ -148,17 +310,14 @@ impl Source {
 
     /// Requeues all messages that we hold. One on its last delivery, which the broker would drop, is
     /// replaced by a copy at the end of the queue; returns how many were.
-    pub(super) async fn restore(
-        &self,
-        taken: impl IntoIterator<Item = &Delivery>,
-    ) -> Result<usize, Ended> {
-        let is_last = |delivery: &&Delivery| {
+    pub(super) async fn restore(&self, taken: &[Held]) -> Result<usize, Ended> {
+        let is_last = |delivery: &&Held| {
             let count = header(delivery, "x-delivery-count").and_then(|it| it.as_u64());
-            self.delivery_limit
+            self.taking
+                .delivery_limit
                 .is_some_and(|limit| count.unwrap_or(0) >= limit)
         };
-        let (spent, others): (Vec<&Delivery>, Vec<&Delivery>) =
-            taken.into_iter().partition(is_last);
+        let (spent, others): (Vec<&Held>, Vec<&Held>) = taken.iter().partition(is_last);
         // These first: if we get no further, closing the channel requeues the others unharmed.
         if !spent.is_empty() {
             self.channel
@@ -168,7 +327,7 @@ impl Source {
             for delivery in &spent {
                 lost += u64::from(!matches!(self.replace(delivery).await, Ok(true)));
             }
-            let settled = self.settled(others.len()).await;
+            let settled = self.settled(holds(others.iter().copied())).await;
             if lost > 0 {
                 return Err(Ended::Refused(format!(
                     "{lost} had no delivery left and could not be replaced: the broker drops or \
@@ -182,11 +341,21 @@ impl Source {
                 )));
             }
         }
-        // A channel sends what it has held back in any order.
-        let (mut held, mut keeps_up) = (others.len(), true);
-        for some in others.chunks(WINDOW) {
-            for delivery in some {
-                put_back(delivery).await?;
+        // A channel sends what it has held back in any order. The messages of one subscription return
+        // as one command.
+        let groups: Vec<&[&Held]> = others.chunk_by(|one, next| one.hold == next.hold).collect();
+        let (mut held, mut keeps_up) = (groups.len(), true);
+        for some in groups.chunks(WINDOW) {
+            for group in some {
+                if let Some(last) = group.last() {
+                    let multiple = group.len() > 1;
+                    last.acker
+                        .nack(BasicNackOptions {
+                            multiple,
+                            requeue: true,
+                        })
+                        .await?;
+                }
             }
             held -= some.len();
             keeps_up = keeps_up && self.settled(held).await? != Settled::Unproved;

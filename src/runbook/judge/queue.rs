@@ -2,8 +2,9 @@
 //! broker's last statistics, which may be a few seconds old.
 
 use crate::model::alarm::Alarm;
+use crate::model::fate::settings::Series;
+use crate::model::fate::topology::Contents;
 use crate::model::policy::DEFAULT_VHOST;
-use crate::model::queue::settings::Setting;
 use crate::model::queue::{NoQueue, Trouble, absent, trouble};
 use crate::model::reading::Reading;
 use crate::model::resource::{Cell, Resource, ResourceRow};
@@ -119,9 +120,9 @@ pub(crate) fn served(row: &QueueRow) -> Answer {
 
 /// Whether most of the ready messages are gone. Publishers do not wait for a purge, so a busy queue may
 /// never be seen empty.
-pub(crate) fn purged(row: &QueueRow, from: u64) -> Answer {
+pub(crate) fn purged(row: &QueueRow, from: u64, series: Series) -> Answer {
     let queue = &row.name;
-    match row.figures().ready {
+    match Contents(row.figures()).purgeable(series) {
         Some(0) => yes(format!("no message is ready in {queue}")),
         Some(ready) if ready <= from / 10 => {
             yes(format!("{ready} are ready in {queue}, of {from} before"))
@@ -163,48 +164,6 @@ pub(crate) fn gone(model: &Model, vhost: &VhostName, queue: &QueueName, now: Mom
     }
 }
 
-/// The arguments and policy keys of a queue; `None` if its details were not read.
-pub(crate) fn settings(model: &Model, row: &QueueRow) -> Option<Vec<Setting>> {
-    let report = model
-        .queue
-        .of(&Subject::queue(&row.vhost, &row.name))?
-        .last()?;
-    Some(model.settings(&row.vhost, row.queue_type.as_ref(), report))
-}
-
-fn in_force<'a>(settings: &'a [Setting], key: &str) -> Option<&'a Setting> {
-    settings
-        .iter()
-        .find(|it| it.key.raw() == key && it.counts != Some(false))
-}
-
-/// Whether a queue would accept copies of up to `taken` of its messages while we hold those. Its
-/// publishers may use the room that they leave. A queue above its limit rejects the copies, or drops its
-/// excess for them.
-pub(crate) fn takes_copies(model: &Model, row: &QueueRow, taken: u64) -> Answer {
-    let (name, figures) = (&row.name, row.figures());
-    let (Some(settings), Some(ready)) = (settings(model, row), figures.ready) else {
-        return unknown(format!("how many messages {name} may hold is not known"));
-    };
-    let rejects = in_force(&settings, "overflow").is_some_and(|it| it.value.raw() != "drop-head");
-    let more = if rejects { taken.min(ready) } else { 0 };
-    for (key, has) in [
-        ("max-length", Some(ready)),
-        ("max-length-bytes", figures.bytes),
-    ] {
-        let most = in_force(&settings, key).and_then(|it| it.value.raw().parse::<u64>().ok());
-        let with_copies = has.map_or(u64::MAX, |has| has + has / ready.max(1) * more);
-        if let Some(most) = most.filter(|most| with_copies > *most) {
-            return no(format!(
-                "a look could be the last delivery of a message, and {name} may have no room for its \
-                 copy ({key}={most})"
-            ))
-            .instead("raise that limit, or move the messages to a classic queue and look there");
-        }
-    }
-    yes(format!("{name} has room for copies"))
-}
-
 /// Whether copies of messages can be published.
 pub(crate) fn unblocked(model: &Model, now: Moment) -> Answer {
     match model.alarms(now).iter().find(|it| it.resource.has_limit()) {
@@ -213,45 +172,6 @@ pub(crate) fn unblocked(model: &Model, now: Moment) -> Answer {
         ))
         .instead("end the alarm first: alarm-relief"),
         None => yes("no member reports an alarm"),
-    }
-}
-
-/// Whether `row` can take `more` messages without reaching a limit.
-pub(crate) fn room(model: &Model, row: &QueueRow, more: u64) -> Answer {
-    let name = &row.name;
-    let Some(settings) = settings(model, row) else {
-        return unknown(format!("how many messages {name} may hold is not known"));
-    };
-    let set = |key| in_force(&settings, key);
-    let most = set("max-length").and_then(|it| it.value.raw().parse::<u64>().ok());
-    let messages = row.figures().messages;
-    if let Some(most) = most
-        && messages.is_none_or(|messages| messages + more > most)
-    {
-        return no(format!(
-            "{name} holds at most {most} messages: it would drop the oldest, or refuse new ones"
-        ))
-        .instead("move fewer messages, or raise its max-length first");
-    }
-    let others = ["max-length-bytes", "message-ttl", "expires"];
-    let others = others.into_iter().filter_map(set);
-    let others: Vec<String> = others
-        .map(|it| format!("{}={}", it.key, it.value))
-        .collect();
-    if others.is_empty() {
-        yes(format!("{name} has room for them"))
-    } else {
-        warning(format!("{name} is limited by {}", others.join(", ")))
-    }
-}
-
-/// Like `room`, during a run: the operator has accepted the warnings.
-pub(crate) fn takes(model: &Model, row: &QueueRow, more: u64) -> Answer {
-    let answer = room(model, row, more);
-    if answer.verdict == Verdict::Warning {
-        yes(answer.words())
-    } else {
-        answer
     }
 }
 

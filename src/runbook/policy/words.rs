@@ -2,8 +2,7 @@
 //! they gain and lose.
 
 use crate::invocation::quoted;
-use crate::model::broker::{Policy, QueueFigures};
-use crate::model::format::{age, bytes};
+use crate::model::broker::Policy;
 use crate::model::list::Tally;
 use crate::model::policy::effect::{Policies, Preview, Shift};
 use crate::model::policy::{ApplyTo, PolicyName, PolicyRule, Support};
@@ -11,8 +10,13 @@ use crate::model::queue::is_unavailable;
 use crate::runbook::prelude::*;
 use serde_json::Value;
 
-/// The effect of setting `rule`.
-pub(super) fn of_set(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -> Vec<String> {
+/// The effect of setting `rule`; `losses` is what it does to messages.
+pub(super) fn of_set(
+    target: Target<'_>,
+    rule: &PolicyRule,
+    preview: &Preview,
+    losses: Vec<String>,
+) -> Vec<String> {
     let mut sentences = effects(preview);
     if sentences.is_empty() && rule.apply_to != ApplyTo::Exchanges {
         sentences
@@ -22,7 +26,7 @@ pub(super) fn of_set(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -
     let operators = Policies::of_operators(target.model, &rule.vhost, target.now);
     let (rows, _) = target.model.queue_rows(target.now);
     sentences.extend(capped(&operators, rows, rule, preview));
-    sentences.extend(losses(target, rule, preview));
+    sentences.extend(losses);
     sentences.extend(not_listed(target));
     let exchanges = match rule.apply_to {
         ApplyTo::All => {
@@ -48,7 +52,7 @@ fn missed(target: Target<'_>, vhost: &VhostName, preview: &Preview) -> Option<St
     }
     let mut rows = shifted_rows(target, vhost, preview);
     rows.retain(|row| row.queue_type == Some(QueueType::Classic) && is_unavailable(row));
-    let names = names(&rows, |_| true)?;
+    let names = names(&rows)?;
     Some(format!(
         "on this release a classic queue that is down misses this change, even after it returns: \
          {names}; {CATCH_UP}"
@@ -90,91 +94,15 @@ pub(super) fn capped(
 ) -> Option<String> {
     let mut rows = coming(rows, rule, preview);
     rows.retain(|row| operators.operator_policy_of(row).is_some());
-    let names = names(&rows, |_| true)?;
+    let names = names(&rows)?;
     Some(format!(
         "an operator policy applies too, and the lower limit wins: {names}"
     ))
 }
 
-/// What the limits of `rule` destroy in the queues that come under it.
-fn losses(target: Target<'_>, rule: &PolicyRule, preview: &Preview) -> Vec<String> {
-    let keys = rule.definition.keys();
-    let mut rows = coming(target.model.queue_rows(target.now).0, rule, preview);
-    // Streams ignore these keys, or apply them to whole segments later.
-    rows.retain(|row| row.queue_type != Some(QueueType::Stream));
-    let limit = |key: &str| keys.get(key).and_then(Value::as_u64);
-    let cut = |rows: &[&QueueRow]| -> Vec<String> {
-        let long = limit("max-length").and_then(|limit| too_long(rows, limit));
-        let large = limit("max-length-bytes").and_then(|limit| too_large(rows, limit));
-        long.into_iter().chain(large).collect()
-    };
-    // The list has no arguments, and the x-overflow of a classic queue wins over a policy.
-    let is_classic = |row: &&QueueRow| row.queue_type == Some(QueueType::Classic);
-    let classic: Vec<&QueueRow> = rows.iter().copied().filter(is_classic).collect();
-    let drops = keys.get("overflow").is_none_or(|it| it == "drop-head");
-    let mut losses = if drops { cut(&rows) } else { Vec::new() };
-    let exception = if drops {
-        "a classic queue that was declared with x-overflow reject-publish keeps them"
-    } else {
-        "a classic queue that was declared with x-overflow drop-head loses what exceeds the limit"
-    };
-    losses.extend((!cut(&classic).is_empty()).then(|| exception.to_owned()));
-    losses.extend(limit("message-ttl").and_then(|ms| too_old(&rows, ms)));
-    losses.extend(limit("expires").and_then(|ms| unused(&rows, ms)));
-    if !losses.is_empty() {
-        losses.push("undoing the policy does not bring these messages back".to_owned());
-    }
-    losses
-}
-
-fn too_long(rows: &[&QueueRow], limit: u64) -> Option<String> {
-    let is_deep = |row: &&&QueueRow| row.figures().messages.is_none_or(|all| all > limit);
-    let deep: Vec<_> = rows.iter().filter(is_deep).collect();
-    let lost = deep
-        .iter()
-        .map(|row| row.figures().messages.map(|all| all - limit));
-    let (lost, names) = (
-        lost.collect::<Tally>(),
-        some(deep.iter().map(|row| &row.name)),
-    );
-    (!deep.is_empty()).then(|| format!(
-        "{} will be dropped or dead-lettered at once, the oldest first, because {names} may hold only \
-         {limit} then",
-        lost.of("message")
-    ))
-}
-
-fn too_large(rows: &[&QueueRow], limit: u64) -> Option<String> {
-    let names = names(rows, |it| {
-        it.messages != Some(0) && it.bytes.is_none_or(|all| all > limit)
-    })?;
-    let limit = bytes(limit);
-    Some(format!(
-        "whatever exceeds {limit} in {names} will be dropped or dead-lettered at once, the oldest first"
-    ))
-}
-
-fn too_old(rows: &[&QueueRow], ms: u64) -> Option<String> {
-    let names = names(rows, |it| it.messages != Some(0))?;
-    let limit = age(Duration::from_millis(ms));
-    Some(format!(
-        "messages that wait in {names} for more than {limit} may be dropped or dead-lettered"
-    ))
-}
-
-fn unused(rows: &[&QueueRow], ms: u64) -> Option<String> {
-    let names = names(rows, |it| it.consumers.unwrap_or(0) == 0)?;
-    let limit = age(Duration::from_millis(ms));
-    Some(format!(
-        "{names} will be deleted with all messages if left unused for {limit}"
-    ))
-}
-
-/// The queues whose figures pass the test; `None` if there is none.
-fn names(rows: &[&QueueRow], test: impl Fn(QueueFigures) -> bool) -> Option<String> {
-    let found = rows.iter().filter(|row| test(row.figures()));
-    let found: Vec<_> = found.map(|row| &row.name).collect();
-    (!found.is_empty()).then(|| some(found.iter()))
+/// The names of some queues; `None` if there is none.
+fn names(rows: &[&QueueRow]) -> Option<String> {
+    (!rows.is_empty()).then(|| some(rows.iter().map(|row| &row.name)))
 }
 
 /// The effect on the queues that are listed.

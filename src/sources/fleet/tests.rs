@@ -105,7 +105,8 @@ fn every_source_kind_has_a_source() {
     };
     let listed = Subject::Resources(Resource::Exchanges);
     let node = Subject::Node(NodeName::parse("rabbit@rabbit-node1").unwrap());
-    let about = [queue, node, listed, Subject::Queues(Vec::new())]
+    let vhost = Subject::Vhost(VhostName::new("/"));
+    let about = [queue, node, listed, vhost, Subject::Queues(Vec::new())]
         .into_iter()
         .flat_map(|it| fleet.about(&it));
     let about = about.map(|source| source.id());

@@ -82,11 +82,13 @@ mod client;
 mod exporter;
 mod queue;
 mod report;
+mod vhost;
 
 pub(super) use client::{channels, connections};
 pub(super) use exporter::{Exporter, exporters, stopped};
 pub(super) use queue::{Known as KnownQueues, each_queue, queues, single as queue_row};
 pub(super) use report::queue;
+pub(super) use vhost::{bindings, exchanges, vhost_queues};
 
 wire!(Overview {
     node,

@@ -23,7 +23,7 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, confirm: &Confirm) 
     let fields = u16::try_from(confirm.demands.len().max(1)).unwrap_or(1);
     let needed = u16::try_from(lines.len()).unwrap_or(u16::MAX);
     let at = paint::middle(body, columns, needed.saturating_add(fields + 5));
-    let (role, word) = match (&confirm.purpose, confirm.plan.action.tier()) {
+    let (role, word) = match (&confirm.purpose, confirm.plan.tier()) {
         (Purpose::Abandon(_), _) => (Role::Frame, "Close for good  "),
         (_, Tier::Change) => (Role::Frame, "Change  "),
         (_, Tier::Disrupt) => (Role::Warn, "Disrupts service  "),

@@ -114,7 +114,11 @@ fn a_step_still_means_the_command_that_was_sent() {
                     .trim_end_matches(" rabbitmq-server");
                 assert!(sent.ends_with(args), "{name}: {sent} became {args}");
             } else {
-                assert_eq!(*sent, argv.to_string(), "{name}");
+                // How a command prints its result is not what it does.
+                let command = argv.to_string();
+                let command = command.trim_end_matches(" --formatter json");
+                let sent = sent.trim_end_matches(" --formatter json");
+                assert_eq!(sent, command, "{name}");
             }
         }
     }

@@ -73,7 +73,10 @@ fn a_plan_has_every_field_and_can_be_read_back() {
     let plan = runbook::plan(&action, &cluster().model(clock()), clock()).unwrap();
     let json: Value = serde_json::from_str(&export::plan_json(&plan).unwrap()).unwrap();
     assert_has_the_fields_of("plan.txt", &json);
-    let drain = &json["plan"]["steps"][0];
+    let mut steps = json["plan"]["steps"].as_array().unwrap().iter();
+    let drain = steps
+        .find(|it| it["change"]["haproxy"].is_object())
+        .unwrap();
     assert_eq!(
         drain["change"]["haproxy"]["socket"],
         "/run/haproxy/admin.sock"

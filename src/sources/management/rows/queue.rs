@@ -51,7 +51,7 @@ pub(in crate::sources::management) fn queues(
     if known.facts.len() > FACTS {
         known.facts.clear();
     }
-    let page = wire::list(from, |row| queue_row(&wire::exactly(row)?, known))?;
+    let page = wire::list(from, |row| listed(row, known))?;
     known.names = page.rows.iter().map(|row| row.name.clone()).collect();
     Ok(page)
 }
@@ -132,6 +132,11 @@ pub(in crate::sources::management) fn single(answer: &Answer) -> Result<QueueRow
         let text = format!("{}: the queue has no name", answer.subject);
         SourceFailure::new(FailureKind::Malformed, text)
     })
+}
+
+/// Parses one row of a list.
+pub(super) fn listed(row: Raw<'_>, known: &mut Known) -> Option<QueueRow> {
+    queue_row(&wire::exactly(row)?, known)
 }
 
 fn queue_row(row: &Queue<'_>, known: &mut Known) -> Option<QueueRow> {

@@ -88,7 +88,7 @@ fn increases(details: Raw<'_>) -> Vec<u64> {
 }
 
 /// Parses an object. Some releases send an empty one as a list or an empty string.
-fn keys(raw: Raw<'_>) -> Keys {
+pub(super) fn keys(raw: Raw<'_>) -> Keys {
     wire::exactly(raw).unwrap_or_default()
 }
 

@@ -1,0 +1,203 @@
+//! Owns the outcome of a change of policies: each queue's settings before and after, and what the
+//! difference does to the messages that it holds.
+
+use super::forecast::{Excess, Flow, Forecast, excess};
+use super::routes::Key;
+use super::settings::{Kind, Overflow, RISKY_KEYS, Settings};
+use super::topology::{Queue, Topology};
+use super::{Fate, Outcome, Share};
+use crate::model::policy::PolicyName;
+use crate::model::policy::PolicyRule;
+use crate::model::policy::effect::Policies;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// One policy is set or removed.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct PolicyChange<'a> {
+    pub(crate) before: &'a Policies,
+    pub(crate) name: &'a PolicyName,
+    /// Its new form; `None` if it is removed.
+    pub(crate) rule: Option<&'a PolicyRule>,
+}
+
+/// What a change of policies does to messages.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct PolicyOutcome {
+    /// What the limits that the operator wrote do to the queues that get them.
+    pub(crate) intended: Outcome,
+    /// Everything else.
+    pub(crate) side_effects: Outcome,
+    /// Whether a limit is lowered on a queue whose figures are some seconds old.
+    pub(crate) rests_on_statistics: bool,
+}
+
+impl PolicyChange<'_> {
+    /// Whether any policy involved has a key that can cost messages.
+    pub(crate) fn is_risky(self) -> bool {
+        let mut rules = self.before.ready.iter().map(|it| &it.rule).chain(self.rule);
+        let is_risky = |rule: &PolicyRule| {
+            let keys = rule.definition.keys();
+            RISKY_KEYS.iter().any(|key| keys.contains_key(*key))
+        };
+        !self.before.unread.is_empty() || rules.any(is_risky)
+    }
+
+    /// The outcome for the queues of `topology`.
+    pub(crate) fn outcome(self, topology: &Topology) -> PolicyOutcome {
+        let policies = match self.rule {
+            Some(rule) => self.before.with(rule),
+            None => self.before.without(self.name),
+        };
+        let mut after = topology.clone();
+        let mut changed = Vec::new();
+        for (name, was) in &topology.queues {
+            let candidates = policies.candidates(&was.row);
+            if candidates == self.before.candidates(&was.row) {
+                continue;
+            }
+            // If the broker chooses among several policies, the worst one counts.
+            let each = candidates
+                .into_iter()
+                .map(|rule| (rule, was.under(rule, topology.series)));
+            let Some((rule, is)) = each.max_by_key(|(_, is)| harm(topology, was, is)) else {
+                continue;
+            };
+            if is.settings != was.settings {
+                changed.push((was, rule.filter(|it| it.name == *self.name)));
+                after.queues.insert(name.clone(), is);
+            }
+        }
+        let mut result = PolicyOutcome::default();
+        let mut forecast = Forecast::new(&after);
+        for (was, own) in changed {
+            let Some(is) = after.queue(was.name()) else {
+                continue;
+            };
+            result.rests_on_statistics |= rests_on_statistics(&was.settings, &is.settings);
+            apply(&mut forecast, was, is);
+            let written = written(own, is);
+            for share in forecast.outcome.0.drain(..) {
+                let is_written = share.key.is_some_and(|key| written.contains(key));
+                if is_written && share.queue == *is.name() {
+                    result.intended.0.push(share);
+                } else {
+                    result.side_effects.0.push(share);
+                }
+            }
+        }
+        result
+    }
+}
+
+/// The limits of `queue` that come from the definition of `rule`, and not from a lower argument or
+/// operator policy.
+fn written(rule: Option<&PolicyRule>, queue: &Queue) -> BTreeSet<&'static str> {
+    let Some(rule) = rule else {
+        return BTreeSet::new();
+    };
+    let (kind, is) = (queue.row.queue_type.as_ref(), &queue.settings);
+    let own = Settings::of(kind, &[].into(), &rule.definition.keys(), None);
+    let same = [
+        ("max-length", own.max_length == is.max_length),
+        ("max-length-bytes", own.max_bytes == is.max_bytes),
+        ("message-ttl", own.ttl == is.ttl),
+        ("max-age", own.ttl == is.ttl),
+        ("expires", own.expires == is.expires),
+    ];
+    same.into_iter()
+        .filter_map(|(key, is_same)| is_same.then_some(key))
+        .collect()
+}
+
+/// How many messages one queue loses, taken by itself.
+fn harm(topology: &Topology, was: &Queue, is: &Queue) -> (u64, usize) {
+    let mut forecast = Forecast::new(topology);
+    apply(&mut forecast, was, is);
+    let counts = forecast
+        .outcome
+        .losses()
+        .map(|it| it.count.unwrap_or(u64::MAX));
+    (
+        counts.fold(0, u64::saturating_add),
+        forecast.outcome.0.len(),
+    )
+}
+
+fn is_lower<T: Ord>(was: Option<T>, is: Option<T>) -> bool {
+    is.is_some_and(|is| was.is_none_or(|was| is < was))
+}
+
+/// Only a classic queue counts its messages when it is asked, and none counts its bytes then.
+fn rests_on_statistics(was: &Settings, is: &Settings) -> bool {
+    let is_held = |it: &Settings| {
+        it.dead_letter
+            .as_ref()
+            .is_some_and(|it| it.is_at_least_once)
+    };
+    is.max_bytes.is_some() || (is.kind != Kind::Classic && (is.discards() || is_held(was)))
+}
+
+/// Adds what happens to the contents of a queue when it changes from `was` to `is`.
+fn apply<'a>(forecast: &mut Forecast<'a>, was: &Queue, is: &'a Queue) {
+    let (old, new, all) = (&was.settings, &is.settings, is.contents().all());
+    if all.messages == Some(0) {
+        return;
+    }
+    let flow = Flow::new(all, Key::Any);
+    let is_tighter = is_lower(old.max_length, new.max_length)
+        || is_lower(old.max_bytes, new.max_bytes)
+        || old.overflow != Overflow::DropHead;
+    if let Some(excess) =
+        excess(new, all).filter(|_| is_tighter && new.overflow == Overflow::DropHead)
+    {
+        forecast.overflow(is, excess, flow.clone());
+    }
+    let is_rerouted = old.dead_letter.is_some() && old.dead_letter != new.dead_letter;
+    if new.ttl.is_some() && (is_lower::<Duration>(old.ttl, new.ttl) || is_rerouted) {
+        forecast.expire(is, &flow);
+    }
+    if is_lower(old.expires, new.expires) && !is.has_consumers() {
+        forecast.abandon(is, all);
+    }
+    let holds = |it: &Settings| {
+        it.dead_letter
+            .as_ref()
+            .is_some_and(|it| it.is_at_least_once)
+    };
+    let withheld = is.contents().withheld();
+    if holds(old) && !holds(new) && withheld != Some(0) {
+        let excess = Excess {
+            load: withheld.map_or(all, |count| all.part(count)),
+            key: "dead-letter-strategy",
+            cause:
+                "it deletes the dead letters that it holds when at-least-once dead lettering ends"
+                    .to_owned(),
+            is_certain: withheld.is_some(),
+        };
+        forecast.record(is, Fate::Dropped, excess);
+    }
+    let later = if old.dead_letter.is_some() && new.dead_letter.is_none() {
+        Some((
+            "dead-letter-exchange",
+            "is rejected or expires is dropped, not dead-lettered".to_owned(),
+        ))
+    } else {
+        let limit = new
+            .delivery_limit
+            .filter(|_| is_lower(old.delivery_limit, new.delivery_limit));
+        limit.map(|it| {
+            (
+                "delivery-limit",
+                format!("is returned more than {it} times is given up"),
+            )
+        })
+    };
+    forecast.outcome.0.extend(later.map(|(key, words)| Share {
+        queue: is.name().clone(),
+        fate: Fate::Kept,
+        count: all.messages,
+        key: Some(key),
+        cause: format!("from then on, a message of {} that {words}", is.name()),
+    }));
+}

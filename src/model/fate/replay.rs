@@ -1,0 +1,180 @@
+//! Owns where dead letters go when they are replayed. A plan may not fetch them, so it judges every
+//! queue that dead-letters into the source; a run knows each letter, and sends it only where its own
+//! queue is certain to get it.
+
+use super::forecast::{Flow, Forecast, LONG_ENOUGH};
+use super::routes::{Chance, Key, Routes};
+use super::topology::{Load, Queue, Topology};
+use super::{Fate, Outcome};
+use crate::model::name::QueueName;
+use crate::model::text::Shown;
+use crate::model::words::some;
+use serde_json::{Map, Value};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// A message with a shorter TTL would be dead-lettered again before any consumer could take it.
+const SHORTEST_TTL: Duration = Duration::from_secs(1);
+
+/// Which queues get a replayed letter.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Audience {
+    /// All that its original exchange routes it to.
+    Bound,
+    /// Only the one in which it first died.
+    Own,
+}
+
+/// Why a letter stays where it is.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum Undeliverable {
+    #[error("the bindings are not known")]
+    Unknown,
+    #[error("there is no queue {0} any more")]
+    NoQueue(QueueName),
+    #[error("there is no exchange {0} any more; --into queue takes it to its queue")]
+    NoExchange(Shown),
+    #[error(
+        "its exchange and routing key are not certain to lead to {0}, where it died: it came by BCC, \
+         or a binding has gone; --into queue takes it there"
+    )]
+    NoRoute(QueueName),
+}
+
+/// How a letter gets back to its queue.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Route {
+    /// By its original exchange and keys, which may lead to these queues.
+    Original(Vec<QueueName>),
+    /// By the default exchange, with its original key and its queue in `BCC`, so that a dead-letter
+    /// exchange can route it again.
+    Hidden,
+    /// By the default exchange, with the name of its queue as its key.
+    Direct,
+}
+
+impl Topology {
+    /// The queues whose dead letters may end in one of `sources`, directly or through others.
+    pub(crate) fn origins(&self, sources: &[QueueName]) -> Vec<&Queue> {
+        let Some(routes) = &self.routes else {
+            return Vec::new();
+        };
+        let mut found: Vec<&Queue> = Vec::new();
+        let mut known: BTreeSet<QueueName> = sources.iter().cloned().collect();
+        let mut ends = known.clone();
+        while !ends.is_empty() {
+            let towards = routes.towards(&ends);
+            let leads_there = |queue: &&Queue| {
+                queue.settings.dead_letter.as_ref().is_some_and(|it| {
+                    let keys = match &it.key {
+                        Some(key) => vec![Key::Exact(key)],
+                        None => keys_in(routes, queue),
+                    };
+                    let reach = towards.route(&it.exchange, &keys, None);
+                    reach.keys().any(|name| ends.contains(name))
+                })
+            };
+            let others = self.queues.values().filter(|it| !known.contains(it.name()));
+            let next: Vec<&Queue> = others.filter(leads_there).collect();
+            ends = next.iter().map(|it| it.name().clone()).collect();
+            known.extend(ends.iter().cloned());
+            found.extend(next);
+        }
+        found
+    }
+
+    /// What happens if all of `load` died in `origin`, and is replayed.
+    pub(crate) fn replay(&self, origin: &Queue, load: Load, audience: Audience) -> Outcome {
+        let flow = Flow::new(load, Key::Any);
+        let mut forecast = Forecast::new(self);
+        forecast.fill(origin, &flow);
+        // A letter that expires again takes the route that it took before.
+        if origin.settings.expires.is_some_and(|it| it < LONG_ENOUGH) && !origin.has_consumers() {
+            forecast.abandon(origin, load);
+        }
+        let routes = self.routes.as_ref().filter(|_| audience == Audience::Bound);
+        let reach = routes.into_iter().flat_map(|routes| {
+            let addresses = routes.addresses_of(origin.name()).into_iter();
+            addresses.flat_map(|(exchange, key)| routes.route(exchange, &[key], None).into_keys())
+        });
+        let others: BTreeSet<QueueName> = reach.filter(|name| name != origin.name()).collect();
+        for other in others.iter().filter_map(|name| self.queue(name)) {
+            forecast.fill(other, &flow);
+        }
+        let (name, mut outcome) = (origin.name(), forecast.outcome);
+        if !others.is_empty() {
+            let cause = format!("{} may get a copy of each letter of {name}", some(&others));
+            outcome.note(name, Fate::Duplicated, load.messages, cause);
+        }
+        if let Some(ttl) = origin.settings.ttl {
+            let ttl = super::forecast::span(ttl);
+            let cause = format!("{name} dead-letters them again after {ttl} (its TTL)");
+            outcome.note(name, Fate::Kept, load.messages, cause);
+        }
+        outcome
+    }
+
+    /// Whether the route of a letter depends on more than its exchange and keys.
+    pub(crate) fn routes_by_headers(&self) -> bool {
+        self.routes.as_ref().is_some_and(Routes::reads_headers)
+    }
+
+    /// The route of a letter that died in `own`, after it was published to `exchange` with `keys`.
+    pub(crate) fn route_back(
+        &self,
+        own: &QueueName,
+        (exchange, keys): (&str, &[String]),
+        headers: &Map<String, Value>,
+        audience: Audience,
+    ) -> Result<Route, Undeliverable> {
+        let routes = self.routes.as_ref().ok_or(Undeliverable::Unknown)?;
+        if self.queue(own).is_none() {
+            return Err(Undeliverable::NoQueue(own.clone()));
+        }
+        if audience == Audience::Bound {
+            let exact: Vec<Key<'_>> = keys.iter().map(|key| Key::Exact(key)).collect();
+            let reach = routes.route(exchange, &exact, Some(headers));
+            if reach.get(own) == Some(&Chance::Always) {
+                let queues = reach.into_keys().filter(|name| self.queue(name).is_some());
+                return Ok(Route::Original(queues.collect()));
+            } else if !routes.has_exchange(exchange) {
+                return Err(Undeliverable::NoExchange(Shown::new(exchange)));
+            } else if !exchange.is_empty() {
+                return Err(Undeliverable::NoRoute(own.clone()));
+            }
+        }
+        // The default exchange would also deliver it to a queue, or a direct reply, of that name.
+        let is_free =
+            |key: &&String| !key.starts_with("amq.") && self.queue(&QueueName::new(key)).is_none();
+        Ok(keys
+            .first()
+            .filter(is_free)
+            .map_or(Route::Direct, |_| Route::Hidden))
+    }
+
+    /// Whether a letter with this key may have its own TTL back: it must not be dropped when that ends.
+    pub(crate) fn may_restore_ttl(&self, own: &Queue, key: &str, ttl: Duration) -> bool {
+        let is_routed = || {
+            let (dead_letter, routes) = own
+                .settings
+                .dead_letter
+                .as_ref()
+                .zip(self.routes.as_ref())?;
+            let key = [Key::Exact(dead_letter.key.as_deref().unwrap_or(key))];
+            let mut reach = routes.route(&dead_letter.exchange, &key, None).into_iter();
+            Some(reach.any(|(name, chance)| {
+                chance == Chance::Always && name != *own.name() && self.queue(&name).is_some()
+            }))
+        };
+        ttl >= LONG_ENOUGH || (ttl >= SHORTEST_TTL && is_routed() == Some(true))
+    }
+}
+
+/// The routing keys that the messages of a queue may have.
+fn keys_in<'a>(routes: &'a Routes, queue: &'a Queue) -> Vec<Key<'a>> {
+    let bound = routes
+        .addresses_of(queue.name())
+        .into_iter()
+        .map(|(_, key)| key);
+    bound.chain([Key::Exact(queue.name().0.raw())]).collect()
+}

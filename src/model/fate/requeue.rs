@@ -1,0 +1,74 @@
+//! Owns what it does to messages to be fetched and put back, as a look does, and a move with those
+//! that it does not take. Tested on 3.10.8, 4.0.5 and 4.3.6.
+
+use super::forecast::{excess, span};
+use super::settings::Overflow;
+use super::topology::{Load, Queue};
+use super::{Fate, Outcome, Share};
+
+impl Queue {
+    /// Whether a message that is put back goes to the end of the queue.
+    pub(crate) fn requeues_last(&self) -> bool {
+        self.settings.counts_requeues && self.settings.delivery_limit.is_none()
+    }
+
+    /// What happens if up to `taken` of its messages are fetched and put back.
+    pub(crate) fn requeue(&self, taken: u64) -> Outcome {
+        let (name, settings) = (self.name(), &self.settings);
+        let taken = self
+            .row
+            .figures()
+            .ready
+            .map_or(taken, |ready| ready.min(taken));
+        let mut outcome = Outcome::default();
+        let mut note = |cause| outcome.note(name, Fate::Altered, Some(taken), cause);
+        if let Some(delay) = settings.retry_delay {
+            note(format!(
+                "messages that are put back are delayed: {name} withholds them from its consumers \
+                 for at least {} (delayed-retry-min)",
+                span(delay)
+            ));
+        }
+        if self.requeues_last() {
+            note(format!(
+                "messages that are put back go to the end of {name}"
+            ));
+        }
+        if let Some(limit) = settings.requeue_limit() {
+            note(format!(
+                "each look counts as a delivery, and after {limit} a message is dropped or \
+                 dead-lettered: a message with no delivery left is replaced by a copy at the end \
+                 of {name}, with that routing key and without user_id, CC and AMQP 1.0 fields"
+            ));
+            outcome.0.extend(self.lacks_room_for_copies(taken));
+        }
+        outcome
+    }
+
+    /// While we hold messages, publishers may use the room that those leave. A queue above its limit
+    /// rejects the copies, or drops its excess for them.
+    fn lacks_room_for_copies(&self, taken: u64) -> Option<Share> {
+        let held = self.contents().all();
+        let ready = self
+            .row
+            .figures()
+            .ready
+            .map_or(held, |ready| held.part(ready));
+        let copies = match self.settings.overflow {
+            Overflow::DropHead => Load::NOTHING,
+            Overflow::Reject | Overflow::RejectAndDeadLetter => held.part(taken),
+        };
+        let excess = excess(&self.settings, ready.and(copies))?;
+        Some(Share {
+            queue: self.name().clone(),
+            fate: Fate::Unknown,
+            count: excess.load.messages.map(|over| over.max(taken)),
+            key: Some(excess.key),
+            cause: format!(
+                "a look could be the last delivery of a message, and there may be no room for its \
+                 copy: {}",
+                excess.cause
+            ),
+        })
+    }
+}

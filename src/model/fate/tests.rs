@@ -1,0 +1,298 @@
+//! The model's answers for small virtual hosts. `tests/conservation` asks a real broker the same.
+
+use super::policy::{PolicyChange, PolicyOutcome};
+use super::replay::{Audience, Route, Undeliverable};
+use super::room::{NoRoom, Room, Size};
+use super::routes::Routes;
+use super::settings::{Settings, merged};
+use super::topology::{Load, Queue, Topology};
+use super::{Fate, Outcome};
+use crate::model::broker::{Policy, QueueFacts, QueueFigures, QueueRow, QueueType};
+use crate::model::name::{QueueName, VhostName};
+use crate::model::policy::effect::Policies;
+use crate::model::policy::{PolicyName, PolicyRule, Support};
+use crate::model::queue::settings::Keys;
+use crate::model::text::Shown;
+use crate::model::vhost::{BindingRow, Bound, ExchangeRow};
+use Fate::{DeadLettered, Dropped, Rejected, Unknown};
+use QueueType::{Classic, Quorum, Stream};
+use rstest::rstest;
+use serde_json::{Map, Value, json};
+
+const SERIES: Option<(u16, u16)> = Some((4, 0));
+/// The size of every message.
+const BYTES: u64 = 1000;
+
+fn keys(value: Value) -> Keys {
+    serde_json::from_value(value).unwrap()
+}
+
+fn load(messages: u64) -> Load {
+    Load {
+        messages: Some(messages),
+        bytes: Some(messages * BYTES),
+    }
+}
+
+fn queue(name: &str, kind: QueueType, ready: u64, arguments: Value) -> Queue {
+    let arguments = keys(arguments);
+    let facts = QueueFacts {
+        vhost: VhostName::new("/"),
+        queue_type: Some(kind.clone()),
+        ..QueueFacts::default()
+    };
+    let figures = QueueFigures {
+        messages: Some(ready),
+        ready: Some(ready),
+        unacknowledged: Some(0),
+        consumers: Some(0),
+        bytes: Some(ready * BYTES),
+        ..QueueFigures::default()
+    };
+    Queue {
+        row: QueueRow::new(QueueName::new(name), facts).counted(figures),
+        settings: Settings::of(Some(&kind), &arguments, &Keys::new(), SERIES),
+        auto_delete: Some(false),
+        arguments,
+        imposed: Keys::new(),
+    }
+}
+
+/// Each binding is the exchange, which is named after its type, the key and the queue.
+fn vhost(queues: impl IntoIterator<Item = Queue>, bindings: &[(&str, &str, &str)]) -> Topology {
+    let exchanges = ["direct", "fanout", "topic"].map(|kind| ExchangeRow {
+        name: kind.to_owned(),
+        kind: kind.to_owned(),
+        ..ExchangeRow::default()
+    });
+    let binding = |(source, key, to): &(&str, &str, &str)| BindingRow {
+        source: (*source).to_owned(),
+        to: Bound::Queue(QueueName::new(to)),
+        key: (*key).to_owned(),
+        arguments: Keys::new(),
+    };
+    let bindings: Vec<_> = bindings.iter().map(binding).collect();
+    let queues = queues.into_iter().map(|it| (it.name().clone(), it));
+    Topology {
+        queues: queues.collect(),
+        routes: Some(Routes::new(&exchanges, &bindings, |_| Keys::new())),
+        series: SERIES,
+    }
+}
+
+fn named<'a>(topology: &'a Topology, name: &str) -> &'a Queue {
+    topology.queue(&QueueName::new(name)).unwrap()
+}
+
+/// The messages that do not stay in a queue.
+fn departures(outcome: &Outcome) -> Vec<(&str, Fate, u64)> {
+    let shares = outcome.0.iter().filter(|it| it.key.is_some());
+    let shares = shares.filter(|it| it.fate != Fate::Kept);
+    shares
+        .map(|it| (it.queue.0.raw(), it.fate, it.count.unwrap()))
+        .collect()
+}
+
+/// Ten messages are moved to `to`, which has five. `spill` has room for two, `park` for any number.
+#[rstest]
+#[case::no_limit(Classic, json!({}), &[])]
+#[case::an_exact_fit(Classic, json!({"x-max-length": 15}), &[])]
+#[case::one_too_many(Classic, json!({"x-max-length": 14}), &[("to", Dropped, 1)])]
+#[case::too_many_bytes(Classic, json!({"x-max-length-bytes": 14_999}), &[("to", Unknown, 15)])]
+#[case::rejected(Classic, json!({"x-max-length": 2, "x-overflow": "reject-publish"}), &[("to", Rejected, 10)])]
+#[case::a_mode_that_quorum_queues_lack(Quorum, json!({"x-max-length": 5, "x-overflow": "reject-publish-dlx"}), &[("to", Dropped, 10)])]
+#[case::a_long_ttl(Classic, json!({"x-message-ttl": 3_600_000}), &[])]
+#[case::a_short_ttl(Classic, json!({"x-message-ttl": 50}), &[("to", Dropped, 10)])]
+#[case::a_queue_that_expires(Classic, json!({"x-expires": 1000}), &[("to", Dropped, 10)])]
+#[case::a_small_stream(Stream, json!({"x-max-length-bytes": 9999}), &[("to", Unknown, 15)])]
+#[case::dead_lettered(Classic, json!({"x-max-length": 5, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "park"}), &[("to", DeadLettered, 10)])]
+#[case::into_a_full_queue(Classic, json!({"x-max-length": 5, "x-dead-letter-exchange": "fanout"}), &[("to", DeadLettered, 10), ("spill", Dropped, 8)])]
+#[case::no_such_exchange(Classic, json!({"x-max-length": 5, "x-dead-letter-exchange": "gone"}), &[("to", Dropped, 10)])]
+#[case::only_some_keys_are_routed(Classic, json!({"x-max-length": 5, "x-dead-letter-exchange": "direct"}), &[("to", Unknown, 10)])]
+#[case::a_cycle(Classic, json!({"x-message-ttl": 50, "x-dead-letter-exchange": ""}), &[("to", Dropped, 10)])]
+fn a_move_meets_the_limits_of_its_target(
+    #[case] kind: QueueType,
+    #[case] arguments: Value,
+    #[case] expected: &[(&str, Fate, u64)],
+) {
+    let queues = [
+        queue("to", kind, 5, arguments),
+        queue("spill", Classic, 0, json!({"x-max-length": 2})),
+        queue("park", Classic, 0, json!({})),
+    ];
+    let topology = vhost(queues, &[("fanout", "", "spill"), ("direct", "k", "park")]);
+    let outcome = topology.move_into(named(&topology, "to"), load(10));
+    assert_eq!(departures(&outcome), expected);
+}
+
+#[test]
+fn a_queue_that_was_not_counted_is_not_taken_as_empty() {
+    let mut to = queue("to", Classic, 0, json!({"x-max-length": 100}));
+    to.row.count(QueueFigures::default());
+    let outcome = Topology::default().move_into(&to, load(1));
+    let loss = outcome.losses().next().unwrap();
+    assert_eq!((loss.fate, loss.count), (Unknown, None));
+}
+
+#[rstest]
+#[case::the_policy_is_lower(json!({"x-max-length": 9}), json!({"max-length": 5}), json!({}), 5)]
+#[case::the_argument_is_lower(json!({"x-max-length": 3}), json!({"max-length": 5}), json!({}), 3)]
+#[case::the_operator_is_lower(json!({}), json!({"max-length": 5}), json!({"max-length": 2}), 2)]
+#[case::the_operator_is_higher(json!({}), json!({"max-length": 5}), json!({"max-length": 7}), 5)]
+fn the_lowest_limit_counts(
+    #[case] arguments: Value,
+    #[case] policy: Value,
+    #[case] operator: Value,
+    #[case] most: u64,
+) {
+    let policies = merged(&keys(policy), &keys(operator));
+    let settings = Settings::of(Some(&Classic), &keys(arguments), &policies, SERIES);
+    assert_eq!(settings.max_length, Some(most));
+}
+
+#[rstest]
+#[case((3, 10), None)]
+#[case((4, 0), Some(20))]
+#[case((4, 3), None)]
+fn a_look_uses_up_deliveries_on_some_releases(
+    #[case] series: (u16, u16),
+    #[case] limit: Option<u64>,
+) {
+    let settings = Settings::of(Some(&Quorum), &Keys::new(), &Keys::new(), Some(series));
+    assert_eq!(settings.requeue_limit(), limit);
+}
+
+fn policy(name: &str, pattern: &str, priority: i64, definition: &Value) -> Policy {
+    Policy {
+        vhost: VhostName::new("/"),
+        name: Shown::new(name),
+        pattern: Shown::new(pattern),
+        apply_to: Some(Shown::new("queues")),
+        priority: Some(priority),
+        definition: Shown::new(&definition.to_string()),
+    }
+}
+
+/// The outcome if the policy `high`, which is in force on `orders`, becomes `new`.
+fn changed(orders: &Queue, (low, high): (&Value, &Value), new: Option<Policy>) -> PolicyOutcome {
+    let all = [
+        policy("low", r"^(?!amq\.)", 0, low),
+        policy("high", "^orders$", 9, high),
+    ];
+    let before = &Policies::of(&all, &VhostName::new("/"), Support::default());
+    let name = &PolicyName(Shown::new("high"));
+    let topology = vhost([orders.under(before.named(name), SERIES)], &[]);
+    let rule = new.map(|it| PolicyRule::of(&it).unwrap());
+    let rule = rule.as_ref();
+    PolicyChange { before, name, rule }.outcome(&topology)
+}
+
+#[test]
+fn only_a_limit_that_the_operator_wrote_is_intended() {
+    let orders = queue("orders", Classic, 100, json!({}));
+    let (tight, ample) = (json!({"max-length": 1}), json!({"max-length": 1000}));
+    let lost = [("orders", Dropped, 99)];
+
+    let cleared = changed(&orders, (&tight, &ample), None);
+    assert_eq!(departures(&cleared.side_effects), lost);
+    let narrowed = Some(policy("high", "^other$", 9, &ample));
+    let narrowed = changed(&orders, (&tight, &ample), narrowed);
+    assert_eq!(departures(&narrowed.side_effects), lost);
+
+    let written = Some(policy("high", "^orders$", 9, &tight));
+    let written = changed(&orders, (&ample, &ample), written);
+    assert_eq!(departures(&written.intended), lost);
+    assert_eq!(departures(&written.side_effects), []);
+}
+
+#[rstest]
+#[case(Classic, &[("orders", Dropped, 99)])]
+#[case(Quorum, &[])]
+fn the_overflow_argument_of_a_classic_queue_wins(
+    #[case] kind: QueueType,
+    #[case] expected: &[(&str, Fate, u64)],
+) {
+    let orders = queue("orders", kind, 100, json!({"x-overflow": "drop-head"}));
+    let rejects = json!({"max-length": 1, "overflow": "reject-publish"});
+    let cleared = changed(&orders, (&rejects, &json!({"max-length": 1000})), None);
+    assert_eq!(departures(&cleared.side_effects), expected);
+}
+
+#[test]
+fn held_dead_letters_go_with_a_purge_or_with_their_strategy() {
+    let mut orders = queue("orders", Quorum, 1, json!({}));
+    let figures = QueueFigures {
+        messages: Some(38),
+        ..orders.row.figures()
+    };
+    orders.row.count(figures);
+    assert_eq!(orders.contents().purgeable(Some((4, 2))), Some(1));
+    assert_eq!(orders.contents().purgeable(Some((4, 3))), Some(38));
+    let holding = json!({
+        "dead-letter-exchange": "gone",
+        "dead-letter-strategy": "at-least-once",
+        "overflow": "reject-publish",
+    });
+    let cleared = changed(&orders, (&json!({"max-length": 1000}), &holding), None);
+    assert_eq!(departures(&cleared.side_effects), [("orders", Dropped, 37)]);
+}
+
+/// `work` dead-letters into `dead`; `audit` gets what `work` gets, and has room for two more.
+fn with_dead_letters() -> Topology {
+    let to_dead = json!({"x-dead-letter-exchange": "fanout"});
+    let queues = [
+        queue("work", Classic, 0, to_dead),
+        queue("audit", Classic, 8, json!({"x-max-length": 10})),
+        queue("dead", Classic, 30, json!({})),
+    ];
+    let bindings = [
+        ("fanout", "", "dead"),
+        ("topic", "eu.*", "work"),
+        ("topic", "#", "audit"),
+    ];
+    vhost(queues, &bindings)
+}
+
+#[test]
+fn a_replay_fills_every_queue_that_is_bound_beside_its_own() {
+    let topology = with_dead_letters();
+    let origins = topology.origins(&[QueueName::new("dead")]);
+    assert_eq!(origins, [named(&topology, "work")]);
+    let replayed = |audience| topology.replay(origins[0], load(30), audience);
+    assert_eq!(
+        departures(&replayed(Audience::Bound)),
+        [("audit", Dropped, 28)]
+    );
+    assert_eq!(departures(&replayed(Audience::Own)), []);
+}
+
+#[test]
+fn a_letter_is_sent_only_where_its_own_queue_gets_it() {
+    let (topology, work) = (with_dead_letters(), QueueName::new("work"));
+    let route = |key: &str, audience| {
+        topology.route_back(&work, ("topic", &[key.to_owned()]), &Map::new(), audience)
+    };
+    let both = vec![QueueName::new("audit"), work.clone()];
+    assert_eq!(route("eu.1", Audience::Bound), Ok(Route::Original(both)));
+    let by_bcc = Err(Undeliverable::NoRoute(work.clone()));
+    assert_eq!(route("us.1", Audience::Bound), by_bcc);
+    assert_eq!(route("us.1", Audience::Own), Ok(Route::Hidden));
+    assert_eq!(route("audit", Audience::Own), Ok(Route::Direct));
+}
+
+#[test]
+fn the_room_of_a_queue_shrinks_with_our_messages_and_with_those_of_others() {
+    let to = queue("to", Classic, 1, json!({"x-max-length-bytes": 4000}));
+    let size = Size {
+        body: BYTES,
+        properties: 50,
+    };
+    let mut room = Room::of(&to);
+    room.add(&to, size);
+    room.add(&to, size);
+    assert_eq!(room.fits(&to, size), Ok(()));
+    room.recount(&to, 4);
+    assert!(matches!(room.fits(&to, size), Err(NoRoom::Bytes { .. })));
+    room.recount(&to, 0);
+    assert_eq!(room.fits(&to, size), Ok(()));
+}

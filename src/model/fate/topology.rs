@@ -1,0 +1,249 @@
+//! Owns the input of the model: the queues of a virtual host with their settings and contents, and
+//! the routes between them, assembled from whatever was read.
+//!
+//! Settings are worked out from the policies themselves, because the statistics of a queue show a new
+//! policy only after some seconds.
+
+use super::routes::Routes;
+use super::settings::{Series, Settings, merged};
+use crate::model::broker::{Policy, QueueFigures, QueueRow, Version};
+use crate::model::moment::Moment;
+use crate::model::name::{QueueName, VhostName};
+use crate::model::observation::SourceKind;
+use crate::model::policy::effect::Policies;
+use crate::model::policy::{PolicyName, PolicyRule, Support};
+use crate::model::queue::report::QueueReport;
+use crate::model::queue::settings::Keys;
+use crate::model::reading::Reading;
+use crate::model::subject::Subject;
+use crate::model::text::Shown;
+use crate::model::vhost::ExchangeRow;
+use crate::model::{Model, freshness_limit};
+use std::collections::BTreeMap;
+
+/// An amount of messages; a part is `None` if the broker has not counted it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Load {
+    pub(crate) messages: Option<u64>,
+    pub(crate) bytes: Option<u64>,
+}
+
+impl Load {
+    pub(crate) const NOTHING: Self = Self {
+        messages: Some(0),
+        bytes: Some(0),
+    };
+
+    /// Both together.
+    pub(crate) fn and(self, other: Self) -> Self {
+        let sum = |one: Option<u64>, other: Option<u64>| Some(one?.saturating_add(other?));
+        Self {
+            messages: sum(self.messages, other.messages),
+            bytes: sum(self.bytes, other.bytes),
+        }
+    }
+
+    /// This many of the messages, taken to be of average size.
+    pub(crate) fn part(self, messages: u64) -> Self {
+        let bytes = self.bytes.zip(self.messages).and_then(|(bytes, all)| {
+            let share = u128::from(bytes) * u128::from(messages);
+            u64::try_from(share.div_ceil(u128::from(all.max(1)))).ok()
+        });
+        Self {
+            messages: Some(messages),
+            bytes: bytes.filter(|_| self.messages != Some(0) || messages == 0),
+        }
+    }
+}
+
+/// What a queue holds.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct Contents(pub(crate) QueueFigures);
+
+impl Contents {
+    /// Everything. Unacknowledged messages count against a limit too, because they may come back.
+    pub(crate) fn all(self) -> Load {
+        let QueueFigures {
+            messages, bytes, ..
+        } = self.0;
+        Load {
+            messages,
+            bytes: bytes.or(messages.filter(|messages| *messages == 0)),
+        }
+    }
+
+    /// The messages that a quorum queue holds back: dead letters that no queue has confirmed yet, and
+    /// messages that wait for a retry.
+    pub(crate) fn withheld(self) -> Option<u64> {
+        let known = self.0.ready?.saturating_add(self.0.unacknowledged?);
+        Some(self.0.messages?.saturating_sub(known))
+    }
+
+    /// The messages that a purge deletes: the ready ones, and since 4.3 those that are withheld.
+    pub(crate) fn purgeable(self, series: Series) -> Option<u64> {
+        let withheld = self
+            .withheld()
+            .filter(|_| series.is_none_or(|it| it >= (4, 3)));
+        Some(self.0.ready?.saturating_add(withheld.unwrap_or(0)))
+    }
+}
+
+/// A queue.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Queue {
+    pub(crate) row: QueueRow,
+    pub(crate) settings: Settings,
+    /// Whether it is deleted when its last consumer has gone; `None` if that is not known.
+    pub(crate) auto_delete: Option<bool>,
+    pub(super) arguments: Keys,
+    /// The keys of its operator policy.
+    pub(super) imposed: Keys,
+}
+
+impl Queue {
+    pub(crate) fn name(&self) -> &QueueName {
+        &self.row.name
+    }
+
+    pub(crate) fn contents(&self) -> Contents {
+        Contents(self.row.figures())
+    }
+
+    /// Whether it is known to have a consumer.
+    pub(crate) fn has_consumers(&self) -> bool {
+        self.row.figures().consumers > Some(0)
+    }
+
+    /// The same queue under another policy.
+    pub(super) fn under(&self, policy: Option<&PolicyRule>, series: Series) -> Self {
+        let keys = merged(&keys_of(policy), &self.imposed);
+        Self {
+            settings: Settings::of(self.row.queue_type.as_ref(), &self.arguments, &keys, series),
+            ..self.clone()
+        }
+    }
+}
+
+/// The queues of a virtual host that were read, and the routes between them.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(crate) struct Topology {
+    pub(super) queues: BTreeMap<QueueName, Queue>,
+    /// `None` if only single queues were read.
+    pub(super) routes: Option<Routes>,
+    pub(super) series: Series,
+}
+
+impl Topology {
+    pub(crate) fn queue(&self, name: &QueueName) -> Option<&Queue> {
+        self.queues.get(name)
+    }
+
+    /// Whether it has every queue and route of its virtual host.
+    pub(crate) fn is_whole(&self) -> bool {
+        self.routes.is_some()
+    }
+}
+
+impl Model {
+    /// The release series whose rules the model applies.
+    pub(crate) fn series(&self, now: Moment) -> Series {
+        self.capability(now).version.as_ref().map(Version::series)
+    }
+
+    /// The whole virtual host if it was read, and otherwise those of `queues` that were looked up.
+    pub(crate) fn topology<'a>(
+        &self,
+        vhost: &VhostName,
+        queues: impl IntoIterator<Item = &'a QueueName>,
+        now: Moment,
+    ) -> Topology {
+        let support = Support::of(self, now);
+        let parsed = |all: &Reading<Vec<Policy>>| Some(Policies::of(all.last()?, vhost, support));
+        let layers = Layers {
+            policies: parsed(&self.policies),
+            operators: parsed(&self.operator_policies),
+            series: self.series(now),
+        };
+        let whole = self.vhost.of(&Subject::Vhost(vhost.clone()));
+        let whole = whole.and_then(|it| it.current(now, freshness_limit(SourceKind::Vhost)));
+        let listed = whole.iter().flat_map(|it| &it.queues);
+        let listed = listed.map(|(name, report)| layers.queue(name, report));
+        let single = queues.into_iter().filter_map(|name| {
+            let report = self.queue.of(&Subject::queue(vhost, name))?;
+            let report = report.current(now, freshness_limit(SourceKind::Queue))?;
+            Some(layers.queue(name, report))
+        });
+        // A list is counted by the queues themselves, so it has the last word.
+        let queues = single.chain(listed).map(|it| (it.name().clone(), it));
+        Topology {
+            queues: queues.collect(),
+            routes: whole
+                .map(|it| Routes::new(&it.exchanges, &it.bindings, |row| layers.exchange(row))),
+            series: layers.series,
+        }
+    }
+
+    /// Why the whole virtual host is not known.
+    pub(crate) fn vhost_gap(&self, vhost: &VhostName) -> String {
+        let reading = self.vhost.of(&Subject::Vhost(vhost.clone()));
+        let failure = reading.and_then(Reading::failure);
+        let why = failure.map_or_else(|| "it was not read".to_owned(), ToString::to_string);
+        format!("the queues and bindings of vhost {vhost} are not known: {why}")
+    }
+}
+
+/// What sets the keys of a queue besides its arguments; `None` for a list that could not be read.
+struct Layers {
+    policies: Option<Policies>,
+    operators: Option<Policies>,
+    series: Series,
+}
+
+impl Layers {
+    fn queue(&self, name: &QueueName, report: &QueueReport) -> Queue {
+        let row = report.row(name);
+        // Without the policies, what the broker last reported for both layers is all that is known.
+        let layer = |all: Option<&Policies>, reported: Option<&Shown>| {
+            let keys = all.and_then(|all| in_force(all, &row, reported));
+            keys.unwrap_or_else(|| {
+                reported
+                    .map(|_| report.effective.clone())
+                    .unwrap_or_default()
+            })
+        };
+        let policy = layer(self.policies.as_ref(), row.policy.as_ref());
+        let imposed = layer(self.operators.as_ref(), row.operator_policy.as_ref());
+        let (keys, kind) = (merged(&policy, &imposed), row.queue_type.as_ref());
+        Queue {
+            settings: Settings::of(kind, &report.arguments, &keys, self.series),
+            auto_delete: report.auto_delete,
+            arguments: report.arguments.clone(),
+            imposed,
+            row,
+        }
+    }
+
+    fn exchange(&self, row: &ExchangeRow) -> Keys {
+        let name = row.policy.clone().map(PolicyName);
+        keys_of(name.and_then(|name| self.policies.as_ref()?.named(&name)))
+    }
+}
+
+/// The keys of the policy in force on `row`; `None` if it is one that cannot be parsed. If several
+/// may be in force and the broker names none of them, the lowest limits of all count.
+fn in_force(policies: &Policies, row: &QueueRow, reported: Option<&Shown>) -> Option<Keys> {
+    if policies.unread.iter().any(|name| Some(&name.0) == reported) {
+        return None;
+    }
+    let mut candidates = policies.candidates(row);
+    let is_reported = |it: &Option<&PolicyRule>| it.map(|rule| &rule.name.0) == reported;
+    if candidates.iter().any(is_reported) {
+        candidates.retain(is_reported);
+    }
+    let all = candidates.into_iter().map(keys_of);
+    all.reduce(|one, other| merged(&one, &other))
+}
+
+fn keys_of(policy: Option<&PolicyRule>) -> Keys {
+    policy.map(|it| it.definition.keys()).unwrap_or_default()
+}

@@ -1,0 +1,101 @@
+//! Owns the outcome of a move into a queue, and the ways in which any message changes when it is
+//! published again.
+
+use super::forecast::{Flow, Forecast, LONG_ENOUGH};
+use super::routes::{Chance, Key};
+use super::settings::Kind;
+use super::topology::{Load, Queue, Topology};
+use super::{Fate, Outcome};
+use crate::model::message::Death;
+use crate::model::name::QueueName;
+
+/// What publishing a message again changes, whatever the destination. AMQP 0-9-1 shows neither who
+/// may use another's name nor the protocol that a message came over (the guide on conversions).
+pub(crate) const REPUBLISHING: [&str; 2] = [
+    "each is published anew: its own TTL starts again, its CC and BCC headers and its delivery \
+     count are removed, and so is a user_id that names another user",
+    "one that came over AMQP 1.0, MQTT or a stream client becomes an AMQP 0-9-1 message: it loses \
+     fields such as subject, to, group-sequence and absolute-expiry-time, ids become text, and \
+     timestamps are cut to seconds",
+];
+
+impl Topology {
+    /// What happens if `load` is published to the end of `to`, with the queue's name as its key.
+    pub(crate) fn move_into(&self, to: &Queue, load: Load) -> Outcome {
+        let (name, messages) = (to.name(), load.messages);
+        let mut forecast = Forecast::new(self);
+        forecast.arrive(to, &Flow::new(load, Key::Exact(name.0.raw())));
+        let mut outcome = forecast.outcome;
+        let mut note = |fate, cause| outcome.note(name, fate, messages, cause);
+        if self.strands_own_name(to) {
+            note(
+                Fate::Altered,
+                format!(
+                    "the dead-letter exchange of {name} may not route the routing key {name}: a moved \
+                 message that is rejected or expires there would be dropped"
+                ),
+            );
+        }
+        if to.row.durable == Some(false) {
+            note(
+                Fate::Kept,
+                format!("{name} is not durable: a restart of its node loses them"),
+            );
+        }
+        if to.auto_delete == Some(true) {
+            note(
+                Fate::Kept,
+                format!("{name} is deleted with them when its last consumer goes"),
+            );
+        }
+        if to.settings.kind == Kind::Stream {
+            note(
+                Fate::Altered,
+                "a stream keeps no header that is a table or an array".to_owned(),
+            );
+        }
+        outcome
+    }
+
+    /// Whether `queue` dead-letters by routing key, and its own name is not known to lead anywhere.
+    fn strands_own_name(&self, queue: &Queue) -> bool {
+        let dead_letter = queue.settings.dead_letter.as_ref();
+        dead_letter.filter(|it| it.key.is_none()).is_some_and(|it| {
+            let key = [Key::Exact(queue.name().0.raw())];
+            let reach = self
+                .routes
+                .as_ref()
+                .map(|all| all.route(&it.exchange, &key, None));
+            !reach
+                .iter()
+                .flatten()
+                .any(|(_, chance)| *chance == Chance::Always)
+        })
+    }
+
+    /// Why `queue` would soon drop a message with this routing key and history, if it would. The broker
+    /// drops a dead letter that returns to a queue which it left without being rejected since.
+    pub(crate) fn drops_soon(&self, queue: &Queue, key: &str, deaths: &[Death]) -> Option<String> {
+        let is_short = |time: Option<_>| time.is_some_and(|time| time < LONG_ENOUGH);
+        if !is_short(queue.settings.ttl) && !is_short(queue.settings.expires) {
+            return None;
+        }
+        let automatic = deaths.iter().take_while(|it| it.reason.raw() != "rejected");
+        let through: Vec<QueueName> = automatic.map(|it| QueueName(it.queue.clone())).collect();
+        let one = Load {
+            messages: Some(1),
+            ..Load::NOTHING
+        };
+        let mut flow = Flow::new(one, Key::Exact(key));
+        flow.through = through.iter().take(3).collect();
+        let mut forecast = Forecast::new(self);
+        forecast.arrive(queue, &flow);
+        let mut losses = forecast.outcome.losses();
+        // Room is watched message by message.
+        let loss = losses.find(|it| it.key.is_some_and(|key| !key.starts_with("max-length")))?;
+        Some(format!(
+            "it would be dropped from {}: {}",
+            loss.queue, loss.cause
+        ))
+    }
+}

@@ -1,0 +1,140 @@
+//! Owns the place in the model of each source's latest answer.
+
+use super::adverts::Advert;
+use super::config_check::ConfigCheck;
+use super::config_files::ConfigFiles;
+use super::cookie::CookieReport;
+use super::machine::MachineReport;
+use super::packages::PackageReport;
+use super::settings::SettingsReport;
+use crate::model::alarm::Alarm;
+use crate::model::balancer::BalancerReport;
+use crate::model::broker::{
+    ApiUser, BrokerReport, InsideReport, MessageTotals, MetadataStoreReport, NodeStatus, Policy,
+    PolicyView, QueuePage,
+};
+use crate::model::client::{ChannelPage, ConnectionPage};
+use crate::model::data::DataReport;
+use crate::model::firewall::FirewallReport;
+use crate::model::host::{AddressReport, CanaryReport, NameReport, ServiceReport};
+use crate::model::impact::QuorumVerdict;
+use crate::model::log::Logs;
+use crate::model::name::VhostName;
+use crate::model::queue::depths::SweptBy;
+use crate::model::queue::deserted::DesertedQueues;
+use crate::model::queue::looping::LoopingQueues;
+use crate::model::queue::report::QueueReport;
+use crate::model::queue::stalled::StalledQueues;
+use crate::model::reading::{ByHost, OfFew, Reading};
+use crate::model::refusals::Refused;
+use crate::model::resource::ResourcePage;
+use crate::model::shutdown::NodeFiles;
+use crate::model::sudo::Sudoer;
+use crate::model::text::Shown;
+use crate::model::vhost::VhostReport;
+use crate::model::vrrp::VrrpReport;
+
+/// The latest answer to every query: one per host, or one for the whole cluster.
+#[derive(Debug, Clone, Default)]
+pub struct Readings {
+    /// Each node's own view of the cluster.
+    pub brokers: ByHost<BrokerReport>,
+    /// Message totals.
+    pub totals: Reading<MessageTotals>,
+    /// Metadata store.
+    pub metadata_store: Reading<MetadataStoreReport>,
+    /// Alarms anywhere in the cluster.
+    pub alarm_check: Reading<Vec<Alarm>>,
+    /// The queues.
+    pub queues: Reading<QueuePage>,
+    /// Whether no listed queue has a problem. Cached, because findings are computed many times per list.
+    pub queues_are_well: bool,
+    /// How many working queues of a very long list the last sweep did not cover.
+    pub queues_uncounted: usize,
+    /// Queues whose last consumer left while rmqtop was watching.
+    pub deserted: DesertedQueues,
+    /// Queues that only redeliver, as of the last list.
+    pub looping: LoopingQueues,
+    /// Queues whose consumers take no more messages, as of the last list.
+    pub stalled: StalledQueues,
+    /// Whether there are too many queues to keep all their metrics up to date.
+    pub counts_apart: bool,
+    /// Where the latest on-demand message count of a very long queue list came from.
+    pub depths: Reading<SweptBy>,
+    /// Where the latest on-demand count of their other metrics came from.
+    pub statistics: Reading<SweptBy>,
+    /// The queues that were last on screen, out of very many.
+    pub on_screen: Reading<QueuePage>,
+    /// The queues most recently viewed or changed.
+    pub queue: OfFew<Box<QueueReport>, 64>,
+    /// The details of the node that was opened last.
+    pub inside: OfFew<InsideReport, 1>,
+    /// The list-only resources of the most recently viewed kind.
+    pub resources: OfFew<ResourcePage, 1>,
+    /// The connections, as of when they were last viewed.
+    pub connections: Reading<ConnectionPage>,
+    /// The channels, as of when they were last viewed.
+    pub channels: Reading<ChannelPage>,
+    /// Policies.
+    pub policies: Reading<Vec<Policy>>,
+    /// Operator policies.
+    pub operator_policies: Reading<Vec<Policy>>,
+    /// The configured user.
+    pub user: Reading<ApiUser>,
+    /// The logins that each node has refused since its start.
+    pub logins: ByHost<Refused>,
+    /// The rights of our login on each host that needs `sudo`.
+    pub sudoers: ByHost<Sudoer>,
+    /// The adverts that each host sent and received.
+    pub adverts: ByHost<Vec<Advert>>,
+    /// Features in use that a later release removes.
+    pub deprecated: Reading<Vec<Shown>>,
+    /// What each node reports about policies and queues.
+    pub policy_views: ByHost<PolicyView>,
+    /// Whether stopping a node would lose a quorum, judged by that node.
+    pub quorum: ByHost<QuorumVerdict>,
+    /// Virtual hosts that are down on a running node.
+    pub vhosts_down: ByHost<Vec<VhostName>>,
+    /// What a node reports about its cluster over SSH.
+    pub statuses: ByHost<NodeStatus>,
+    /// The members that a node itself knows, and what it holds.
+    pub contents: ByHost<NodeStatus>,
+    /// What a node left on its host's disk.
+    pub files: ByHost<NodeFiles>,
+    /// HAProxy.
+    pub balancers: ByHost<BalancerReport>,
+    /// Whether each statistics page accepts commands.
+    pub stats_admin: ByHost<bool>,
+    /// Addresses.
+    pub addresses: ByHost<AddressReport>,
+    /// Services.
+    pub services: ByHost<ServiceReport>,
+    /// keepalived.
+    pub vrrp: ByHost<VrrpReport>,
+    /// AMQP handshakes, by the host that they went through.
+    pub canaries: ByHost<CanaryReport>,
+    /// AMQP handshakes with the broker of each host itself.
+    pub direct_canaries: ByHost<CanaryReport>,
+    /// How each host resolves and reaches the others.
+    pub names: ByHost<NameReport>,
+    /// What may be known about each host's Erlang cookie.
+    pub cookies: ByHost<CookieReport>,
+    /// The data directory of each host's node.
+    pub data: ByHost<DataReport>,
+    /// What each host reports about itself.
+    pub machines: ByHost<MachineReport>,
+    /// What the package manager of each host says.
+    pub packages: ByHost<PackageReport>,
+    /// The firewall of each host.
+    pub firewalls: ByHost<FirewallReport>,
+    /// What HAProxy and keepalived on each host say about their files.
+    pub config_checks: ByHost<ConfigCheck>,
+    /// The configuration files of each host.
+    pub config_files: ByHost<ConfigFiles>,
+    /// The startup settings of each host's programs.
+    pub settings: ByHost<SettingsReport>,
+    /// The logs of all hosts, as of when they were last viewed.
+    pub logs: Logs,
+    /// The virtual host whose messages a plan or a run follows.
+    pub vhost: OfFew<VhostReport, 1>,
+}

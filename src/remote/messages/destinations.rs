@@ -1,0 +1,335 @@
+//! Owns the receiving side of a move: the address of each message, and the watch on the queues that
+//! get it. `model::fate` decides; this file asks the queues themselves how much they hold.
+
+use super::looking::history;
+use super::properties::{copied, hidden, original_ttl, reborn, size, unspent};
+use super::short_strings::{StandIns, readable};
+use super::{count, may_be_mute};
+use crate::invocation::messages::Destination;
+use crate::model::fate::replay::{Audience, Route, Undeliverable};
+use crate::model::fate::room::{NoRoom, Room};
+use crate::model::fate::settings::Kind;
+use crate::model::fate::topology::Topology;
+use crate::model::message::{Death, Message};
+use crate::model::name::QueueName;
+use crate::remote::Watch;
+use lapin::message::Delivery;
+use lapin::types::ShortString;
+use lapin::{BasicProperties, Channel, Connection};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::timeout;
+
+/// How long statistics may take to show the size of messages that a queue has just got.
+const STATISTICS: Duration = Duration::from_secs(12);
+
+/// Where one message goes, and with which properties.
+pub(super) struct Parcel {
+    pub(super) exchange: String,
+    pub(super) key: String,
+    pub(super) properties: BasicProperties,
+    /// The queue that must get it.
+    pub(super) own: QueueName,
+    /// Other queues that may get it.
+    pub(super) others: Vec<QueueName>,
+}
+
+/// Why a message stays in its queue.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(super) enum Stay {
+    #[error("it was never dead-lettered")]
+    NotDead,
+    #[error(transparent)]
+    Undeliverable(#[from] Undeliverable),
+    #[error(transparent)]
+    NoRoom(#[from] NoRoom),
+    #[error("{0}")]
+    Doomed(String),
+}
+
+/// What is known about one receiving queue.
+struct Receiver {
+    room: Room,
+    /// How many messages were ready before it got any; `None` if it may not be counted.
+    began_with: Option<u64>,
+    has_consumers: bool,
+    /// Whether it was counted for the current window.
+    is_counted: bool,
+    /// Whether any message must have reached it.
+    is_own: bool,
+}
+
+/// The queues that get the messages of a move.
+pub(super) struct Destinations<'a> {
+    connection: &'a Connection,
+    to: &'a Destination,
+    user: &'a str,
+    stand_ins: &'a StandIns,
+    watch: Watch,
+    topology: Arc<Topology>,
+    receivers: BTreeMap<QueueName, Receiver>,
+    /// The route of the last letter; most letters of a queue share it.
+    last_route: Option<(Death, Result<Route, Undeliverable>)>,
+    /// The channel for counting. The broker closes it if a queue may not be counted.
+    counter: Option<Channel>,
+}
+
+impl<'a> Destinations<'a> {
+    pub(super) fn new(
+        connection: &'a Connection,
+        (to, user): (&'a Destination, &'a str),
+        stand_ins: &'a StandIns,
+        watch: Watch,
+    ) -> Self {
+        let topology = Arc::clone(&watch.topology.borrow());
+        Self {
+            connection,
+            to,
+            user,
+            stand_ins,
+            watch,
+            topology,
+            receivers: BTreeMap::new(),
+            last_route: None,
+            counter: None,
+        }
+    }
+
+    pub(super) fn topology(&self) -> &Topology {
+        &self.topology
+    }
+
+    /// Takes up the latest settings and routes; every count is then out of date.
+    pub(super) fn begin_window(&mut self) {
+        self.topology = Arc::clone(&self.watch.topology.borrow_and_update());
+        self.last_route = None;
+        self.receivers
+            .values_mut()
+            .for_each(|it| it.is_counted = false);
+    }
+
+    /// How many of `left` messages may be fetched for the one target of a move. Without a consumer that
+    /// makes room, it stops as soon as they do not all fit: the rest of the room is other publishers'.
+    pub(super) async fn places(&mut self, left: u64) -> Result<u64, NoRoom> {
+        let Destination::Queue(to) = self.to else {
+            return Ok(left);
+        };
+        self.recount(to).await;
+        let known = self.topology.queue(to).zip(self.receivers.get(to));
+        let (queue, receiver) = known.ok_or_else(|| NoRoom::Unknown(to.clone()))?;
+        let limit = receiver.room.places(queue).zip(queue.settings.max_length);
+        match limit.filter(|_| !self.watch.accepted.contains(to)) {
+            Some((places, most)) if places == 0 || (places < left && !receiver.has_consumers) => {
+                Err(NoRoom::Messages {
+                    queue: to.clone(),
+                    most,
+                })
+            }
+            Some((places, _)) => Ok(places.min(left)),
+            None => Ok(left),
+        }
+    }
+
+    /// Addresses a message, and reserves its room in every queue that will get it.
+    pub(super) async fn admit(&mut self, delivery: &Delivery) -> Result<Parcel, Stay> {
+        let history = history(delivery, self.stand_ins);
+        let parcel = self.address(delivery, &history)?;
+        let queues = || std::iter::once(&parcel.own).chain(&parcel.others);
+        for name in queues() {
+            self.recount(name).await;
+        }
+        let (topology, size) = (
+            Arc::clone(&self.topology),
+            size(delivery, &parcel.properties),
+        );
+        for name in queues().filter(|name| !self.watch.accepted.contains(name)) {
+            let known = topology.queue(name).zip(self.receivers.get(name));
+            let (queue, receiver) = known.ok_or_else(|| NoRoom::Unknown(name.clone()))?;
+            receiver.room.fits(queue, size)?;
+            // A replay removes the history, and a copy that expires elsewhere is no loss.
+            let is_move = matches!(self.to, Destination::Queue(_));
+            let deaths = if is_move {
+                history.deaths.as_slice()
+            } else {
+                &[]
+            };
+            if *name == parcel.own
+                && let Some(reason) = topology.drops_soon(queue, readable(&parcel.key), deaths)
+            {
+                return Err(Stay::Doomed(reason));
+            }
+        }
+        for name in queues() {
+            if let Some((queue, receiver)) = topology.queue(name).zip(self.receivers.get_mut(name))
+            {
+                receiver.room.add(queue, size);
+                receiver.is_own |= *name == parcel.own;
+            }
+        }
+        Ok(parcel)
+    }
+
+    fn address(&mut self, delivery: &Delivery, history: &Message) -> Result<Parcel, Stay> {
+        let direct = |own: QueueName, properties| Parcel {
+            exchange: String::new(),
+            key: own.0.raw().to_owned(),
+            properties,
+            own,
+            others: Vec::new(),
+        };
+        let properties = unspent(&delivery.properties, Some(self.user));
+        let audience = match self.to {
+            Destination::Queue(to) => return Ok(direct(to.clone(), properties)),
+            Destination::Exchange => Audience::Bound,
+            Destination::OwnQueue => Audience::Own,
+        };
+        let death = history.first_death().ok_or(Stay::NotDead)?;
+        let own = QueueName(death.queue.clone());
+        let route = self.route(history, death, audience)?;
+        let key = death.keys.first().map_or("", |key| key.raw()).to_owned();
+        let sent_as = if route == Route::Direct {
+            own.0.raw()
+        } else {
+            readable(&key)
+        };
+        let mut properties = reborn(&properties);
+        if let Some((ttl, queue)) =
+            original_ttl(&delivery.properties, death).zip(self.topology.queue(&own))
+            && self.topology.may_restore_ttl(queue, sent_as, ttl)
+        {
+            properties = properties.with_expiration(ttl.as_millis().to_string().into());
+        }
+        Ok(match route {
+            Route::Direct => direct(own, properties),
+            Route::Hidden => Parcel {
+                key,
+                ..direct(own.clone(), hidden(properties, &own))
+            },
+            Route::Original(mut others) => {
+                others.retain(|name| *name != own);
+                Parcel {
+                    exchange: death.exchange.raw().to_owned(),
+                    key,
+                    properties: copied(properties, death, self.stand_ins),
+                    own,
+                    others,
+                }
+            }
+        })
+    }
+
+    fn route(
+        &mut self,
+        letter: &Message,
+        death: &Death,
+        audience: Audience,
+    ) -> Result<Route, Undeliverable> {
+        if let Some((last, route)) = &self.last_route
+            && (&last.queue, &last.exchange, &last.keys)
+                == (&death.queue, &death.exchange, &death.keys)
+        {
+            return route.clone();
+        }
+        let keys: Vec<String> = death
+            .keys
+            .iter()
+            .map(|it| readable(it.raw()).to_owned())
+            .collect();
+        let (own, address) = (
+            QueueName(death.queue.clone()),
+            (death.exchange.raw(), keys.as_slice()),
+        );
+        // It is routed without the headers that a replay removes.
+        let mut headers = letter.headers.clone();
+        headers.retain(|name, _| !name.contains("-death"));
+        let route = self.topology.route_back(&own, address, &headers, audience);
+        if !self.topology.routes_by_headers() {
+            self.last_route = Some((death.clone(), route.clone()));
+        }
+        route
+    }
+
+    /// Asks a queue how much it holds, once in a window. Only a queue with a limit is asked again.
+    async fn recount(&mut self, name: &QueueName) {
+        let is_bounded = self
+            .topology
+            .queue(name)
+            .is_some_and(|it| it.settings.is_bounded());
+        if self
+            .receivers
+            .get(name)
+            .is_some_and(|it| it.is_counted || !is_bounded)
+        {
+            return;
+        }
+        let counted = self.count(name).await;
+        let waited = timeout(STATISTICS, async {
+            while !self.enter(name, counted) && self.watch.topology.changed().await.is_ok() {
+                self.topology = Arc::clone(&self.watch.topology.borrow_and_update());
+            }
+        });
+        // The room stays unknown, and the message stays where it is.
+        let _in_time = waited.await;
+    }
+
+    /// Enters a count; `false` if the room of the queue is not known afterwards.
+    fn enter(&mut self, name: &QueueName, counted: Option<(u64, u64)>) -> bool {
+        let Some(queue) = self.topology.queue(name) else {
+            return true;
+        };
+        let receiver = self
+            .receivers
+            .entry(name.clone())
+            .or_insert_with(|| Receiver {
+                room: Room::of(queue),
+                began_with: counted.map(|(ready, _)| ready),
+                has_consumers: queue.has_consumers(),
+                is_counted: false,
+                is_own: false,
+            });
+        receiver.is_counted = true;
+        // A quorum queue whose leader is slow looks empty and unused.
+        let is_doubtful = counted == Some((0, 0)) && queue.settings.kind == Kind::Quorum;
+        if let Some((ready, consumers)) = counted.filter(|_| !is_doubtful) {
+            receiver.room.recount(queue, ready);
+            receiver.has_consumers = consumers > 0;
+        }
+        receiver.room.is_known(queue) || self.watch.accepted.contains(name)
+    }
+
+    /// The ready messages and the consumers of a queue; `None` if this user may not ask.
+    pub(super) async fn count(&mut self, name: &QueueName) -> Option<(u64, u64)> {
+        let channel = match self.counter.take() {
+            Some(channel) => channel,
+            None => self.connection.create_channel().await.ok()?,
+        };
+        let name = ShortString::from(name.0.raw());
+        let mut found = count(&channel, &name).await.ok()?;
+        if may_be_mute(&found) {
+            found = count(&channel, &name).await.ok()?;
+        }
+        self.counter = Some(channel);
+        Some((found.message_count().into(), found.consumer_count().into()))
+    }
+
+    /// Whether the queues that had to get the messages show that they have `moved` more. The consumers
+    /// of a move's target count as having got them.
+    pub(super) async fn have_got(&mut self, moved: u64) -> bool {
+        let own = self.receivers.iter().filter(|(_, it)| it.is_own);
+        let own: Vec<_> = own
+            .map(|(name, it)| (name.clone(), it.began_with))
+            .collect();
+        let mut added = 0;
+        for (name, before) in own {
+            let Some(((ready, consumers), before)) = self.count(&name).await.zip(before) else {
+                continue;
+            };
+            if consumers > 0 && matches!(self.to, Destination::Queue(_)) {
+                return true;
+            }
+            added += ready.saturating_sub(before);
+        }
+        added >= moved
+    }
+}

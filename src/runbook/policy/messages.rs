@@ -1,0 +1,48 @@
+//! Owns what a change of policies does to messages, in a plan: the check that refuses side effects,
+//! the sentences that count what goes, and the question that repeats the check before the change.
+
+use crate::model::policy::{PolicyName, PolicyRule};
+use crate::runbook::judge::fate::of_policy;
+use crate::runbook::loss::{self, Consent};
+use crate::runbook::prelude::*;
+
+const INSTEAD: &str = "drain those queues first, or keep them under a policy that spares them";
+
+/// Checks the change of the policy `name` to `rule`, or its removal. Returns what the plan says about
+/// messages, and what must still hold before the change.
+pub(super) fn check(
+    checks: &mut Checks<'_>,
+    target: Target<'_>,
+    (vhost, name): (&VhostName, &PolicyName),
+    rule: Option<&PolicyRule>,
+    consent: Consent,
+) -> (Vec<String>, Option<Question>) {
+    let outcome = match of_policy(target.model, (vhost, name), rule, target.now) {
+        Ok(Some(outcome)) => outcome,
+        Ok(None) => {
+            let answer = moot("no policy of this vhost limits or dead-letters messages");
+            loss::weigh(checks, &NO_SIDE_LOSS, answer, consent);
+            return (Vec::new(), None);
+        }
+        Err(gap) => {
+            let words = format!("an unknown number of messages may be dropped: {gap}");
+            let answer = unknown(words.as_str()).instead("try again when the broker answers");
+            loss::weigh(checks, &NO_SIDE_LOSS, answer, consent);
+            return (vec![words], None);
+        }
+    };
+    let (intended, side_effects) = (&outcome.intended, &outcome.side_effects);
+    let holds = match intended.losses().next() {
+        Some(_) => "only the limits in its own definition drop messages",
+        None => "no message is dropped, as last counted",
+    };
+    let answer = loss::answer(side_effects.losses(), holds.to_owned(), INSTEAD);
+    loss::weigh(checks, &NO_SIDE_LOSS, answer, consent);
+    let mut effects = [loss::effects(intended), loss::effects(side_effects)].concat();
+    let named = loss::queues(intended.losses().chain(side_effects.losses()));
+    if !named.is_empty() {
+        effects.push("undoing the policy does not bring these messages back".to_owned());
+    }
+    let still = Question::policy_loses_only(vhost, name, rule.cloned(), named);
+    (effects, Some(still))
+}

@@ -1,0 +1,96 @@
+//! Owns the parsing of the lists that describe a whole virtual host. A row that cannot be read fails
+//! its list, because the missing queue or binding may be the one that loses messages.
+
+use super::super::wire::{self, Raw};
+use super::queue::{Known, listed};
+use super::report::keys;
+use crate::model::broker::QueueFacts;
+use crate::model::name::QueueName;
+use crate::model::observation::{FailureKind, SourceFailure};
+use crate::model::queue::report::QueueReport;
+use crate::model::vhost::{BindingRow, Bound, ExchangeRow};
+use crate::sources::client::Answer;
+use serde::Deserialize;
+use serde::de::{Deserializer, Error as _, IgnoredAny, MapAccess, Visitor};
+use std::fmt;
+
+wire!(Queue {
+    arguments,
+    effective_policy_definition,
+    auto_delete
+});
+wire!(Exchange { name, kind as "type", arguments, policy });
+wire!(Binding {
+    source,
+    destination,
+    destination_type,
+    routing_key,
+    arguments
+});
+
+fn complete<T>(
+    answer: &Answer,
+    parse: impl FnMut(Raw<'_>) -> Option<T>,
+) -> Result<Vec<T>, SourceFailure> {
+    let page = wire::rows(answer, parse)?;
+    if page.skipped_rows > 0 {
+        let text = format!(
+            "{}: {} rows cannot be read",
+            answer.subject, page.skipped_rows
+        );
+        return Err(SourceFailure::new(FailureKind::Malformed, text));
+    }
+    Ok(page.rows)
+}
+
+pub(in crate::sources::management) fn vhost_queues(
+    answer: &Answer,
+) -> Result<Vec<(QueueName, QueueReport)>, SourceFailure> {
+    let mut known = Known::default();
+    complete(answer, |raw| {
+        let (row, more): (_, Queue<'_>) = (listed(raw, &mut known)?, wire::exactly(raw)?);
+        let report = QueueReport {
+            facts: QueueFacts::clone(&row),
+            figures: row.figures(),
+            arguments: keys(more.arguments),
+            effective: keys(more.effective_policy_definition),
+            auto_delete: wire::flag(more.auto_delete),
+            ..QueueReport::default()
+        };
+        Some((row.name, report))
+    })
+}
+
+pub(in crate::sources::management) fn exchanges(
+    answer: &Answer,
+) -> Result<Vec<ExchangeRow>, SourceFailure> {
+    complete(answer, |raw| {
+        let row: Exchange<'_> = wire::exactly(raw)?;
+        Some(ExchangeRow {
+            name: wire::exactly(row.name)?,
+            kind: wire::string(row.kind)?,
+            arguments: keys(row.arguments),
+            policy: wire::text(row.policy),
+        })
+    })
+}
+
+pub(in crate::sources::management) fn bindings(
+    answer: &Answer,
+) -> Result<Vec<BindingRow>, SourceFailure> {
+    let mut all = complete(answer, |raw| {
+        let row: Binding<'_> = wire::exactly(raw)?;
+        let name: String = wire::exactly(row.destination)?;
+        Some(BindingRow {
+            source: wire::exactly(row.source)?,
+            to: match wire::string(row.destination_type)?.as_str() {
+                "queue" => Bound::Queue(QueueName::new(&name)),
+                _ => Bound::Exchange(name),
+            },
+            key: wire::exactly(row.routing_key)?,
+            arguments: keys(row.arguments),
+        })
+    })?;
+    all.retain(|binding| !binding.source.is_empty());
+    Ok(all)
+}

@@ -1,0 +1,85 @@
+//! Owns the query for a whole virtual host: its queues with their arguments, its exchanges and its
+//! bindings. It costs as much as two lists of queues, so only plans and runs ask it.
+
+use super::cluster::OneThing;
+use super::{Api, expect_ok, parse_aside, rows};
+use crate::invocation::api::encoded;
+use crate::model::broker::QueueFigures;
+use crate::model::fate::topology::Contents;
+use crate::model::name::{HostName, QueueName, VhostName};
+use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceKind};
+use crate::model::queue::report::QueueReport;
+use crate::model::subject::Subject;
+use crate::model::vhost::VhostReport;
+use std::collections::BTreeMap;
+
+const COUNTS: &str = "vhost,name,type,state,policy,messages,messages_ready,messages_unacknowledged";
+const DETAILS: &str = "arguments,auto_delete,durable,exclusive,operator_policy,\
+    effective_policy_definition,consumers,message_bytes";
+
+/// One virtual host.
+#[derive(Debug)]
+pub(crate) struct WholeVhost(pub(crate) VhostName);
+
+impl OneThing for WholeVhost {
+    const KIND: SourceKind = SourceKind::Vhost;
+
+    fn subject(&self) -> Subject {
+        Subject::Vhost(self.0.clone())
+    }
+
+    async fn ask(&self, api: &Api, host: &HostName) -> Result<Payload, SourceFailure> {
+        let vhost = encoded(self.0.0.raw());
+        let ask = async |path: String| {
+            let asked = api.get_within(host, &path, Self::KIND.spec().limit, None);
+            expect_ok(api.unless_held_up(host, asked).await?)
+        };
+        let (queues, counts, exchanges, bindings) = tokio::join!(
+            ask(format!("queues/{vhost}?columns={COUNTS},{DETAILS}")),
+            ask(format!(
+                "queues/{vhost}?disable_stats=true&enable_queue_totals=true&columns={COUNTS}"
+            )),
+            ask(format!(
+                "exchanges/{vhost}?disable_stats=true&columns=name,type,arguments,policy"
+            )),
+            ask(format!(
+                "bindings/{vhost}?columns=source,destination,destination_type,routing_key,arguments"
+            )),
+        );
+        let mut queues = parse_aside(queues?, rows::vhost_queues).await?;
+        let counts: BTreeMap<_, _> = parse_aside(counts?, rows::vhost_queues)
+            .await?
+            .into_iter()
+            .collect();
+        update(&mut queues, &counts);
+        let report = VhostReport {
+            queues,
+            exchanges: rows::exchanges(&exchanges?)?,
+            bindings: parse_aside(bindings?, rows::bindings).await?,
+        };
+        if report.exchanges.is_empty() {
+            let text = format!("the broker shows no exchange of vhost {}", self.0);
+            return Err(SourceFailure::new(FailureKind::Forbidden, text));
+        }
+        Ok(Payload::Vhost(report))
+    }
+}
+
+/// Replaces statistics, which are up to ten seconds old, by what the queues have just said. Messages
+/// that came since are taken to be as large as the others.
+fn update(queues: &mut [(QueueName, QueueReport)], counts: &BTreeMap<QueueName, QueueReport>) {
+    for (name, report) in queues {
+        let Some((counted, messages)) = counts
+            .get(name)
+            .and_then(|it| Some((it, it.figures.messages?)))
+        else {
+            continue;
+        };
+        report.facts.policy.clone_from(&counted.facts.policy);
+        report.figures = QueueFigures {
+            bytes: Contents(report.figures).all().part(messages).bytes,
+            consumers: report.figures.consumers,
+            ..counted.figures
+        };
+    }
+}
