@@ -298,7 +298,7 @@ questions! { model, now;
     QueuePurged as queue_purged { vhost: VhostName, queue: QueueName, from: u64 }
         ("few of the {from} messages are left in {queue} of vhost {vhost}")
         into [Subject::queue(vhost, queue)]
-        about [], needs ALONE, queue::of(model, vhost, queue, now, |row| queue::purged(row, *from, model.series(now)));
+        about [], needs MANAGEMENT, queue::of(model, vhost, queue, now, |row| queue::purged(row, *from, model.series(now)));
     /// `had` is how many messages both held before.
     QueueMoved as queue_moved { vhost: VhostName, from: QueueName, to: QueueName, count: u64, had: (u64, u64) }
         ("in vhost {vhost}, {to} has got {count} more messages, or {from} has {count} fewer")

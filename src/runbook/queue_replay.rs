@@ -8,9 +8,9 @@ use super::prelude::*;
 use super::queue::{QUEUES, named};
 use crate::action::{ReplayInto, Selection};
 use crate::invocation::messages::Destination;
-use crate::model::fate::Outcome;
 use crate::model::fate::replay::Audience;
 use crate::model::fate::topology::{Load, Queue, Topology};
+use crate::model::fate::{Fate, Outcome};
 
 pub(super) static REPLAY: RunbookSpec = RunbookSpec {
     name: "queue-replay",
@@ -96,7 +96,15 @@ pub(super) fn plan(
     // Without consent the run stops short of every loss, so the plan names none.
     let mut outcome = Outcome(outcomes.into_iter().flat_map(|it| it.0).collect());
     let accepted = match consent {
-        Consent::Given => loss::queues(outcome.misfits()),
+        // A queue that rejects a letter is still watched: other queues, or its dead-letter exchange,
+        // would get a copy of a letter that stays.
+        Consent::Given => {
+            let rejecting = outcome.misfits().filter(|it| it.fate == Fate::Rejected);
+            let (rejecting, mut queues) =
+                (loss::queues(rejecting), loss::queues(outcome.misfits()));
+            queues.retain(|name| !rejecting.contains(name));
+            queues
+        }
         Consent::Withheld => {
             let misfits = loss::queues(outcome.misfits());
             outcome

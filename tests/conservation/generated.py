@@ -153,9 +153,6 @@ def replay(random: Random, vhost: Vhost) -> Trial:
             if crowded == "other":
                 # No binding shows that the keys of a CC header belong together.
                 result.answer = Answer.OPEN if way == "CC" else answer_for(other)
-                # If one queue rejects a message, the others have it all the same.
-                result.accepts_loss &= other.drops
-            result.accepts_loss &= own.drops
     if into == "exchange" and way in ("BCC", "unbound"):
         is_plain = way == "BCC" and not crowded
         result.answer, result.also_bound = Answer.PARTIAL if is_plain else Answer.OPEN, ()
@@ -258,6 +255,8 @@ def new_limits(random: Random, vhost: Vhost, content: list[Shape]) -> tuple[Sett
         vhost.queue("spill", settings={"max-length": 2})
         vhost.publish("spill", plain(2))
         vhost.bind("spill", "to-spill")
+        # What is pushed out of another queue is a side effect, whoever wrote the limit.
+        return definition, Answer.LOSSY if key == "expires" else Answer.REFUSED
     return definition, Answer.LOSSY
 
 
@@ -277,8 +276,9 @@ def policy(random: Random, vhost: Vhost) -> Trial:
     vhost.queue("source", queue_type(random), random.choice([{}, {}, {"max-length": 70_000}]))
     vhost.publish("source", content)
     if change == "set":
-        answer = Answer.SAFE if answer is Answer.SAFE else Answer.DELIBERATE
+        answer = answer if answer in (Answer.SAFE, Answer.REFUSED) else Answer.DELIBERATE
         return trial.set_policy(vhost, pattern, definition, answer)
+    answer = Answer.LOSSY if answer is Answer.REFUSED else answer
     result = (trial.clear_policy(vhost, answer) if change == "clear"
               else trial.set_policy(vhost, "^nothing$", {"max-length": 100_000}, answer))
     return replace(result, accepts_loss=random.random() < 0.6)

@@ -178,6 +178,14 @@ def replay_through_a_fanout_with_a_queue_that_rejects(vhost: Vhost) -> Trial:
 
 
 @situation()
+def replay_with_consent_into_a_queue_that_rejects_and_dead_letters(vhost: Vhost) -> Trial:
+    """A rejected letter would stay, and come back as a dead letter too."""
+    settings = {"max-length": 5, "overflow": "reject-publish-dlx"}
+    bound_for, _ = letters(vhost, "direct", plain(8), settings)
+    return replace(trial.replay(bound_for, "exchange", Answer.REFUSED), accepts_loss=True)
+
+
+@situation()
 def replay_what_came_by_bcc(vhost: Vhost) -> Trial:
     bound_for, route = letters(vhost, "BCC", plain(3))
     other_queue(vhost, route, 0)
@@ -267,6 +275,14 @@ def clear_a_policy_with_the_loss_accepted(vhost: Vhost) -> Trial:
 @situation()
 def clear_a_policy_above_one_that_does_not_match(vhost: Vhost) -> Trial:
     return fallback(vhost, "^(?!source)", Answer.SAFE)
+
+
+@situation()
+def clear_a_policy_above_one_that_rejects(vhost: Vhost) -> Trial:
+    """A classic queue applies the new limit while it still drops its oldest messages."""
+    result = fallback(vhost, "^source$", Answer.LOSSY)
+    vhost.policy("low", "^source$", {"max-length": 1, "overflow": "reject-publish"})
+    return result
 
 
 def held_dead_letters(vhost: Vhost) -> None:

@@ -74,7 +74,10 @@ fn planned(cluster: &Cluster, action: &Action) -> Result<Plan, Refusal> {
 #[case(r#"{"max-length":10}"#, Some("30 messages will be dropped"))]
 #[case(r#"{"max-length":40}"#, None)]
 #[case(r#"{"max-length":40,"overflow":"reject-publish"}"#, None)]
-#[case(r#"{"max-length":10,"overflow":"reject-publish"}"#, None)]
+#[case(
+    r#"{"max-length":10,"overflow":"reject-publish"}"#,
+    Some("before a new overflow mode")
+)]
 #[case(r#"{"max-length-bytes":5}"#, Some("orders: it holds at most 5 B"))]
 #[case(
     r#"{"expires":60000}"#,

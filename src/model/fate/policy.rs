@@ -138,6 +138,33 @@ fn rests_on_statistics(was: &Settings, is: &Settings) -> bool {
     is.max_bytes.is_some() || (is.kind != Kind::Classic && (is.discards() || is_held(was)))
 }
 
+/// Adds what happens to the messages that exceed the new limits of a queue.
+fn cut_to_limits<'a>(forecast: &mut Forecast<'a>, old: &Settings, is: &'a Queue) {
+    let (new, all) = (&is.settings, is.contents().all());
+    let is_lowered =
+        is_lower(old.max_length, new.max_length) || is_lower(old.max_bytes, new.max_bytes);
+    let Some(mut excess) = excess(new, all) else {
+        return;
+    };
+    let drops = |it: &Settings| it.overflow == Overflow::DropHead;
+    // A classic queue applies its limits before its overflow mode, which is `drop-head` when it starts
+    // (`rabbit_amqqueue_process:process_args_policy`).
+    let is_cut_first = is_lowered && new.kind == Kind::Classic && !drops(new);
+    if is_cut_first && !drops(old) {
+        let cause = format!(
+            "{} keeps what exceeds its new limit, but drops it when its node restarts",
+            is.name()
+        );
+        let count = excess.load.messages;
+        forecast.outcome.note(is.name(), Fate::Kept, count, cause);
+    } else if is_cut_first || (drops(new) && (is_lowered || !drops(old))) {
+        if is_cut_first {
+            excess.cause += " (a classic queue applies a new limit before a new overflow mode)";
+        }
+        forecast.overflow(is, excess, Flow::new(all, Key::Any));
+    }
+}
+
 /// Adds what happens to the contents of a queue when it changes from `was` to `is`.
 fn apply<'a>(forecast: &mut Forecast<'a>, was: &Queue, is: &'a Queue) {
     let (old, new, all) = (&was.settings, &is.settings, is.contents().all());
@@ -145,14 +172,7 @@ fn apply<'a>(forecast: &mut Forecast<'a>, was: &Queue, is: &'a Queue) {
         return;
     }
     let flow = Flow::new(all, Key::Any);
-    let is_tighter = is_lower(old.max_length, new.max_length)
-        || is_lower(old.max_bytes, new.max_bytes)
-        || old.overflow != Overflow::DropHead;
-    if let Some(excess) =
-        excess(new, all).filter(|_| is_tighter && new.overflow == Overflow::DropHead)
-    {
-        forecast.overflow(is, excess, flow.clone());
-    }
+    cut_to_limits(forecast, old, is);
     let is_rerouted = old.dead_letter.is_some() && old.dead_letter != new.dead_letter;
     if new.ttl.is_some() && (is_lower::<Duration>(old.ttl, new.ttl) || is_rerouted) {
         forecast.expire(is, &flow);

@@ -205,16 +205,23 @@ fn only_a_limit_that_the_operator_wrote_is_intended() {
     assert_eq!(departures(&written.side_effects), []);
 }
 
+/// A limit of one message takes over, which rejects what exceeds it.
 #[rstest]
-#[case(Classic, &[("orders", Dropped, 99)])]
-#[case(Quorum, &[])]
-fn the_overflow_argument_of_a_classic_queue_wins(
+#[case::the_limit_comes_first(Classic, json!({}), "drop-head", true)]
+#[case::it_rejected_before(Classic, json!({}), "reject-publish", false)]
+#[case::its_argument_wins(Classic, json!({"x-overflow": "drop-head"}), "reject-publish", true)]
+#[case::the_policy_wins(Quorum, json!({"x-overflow": "drop-head"}), "drop-head", false)]
+fn only_a_queue_that_rejects_in_time_keeps_its_excess(
     #[case] kind: QueueType,
-    #[case] expected: &[(&str, Fate, u64)],
+    #[case] arguments: Value,
+    #[case] before: &str,
+    #[case] drops: bool,
 ) {
-    let orders = queue("orders", kind, 100, json!({"x-overflow": "drop-head"}));
-    let rejects = json!({"max-length": 1, "overflow": "reject-publish"});
-    let cleared = changed(&orders, (&rejects, &json!({"max-length": 1000})), None);
+    let orders = queue("orders", kind, 100, arguments);
+    let low = json!({"max-length": 1, "overflow": "reject-publish"});
+    let high = json!({"max-length": 1000, "overflow": before});
+    let cleared = changed(&orders, (&low, &high), None);
+    let expected = Vec::from_iter(drops.then_some(("orders", Dropped, 99)));
     assert_eq!(departures(&cleared.side_effects), expected);
 }
 
