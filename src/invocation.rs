@@ -1,8 +1,9 @@
 //! Owns the commands that may be run on a host, as typed argv. `Read` and `Change` are different
 //! types, so that a poller can never hold a command that changes anything.
 //!
-//! There is no constructor from free text and no shell: every argument is a constant or a validated
-//! name. From this crate it uses only the model's names, node types and policies.
+//! There is no constructor from free text. Many commands are `sh` scripts that are built into rmqtop;
+//! values reach them as arguments or on standard input. The types cannot see into a script: that a
+//! `Read` script only reads rests on review and tests.
 
 pub mod api;
 mod argv;

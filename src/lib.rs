@@ -1,5 +1,13 @@
 //! rmqtop: a terminal console for a highly available RabbitMQ cluster, the HAProxy pair in front
-//! of it, and the keepalived VIP in front of those.
+//! of it, and the keepalived VIP in front of those. The manual is in `docs/`.
+//!
+//! # Compatibility
+//!
+//! 1. **Interfaces keep working** in every later release: commands, flags, exit codes, configuration
+//!    keys, JSON fields, ids, and public Rust paths and signatures. JSON gains fields and public enums
+//!    gain variants, so match them with a wildcard arm. Correcting a wrong result is not a break.
+//! 2. **Stored data opens whole** in every later release, unchanged or through a tested migration:
+//!    journals (also those on hosts), configuration, themes, state files and saved definitions.
 //!
 //! # The house
 //!
@@ -86,7 +94,7 @@
 //! - **source**: a kind of question put to one host, or to any node for the whole cluster.
 //! - **observation**: what a source saw once, or why it saw nothing.
 //! - **reading**: the last good value of a source, with its age and the failures since.
-//! - **model**: all that is known; changed by `apply` only.
+//! - **model**: all that is known; observations enter it through `apply`.
 //! - **finding**: something that is wrong, with subject, evidence, causes, and remedy.
 //! - **change**: a difference between two looks at the model; **timeline**: those of this session.
 //! - **action**: something an operator can ask for; **tier**: how much harm it can do.
@@ -104,6 +112,8 @@
 //!   HAProxy's backend that leads to a member.
 //! - **front**: HAProxy or keepalived; **balancer**: one HAProxy; **path**: the route of clients from the
 //!   VIP through a balancer and a server to a member.
+//! - **the article**: the tutorial whose three-host cluster is the reference deployment of the demo,
+//!   the lab and many tests; `docs/procedures.md` describes and cites it.
 //! - **pane**: a screen of the console; **modal**: a dialog on top of it; **role**: what a colour means.
 
 pub mod action;

@@ -1,5 +1,6 @@
 //! Owns everything that is known about the cluster: the declared inventory and the readings of
-//! every source. `Model::apply` is its only mutation. Pure: no I/O, no clock, no drawing.
+//! every source. Observations enter through `Model::apply`; callers set what no source reports, such
+//! as facts from the journal, in its public fields. Pure: no I/O, no clock, no drawing.
 
 pub mod alarm;
 pub mod balancer;

@@ -1,5 +1,5 @@
 //! Runs commands on this machine, for hosts with `ssh = "local"`. The traits and limits are the
-//! same as for SSH; no shell is involved.
+//! same as for SSH; the argv is executed directly, not through a login shell.
 
 use super::channel::Channel;
 use super::hold::{self, Hold, HoldError};

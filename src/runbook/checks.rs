@@ -19,7 +19,7 @@ use crate::invocation::api::{ADMINISTRATORS, POLICYMAKERS};
 /// A preflight check that runs before a plan is offered.
 #[derive(Debug, Clone, Copy)]
 pub struct Check {
-    /// `P1` to `P19` match the ids in the operations reference.
+    /// Its id in plans, journals and `rmqtop explain`.
     pub id: &'static str,
     /// The condition, worded as a statement.
     pub title: &'static str,

@@ -1,4 +1,4 @@
-//! Owns the names of the members that a starting node waits for (rule D8 of the reference).
+//! Owns the names of the members that a starting node waits for (rule D8, reported as N1).
 
 use crate::model::Model;
 use crate::model::broker::MetadataStore;
