@@ -1,4 +1,5 @@
-//! The README's tables match the program, its commands work, and it stays short.
+//! The README and the manual stay short and true: their tables match the program, their links lead
+//! somewhere, and their commands work.
 
 #![expect(
     clippy::unwrap_used,
@@ -6,104 +7,268 @@
     reason = "a test fails by panicking"
 )]
 
-use clap::CommandFactory;
+use clap::error::ErrorKind;
+use clap::{CommandFactory, Parser};
 use rmqtop::action::Runbook;
 use rmqtop::app::command::{COMMANDS, Group};
 use rmqtop::cli::Cli;
-use rmqtop::findings::{CHECKS, explanations};
+use rmqtop::findings::explanations;
 use rmqtop::lint;
 use rmqtop::runbook::checks;
 use rmqtop::view::pane::PANES;
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use strum::IntoEnumIterator;
 
-const README: &str = include_str!("../README.md");
+fn read(path: impl AsRef<Path>) -> String {
+    fs::read_to_string(path).unwrap()
+}
 
-/// The lines of a section, by its heading.
-fn section(heading: &str) -> &'static str {
-    let (_, rest) = README.split_once(&format!("\n## {heading}\n")).unwrap();
-    rest.split("\n## ").next().unwrap()
+fn manual() -> Vec<PathBuf> {
+    let pages = fs::read_dir("docs").unwrap();
+    pages.map(|entry| entry.unwrap().path()).collect()
+}
+
+/// Every page that users read.
+fn pages() -> Vec<PathBuf> {
+    let others = ["README.md", "CHANGELOG.md", "screenshots/README.md"];
+    [others.map(PathBuf::from).to_vec(), manual()].concat()
+}
+
+/// What rmqtop prints for these arguments.
+fn output(words: &[&str]) -> String {
+    let output = Command::new(env!("CARGO_BIN_EXE_rmqtop"))
+        .args(words)
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{words:?}");
+    String::from_utf8(output.stdout).unwrap()
 }
 
 #[test]
 fn the_readme_is_short() {
-    assert!(README.lines().count() <= 250, "{}", README.lines().count());
+    let readme = read("README.md");
+    assert!(readme.lines().count() <= 120, "{}", readme.lines().count());
+    for line in readme.lines() {
+        assert!(line.chars().count() <= 120, "{line}");
+    }
 }
 
-/// The tables of the README that are generated from the program, by their headings.
-fn tables() -> [(&'static str, String); 3] {
-    let keys = Group::iter().map(|group| {
-        let panes = PANES.iter().map(|spec| &spec.pane.command);
-        let commands = panes.chain(COMMANDS).filter(|spec| spec.group == group);
-        let names = commands.map(|spec| {
-            if spec.chords.is_empty() {
-                return format!("`:{}`", spec.name);
-            }
-            let chords: Vec<String> = spec.chords.iter().map(|key| format!("`{key}`")).collect();
-            format!("{} {}", chords.join(" or "), spec.name)
-        });
-        [
-            group.title().to_owned(),
-            names.collect::<Vec<_>>().join(", "),
-        ]
-    });
-    let runbooks = Runbook::iter().map(Runbook::spec).map(|spec| {
-        let usage = spec.usage().replace('|', "\\|");
-        [format!("`{usage}`"), spec.about()]
-    });
-    // The checks with a single finding share the last row.
-    let all = CHECKS.iter().map(|check| check.finds.to_vec());
-    let (single, mut rows): (Vec<_>, Vec<_>) = all.partition(|finds| finds.len() == 1);
-    rows.push(single.concat());
-    let findings = rows.iter().map(|finds| {
-        let found = finds
-            .iter()
-            .map(|it| (it.id, format!("{} ({})", it.title, it.id)));
-        let (ids, words): (Vec<&str>, Vec<String>) = found.unzip();
-        [ids.join(", "), words.join("; ")]
-    });
-    [
-        ("Use", table(["what for", "keys and their commands"], keys)),
-        ("Runbooks", table(["runbook", "what it does"], runbooks)),
-        (
-            "What it finds",
-            table(["finding", "what is wrong"], findings),
-        ),
-    ]
+#[test]
+fn the_changelog_of_the_first_release_is_short() {
+    let changelog = read("CHANGELOG.md");
+    let (_, first) = changelog.split_once("\n## 0.1.0").unwrap();
+    assert!(first.lines().count() <= 30, "{}", first.lines().count());
 }
 
-fn table(head: [&str; 2], rows: impl Iterator<Item = [String; 2]>) -> String {
-    let rows = rows.map(|[first, second]| format!("| {first} | {second} |\n"));
-    let head = format!("| {} | {} |\n|---|---|\n", head[0], head[1]);
+#[test]
+fn the_readme_lists_every_page_of_the_manual() {
+    let readme = read("README.md");
+    for page in manual() {
+        let link = format!("]({}) |", page.display());
+        assert!(readme.contains(&link), "{}", page.display());
+    }
+}
+
+/// `text` as a cell of a table. Only its code spans are Markdown.
+fn cell(text: &str) -> String {
+    let (mut cell, mut is_code) = (String::new(), false);
+    for c in text.chars() {
+        is_code ^= c == '`';
+        if c == '|' || !is_code && "\\<*~$".contains(c) {
+            cell.push('\\');
+        }
+        cell.push(c);
+    }
+    cell.replace('\n', "<br>")
+}
+
+fn table<const N: usize>(head: [&str; N], rows: impl Iterator<Item = [String; N]>) -> String {
+    let rows = rows.map(|row| format!("| {} |\n", row.map(|text| cell(&text)).join(" | ")));
+    let head = format!("| {} |\n{}|\n", head.join(" | "), "|---".repeat(N));
     head + &rows.collect::<Vec<_>>().concat()
 }
 
-/// `text`, with the first table below `heading` replaced by `table`.
-fn with_table(text: &str, heading: &str, table: &str) -> String {
-    let section = text.find(&format!("\n## {heading}\n")).unwrap();
-    let begin = section + text[section..].find("\n| ").unwrap() + 1;
-    let end = begin + text[begin..].find("\n\n").unwrap() + 1;
-    format!("{}{table}{}", &text[..begin], &text[end..])
+fn sections(parts: impl Iterator<Item = (String, String)>) -> String {
+    let parts = parts.map(|(heading, body)| format!("### {heading}\n\n{body}"));
+    parts.collect::<Vec<_>>().join("\n")
+}
+
+fn keys() -> String {
+    sections(Group::iter().map(|group| {
+        let panes = PANES.iter().map(|spec| &spec.pane.command);
+        let commands = panes.chain(COMMANDS).filter(|spec| spec.group == group);
+        let rows = commands.map(|spec| {
+            let chords: Vec<String> = spec.chords.iter().map(|key| format!("`{key}`")).collect();
+            let name = format!("`:{}`", spec.name);
+            [chords.join(", "), name, spec.doc.to_owned()]
+        });
+        let head = ["keys", "command", "what it does"];
+        (group.title().to_owned(), table(head, rows))
+    }))
+}
+
+fn commands() -> String {
+    let cli = Cli::command();
+    let commands = cli.get_subcommands().map(|sub| {
+        let about = sub.get_about().unwrap().to_string();
+        [format!("`{}`", sub.get_name()), about]
+    });
+    let options = cli.get_arguments().map(|arg| {
+        let help = arg.get_help().unwrap().to_string();
+        [format!("`--{}`", arg.get_long().unwrap()), help]
+    });
+    let commands = table(["subcommand", "what it does"], commands);
+    let options = table(["common option", "meaning"], options);
+    format!("{commands}\n{options}")
+}
+
+fn runbooks() -> String {
+    let specs = || Runbook::iter().map(Runbook::spec);
+    let groups: BTreeSet<_> = specs().map(|spec| spec.group).collect();
+    sections(groups.into_iter().map(|group| {
+        let rows = specs().filter(|spec| spec.group == group);
+        let rows = rows.map(|spec| [format!("`{}`", spec.usage()), spec.about()]);
+        let head = ["runbook", "what it does"];
+        (group.title().to_owned(), table(head, rows))
+    }))
+}
+
+/// A table whose first column is an id, with `N2` before `N10`.
+fn by_id(head: [&str; 3], rows: impl Iterator<Item = [String; 3]>) -> String {
+    let mut rows: Vec<_> = rows.collect();
+    rows.sort_by_key(|[id, ..]| {
+        let (letters, number) = id.split_at(id.find(char::is_numeric).unwrap());
+        (letters.to_owned(), number.parse::<u32>().unwrap())
+    });
+    table(head, rows.into_iter())
+}
+
+fn findings() -> String {
+    let rows = explanations().map(|it| [it.id, it.title, it.next].map(str::to_owned));
+    by_id(["id", "what is wrong", "what to do"], rows)
+}
+
+fn lints() -> String {
+    let rows = lint::rules::ALL.iter().map(|rule| {
+        let severity = format!("{:?}", rule.severity).to_lowercase();
+        [rule.id.to_owned(), severity, rule.title.to_owned()]
+    });
+    by_id(["id", "severity", "what is wrong"], rows)
+}
+
+fn preflight() -> String {
+    let rows = checks::ALL.iter().map(|check| {
+        let otherwise = match check.severity {
+            checks::Severity::Forbids => "refuses",
+            checks::Severity::Warns => "warns",
+        };
+        [check.id, check.title, otherwise].map(str::to_owned)
+    });
+    by_id(["id", "what must hold", "otherwise"], rows)
+}
+
+/// The keys that have no comment in the example configuration.
+const UNCOMMENTED: [(&str, &str); 4] = [
+    ("username", "The user that it logs in as."),
+    ("id", "The id of the finding or lint."),
+    ("reason", "Why it is accepted."),
+    ("pause", "Likewise for any other command."),
+];
+
+/// The key in `key = value`, also if the line is commented out.
+fn key_of(line: &str) -> Option<&str> {
+    let (key, _) = line.trim_start_matches("# ").split_once(" = ")?;
+    let is_key = key.chars().all(|c| c.is_ascii_lowercase() || c == '_');
+    is_key.then_some(key)
+}
+
+/// One paragraph of the example configuration: its TOML table, if it opens one, and its keys with
+/// their comments. Keys that are alternatives share a row.
+fn config_table(paragraph: &str) -> Option<(String, String)> {
+    let (mut heading, mut intro) = ("Top level".to_owned(), String::new());
+    let (mut rows, mut comment) = (Vec::<[String; 2]>::new(), Vec::new());
+    for line in paragraph.lines() {
+        if line.starts_with('[') {
+            heading = format!("`{line}`");
+            if !comment.is_empty() {
+                intro = cell(&comment.join(" ")) + "\n\n";
+            }
+        } else if let Some(key) = key_of(line) {
+            let (example, words) = (line.trim_start_matches("# "), comment.join(" "));
+            let continues = words.starts_with('…') || words.is_empty() && line.starts_with('#');
+            if continues {
+                let [keys, meaning] = rows.last_mut().unwrap();
+                *keys = format!("{keys}\n`{example}`");
+                *meaning =
+                    meaning.trim_end_matches(" …").to_owned() + words.trim_start_matches('…');
+            } else if words.is_empty() {
+                let (_, words) = UNCOMMENTED.iter().find(|(name, _)| *name == key)?;
+                rows.push([format!("`{example}`"), (*words).to_owned()]);
+            } else {
+                rows.push([format!("`{example}`"), words]);
+            }
+        } else {
+            comment.push(line.trim_start_matches("# "));
+            continue;
+        }
+        comment.clear();
+    }
+    let is_empty = rows.is_empty();
+    let body = intro + &table(["key and example", "meaning"], rows.into_iter());
+    (!is_empty).then_some((heading, body))
+}
+
+/// From `rmqtop init --example`, which another test compares with the keys that are accepted.
+fn configuration() -> String {
+    let example = output(&["init", "--example"]);
+    let made = sections(example.split("\n\n").filter_map(config_table));
+    // The example's second host only repeats keys, without comments.
+    for key in example.lines().filter_map(key_of) {
+        assert!(
+            made.contains(&format!("`{key} = ")),
+            "{key} needs a comment"
+        );
+    }
+    made
 }
 
 /// Set `RMQTOP_BLESS=1` to regenerate the tables.
 #[test]
 fn the_tables_match_the_program() {
-    let made = tables()
-        .iter()
-        .fold(README.to_owned(), |text, (heading, table)| {
-            with_table(&text, heading, table)
-        });
-    if std::env::var_os("RMQTOP_BLESS").is_some() {
-        fs::write("README.md", made).unwrap();
-        return;
+    let mut stale = Vec::new();
+    for (page, name, made) in [
+        ("console", "keys", keys()),
+        ("commands", "commands", commands()),
+        ("runbooks", "runbooks", runbooks()),
+        ("findings", "findings", findings()),
+        ("lints", "lints", lints()),
+        ("checks", "checks", preflight()),
+        ("configuration", "configuration", configuration()),
+    ] {
+        let path = format!("docs/{page}.md");
+        let (text, mark) = (read(&path), format!("<!-- generated: {name} -->\n"));
+        let (before, rest) = text.split_once(&mark).unwrap();
+        let after = &rest[rest.find("<!-- end -->").unwrap()..];
+        let made = format!("{before}{mark}\n{made}\n{after}");
+        if made == text {
+            continue;
+        }
+        if std::env::var_os("RMQTOP_BLESS").is_some() {
+            // Other tests read the page meanwhile.
+            let file = tempfile::NamedTempFile::new_in(".").unwrap();
+            fs::write(&file, made).unwrap();
+            fs::set_permissions(&file, fs::metadata(&path).unwrap().permissions()).unwrap();
+            file.persist(&path).unwrap();
+        } else {
+            stale.push(path);
+        }
     }
-    assert_eq!(
-        README, made,
-        "RMQTOP_BLESS=1 cargo test --test readme makes the tables anew"
+    assert!(
+        stale.is_empty(),
+        "{stale:?}: RMQTOP_BLESS=1 cargo test --test readme makes the tables anew"
     );
 }
 
@@ -131,7 +296,7 @@ fn sources(folder: &Path, all: &mut String) {
     }
 }
 
-/// Every id that a check can report needs an explanation, or the README would miss it. No other id
+/// Every id that a check can report needs an explanation, or the manual would miss it. No other id
 /// may have one.
 #[test]
 fn every_finding_is_explained_and_no_id_is_used_twice() {
@@ -149,56 +314,111 @@ fn every_finding_is_explained_and_no_id_is_used_twice() {
     assert_eq!(ids.len(), distinct.len(), "{ids:?}");
 }
 
+/// The anchor that GitHub gives a heading.
+fn anchor(heading: &str) -> String {
+    let words = heading.trim_start_matches('#').trim().to_lowercase();
+    let is_kept = |c: &char| c.is_alphanumeric() || " -_".contains(*c);
+    let kept: String = words.chars().filter(is_kept).collect();
+    kept.replace(' ', "-")
+}
+
+#[test]
+fn every_relative_link_leads_somewhere() {
+    let mut broken = Vec::new();
+    for page in pages() {
+        let text = read(&page);
+        let links = text.split("](").skip(1);
+        let links = links.map(|rest| rest.split(')').next().unwrap());
+        for link in links.filter(|link| !link.starts_with("https://")) {
+            let (file, fragment) = link.split_once('#').unwrap_or((link, ""));
+            let target = match file {
+                "" => page.clone(),
+                file => page.parent().unwrap().join(file),
+            };
+            let is_it = |line: &str| line.starts_with('#') && anchor(line) == fragment;
+            if !target.exists() || !fragment.is_empty() && !read(target).lines().any(is_it) {
+                broken.push(format!("{}: {link}", page.display()));
+            }
+        }
+    }
+    assert!(broken.is_empty(), "{broken:#?}");
+}
+
+/// The lines in the `sh` blocks of a page, without their comments.
+fn shell_lines(text: &str) -> impl Iterator<Item = &str> {
+    let blocks = text.split("```sh\n").skip(1);
+    let lines = blocks.flat_map(|block| block.split("```").next().unwrap().lines());
+    let lines = lines.map(|line| line.split(" #").next().unwrap().trim());
+    lines.filter(|line| !line.is_empty())
+}
+
+/// How the command line parser takes this line, up to its first pipe; `None` if it is not a call of
+/// rmqtop. It knows only single quotes.
+fn parsed(line: &str) -> Option<Result<(), ErrorKind>> {
+    let line = line.replace("cargo run -- ", "rmqtop ");
+    let call = line.split(" | ").next().unwrap();
+    let mut words = Vec::new();
+    for (at, part) in call.split('\'').enumerate() {
+        match at % 2 {
+            0 => words.extend(part.split_whitespace()),
+            _ => words.push(part),
+        }
+    }
+    let parse = || match Cli::try_parse_from(&words) {
+        Err(error) if error.kind() != ErrorKind::DisplayHelp => Err(error.kind()),
+        Ok(_) | Err(_) => Ok(()),
+    };
+    (words.first() == Some(&"rmqtop")).then(parse)
+}
+
+/// Both in `sh` blocks and in code spans.
+#[test]
+fn every_call_of_rmqtop_is_a_valid_command_line() {
+    let (mut valid, mut invalid) = (0, Vec::new());
+    for page in pages() {
+        let text = read(&page);
+        let prose = text.split("```").step_by(2);
+        let spans = prose.flat_map(|prose| prose.split('`').skip(1).step_by(2));
+        for line in shell_lines(&text).chain(spans) {
+            match parsed(line) {
+                Some(Ok(())) => valid += 1,
+                Some(Err(kind)) => invalid.push(format!("{}: {line}: {kind}", page.display())),
+                None => {}
+            }
+        }
+    }
+    assert!(invalid.is_empty(), "{invalid:#?}");
+    assert!(valid > 100, "only {valid} calls were found");
+}
+
 /// Commands of the README that are not run here, and why.
 const NOT_RUN: [(&str, &str); 12] = [
     (
-        "cargo run --release -- demo",
+        "cargo run -- demo",
         "a console; the tests of the demo and of the terminal run it",
     ),
     ("./tests/run", "it runs this test"),
-    (
-        "cargo run --release -- demo --scenario node-down",
-        "a console",
-    ),
-    (
-        "cargo run --release -- demo --scenario incident",
-        "a console",
-    ),
-    (
-        "tests/lab/open",
-        "it needs root and a terminal; the end-to-end tests use the same lab",
-    ),
-    (
-        "tests/lab/lab ssh rabbit-node3 rabbitmqctl stop_app",
-        "the end-to-end tests do it",
-    ),
-    (
-        "tests/lab/lab kill rabbit-node2",
-        "the end-to-end tests do it",
-    ),
     (
         "cargo install --path . --locked",
         "a build of several minutes",
     ),
     ("tests/package", "tests/run does it"),
-    (
-        "rmqtop init root@192.168.0.12",
-        "the end-to-end tests do it",
-    ),
-    ("rmqtop init --example", "run below, by another name"),
-    (
-        "cargo run --release -- demo --list",
-        "run below, by another name",
-    ),
+    ("rmqtop init root@192.168.0.12", END_TO_END),
+    ("rmqtop", END_TO_END),
+    ("rmqtop monitor --rotate 20s", "a console"),
+    ("rmqtop check", END_TO_END),
+    ("rmqtop lint", END_TO_END),
+    ("rmqtop what-if rabbit-node1", END_TO_END),
+    ("rmqtop plan rolling-restart", END_TO_END),
+    ("rmqtop run rolling-restart --execute", END_TO_END),
 ];
+
+const END_TO_END: &str = "it needs a cluster; the end-to-end tests do it";
 
 #[test]
 fn every_command_is_run_or_explicitly_exempt() {
-    let blocks = README.split("\n```sh\n").skip(1);
-    let lines = blocks.flat_map(|block| block.split("\n```").next().unwrap().lines());
-    let listed: BTreeSet<&str> = lines
-        .map(|line| line.split(" #").next().unwrap().trim())
-        .collect();
+    let readme = read("README.md");
+    let listed: BTreeSet<&str> = shell_lines(&readme).collect();
     let known: BTreeSet<&str> = NOT_RUN.iter().map(|(command, _)| *command).collect();
     assert_eq!(listed, known);
     for words in [
@@ -207,29 +427,25 @@ fn every_command_is_run_or_explicitly_exempt() {
         &["man"],
         &["--version"],
     ] {
-        let output = Command::new(env!("CARGO_BIN_EXE_rmqtop"))
-            .args(words)
-            .output()
-            .unwrap();
-        assert!(output.status.success(), "{words:?}");
-        assert!(!output.stdout.is_empty(), "{words:?}");
+        assert!(!output(words).is_empty(), "{words:?}");
     }
 }
 
 /// The table of subcommands is complete.
 #[test]
 fn every_subcommand_is_named() {
-    let command = Cli::command();
-    let table = section("Use").split("```").nth(1).unwrap();
-    for sub in command.get_subcommands().map(clap::Command::get_name) {
-        assert!(table.contains(sub), "{sub}");
+    let page = read("docs/commands.md");
+    for sub in Cli::command().get_subcommands() {
+        let name = sub.get_name();
+        assert!(page.contains(&format!("| `{name}` |")), "{name}");
     }
 }
 
 /// The sample entry is a valid configuration.
 #[test]
 fn the_sample_configuration_is_valid() {
-    let text = section("Configure").split("```toml\n").nth(1).unwrap();
+    let page = read("docs/configuration.md");
+    let text = page.split("```toml\n").nth(1).unwrap();
     let text = text.split("```").next().unwrap();
     rmqtop::config::file::parse(Path::new("/etc/rmqtop.toml"), text).unwrap();
 }

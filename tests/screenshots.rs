@@ -1,6 +1,6 @@
 //! Draws the console in the important states, dark and light, as pictures under `screenshots/`. A
 //! picture that differs from the one in the repository is a failure: look at both, then accept the
-//! new one with `RMQTOP_BLESS=1`.
+//! new one with `RMQTOP_BLESS=1`. The README's animation is made and compared in the same way.
 
 #![expect(
     clippy::unwrap_used,
@@ -21,37 +21,50 @@ mod scene;
 mod stage;
 
 use plans::{kept, plan, refusal, run_events};
+use rmqtop::app::Setup;
+use rmqtop::app::effect::Effect;
 use rmqtop::app::msg::Msg;
-use rmqtop::executor::event::{RunEventKind, RunOutcome};
+use rmqtop::cli::demo::{Demo, DemoArgs};
+use rmqtop::engine::Engine;
+use rmqtop::executor::event::{RunEvent, RunEventKind, RunOutcome};
 use rmqtop::executor::record::{RunNews, Writer};
+use rmqtop::guard::Mode;
 use rmqtop::model::message::{Body, Death, Looked, Message};
-use rmqtop::model::name::{QueueName, VhostName};
-use rmqtop::model::observation::{Observation, Payload};
+use rmqtop::model::name::{QueueName, RunId, VhostName};
+use rmqtop::model::observation::{Observation, Payload, SourceKind};
 use rmqtop::model::text::Shown;
 use rmqtop::model::vrrp::Daemon;
+use rmqtop::sim::scenario::Scenario;
+use rmqtop::sim::world::{Event, Release};
 use rmqtop::view::glyphs::Charset;
-use rmqtop::view::picture::svg;
+use rmqtop::view::picture::{svg, text};
 use rmqtop::view::theme::Theme;
 use rmqtop::view::theme::color::Depth;
 use scene::{Scene, Vip, addresses, keepalived};
 use stage::Stage;
+use std::fmt::Write as _;
 use std::path::Path;
 use std::time::Duration;
 
+/// Whether the stored picture is this one; with `RMQTOP_BLESS`, stores it.
+fn is_stored(file: &str, svg: &str) -> bool {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("screenshots");
+    if std::env::var_os("RMQTOP_BLESS").is_some() {
+        std::fs::create_dir_all(&folder).unwrap();
+        std::fs::write(folder.join(file), svg).unwrap();
+    }
+    std::fs::read_to_string(folder.join(file)).is_ok_and(|stored| stored == svg)
+}
+
 /// Compares the screen with the stored picture, or stores it.
 fn shot(stage: &mut Stage, name: &str, (width, height): (u16, u16)) {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("screenshots");
     let mut faults = Vec::new();
     for theme in ["dark", "light"] {
         stage.theme = Theme::embedded(theme, Depth::TrueColor, Charset::Unicode).unwrap();
         let buf = stage.draw(width, height);
-        let svg = svg(&buf, &stage.theme);
-        let path = folder.join(format!("{name}-{theme}.svg"));
-        if std::env::var_os("RMQTOP_BLESS").is_some() {
-            std::fs::create_dir_all(&folder).unwrap();
-            std::fs::write(&path, svg).unwrap();
-        } else if std::fs::read_to_string(&path).ok().as_ref() != Some(&svg) {
-            faults.push(path.file_name().unwrap().to_owned());
+        let file = format!("{name}-{theme}.svg");
+        if !is_stored(&file, &svg(&buf, &stage.theme)) {
+            faults.push(file);
         }
     }
     assert!(
@@ -60,16 +73,19 @@ fn shot(stage: &mut Stage, name: &str, (width, height): (u16, u16)) {
     );
 }
 
-/// The console after replaying these recordings of the embedded cluster with active clients
-/// (`tests/demo`).
+/// A recording of the embedded cluster with active clients (`tests/demo`).
+fn recording(name: &str) -> Vec<Observation> {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/recorded");
+    let text = std::fs::read_to_string(folder.join(format!("{name}.jsonl"))).unwrap();
+    let lines = text.lines().map(|line| serde_json::from_str(line).unwrap());
+    lines.collect()
+}
+
+/// The console after replaying these recordings.
 fn recorded(names: &[&str]) -> Stage {
     let mut stage = Stage::on(&Scene::unseen());
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/recorded");
     for name in names {
-        let text = std::fs::read_to_string(folder.join(format!("{name}.jsonl"))).unwrap();
-        let lines = text.lines().map(|line| serde_json::from_str(line).unwrap());
-        let seen: Vec<Observation> = lines.collect();
-        for batch in seen.chunk_by(|one, next| one.at == next.at) {
+        for batch in recording(name).chunk_by(|one, next| one.at == next.at) {
             stage.now = batch[0].at;
             stage.sees(batch.to_vec());
         }
@@ -280,4 +296,165 @@ fn draws_the_list_of_runs() {
     stage.press("9 j j");
     shot(&mut stage, "runs", (120, 40));
     shot(&mut stage, "runs-80", (80, 24));
+}
+
+/// The screens of an animation, each with its caption and its time in seconds.
+#[derive(Default)]
+struct Film {
+    frames: Vec<(String, &'static str, u32)>,
+}
+
+impl Film {
+    /// The frame that is shown where nothing is animated.
+    const STILL: usize = 1;
+
+    /// Adds the screen, which must show `proof` of what the caption says.
+    #[track_caller]
+    fn add(&mut self, stage: &mut Stage, seconds: u32, caption: &'static str, proof: &str) {
+        let buf = stage.draw(100, 26);
+        assert!(text(&buf).contains(proof), "{caption}\n{}", text(&buf));
+        self.frames
+            .push((svg(&buf, &stage.theme), caption, seconds));
+    }
+
+    /// The frames stand side by side, and a CSS animation moves them past the window. It needs no
+    /// script, so it also plays in an `img` element.
+    fn svg(&self) -> String {
+        let (wide, high) = (870, 524);
+        let total: u32 = self.frames.iter().map(|(.., seconds)| seconds).sum();
+        let (mut keys, mut frames, mut begin) = (String::new(), String::new(), 0);
+        for (at, (screen, caption, seconds)) in self.frames.iter().enumerate() {
+            let (x, percent, number) = (at * wide, begin * 100 / total, at + 1);
+            writeln!(keys, "{percent}% {{ transform: translateX(-{x}px) }}").unwrap();
+            let text = format!(
+                r#"<text x="18" y="{}">{number}. {caption}</text>"#,
+                high - 14
+            );
+            let caption = format!(r##"<g font-family="sans-serif" fill="#fff">{text}</g>"##);
+            writeln!(
+                frames,
+                r#"<g transform="translate({x})">{screen}{caption}</g>"#
+            )
+            .unwrap();
+            begin += seconds;
+        }
+        let still = Self::STILL * wide;
+        format!(
+            r##"<svg xmlns="http://www.w3.org/2000/svg" width="{wide}" height="{high}" viewBox="0 0 {wide} {high}">
+<style>
+@keyframes play {{
+{keys}}}
+@media (prefers-reduced-motion: no-preference) {{ #film {{ animation: play {total}s step-end infinite }} }}
+</style>
+<rect width="100%" height="100%" rx="6" fill="#24405e"/>
+<g id="film" transform="translate(-{still})">
+{frames}</g>
+</svg>
+"##
+        )
+    }
+}
+
+/// Like `recorded`, with the demo's name in the header, as in its plans.
+fn recorded_demo(names: &[&str]) -> Stage {
+    let mut stage = recorded(names);
+    stage.app.setup = Setup {
+        color: Some("magenta".to_owned()),
+        ..Setup::new("DEMO", Mode::Operate)
+    };
+    stage
+}
+
+/// The demo in the state of the recording `app-stopped`.
+async fn demo_with_a_stopped_app() -> Demo {
+    let args = DemoArgs {
+        scenario: Scenario::Healthy,
+        release: Release::R43,
+        queues: None,
+        seed: 1,
+        list: false,
+    };
+    let demo = Demo::begin(&args).await.unwrap();
+    let cluster = &demo.simulation.stage;
+    cluster.with(|world| world.happen(&Event::AppStops(2)));
+    cluster.skip(Duration::from_secs(20));
+    demo.simulation.settled().await;
+    demo
+}
+
+/// Runs the plan that the console confirmed, and shows its events at a fixed pace. Waits are left
+/// out: their number depends on the speed of this machine.
+async fn execute(stage: &mut Stage, engine: &Engine, effects: Vec<Effect>) {
+    let Some(Effect::Execute { plan, confirmation }) = effects.into_iter().next() else {
+        panic!("nothing was confirmed")
+    };
+    let mut handle = engine.start(*plan, &Mode::Operate, &confirmation).unwrap();
+    let begun = stage.now.elapsed;
+    while let Some(RunEvent { mut what, .. }) = handle.next().await {
+        if matches!(what, RunEventKind::Waiting { .. }) {
+            continue;
+        }
+        if let RunEventKind::Announced { who, .. } = &mut what {
+            "anna@ops1".clone_into(who);
+        }
+        stage.ran(RunEvent {
+            run: RunId("20261122-140231-7f3a".to_owned()),
+            at: stage.now.wall,
+            elapsed: stage.now.elapsed.saturating_sub(begun),
+            what,
+        });
+        stage.passes(Duration::from_millis(400));
+    }
+    assert_eq!(handle.ended().await.unwrap(), RunOutcome::Done);
+}
+
+/// The last round of the recording `healthy`, as if seen now, without the sources that tell the time.
+fn healthy_again(stage: &mut Stage) {
+    let mut seen = recording("healthy");
+    let last = seen.last().unwrap().at;
+    let is_dated = |kind| matches!(kind, SourceKind::Machine | SourceKind::Logs);
+    seen.retain(|it| it.at == last && !is_dated(it.source.kind));
+    for observation in &mut seen {
+        observation.at = stage.now;
+    }
+    stage.sees(seen);
+}
+
+/// The console asks for the plan and confirms it; the demo's engine plans and runs it. The cluster's
+/// figures come from the recordings, because those of a live demo depend on the clock.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn animates_a_fault_and_its_repair() {
+    let mut film = Film::default();
+    let mut stage = recorded_demo(&["healthy"]);
+    film.add(&mut stage, 2, "All is well.", "nodes 3/3");
+    let mut stage = recorded_demo(&["healthy", "app-stopped"]);
+    let caption = "A broker stops. One finding names it, with its consequences below.";
+    film.add(&mut stage, 4, caption, "DOWN on both load balancers");
+    stage.press("tab enter");
+    film.add(&mut stage, 4, "tab, enter shows the evidence.", "Evidence");
+    stage.press("esc a");
+    let caption = "a lists the runbooks; the remedy is already selected.";
+    film.add(&mut stage, 3, caption, "▌ start-app");
+
+    let demo = demo_with_a_stopped_app().await;
+    let engine = demo.engine();
+    let Some(Effect::Plan { ticket, action }) = stage.press("enter").into_iter().next() else {
+        panic!("no plan was asked for")
+    };
+    let answer = Box::new(engine.plan(&action).await);
+    stage.update(Msg::Planned { ticket, answer });
+    stage.passes(Duration::from_secs(1));
+    let caption = "enter shows the plan: checks and commands. Nothing has changed yet.";
+    film.add(&mut stage, 4, caption, "start_app");
+    let effects = stage.press("y");
+    execute(&mut stage, &engine, effects).await;
+    healthy_again(&mut stage);
+    let caption = "y runs it. The other members confirm the result.";
+    film.add(&mut stage, 4, caption, "done after");
+    stage.press("esc");
+    film.add(&mut stage, 3, "The broker serves again.", "nodes 3/3");
+    assert!(
+        is_stored("repair.svg", &film.svg()),
+        "repair.svg differs from the screens; RMQTOP_BLESS=1 stores the new one"
+    );
 }
