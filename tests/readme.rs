@@ -202,8 +202,7 @@ fn config_table(paragraph: &str) -> Option<(String, String)> {
             if continues {
                 let [keys, meaning] = rows.last_mut().unwrap();
                 *keys = format!("{keys}\n`{example}`");
-                *meaning =
-                    meaning.trim_end_matches(" …").to_owned() + words.trim_start_matches('…');
+                *meaning = meaning.trim_end_matches(" …").to_owned() + words.trim_matches('…');
             } else if words.is_empty() {
                 let (_, words) = UNCOMMENTED.iter().find(|(name, _)| *name == key)?;
                 rows.push([format!("`{example}`"), (*words).to_owned()]);

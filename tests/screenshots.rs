@@ -21,7 +21,6 @@ mod scene;
 mod stage;
 
 use plans::{kept, plan, refusal, run_events};
-use rmqtop::app::Setup;
 use rmqtop::app::effect::Effect;
 use rmqtop::app::msg::Msg;
 use rmqtop::cli::demo::{Demo, DemoArgs};
@@ -355,16 +354,6 @@ impl Film {
     }
 }
 
-/// Like `recorded`, with the demo's name in the header, as in its plans.
-fn recorded_demo(names: &[&str]) -> Stage {
-    let mut stage = recorded(names);
-    stage.app.setup = Setup {
-        color: Some("magenta".to_owned()),
-        ..Setup::new("DEMO", Mode::Operate)
-    };
-    stage
-}
-
 /// The demo in the state of the recording `app-stopped`.
 async fn demo_with_a_stopped_app() -> Demo {
     let args = DemoArgs {
@@ -425,9 +414,9 @@ fn healthy_again(stage: &mut Stage) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn animates_a_fault_and_its_repair() {
     let mut film = Film::default();
-    let mut stage = recorded_demo(&["healthy"]);
+    let mut stage = recorded(&["healthy"]);
     film.add(&mut stage, 2, "All is well.", "nodes 3/3");
-    let mut stage = recorded_demo(&["healthy", "app-stopped"]);
+    let mut stage = recorded(&["healthy", "app-stopped"]);
     let caption = "A broker stops. One finding names it, with its consequences below.";
     film.add(&mut stage, 4, caption, "DOWN on both load balancers");
     stage.press("tab enter");
