@@ -160,11 +160,11 @@ impl Routes {
             for (source, key) in self.inbound.get(&to).into_iter().flatten() {
                 let kind = self.exchanges.get(source).map(|it| it.kind.as_str());
                 let key = match (further, kind, key) {
-                    (Key::Any | Key::Like(_), Some("direct"), Some(key)) => Key::Exact(key),
                     (Key::Any, Some("topic"), Some(key)) if key.contains(['*', '#']) => {
                         Key::Like(key)
                     }
-                    (Key::Any, Some("topic"), Some(key)) => Key::Exact(key),
+                    (Key::Any | Key::Like(_), Some("direct"), Some(key))
+                    | (Key::Any, Some("topic"), Some(key)) => Key::Exact(key),
                     _ => further,
                 };
                 if found.insert((source.as_str(), key)) {

@@ -63,6 +63,10 @@ pub(crate) struct DeadLetter {
 
 /// The settings in effect on a queue.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "independent rules of the broker"
+)]
 pub(crate) struct Settings {
     pub(crate) kind: Kind,
     pub(crate) max_length: Option<u64>,

@@ -36,9 +36,10 @@ fn load(messages: u64) -> Load {
 
 fn queue(name: &str, kind: QueueType, ready: u64, arguments: Value) -> Queue {
     let arguments = keys(arguments);
+    let settings = Settings::of(Some(&kind), &arguments, &Keys::new(), SERIES);
     let facts = QueueFacts {
         vhost: VhostName::new("/"),
-        queue_type: Some(kind.clone()),
+        queue_type: Some(kind),
         ..QueueFacts::default()
     };
     let figures = QueueFigures {
@@ -51,7 +52,7 @@ fn queue(name: &str, kind: QueueType, ready: u64, arguments: Value) -> Queue {
     };
     Queue {
         row: QueueRow::new(QueueName::new(name), facts).counted(figures),
-        settings: Settings::of(Some(&kind), &arguments, &Keys::new(), SERIES),
+        settings,
         auto_delete: Some(false),
         arguments,
         imposed: Keys::new(),

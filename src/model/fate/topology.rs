@@ -236,9 +236,9 @@ fn in_force(policies: &Policies, row: &QueueRow, reported: Option<&Shown>) -> Op
         return None;
     }
     let mut candidates = policies.candidates(row);
-    let is_reported = |it: &Option<&PolicyRule>| it.map(|rule| &rule.name.0) == reported;
-    if candidates.iter().any(is_reported) {
-        candidates.retain(is_reported);
+    let is_reported = |it: Option<&PolicyRule>| it.map(|rule| &rule.name.0) == reported;
+    if candidates.iter().copied().any(is_reported) {
+        candidates.retain(|it| is_reported(*it));
     }
     let all = candidates.into_iter().map(keys_of);
     all.reduce(|one, other| merged(&one, &other))

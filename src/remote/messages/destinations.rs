@@ -49,6 +49,7 @@ pub(super) enum Stay {
 }
 
 /// What is known about one receiving queue.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 struct Receiver {
     room: Room,
     /// How many messages were ready before it got any; `None` if it may not be counted.

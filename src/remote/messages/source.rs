@@ -187,20 +187,20 @@ impl Source {
     /// more than are ready, so that none is on its way when it is cancelled.
     async fn subscribable(&mut self, most: usize, held: usize) -> Option<u16> {
         let most = u16::try_from(most).unwrap_or(u16::MAX);
-        let must = self.method == Method::Subscribe;
+        let is_forced = self.method == Method::Subscribe;
         let found = match &self.counter {
             _ if self.method == Method::Fetch => return None,
             Some(counter) => count(&counter.channel, &self.queue).await.ok(),
             None => None,
         };
         let ours = if self.taking.is_quorum { held } else { 0 };
-        let usable = found.filter(|it| must || it.consumer_count() as usize <= ours);
+        let usable = found.filter(|it| is_forced || it.consumer_count() as usize <= ours);
         let Some(ready) = usable
             .map(|it| it.message_count())
             .filter(|ready| *ready > 0)
         else {
             self.ready = 0;
-            return must.then_some(most);
+            return is_forced.then_some(most);
         };
         let some = u16::try_from(ready).map_or(most, |ready| ready.min(most));
         self.ready = ready - u32::from(some);

@@ -107,12 +107,12 @@ fn a_step_still_means_the_command_that_was_sent() {
             };
             if argv.program == "sh" {
                 argv.args.drain(..2);
-                let args = argv.to_string();
+                let line = argv.to_string();
                 // The scripts of 8600a5a had the name of the service in their text.
-                let args = args
+                let values = line
                     .trim_start_matches("sh ")
                     .trim_end_matches(" rabbitmq-server");
-                assert!(sent.ends_with(args), "{name}: {sent} became {args}");
+                assert!(sent.ends_with(values), "{name}: {sent} became {values}");
             } else {
                 // How a command prints its result is not what it does.
                 let command = argv.to_string();

@@ -110,7 +110,7 @@ async fn mock() -> MockServer {
 }
 
 /// The fields that a command does not print. One that streams is ended once it has printed them all.
-async fn missing_from<'a>(mut command: Command, fields: &'a str) -> BTreeSet<&'a str> {
+async fn missing_from(mut command: Command, fields: &str) -> BTreeSet<&str> {
     let mut missing: BTreeSet<&str> = fields.lines().collect();
     command.stdout(Stdio::piped()).stderr(Stdio::null());
     let mut child = command.kill_on_drop(true).spawn().unwrap();
