@@ -7,7 +7,7 @@ fn main() {
     println!("cargo::rerun-if-changed=build.rs");
     let mut words = env!("CARGO_PKG_VERSION").to_owned();
     let is_release = env::var("PROFILE").is_ok_and(|profile| profile == "release");
-    // What is built while it is written is not built anew for each commit.
+    // A debug build is not rebuilt for each commit.
     if is_release {
         if let Some(log) = git(&["rev-parse", "--git-path", "logs/HEAD"]) {
             println!("cargo::rerun-if-changed={log}");
@@ -17,14 +17,6 @@ fn main() {
         }
     }
     println!("cargo::rustc-env=RMQTOP_VERSION={words}");
-    // Relocations take a tenth of their room so. A linker that does not know it says so, and goes on.
-    if env::var("CARGO_CFG_TARGET_ENV").is_ok_and(|env| env == "gnu") {
-        println!("cargo::rustc-link-arg-bins=-Wl,-z,pack-relative-relocs");
-        // Only unwinding needs this index, and a release ends at once where it panics.
-        if is_release {
-            println!("cargo::rustc-link-arg-bins=-Wl,--no-eh-frame-hdr");
-        }
-    }
 }
 
 /// What git says of the folder of this package; `None` where there is no git, or no repository.

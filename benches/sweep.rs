@@ -1,7 +1,7 @@
 //! What listing and sweeping 1,000, 10,000 and 100,000 queues costs rmqtop itself, beside jq reading the
 //! same sweep. The answers are made in advance, so no broker is needed; GNU time and jq are.
 //!
-//! `cargo bench --bench sweep -- target/release/rmqtop`
+//! `cargo bench --bench sweep -- target/dist/rmqtop`
 
 use anyhow::{Context, ensure};
 use std::fmt;

@@ -1,7 +1,7 @@
 //! Measures what the console costs on a machine: the time from start to its first frame, and the
 //! processor and memory it takes while nothing happens, all beside `top` (and `htop` where it is
 //! installed) in the same run. Prints figures and judges nothing. `tests/lab/measure` runs it on the
-//! lab; `cargo bench --bench terminal -- target/release/rmqtop demo 60` needs none.
+//! lab; `cargo bench --bench terminal -- target/dist/rmqtop demo 60` needs none.
 
 use anyhow::{Context, bail};
 use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system};

@@ -401,7 +401,7 @@ const NOT_RUN: [(&str, &str); 12] = [
         "cargo install --path . --locked",
         "a build of several minutes",
     ),
-    ("tests/package", "tests/run does it"),
+    ("tests/package", "tests/run long does it"),
     ("rmqtop init root@192.168.0.12", END_TO_END),
     ("rmqtop", END_TO_END),
     ("rmqtop monitor --rotate 20s", "a console"),
