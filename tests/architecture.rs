@@ -469,14 +469,11 @@ fn only_the_guard_creates_a_permit() {
 }
 
 #[test]
-fn no_remote_command_goes_through_a_shell() {
+fn every_argument_of_a_remote_command_is_quoted() {
     for (path, text) in sources() {
+        let code = code(&text);
         for word in [".raw_arg(", ".raw_args(", ".raw_command(", ".shell("] {
-            assert!(
-                !code(&text).contains(word),
-                "{} uses {word}",
-                path.display()
-            );
+            assert!(!code.contains(word), "{} uses {word}", path.display());
         }
     }
 }

@@ -14,7 +14,7 @@ pub fn due(model: &Model, now: Moment) -> Vec<SourceKind> {
         age.is_none_or(|age| age >= kind.spec().fresh / 2)
     };
     let mut kinds = Vec::new();
-    if is_due(SourceKind::Connections) && needs_routes(model, now) {
+    if is_due(SourceKind::Connections) && model.remembering(|| needs_routes(model, now)) {
         kinds.push(SourceKind::Connections);
     }
     if model.inventory.thresholds.disk_free_percent.is_some() && is_due(SourceKind::Machine) {

@@ -439,7 +439,8 @@ fn no_form_lacks_an_answer_for_which_it_does_not_ask(
     for runbook in Runbook::iter() {
         let mut stage = super::queues::pane();
         stage.press(keys);
-        stage.types(&format!(":{}", runbook.spec().name));
+        stage.types(":");
+        stage.update(Msg::Paste(runbook.spec().name.to_owned()));
         stage.press("enter");
         let Some(Modal::Form(form)) = stage.app.modals.last() else {
             continue;

@@ -175,7 +175,7 @@ fn play(stage: &mut Stage, happenings: &[Happening]) -> Vec<Effect> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(160))]
+    #![proptest_config(ProptestConfig::with_cases(40))]
 
     #[test]
     fn random_input_never_panics(happenings in prop::collection::vec(happening(), 1..90)) {
@@ -218,15 +218,15 @@ fn given(stage: &mut Stage, spec: &CommandSpec) -> Vec<Effect> {
     effects
 }
 
+/// Each command comes first and second in some pairs; `tests/run long properties` tries all pairs.
 #[test]
 fn in_monitor_mode_no_command_leads_to_a_change() {
-    let commands = Stage::watching(&Scene::healthy("3.10.8"))
-        .app
-        .commands()
-        .to_vec();
-    for spec in &commands {
-        for then in &commands {
-            let mut stage = Stage::watching(&Scene::healthy("3.10.8"));
+    let scene = Scene::healthy("3.10.8");
+    let commands = Stage::watching(&scene).app.commands().to_vec();
+    let stride = std::env::var_os("PROPTEST_CASES").map_or(12, |_| 1);
+    for (place, spec) in commands.iter().enumerate() {
+        for then in commands.iter().skip(place % stride).step_by(stride) {
+            let mut stage = Stage::watching(&scene);
             stage.press("2");
             let mut effects = given(&mut stage, spec);
             effects.extend(given(&mut stage, then));

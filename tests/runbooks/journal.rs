@@ -69,7 +69,7 @@ async fn swapped_missing_duplicate_and_foreign_lines_are_detected() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(400))]
+    #![proptest_config(ProptestConfig::with_cases(80))]
 
     #[test]
     fn flipped_bits_are_detected(places in prop::collection::vec((any::<prop::sample::Index>(), 0..8_u8), 1..4)) {

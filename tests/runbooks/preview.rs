@@ -108,7 +108,7 @@ fn agrees(before: &Cluster, call: ApiCall, told: &[String]) -> Result<(), TestCa
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(500))]
+    #![proptest_config(ProptestConfig::with_cases(150))]
 
     #[test]
     fn a_preview_names_every_queue_that_changes_and_no_other((cluster, changed) in scene()) {

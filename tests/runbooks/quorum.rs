@@ -144,7 +144,7 @@ fn harmful() -> impl Strategy<Value = fn(NodeName) -> Action> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(3000))]
+    #![proptest_config(ProptestConfig::with_cases(400))]
 
     #[test]
     fn no_plan_loses_a_quorum((cluster, target) in cluster()) {

@@ -76,6 +76,7 @@ fn drawn(statements: &[Statement]) -> String {
 )]
 #[case::list("~LST(X, eth0, eth1) i $X\n", "i eth0; i eth1")]
 #[case::unknown_definition("a ${NOT} $_ENV", "a ${NOT} $_ENV")]
+#[case::circular_definition("$A=$B\n$B=$A\nx $A\n", "x $A")]
 #[case::no_final_line_end("a 1", "a 1")]
 fn statements_are_parsed_as_keepalived_parses_them(#[case] text: &str, #[case] expected: &str) {
     let config = of(text);
@@ -89,8 +90,7 @@ fn statements_are_parsed_as_keepalived_parses_them(#[case] text: &str, #[case] e
 #[case("v {\n a", "the block is not closed", "v {a}")]
 #[case("a \"b c\nd", "a quote is not closed", "a b c; d")]
 #[case("~SEQ(I) x", "`~SEQ(I) x` is not understood", "")]
-#[case("$A=$B\n$B=$A\nx $A\n", "", "x $A")]
-#[case("$A=$A$A$A ${A}\nx ${A}\n", "", "")]
+#[case("$A=$A$A$A ${A}\nx ${A}\n", "a definition expands without end", "")]
 fn syntax_errors_are_reported(#[case] text: &str, #[case] what: &str, #[case] rest: &str) {
     let config = of(text);
     let faults: Vec<&str> = config
@@ -98,9 +98,6 @@ fn syntax_errors_are_reported(#[case] text: &str, #[case] what: &str, #[case] re
         .iter()
         .map(|fault| fault.what.as_str())
         .collect();
-    if what.is_empty() {
-        return;
-    }
     assert_eq!(faults, [what]);
     assert_eq!(drawn(&config.body), rest);
 }
