@@ -4,6 +4,9 @@
 #[cfg(test)]
 #[path = "config/blueprint.rs"]
 mod blueprint;
+#[cfg(test)]
+#[path = "config/command_line.rs"]
+mod command_line;
 #[path = "config/machines.rs"]
 mod machines;
 #[path = "config/ssh.rs"]

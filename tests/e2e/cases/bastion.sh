@@ -1,10 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # An operator who reaches nothing but the SSH ports of the hosts.
 
-only_on 4.3 an_operator_who_reaches_only_ssh_sees_and_changes_everything
-only_on 4.0 init_finds_that_only_ssh_is_open
-only_on long members_leave_join_and_restart_through_ssh_alone
-
 # The operator's packets to any other port are lost, those between the hosts are not.
 only_ssh() { # host
     nsenter --net="/run/netns/$(host_ns "$1")" nft -f - << NFT

@@ -1,8 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # HAProxy and keepalived that were started by hand: they are found and watched, and get no command.
 
-only_on 4.0 programs_started_by_hand_are_watched_and_get_no_command
-
 front_processes() { inside rabbit-node1 pgrep -x 'haproxy|keepalived' | xargs; }
 fronts_have_ended() { [[ -z $(front_processes) ]]; }
 

@@ -2,11 +2,6 @@
 # Faults whose cause lies in another layer than their symptom. Each case puts its files back before it
 # judges what it saw, so that a failure leaves nothing for the next case.
 
-only_on 4.0 a_check_script_that_stops_keepalived_is_named an_expired_certificate_is_critical \
-    clients_of_the_broker_on_the_vip_are_named lint_reads_conditions_scripts_and_both_peers \
-    a_run_raises_no_alert the_canary_sends_a_message adverts_show_what_keepalived_really_does
-only_on long refused_logins_are_counted a_blocked_canary_leaves_nothing_behind
-
 keep() { cp -p "$(host_root "$1")$2" "$CASE_DIR/$1-${2##*/}"; } # host path
 put_back() { cp -p "$CASE_DIR/$1-${2##*/}" "$(host_root "$1")$2"; } # host path
 

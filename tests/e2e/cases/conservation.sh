@@ -2,8 +2,6 @@
 # After any runbook every message still exists, or the confirmed plan named its loss. The scenarios
 # and the client that counts are in tests/conservation; CONSERVATION_SEED chooses other scenarios.
 
-only_on "3.10 4.3" messages_are_conserved
-only_on long messages_are_conserved_in_500_scenarios
 may_take 1800 messages_are_conserved_in_500_scenarios
 
 # Leaves rabbit-node1 as a new broker on its own, whose statistics lag by a second instead of five.
@@ -56,9 +54,9 @@ conserve() { # option...
 }
 
 case_messages_are_conserved() {
-    conserve --seconds 45
+    conserve --seconds 100 --workers 12
 }
 
 case_messages_are_conserved_in_500_scenarios() {
-    conserve --scenarios 500
+    conserve --scenarios 500 --workers 12
 }

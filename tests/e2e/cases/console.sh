@@ -1,10 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # The console itself, in tmux.
 
-only_on 4.3 no_key_changes_anything_in_a_read_only_console
-only_on 4.0 a_resting_console_shows_a_fault_and_keys_show_messages
-only_on 4.0 the_deepest_of_very_many_queues_is_found
-
 case_the_deepest_of_very_many_queues_is_found() {
     local odd='zz "a\b",} ä'
     declare_many 2010

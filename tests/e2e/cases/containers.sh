@@ -2,11 +2,9 @@
 # A host whose broker, HAProxy and keepalived run in Podman containers: `init` finds them, their
 # faults are named, and the runbooks act on them.
 
-only_on 4.3 programs_in_containers_are_found_watched_and_changed
-only_on long containers_are_read_inside_and_their_commands_outlive_the_connection
-
 case_programs_in_containers_are_found_watched_and_changed() {
     local SECOND=rabbit@rabbit-node2
+    [[ -x $(host_root rabbit-node2)/usr/bin/podman ]] || skip "the hosts of $RELEASE have no Podman"
     use_up_lab
     "$LAB" contain rabbit-node2
     RMQTOP_PASSWORD=$(< "$LAB_STATE/password")
@@ -61,7 +59,7 @@ log_as_neutron() { # host
 
 case_containers_are_read_inside_and_their_commands_outlive_the_connection() {
     local second=rabbit@rabbit-node2
-    [[ -x $(host_root rabbit-node2)/usr/bin/podman ]] || return 0
+    [[ -x $(host_root rabbit-node2)/usr/bin/podman ]] || skip "the hosts of $RELEASE have no Podman"
     use_up_lab
     printf 'log.console = true\nlog.file = broker.log\n' >> "$(host_root rabbit-node2)/etc/rabbitmq/rabbitmq.conf"
     "$LAB" contain rabbit-node2

@@ -1,9 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # Other ways into a cluster: HTTPS, OAuth 2, a jump host, and one address for all members.
 
-only_on long the_api_is_reached_over_https_with_a_client_certificate the_api_is_reached_with_a_token \
-    hosts_are_reached_through_a_jump_host a_cluster_is_watched_through_one_address
-
 # `init` as a new user runs it: no file yet, the password in its variable.
 find_anew() { # option... destination
     RMQTOP_PASSWORD=$(< "$LAB_STATE/password")

@@ -2,8 +2,6 @@
 # Every common fault, with clients at work: it is the first finding, with the right cause first and no
 # other critical beside it; and it is as severe without SSH.
 
-only_on long faults_of_members_are_named_first faults_of_the_fronts_are_named_first \
-    a_healthy_cluster_stays_quiet
 QUIET_SECONDS=${QUIET_SECONDS:-3600}
 may_take $((QUIET_SECONDS + 300)) a_healthy_cluster_stays_quiet
 

@@ -1,8 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # Several clusters in one configuration, for monitoring systems and scripts.
 
-only_on 4.0 all_clusters_are_checked_and_listed_at_once
-
 case_all_clusters_are_checked_and_listed_at_once() {
     lab_config | sed '/^default_cluster/d; s/clusters\.lab/clusters.twin/' > "$CASE_DIR/twin"
     cat "$CASE_DIR/twin" >> "$(config_file)"

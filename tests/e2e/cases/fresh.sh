@@ -2,8 +2,6 @@
 # The article from the beginning: three machines with newly installed packages, each with its own
 # cookie, cluster and users.
 
-only_on 4.0 three_fresh_nodes_become_the_articles_cluster
-
 # The state after `apt install rabbitmq-server`, apart from the configuration. One of the three does
 # not have the cookie of the first yet.
 install_anew() { # host

@@ -2,15 +2,6 @@
 # HAProxy and keepalived in front of the brokers: servers are drained on every load balancer, and
 # both services are stopped, started and reloaded.
 
-only_on 4.3 \
-    a_server_is_drained_while_a_client_publishes clients_come_back_to_a_member_that_was_away \
-    no_client_is_refused_while_members_stop a_proxy_that_finds_no_broker_is_undone \
-    haproxy_and_keepalived_are_stopped_and_started \
-    a_wrong_haproxy_cfg_reaches_no_running_haproxy haproxy_and_keepalived_get_log_files
-only_on 4.0 a_drill_measures_what_the_wire_shows no_client_reaches_a_node_that_has_left \
-    a_proxy_joins_an_haproxy_that_serves_others
-only_on 3.10 the_proxy_is_written_and_restored the_vip_is_written_and_moves_without_haproxy
-
 is_on_both() { # server status
     local name
     for name in "${LAB_BALANCERS[@]}"; do server_is "$name" "$1" "$2" || return 1; done

@@ -2,8 +2,6 @@
 # `rmqtop init`: it finds a cluster from one of its hosts, and the configuration it writes works
 # unchanged.
 
-only_on 4.0 a_cluster_is_found_from_one_host_and_its_configuration_works
-
 find_cluster() { # option... destination
     rmqtop init --yes --username "$LAB_USER" --ssh-config "$LAB_STATE/ssh_config" \
         --output "$CASE_DIR/config.toml" "$@"

@@ -1,45 +1,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 # Invalid input: each mistake gives a message with its subject, and the rest still works.
 
-only_on 4.3 \
-    an_unknown_key_is_named_with_its_line a_missing_configuration_is_named \
-    an_unknown_cluster_is_reported_with_the_known_ones \
-    a_missing_password_is_reported_with_its_variable \
-    a_wrong_password_is_reported_and_not_tried_again a_refused_api_does_not_hide_the_node \
-    a_silent_api_is_bounded a_changed_host_key_is_reported_and_nothing_is_sent \
-    a_wrong_command_line_is_64
-
 edit_config() { sed -i "$@" "$(config_file)"; }
-
-case_an_unknown_key_is_named_with_its_line() {
-    local line
-    edit_config 's/^username = /usernme = /'
-    line=$(grep -n '^usernme' "$(config_file)" | cut -d : -f 1)
-    for command in status check watch; do
-        rmqtop "$command"
-        expect_not "exit code 0 of $command" test "$code" = 0
-        expect "file and line" says "config.toml:$line:"
-        expect "the key" says usernme
-        expect "what was meant" grep -qE 'did you mean .username' "$err"
-        expect "nothing on standard output" test ! -s "$out"
-    done
-    rmqtop check
-    expect_code 3
-}
-
-case_a_missing_configuration_is_named() {
-    rm "$(config_file)"
-    mkdir "$CASE_DIR/config.toml"
-    rmqtop status
-    expect_not "exit code 0" test "$code" = 0
-    expect "the file" says config.toml
-}
-
-case_an_unknown_cluster_is_reported_with_the_known_ones() {
-    rmqtop --cluster prod status
-    expect_not "exit code 0" test "$code" = 0
-    expect "the name asked for and the one there is" eval "grep -q prod $err && grep -q lab $err"
-}
 
 # Everything that does not need the API is still shown.
 expect_the_rest() {
@@ -136,12 +98,4 @@ case_a_changed_host_key_is_reported_and_nothing_is_sent() {
     rmqtop check
     expect_not "check ends with 0" test "$code" = 0
     expect "check names the host" says rabbit-node2
-}
-
-case_a_wrong_command_line_is_64() {
-    rmqtop statsu
-    expect_code 64
-    expect "what was meant" says status
-    rmqtop check --no-such-option
-    expect_code 3
 }

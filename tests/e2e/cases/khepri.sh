@@ -9,7 +9,7 @@ enable_khepri() {
 
 case_a_cluster_of_4_0_lives_on_khepri() {
     local node
-    [[ $RELEASE == 4.0 ]] || return 0
+    [[ $RELEASE == 4.0 ]] || skip "only 4.0 has both metadata stores"
     # There is no way back from Khepri.
     use_up_lab
     declare_queue orders quorum

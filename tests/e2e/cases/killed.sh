@@ -2,14 +2,6 @@
 # Runs that lose their operator or the Erlang VM they act on half-way: `kill -9` between and inside
 # steps. A colleague resumes them, and the cluster ends up complete.
 
-only_on 4.3 \
-    a_member_leaves_and_joins_though_its_operator_is_killed \
-    a_colleague_finishes_the_run_of_a_machine_that_is_gone
-only_on 3.10 \
-    a_member_is_removed_though_its_operator_is_killed \
-    a_member_joins_though_its_runtime_is_killed
-only_on long a_run_whose_host_has_no_power_names_the_way_out
-
 sent_by() { # run verb
     any_line ".what | .event == \"sending\" and (.command | contains(\"$2\"))" < "$CASE_DIR/$1.out"
 }

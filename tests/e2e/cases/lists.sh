@@ -1,8 +1,6 @@
 # shellcheck shell=bash disable=SC2154,SC2016
 # The lists for scripts, compared with what the broker and the hosts say themselves.
 
-only_on 4.3 lists_say_what_the_cluster_says
-
 # One client that publishes through the VIP, on a host without a load balancer.
 client() {
     inside rabbit-node3 escript /root/publish.escript "amqp://guest:guest@$LAB_VIP:5671/%2f" \

@@ -2,8 +2,6 @@
 # A cluster whose nodes have long names (`rabbit@host.example.net`): it is found, a member leaves and
 # joins, and every member is restarted.
 
-only_on 4.0 a_cluster_with_long_names_is_found_and_changed
-
 # The command line tools then do not know about it.
 long_names_only_in_the_unit() { # host
     inside "$1" sh -c "rm /etc/rabbitmq/rabbitmq-env.conf && mkdir -p $UNIT_CHANGES &&

@@ -3,9 +3,6 @@
 # with `rabbitmqctl` and the management API, and every runbook is run a second time, when it must
 # send nothing.
 
-only_on 4.0 a_member_is_kicked_out_and_rejoins
-only_on 3.10 a_cluster_is_renamed a_kicked_out_node_is_wiped_and_joins
-
 THIRD=rabbit@rabbit-node3
 
 destroy() { # runbook node argument...

@@ -2,8 +2,6 @@
 # Two operators at two desks start the same run at the same moment, each with a state folder of his
 # own, so that only locks on the hosts keep them apart.
 
-only_on 4.3 of_two_operators_at_once_exactly_one_runs
-
 # Enough to show that it works; for more, set OPERATOR_TRIES=100 and a matching CASE_SECONDS.
 OPERATOR_TRIES=${OPERATOR_TRIES:-4}
 

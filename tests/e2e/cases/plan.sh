@@ -3,14 +3,6 @@
 # read-only mode, and after a failed check. Each checks in the hosts' own records that nothing was
 # sent.
 
-only_on 4.3 \
-    the_recorders_record a_run_without_execute_is_a_plan \
-    without_the_right_confirmation_nothing_is_sent read_only_refuses \
-    an_unknown_node_or_runbook_is_reported \
-    escape_characters_in_a_name_never_reach_the_terminal a_plan_changes_nothing \
-    a_runtime_that_is_down_is_refused
-only_on "3.10 4.3" a_lost_quorum_is_refused_and_named without_queues_the_metadata_store_decides
-
 NODE3=rabbit@rabbit-node3
 
 # The commands that the product may send just to look. Everything else is a change.

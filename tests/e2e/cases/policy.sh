@@ -3,10 +3,6 @@
 # cleared. Whatever the release does not support, the user may not do, or would be random, is
 # reported before anything is sent.
 
-only_on "3.10 4.3" a_policy_is_set_proved_and_cleared
-only_on 3.10 policies_and_mirrors_are_seen_among_very_many_queues
-only_on 3.10 a_policy_changes_while_its_queue_is_down
-
 HA_TWO='{"ha-mode":"exactly","ha-params":2,"ha-sync-mode":"manual"}'
 
 has_mirrors() { [[ $RELEASE == 3.* ]]; }

@@ -2,12 +2,6 @@
 # One machine stops the whole cluster and another starts it; then the member that stopped last is
 # lost and the others start without it. rabbitmqctl checks the result.
 
-only_on 4.0 a_whole_cluster_is_stopped_here_and_started_elsewhere
-only_on "3.10 4.3" the_member_that_stopped_last_is_lost
-only_on 4.3 \
-    a_member_without_its_data_is_not_started_blank \
-    a_service_that_systemd_refuses_to_start_is_reported_and_started_by_the_next_plan
-
 # The other machine does not have the journal of the first.
 another_machine() { rm -rf "$CASE_DIR/state"; }
 
@@ -79,6 +73,20 @@ case_the_member_that_stopped_last_is_lost() {
     rmqtop run recover-lost-node --execute --confirm lab
     expect_code 0
     expect_not "commands that a second recovery sends" grep -q ' \$ ' "$out"
+}
+
+case_a_lost_member_is_forgotten_on_the_disk_of_a_survivor() {
+    [[ $RELEASE != 4.3 ]] || skip "Khepri cannot forget a member offline"
+    use_up_lab
+    inside rabbit-node3 systemctl stop rabbitmq-server
+    inside rabbit-node2 systemctl stop rabbitmq-server
+    "$LAB" kill rabbit-node1
+    RUN_SECONDS=240 rmqtop run forget-offline rabbit@rabbit-node1 --on rabbit-node2 --execute \
+        --confirm rabbit@rabbit-node1 --confirm lab
+    expect_code 0
+    # Without it, this start would wait five minutes for the lost member.
+    expect "the survivor starts" inside rabbit-node2 timeout 90 systemctl start rabbitmq-server
+    expect_same "members as node2 knows them" 'node2 node3 / node2' "$(members_of node2)"
 }
 
 # Only one start in ten minutes, where the unit of 4.3 allows five.

@@ -2,15 +2,6 @@
 # Queues are purged and deleted, and the brokers' own tools agree. What a broker would not check for
 # its type of queue is checked before anything is sent.
 
-only_on 4.3 queues_are_purged_and_deleted connections_are_closed the_last_messages_of_a_move_are_not_doubled
-only_on 4.0 a_move_is_stopped_and_resumed a_look_at_a_full_queue_loses_nothing \
-    a_quorum_queue_that_has_just_got_a_message_is_not_empty a_user_who_may_not_publish_takes_no_last_delivery
-only_on 3.10 chosen_messages_are_moved_wherever_they_are
-only_on 4.3 a_long_look_keeps_the_order a_quorum_queue_with_a_slow_leader_is_not_empty
-only_on long a_move_whose_leader_dies_at_the_end_doubles_nothing_unseen a_consumer_that_acknowledges_nothing_is_reported
-only_on 3.10 no_message_is_lost_though_their_mover_is_killed
-only_on "3.10 4.3" a_queue_that_is_down_is_not_called_absent messages_are_shown_and_dead_letters_published_again
-
 queue_path() { jq -rn --arg name "$1" '"queues/%2F/\($name | @uri)"'; }
 
 # As the management API counts them, every five seconds.
@@ -75,26 +66,34 @@ numbers_in() { # queue
         '{"count":9999,"ackmode":"ack_requeue_true","encoding":"auto"}' | jq -r '.[].payload'
 }
 
-has_moved_some() { grep -q 'of 3000 moved' "$CASE_DIR/move.out"; }
+# As many as take some seconds to move. A window is a thirtieth of them.
+MANY=30000
+
+put_many() { # queue count
+    numbered fill "$1" "$2"
+    eventually 30 "all messages are counted in $1" counts_ready "$1" "$2"
+}
+
+has_moved_some() { grep -qE "of $MANY moved, .*/s, .* left" "$CASE_DIR/move.out"; }
 
 # The broker puts back the messages of the killed process once it notices the lost connection.
 none_is_lost() {
-    numbers_in from > "$CASE_DIR/left"
-    numbers_in to > "$CASE_DIR/come"
-    [[ $(sort -u "$CASE_DIR/left" "$CASE_DIR/come" | wc -l) == 3000 ]]
+    numbered list from "$MANY" > "$CASE_DIR/left"
+    numbered list to "$MANY" > "$CASE_DIR/come"
+    [[ $(sort -u "$CASE_DIR/left" "$CASE_DIR/come" | wc -l) == "$MANY" ]]
 }
 
 case_no_message_is_lost_though_their_mover_is_killed() {
     declare_queue from quorum
     declare_queue to classic
-    put_numbers from 3000
+    put_many from "$MANY"
     config_file > /dev/null
     start move rmqtop_raw run queue-move from --to to --execute --confirm from --format jsonl
     eventually 30 "some messages have moved" has_moved_some
     kill_rmqtop
     eventually 30 "every message is in one of the queues" none_is_lost
     expect "some on both sides" test -s "$CASE_DIR/left" -a -s "$CASE_DIR/come"
-    expect "at most one window in both queues" test "$(sort "$CASE_DIR/left" "$CASE_DIR/come" | uniq -d | wc -l)" -le 25
+    expect "at most one window in both queues" test "$(sort "$CASE_DIR/left" "$CASE_DIR/come" | uniq -d | wc -l)" -le $((MANY / 30))
     # The look at them has changed their count for some seconds.
     eventually 20 "those that are left are counted" counts_ready from "$(wc -l < "$CASE_DIR/left")"
     eventually 30 "the host is free again" move_resumed "$(newest_run)"
@@ -111,9 +110,9 @@ move_resumed() { # id
 case_a_move_is_stopped_and_resumed() {
     declare_queue from quorum
     declare_queue to classic
-    put_numbers from 3010
+    put_many from $((MANY + 10))
     config_file > /dev/null
-    start move rmqtop_raw run queue-move from --to to --limit 3000 --execute --confirm from --format jsonl
+    start move rmqtop_raw run queue-move from --to to --limit "$MANY" --execute --confirm from --format jsonl
     eventually 30 "some messages have moved" has_moved_some
     signal_rmqtop TERM
     eventually 30 "the run is over" gone "${background[-1]}"
@@ -123,7 +122,7 @@ case_a_move_is_stopped_and_resumed() {
     expect_not "a failure" says failed
     move_resumed "$(newest_run)"
     expect_code 0
-    expect "the first 3000, in order" cmp <(seq 3000) <(numbers_in to)
+    expect "the first $MANY, in order" cmp <(seq 0 $((MANY - 1))) <(numbered list to $((2 * MANY)))
 }
 
 soft_limit() { # commands host

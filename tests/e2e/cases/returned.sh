@@ -2,12 +2,6 @@
 # Members that cannot boot, because they were forgotten or have another cookie, and one that hangs:
 # how each is reported, which runbook answers it, and that the runbook works.
 
-only_on 4.0 a_forgotten_member_comes_back_and_rejoins
-only_on 4.3 a_member_that_hangs_is_killed_and_started
-only_on 3.10 \
-    a_member_with_another_cookie_is_reported_and_aligned \
-    a_member_forgotten_while_it_was_cut_off_rejoins
-
 # The service keeps crashing, or waits for a cluster that forgot it; it never runs.
 cannot_boot() { status_shows 'node("node3").state | IN("restarting", "starting")'; }
 

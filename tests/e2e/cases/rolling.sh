@@ -2,10 +2,6 @@
 # `rolling-restart` of the whole cluster, with a client that publishes through the VIP throughout,
 # and an operator whose machine fails half-way.
 
-only_on 4.3 every_member_is_restarted_while_a_client_publishes \
-    hosts_reboot_while_a_client_publishes \
-    a_replica_that_is_back_is_online_whatever_old_statistics_say
-
 PUBLISHER=rabbit-node3
 NOTES=/root/publish.notes
 # Quorum queues, a stream, and, if the release has mirrors, a mirrored queue.
@@ -109,6 +105,22 @@ case_every_member_is_restarted_while_a_client_publishes() {
     eventually 60 "check ends with 0" check_ends_with 0
 }
 
+leaders() {
+    inside rabbit-node1 rabbitmqctl --silent --formatter json list_queues leader | jq '[.[].leader] | unique | length'
+}
+
+has_leaders() { [[ $(api rabbit-node1 queues | jq '[.[].leader] | unique | length') == "$1" ]]; } # members
+
+case_leaders_are_spread_over_the_members() {
+    local queue
+    for queue in one two three; do declare_queue "$queue" quorum; done
+    for queue in one two three; do eventually 20 "$queue has three replicas" queue_on_three_nodes "$queue"; done
+    eventually 20 "one member leads all" has_leaders 1
+    rmqtop run rebalance --execute --confirm lab
+    expect_code 0
+    expect_same "members that lead a queue, by rabbitmqctl" 3 "$(leaders)"
+}
+
 boot_of() { inside "$(host "$1")" cat /proc/sys/kernel/random/boot_id; }
 
 # The client runs on the third host, which reboots when it has ended.
@@ -158,8 +170,7 @@ api_lists_two_online() { api rabbit-node1 'queues?columns=online' | grep -E '"on
 # report then lasts for up to two minutes, and the API may prefer it. Here the reports are frozen
 # instead, which leaves nothing to chance.
 case_a_replica_that_is_back_is_online_whatever_old_statistics_say() {
-    # There, only statistics name the replicas of a stream.
-    [[ $RELEASE != 3.10 ]] || return 0
+    [[ $RELEASE != 3.10 ]] || skip "on 3.10 only statistics name the replicas of a stream"
     use_up_lab
     expect "a stream" declare_queue events stream
     eventually 40 "node1 reports three replicas" node1_reports_online 3

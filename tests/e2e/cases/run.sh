@@ -2,11 +2,6 @@
 # `run restart-app` to its end: done, confirmed by the cluster, and in the journal; and with a fault
 # half-way.
 
-only_on 4.3 \
-    a_disk_that_fills_up_does_not_leave_the_app_stopped a_run_streams_its_events \
-    two_runs_at_once_are_refused a_stopped_app_is_only_started \
-    a_connection_lost_under_a_run_leaves_the_cluster_to_decide
-
 execute() { rmqtop run restart-app "$NODE3" --execute --confirm "$NODE3" "$@"; }
 
 the_run() { # the id of the newest run

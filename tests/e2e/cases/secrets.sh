@@ -2,9 +2,6 @@
 # A password exists only in memory: in no process list, no output, no journal, and on no host. There
 # are three of them: for the management API, for HAProxy's page, and for the canary's user.
 
-# How a password is passed on does not depend on the release.
-only_on 4.3 a_password_is_found_nowhere
-
 # Reads the command lines of all processes repeatedly, and keeps those with the password. grep gets
 # it in a file, because grep is a process too.
 watch_processes() {
@@ -20,6 +17,16 @@ watch_processes() {
 decoy_seen() { grep -qasF -f "$CASE_DIR/decoy" "$CASE_DIR/seen"; }
 seen() { grep -qavxF -f "$CASE_DIR/decoy" "$CASE_DIR/seen"; }
 
+# Plants each password alone, in the midst of other text; the search must find it.
+expect_each_is_found() {
+    local file
+    for file in "$LAB_STATE/password" "$CASE_DIR/page" "$CASE_DIR/canary"; do
+        printf 'before%safter' "$(< "$file")" > "$CASE_DIR/planted"
+        expect "a planted ${file##*/} is found" grep -qaF -f "$CASE_DIR/secrets" "$CASE_DIR/planted"
+    done
+    rm "$CASE_DIR/planted"
+}
+
 # Runs rmqtop, and checks that its output does not contain the password.
 quietly() {
     rmqtop "$@"
@@ -34,7 +41,8 @@ with_three_secrets() {
     printf 'canary-%s\n' "$(openssl rand -hex 12)" > "$CASE_DIR/canary"
     chmod 600 "$CASE_DIR/page" "$CASE_DIR/canary"
     printf 'decoy-%s\n' "$(openssl rand -hex 12)" > "$CASE_DIR/decoy"
-    cat "$LAB_STATE/password" "$CASE_DIR/page" "$CASE_DIR/canary" "$CASE_DIR/decoy" > "$CASE_DIR/secrets"
+    printf '%s\n' "$(< "$LAB_STATE/password")" "$(< "$CASE_DIR/page")" "$(< "$CASE_DIR/canary")" \
+        "$(< "$CASE_DIR/decoy")" > "$CASE_DIR/secrets"
     for host in "${LAB_BALANCERS[@]}"; do
         cp "$(host_root "$host")/etc/haproxy/haproxy.cfg" "$CASE_DIR/haproxy-$host"
         sed -i "/stats uri/a\    stats auth watcher:$(< "$CASE_DIR/page")" "$(host_root "$host")/etc/haproxy/haproxy.cfg"
@@ -82,6 +90,7 @@ console_with_canary() {
 case_a_password_is_found_nowhere() {
     local host format
     with_three_secrets
+    expect_each_is_found
     start processes watch_processes
     sh -c 'sleep 1 && :' sh "$(< "$CASE_DIR/decoy")"
     eventually 10 "a password in a process list is seen" decoy_seen
@@ -110,6 +119,7 @@ case_a_password_is_found_nowhere() {
     without_three_secrets
     for host in "${LAB_HOSTS[@]}"; do
         expect_not "a password on $host" grep -rqaF -f "$CASE_DIR/secrets" \
-            "$(host_root "$host")/var/log" "$(host_root "$host")/tmp" "$(host_root "$host")/root"
+            "$(host_root "$host")/var/log" "$(host_root "$host")/tmp" "$(host_root "$host")/root" \
+            "$(host_root "$host")/var/lib/rmqtop"
     done
 }

@@ -3,9 +3,6 @@
 # balancer that takes commands only through its statistics page. And two answers that need no fault of
 # the load balancers: `alarm-relief` and `upgrade-advice`.
 
-only_on 4.0 a_server_is_set_through_the_page_and_kept
-only_on 3.10 an_alarm_is_relieved_and_an_upgrade_is_advised
-
 case_a_server_is_set_through_the_page_and_kept() {
     local name
     config_file > /dev/null

@@ -1,8 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # Clusters of another shape: with IPv6 addresses, and with two nodes on one host.
 
-only_on long a_cluster_is_reached_over_ipv6 two_nodes_share_a_host
-
 # 192.168.0.12 is fd00::12.
 ipv6_of() { printf 'fd00::%s' "${LAB_ADDRESS[$1]##*.}"; }
 

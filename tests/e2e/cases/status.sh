@@ -2,14 +2,6 @@
 # `status` and `check` compared with what the hosts report themselves: a healthy cluster, and each
 # way in which a member can be missing.
 
-only_on 4.3 \
-    the_table_says_the_same_without_colour a_killed_runtime_is_restarting \
-    a_host_without_power_is_unreachable a_silent_network_is_unreachable_too
-only_on "3.10 4.3" \
-    totals_are_those_of_the_broker an_alarm_is_critical \
-    a_stopped_service_is_down_on_a_living_host
-only_on 3.10 a_partition_is_reported_and_ended
-
 # The defaults of these releases; the other figures come from the hosts.
 store_of_release() {
     case $RELEASE in
@@ -171,7 +163,7 @@ part_ways() {
 }
 
 case_a_partition_is_reported_and_ended() {
-    [[ $RELEASE != 4.3 ]] || return 0
+    [[ $RELEASE != 4.3 ]] || skip "Khepri ends a partition by itself"
     part_ways
     eventually 30 "the brokers report a partition" status_shows '.broker.partitions != []'
     expect "no side's messages pass for the cluster's" shows '.broker.totals.messages == null'

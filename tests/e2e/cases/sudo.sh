@@ -1,10 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # Hosts on which the operator logs in as an ordinary user, and commands that need root use sudo.
 
-# The host decides what is allowed, and the packages' scripts are the same in all releases.
-only_on 4.3 an_operator_who_is_not_root_works_through_sudo
-only_on 4.0 the_printed_rights_are_enough_to_watch_and_to_restart_a_node
-only_on long the_printed_rights_are_enough_for_membership_and_a_rolling_restart
 
 OPERATOR=anna
 

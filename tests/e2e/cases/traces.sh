@@ -2,11 +2,6 @@
 # rmqtop leaves nothing behind, however it ended: no ssh process, no session, and no command on a
 # host.
 
-only_on 4.3 \
-    nothing_is_left_after_a_command nothing_is_left_after_a_signal \
-    nothing_is_left_after_a_closed_pipe nothing_is_left_for_long_after_a_kill \
-    nothing_is_left_of_a_run
-
 # Every process in the operator's network, and every session of the operator on a host.
 left_here() { ip netns pids "$(operator_ns)"; }
 left_there() { # host

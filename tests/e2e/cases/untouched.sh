@@ -1,10 +1,7 @@
 # shellcheck shell=bash disable=SC2154
-# Three hosts with nothing but the packages, and not all of them, become the cluster of the configuration. Case files run
-# in the order of their names: this one must be late, because it is slow while builds run at the
-# beginning.
+# Three hosts with nothing but the packages, and not all of them, become the cluster of the configuration.
 
-only_on 4.3 hosts_with_nothing_but_packages_become_a_cluster
-only_on long a_bootstrap_is_killed_at_random_and_the_cluster_grows
+OWN_LAB+=(hosts_with_nothing_but_packages_become_a_cluster a_bootstrap_is_killed_at_random_and_the_cluster_grows)
 
 # Takes packages away, and offers them in a repository on the host's own disk: a lab has no internet.
 purge() { # host package...
@@ -67,7 +64,10 @@ reload_firewalls() {
     inside rabbit-node3 systemctl reload nftables
 }
 
-accepts() { in_operator timeout 1 bash -c ": < /dev/tcp/$1/$2" 2> /dev/null; } # address port
+# A firewall that drops the packets ends it with 124.
+accepts() { # address port
+    in_operator timeout 1 bash -c ": < /dev/tcp/$1/$2" 2> /dev/null || return $(($? == 124 ? 1 : $?))
+}
 
 with_a_canary() {
     random_word 16 > "$CASE_DIR/canary"

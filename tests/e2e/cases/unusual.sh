@@ -2,11 +2,6 @@
 # Faults that leave every service "active", and those that take minutes to cause. As in faults.sh, each
 # is the first finding; where a runbook is offered, it must mend it.
 
-only_on long frozen_programs_are_named_and_mended limits_that_keep_clients_out_are_named \
-    a_frozen_host_and_a_stopped_sshd_are_one_finding_each failed_starts_are_named_without_ssh \
-    a_partition_is_named_with_and_without_ssh the_canary_shows_its_certificate \
-    conflicting_policies_and_a_deaf_holder_are_linted a_watcher_sees_what_one_look_cannot
-
 # Runs the runbook that the first finding offers.
 take_the_answer() { # name to confirm
     local words

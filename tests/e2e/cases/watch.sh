@@ -1,9 +1,6 @@
 # shellcheck shell=bash
 # `watch`: what it reports, and how soon after the event.
 
-only_on 4.3 watch_reports_what_begins_and_what_ends a_vip_move_is_reported_within_150_ms
-only_on 4.0 polls_share_open_sessions_unless_a_host_has_too_few
-
 MOVES=20
 LIMIT_MS=150
 # How much later than `watch` both records may be read on a busy machine.

@@ -2,8 +2,6 @@
 # What `[clusters.….blueprint]` asks for is in the files that runbooks write, with its passwords, which are
 # nowhere else.
 
-only_on 4.3 the_files_have_what_the_configuration_asks_for
-
 file_of() { # host program
     case $2 in
         haproxy) printf '%s' "$(host_root "$1")/etc/haproxy/haproxy.cfg" ;;

@@ -34,7 +34,8 @@ holder_is() { # node
     done
 }
 
-unit_active() { inside "$1" systemctl --quiet is-active "$2.service"; }
+# systemctl ends with 3 for a unit that is not active.
+unit_active() { inside "$1" systemctl --quiet is-active "$2.service" || return $(($? == 3 ? 1 : $?)); }
 
 app_runs() { # host
     inside "$1" rabbitmqctl -q eval 'rabbit:is_running().' | grep -qx true
@@ -50,6 +51,11 @@ declare_queue() { # name type; the name is put into JSON and the address by jq
     path=$(jq -rn --arg name "$1" '"queues/%2F/\($name | @uri)"')
     body=$(jq -cn --arg type "$2" '{durable: true, arguments: {"x-queue-type": $type}}')
     api rabbit-node1 "$path" -X PUT --data-binary "$body"
+}
+
+# An AMQP client that is not rmqtop.
+numbered() { # fill|await|count|list queue messages
+    in_operator /usr/bin/python3 "$LAB_DIR/lib/numbered.py" "${LAB_ADDRESS[rabbit-node1]}" "$@"
 }
 
 queue_on_three_nodes() { # name

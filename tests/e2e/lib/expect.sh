@@ -77,25 +77,42 @@ print_file() { # title file
     head -c 12000 "$2" | cat -v
 }
 
+# Ends a case that cannot run here; it counts as skipped.
+skip() { # why
+    printf 'skipped: %s\n' "$1"
+    trap - ERR
+    exit "$SKIP_CODE"
+}
+
+# A case that ends without this mark has proved nothing, and fails.
+mark_expectation() { : > "$CASE_DIR/expected"; }
+
 # expect WHAT COMMAND...
 expect() {
     local what=$1
     shift
+    mark_expectation
     "$@" > /dev/null || fail "$what"
 }
 
+# The command must say no, with status 1. Any other is an error, such as a missing file for grep.
 expect_not() {
-    local what=$1
+    local what=$1 status=0
     shift
-    ! "$@" > /dev/null || fail "$what"
+    mark_expectation
+    "$@" > /dev/null || status=$?
+    ((status != 0)) || fail "$what"
+    ((status == 1)) || fail "$what: not known, because $1 ended with $status"
 }
 
 expect_same() { # what wanted seen
+    mark_expectation
     [[ $2 == "$3" ]] || fail "$1: expected '$2', saw '$3'"
 }
 
 # The exit code of the rmqtop that ran last.
 expect_code() { # wanted
+    mark_expectation
     [[ $code == "$1" ]] || fail "exit code $1"
 }
 
@@ -103,6 +120,7 @@ expect_code() { # wanted
 eventually() {
     local end=$(($(now_cs) + $1 * 100)) what=$2 limit=$1 tried_at failed_at rest_cs
     shift 2
+    mark_expectation
     until tried_at=$(now_cs) && "$@" > /dev/null; do
         failed_at=$(now_cs)
         ((failed_at < end)) || fail "within $limit s: $what"

@@ -1,10 +1,12 @@
 # shellcheck shell=bash
 # Several releases are tested side by side on one machine. A case that measures reaction times must
-# not share it with others: it takes the machine alone, and all other cases share it. Most cases run
-# on one or two of the releases.
+# not share it with others: it takes the machine alone, and all other cases share it.
 
 # The cases that run alone; the case files add to it.
 ALONE=()
+
+# The cases that replace the lab, and so need no repaired one.
+OWN_LAB=()
 
 # The seconds that a case may take, where that is not CASE_SECONDS.
 declare -A LIMITS=()
@@ -12,23 +14,8 @@ declare -A LIMITS=()
 may_take() { LIMITS[$2]=$1; } # seconds case
 limit_of() { printf '%s' "${LIMITS[$1]:-$CASE_SECONDS}"; } # case
 
-# The releases, separated by spaces, that a case runs on; without an entry it runs on all. What it
-# tests differs little between releases, and the releases of all such cases are chosen so that the
-# newest takes about as long as the other two together. With E2E_PASSED every case runs on every
-# release.
-declare -A ON=()
-
-# A case that is `only_on long` runs only with E2E_PASSED.
-only_on() { # releases case...
-    local name
-    for name in "${@:2}"; do ON[$name]=$1; done
-}
-
 is_alone() { is_among "$1" "${ALONE[@]}"; }
-
-is_due() { # case
-    [[ -n ${E2E_PASSED:-} || " ${ON[$1]:-$RELEASE} " == *" $RELEASE "* ]]
-}
+has_own_lab() { is_among "$1" "${OWN_LAB[@]}"; }
 
 is_among() { # word word...
     local wanted=$1 word

@@ -213,7 +213,8 @@ wait_gone() { # pid...
 # inside HOST COMMAND...: as root in the host, without its sshd.
 inside() {
     local init
-    init=$(host_init "$1") || return 1
+    # Not 1, which a test would take for the command's "no".
+    init=$(host_init "$1") || return 125
     shift
     nsenter --target "$init" --mount --uts --ipc --net --pid --cgroup -- \
         env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \

@@ -1,4 +1,4 @@
-"""An AMQP client for measurements, independent of rmqtop: fills, watches and counts queues."""
+"""An AMQP client for tests and measurements, independent of rmqtop: fills, watches and counts queues."""
 
 import sys
 import time
@@ -6,7 +6,7 @@ import time
 import pika
 from pika.adapters.blocking_connection import BlockingChannel
 
-USAGE = "usage: numbered.py ADDRESS fill|await|count QUEUE MESSAGES"
+USAGE = "usage: numbered.py ADDRESS fill|await|count|list QUEUE MESSAGES"
 SIZE = 1000
 PATIENCE_SECONDS = 1800
 
@@ -43,8 +43,21 @@ def count(channel: BlockingChannel, queue: str, messages: int) -> None:
         sys.exit(f"{queue} held {len(numbers)} messages, {len(set(numbers))} distinct, of {messages}")
 
 
+def show(channel: BlockingChannel, queue: str, most: int) -> None:
+    """Prints the numbers in their order. They return to the queue when the connection closes."""
+    found = min(ready(channel, queue), most)
+    if found == 0:
+        return
+    for seen, (delivery, _, body) in enumerate(channel.consume(queue, inactivity_timeout=60), 1):
+        if delivery is None:
+            sys.exit(f"{queue} gave {seen - 1} of {found} messages")
+        print(int(body))
+        if seen == found:
+            return
+
+
 def main() -> None:
-    verbs = {"fill": fill, "await": wait_for, "count": count}
+    verbs = {"fill": fill, "await": wait_for, "count": count, "list": show}
     if len(sys.argv) != 5 or sys.argv[2] not in verbs:
         sys.exit(USAGE)
     address, verb, queue, messages = sys.argv[1:]

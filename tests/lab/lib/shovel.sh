@@ -6,10 +6,6 @@ MESSAGES=${MESSAGES:-30000}
 MANY_MESSAGES=${MANY_MESSAGES:-300000}
 MOVE_ROUNDS=${MOVE_ROUNDS:-3}
 
-numbered() { # fill|await|count queue messages
-    in_operator /usr/bin/python3 "$LAB_DIR/lib/numbered.py" "${LAB_ADDRESS[rabbit-node1]}" "$@"
-}
-
 is_counted() { # queue messages
     [[ $(api rabbit-node1 "queues/%2F/$1" | jq .messages_ready) == "$2" ]]
 }
