@@ -110,7 +110,7 @@ async fn handles_a_fault_at_the_first_step(
     )]
     (fault, mark): (&str, char),
 ) {
-    let mut world = World::new(before(name), [fault_of(fault)]);
+    let mut world = World::new(before(name), [fault_of(fault)]).with_long_waits();
     if fault == "blind" {
         world.blind_after = Some(1);
     }

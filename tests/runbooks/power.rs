@@ -180,7 +180,7 @@ async fn a_killed_run_is_resumed() {
                     Act::soon()
                 }
             });
-            let mut world = World::new(before(name), acts);
+            let mut world = World::new(before(name), acts).with_long_waits();
             world.blind_after = Some(at + 1);
             let ran = act(world, &action(name)).await;
             assert!(matches!(ran.outcome, RunOutcome::Unknown { .. }));

@@ -400,7 +400,16 @@ async fn the_cluster_must_match_the_plan() {
 async fn a_journal_truncated_at_any_byte_can_be_reopened() {
     let (ran, path, bytes) = a_good_run().await;
     let truth = ran.journal();
-    for length in 0..bytes.len() {
+    // Every cut near the end of a line, and a sample of the others; `tests/run long properties` has all.
+    let stride = std::env::var_os("PROPTEST_CASES").map_or(23, |_| 1);
+    let is_near_end = |at: usize| {
+        bytes
+            .iter()
+            .skip(at.saturating_sub(4))
+            .take(8)
+            .any(|it| *it == b'\n')
+    };
+    for length in (0..bytes.len()).filter(|at| at % stride == 0 || is_near_end(*at)) {
         fs::write(&path, &bytes[..length]).unwrap();
         let mut reopened = match Journal::reopen(&ran.state, &ran.id) {
             Ok(reopened) => reopened,

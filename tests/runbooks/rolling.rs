@@ -278,7 +278,7 @@ async fn handles_a_fault_at_every_step(
                 Act::works()
             }
         });
-        let mut world = World::new(cluster("4.0.5"), acts);
+        let mut world = World::new(cluster("4.0.5"), acts).with_long_waits();
         if fault == "blind" {
             world.blind_after = Some(at + 1);
         }

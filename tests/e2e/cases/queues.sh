@@ -78,9 +78,9 @@ has_moved_some() { grep -qE "of $MANY moved, .*/s, .* left" "$CASE_DIR/move.out"
 
 # The broker puts back the messages of the killed process once it notices the lost connection.
 none_is_lost() {
-    numbered list from "$MANY" > "$CASE_DIR/left"
+    numbered list from "$MANY" > "$CASE_DIR/stayed"
     numbered list to "$MANY" > "$CASE_DIR/come"
-    [[ $(sort -u "$CASE_DIR/left" "$CASE_DIR/come" | wc -l) == "$MANY" ]]
+    [[ $(sort -u "$CASE_DIR/stayed" "$CASE_DIR/come" | wc -l) == "$MANY" ]]
 }
 
 case_no_message_is_lost_though_their_mover_is_killed() {
@@ -92,10 +92,10 @@ case_no_message_is_lost_though_their_mover_is_killed() {
     eventually 30 "some messages have moved" has_moved_some
     kill_rmqtop
     eventually 30 "every message is in one of the queues" none_is_lost
-    expect "some on both sides" test -s "$CASE_DIR/left" -a -s "$CASE_DIR/come"
-    expect "at most one window in both queues" test "$(sort "$CASE_DIR/left" "$CASE_DIR/come" | uniq -d | wc -l)" -le $((MANY / 30))
+    expect "some on both sides" test -s "$CASE_DIR/stayed" -a -s "$CASE_DIR/come"
+    expect "at most one window in both queues" test "$(sort "$CASE_DIR/stayed" "$CASE_DIR/come" | uniq -d | wc -l)" -le $((MANY / 30))
     # The look at them has changed their count for some seconds.
-    eventually 20 "those that are left are counted" counts_ready from "$(wc -l < "$CASE_DIR/left")"
+    eventually 20 "those that are left are counted" counts_ready from "$(wc -l < "$CASE_DIR/stayed")"
     eventually 30 "the host is free again" move_resumed "$(newest_run)"
     expect_code 0
     eventually 15 "nothing left" counts_ready from 0

@@ -48,6 +48,8 @@ def show(channel: BlockingChannel, queue: str, most: int) -> None:
     found = min(ready(channel, queue), most)
     if found == 0:
         return
+    # Without a limit, a quorum queue delivers only 2000.
+    channel.basic_qos(prefetch_count=found)
     for seen, (delivery, _, body) in enumerate(channel.consume(queue, inactivity_timeout=60), 1):
         if delivery is None:
             sys.exit(f"{queue} gave {seen - 1} of {found} messages")

@@ -46,7 +46,7 @@ pub(crate) async fn faulted(action: &Action, before: &Cluster, count: usize, fai
     ];
     for (at, (fault, bad)) in (0..count).flat_map(|at| faults.map(|fault| (at, fault))) {
         let acts = (0..count).map(|n| if n == at { bad } else { Act::works() });
-        let mut world = World::new(before.clone(), acts);
+        let mut world = World::new(before.clone(), acts).with_long_waits();
         world.blind_after = (fault == "blind").then_some(at + 1);
         let ran = act(world, action).await;
         let told = format!("{action}: {fault} at {at}: {}", ran.story());

@@ -115,6 +115,12 @@ pub(crate) struct World {
 pub(super) type Shared = Arc<Mutex<World>>;
 
 impl World {
+    /// For runs that wait until a deadline of minutes: later looks are slow, so there are few of them.
+    pub(crate) fn with_long_waits(mut self) -> Self {
+        self.slow_from = Some((40, Duration::from_secs(4)));
+        self
+    }
+
     pub(crate) fn new(cluster: Cluster, acts: impl IntoIterator<Item = Act>) -> Self {
         Self {
             cluster,
