@@ -243,19 +243,27 @@ case_a_quorum_queue_with_a_slow_leader_is_not_empty() {
     expect_done queue-delete single --if-empty --confirm single --confirm lab
 }
 
-# The acknowledgement dies with the leader, which until then seems to have an empty queue.
+# The last deliveries or their acknowledgement die with the leader, which until then seems to have an
+# empty queue.
 case_a_move_whose_leader_dies_at_the_end_doubles_nothing_unseen() {
     declare_queue from quorum
     declare_queue to quorum
     put_numbers from 20
     freeze_at from 0 'exit(Leader, kill)'
     rmqtop run queue-move from --to to --execute --confirm from
-    expect "all arrived once" cmp <(seq 20) <(numbers_in to)
+    numbers_in to > "$CASE_DIR/come"
+    expect "none arrived twice" cmp <(seq "$(wc -l < "$CASE_DIR/come")") "$CASE_DIR/come"
+    eventually 60 "every message is in one of the queues" twenty_exist
     if ((code == 0)); then
-        expect_same "what is left" "" "$(numbers_in from)"
-    else
+        expect "all arrived once" cmp <(seq 20) "$CASE_DIR/come"
+        expect_same "what is left" "" "$(< "$CASE_DIR/stayed")"
+    elif grep -qxFf "$CASE_DIR/come" "$CASE_DIR/stayed"; then
         expect "that some may be doubled" says 'may be in both places'
     fi
+}
+
+twenty_exist() {
+    numbers_in from > "$CASE_DIR/stayed" && cmp <(seq 20) <(sort -nu "$CASE_DIR/come" "$CASE_DIR/stayed")
 }
 
 has_policy_cap() { api rabbit-node1 queues/%2F/full | jq -e '.policy == "cap"'; }
