@@ -7,8 +7,7 @@ enable_khepri() {
     eventually 30 "the cluster runs on Khepri" status_shows '.broker.metadata_store == "khepri"'
 }
 
-case_a_cluster_of_4_0_lives_on_khepri() {
-    local node
+switch_to_khepri() {
     [[ $RELEASE == 4.0 ]] || skip "only 4.0 has both metadata stores"
     # There is no way back from Khepri.
     use_up_lab
@@ -16,7 +15,15 @@ case_a_cluster_of_4_0_lives_on_khepri() {
     eventually 20 "orders has three replicas" queue_on_three_nodes orders
     publish orders
     enable_khepri
+}
 
+case_a_cluster_of_4_0_is_stopped_and_recovered_on_khepri() {
+    switch_to_khepri
+    restart_and_recover
+}
+
+case_a_cluster_of_4_0_lives_on_khepri() {
+    switch_to_khepri
     destroy node-type "$THIRD" ram
     expect_code 2
     expect "version and store" says "Khepri has no RAM nodes; this is RabbitMQ $(ctl node1 version) · khepri"
@@ -43,6 +50,11 @@ case_a_cluster_of_4_0_lives_on_khepri() {
     expect_code 0
 
     # What node3 recorded while it was alone, on Mnesia, must not be taken for the truth.
+    restart_and_recover
+}
+
+restart_and_recover() {
+    local node
     stop_all
     another_machine
     rmqtop run start-cluster --execute

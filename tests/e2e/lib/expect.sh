@@ -126,7 +126,7 @@ eventually() {
         ((failed_at < end)) || fail "within $limit s: $what"
         # A costly check rests as long as it took, or it starves the hosts that it waits for.
         rest_cs=$((failed_at - tried_at))
-        ((rest_cs < 100)) || rest_cs=100
+        ((rest_cs < 200)) || rest_cs=200
         ((rest_cs > 10 && failed_at + rest_cs < end)) || rest_cs=10
         sleep "${rest_cs}e-2"
     done
