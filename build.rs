@@ -1,9 +1,14 @@
-//! Names the commit from which a release was built, for `rmqtop --version`.
+//! Assembles the scripts that run on hosts, and names the commit from which a release was built, for
+//! `rmqtop --version`.
 
-use std::env;
+use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::{env, fs, io};
 
-fn main() {
+const SCRIPTS: &str = "src/scripts";
+
+fn main() -> io::Result<()> {
+    assemble_scripts()?;
     println!("cargo::rerun-if-changed=build.rs");
     let mut words = env!("CARGO_PKG_VERSION").to_owned();
     let is_release = env::var("PROFILE").is_ok_and(|profile| profile == "release");
@@ -17,6 +22,53 @@ fn main() {
         }
     }
     println!("cargo::rustc-env=RMQTOP_VERSION={words}");
+    Ok(())
+}
+
+/// Writes each script to `OUT_DIR` as it is sent. A script of several lines begins with its name, so that
+/// a journal or the log of sudo says which file it was.
+fn assemble_scripts() -> io::Result<()> {
+    println!("cargo::rerun-if-changed={SCRIPTS}");
+    let out = PathBuf::from(env::var_os("OUT_DIR").unwrap_or_default()).join("scripts");
+    if out.exists() {
+        fs::remove_dir_all(&out)?;
+    }
+    for folder in ["lib", "read", "change"] {
+        fs::create_dir_all(out.join(folder))?;
+        for entry in fs::read_dir(Path::new(SCRIPTS).join(folder))? {
+            let path = entry?.path();
+            if path.extension().is_none_or(|it| it != "sh") {
+                continue;
+            }
+            let name = format!(
+                "{folder}/{}",
+                path.file_name().unwrap_or_default().display()
+            );
+            let text = match lines_of(&name, &mut Vec::new())?.as_slice() {
+                [only] => only.clone(),
+                lines => format!("# {name}\n{}\n", lines.join("\n")),
+            };
+            fs::write(out.join(name), text)?;
+        }
+    }
+    Ok(())
+}
+
+/// A script without its opening comment, and with each `. lib/NAME.sh` replaced by that file, once.
+fn lines_of(name: &str, included: &mut Vec<String>) -> io::Result<Vec<String>> {
+    let text = fs::read_to_string(Path::new(SCRIPTS).join(name))?;
+    let mut lines = Vec::new();
+    for line in text.lines().skip_while(|it| it.starts_with('#')).skip(1) {
+        match line.strip_prefix(". ") {
+            None => lines.push(line.to_owned()),
+            Some(library) if included.iter().any(|it| it == library) => {}
+            Some(library) => {
+                included.push(library.to_owned());
+                lines.extend(lines_of(library, included)?);
+            }
+        }
+    }
+    Ok(lines)
 }
 
 /// What git says of the folder of this package; `None` where there is no git, or no repository.

@@ -11,6 +11,7 @@ pub mod init;
 pub mod kept;
 pub mod lint;
 pub mod list;
+mod log_file;
 pub mod man;
 pub mod outcome;
 pub mod output;
@@ -80,6 +81,9 @@ pub struct Common {
     /// Allow changes, unless the cluster's configuration forbids them [default]
     #[arg(long, global = true)]
     pub write: bool,
+    /// Append each request and command to this file, with duration and outcome; RMQTOP_LOG filters it
+    #[arg(long, global = true, value_name = "FILE")]
+    pub log_file: Option<PathBuf>,
 }
 
 /// When to colour.
@@ -175,6 +179,7 @@ pub fn run(cli: Cli) -> u8 {
         .enable_all()
         .build()
         .map_err(anyhow::Error::from);
+    let runtime = log_file::start(&cli).and(runtime);
     let result = runtime.and_then(|runtime| runtime.block_on(beside_the_sources(dispatch(cli))));
     match result {
         Ok(code) => code,
@@ -217,6 +222,10 @@ async fn dispatch(cli: Cli) -> anyhow::Result<u8> {
         }
         Some(Command::WhatIf(args)) => {
             what_if::run(&select::cluster_to_ask(&cli.common)?, &args, &out).await
+        }
+        // A probe needs no password.
+        Some(Command::Rights(args)) if args.probe.is_some() => {
+            rights::run(&select::cluster(&cli.common)?, &args, &out).await
         }
         Some(Command::Rights(args)) => {
             rights::run(&select::cluster_to_ask(&cli.common)?, &args, &out).await

@@ -43,6 +43,8 @@ pub struct Cluster {
     pub ssh: BTreeMap<HostName, String>,
     /// Hosts on which commands that need root run through `sudo -n`.
     pub sudo: BTreeSet<HostName>,
+    /// The path of the probe on each host that has one.
+    pub probes: BTreeMap<HostName, String>,
     /// Hosts whose ports are reached through the SSH connection.
     pub via_ssh: BTreeSet<HostName>,
     /// How the management API is reached.

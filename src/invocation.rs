@@ -1,7 +1,7 @@
 //! Owns the commands that may be run on a host, as typed argv. `Read` and `Change` are different
 //! types, so that a poller can never hold a command that changes anything.
 //!
-//! There is no constructor from free text. Many commands are `sh` scripts that are built into rmqtop;
+//! There is no constructor from free text. Many commands are `sh` scripts from `scripts/`;
 //! values reach them as arguments or on standard input. The types cannot see into a script: that a
 //! `Read` script only reads rests on review and tests.
 
@@ -13,6 +13,7 @@ mod container;
 pub mod cookie;
 mod ctl;
 mod data;
+pub(crate) mod delivery;
 pub mod drill;
 pub mod files;
 mod find;
@@ -24,6 +25,7 @@ pub mod keepalived;
 pub mod messages;
 mod packages;
 pub mod peers;
+pub(crate) mod probe;
 mod rights;
 mod service;
 pub mod user;
@@ -33,6 +35,8 @@ use crate::model::mode::MayProbe;
 use crate::model::name::{DataPath, NodeName, RunId, ServiceName};
 use crate::model::source::adverts;
 use crate::model::source::files::START_LOG;
+use crate::scripts::lib::REPEAT;
+use crate::scripts::read::{WATCH_ADDRESSES, WATCH_ADVERTS};
 pub use argv::{Argv, brief, quoted};
 use argv::{bounded, script};
 use call::ScriptCall;
@@ -42,23 +46,6 @@ pub use ctl::{CtlVerb, QueuesVerb, UpgradeVerb};
 use keepalived::FilePattern;
 pub use service::{KILL_AFTER, ServiceVerb};
 use std::time::Duration;
-
-/// `ip monitor` never reads its input, so it would outlive a lost connection until the next address
-/// change. This script ends it as soon as its own input ends, whatever the reason (`OpenSSH` keeps
-/// a command without a terminal running; openssh crate, issue 87).
-const WATCH_ADDRESSES: &str =
-    "ip -o monitor address & exec >/dev/null 2>&1; cat; kill $! 2>/dev/null";
-
-/// Like `WATCH_ADDRESSES`. Without `-v`, tcpdump does not print the password in an advert.
-const WATCH_ADVERTS: &str = "PATH=$PATH:/usr/sbin; command -v tcpdump > /dev/null || exit 69; \
-    tcpdump --immediate-mode -lnt -i any proto 112 2> /dev/null & exec >/dev/null 2>&1; cat; kill $! 2>/dev/null";
-
-/// Runs its other arguments once for each line of its input, with `$1` as their input. It answers in a
-/// single write: their output, the line, their errors, and the line with their exit code.
-const REPEAT: &str = concat!(
-    r#"input=$1; shift; while read -r mark; do answer=$({ errors=$(printf %s "$input" | "$@" 2>&1 >&3 3>&-); "#,
-    r#"printf '\n%s\n%s\n%s %s' "$mark" "$errors" "$mark" $?; } 3>&1); printf '%s\n' "$answer"; done"#,
-);
 
 /// A command that only reads. Pollers hold only these.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]

@@ -63,12 +63,13 @@
 //! lint        findings syntax model
 //! findings    action model
 //! action      invocation model
-//! invocation  model
+//! invocation  model scripts
 //! config      model
 //! clock       model
 //! syntax
 //! system
-//! model
+//! model       scripts
+//! scripts
 //! ```
 //!
 //! `blueprint` says what the configuration of a load balancer should be; runbooks put it there.
@@ -79,7 +80,7 @@
 //!
 //! - A new **finding** is a file in `findings/` and its line in `findings::CHECKS`.
 //! - A new **source** is a row in `model/source.rs`. If a script on the host answers it, the script
-//!   and its parser are a file in `model/source/`, like `cookie.rs`; otherwise a file in `sources/`
+//!   is a file in `scripts/read/`, and its parser one in `model/source/`, like `cookie.rs`; otherwise a file in `sources/`
 //!   queries it.
 //! - A new **pane** is a file in `view/pane/` and its line in `view::pane::PANES`; `channels.rs` is
 //!   the one to copy. A new kind of thing in its list is a variant of `Subject`.
@@ -132,6 +133,7 @@ pub mod lint;
 pub mod model;
 pub mod remote;
 pub mod runbook;
+mod scripts;
 pub mod sim;
 pub mod sources;
 pub mod syntax;

@@ -11,6 +11,7 @@ pub mod hold;
 pub(crate) mod http;
 pub mod knock;
 pub mod local;
+mod login;
 mod managed;
 mod messages;
 pub mod outcome;
@@ -19,6 +20,7 @@ pub(crate) mod password;
 mod pipe;
 pub mod ssh;
 pub(crate) mod tls;
+pub(crate) mod trace;
 pub mod way;
 
 use crate::config::Cluster;
@@ -26,6 +28,7 @@ use crate::guard::Permit;
 use crate::invocation::api::ApiAddress;
 use crate::invocation::journals::JournalPart;
 use crate::invocation::keep::{HostLock, Rights, UnitName};
+use crate::invocation::probe::HostProbe;
 use crate::invocation::{Argv, Change, Read};
 use crate::model::fate::topology::Topology;
 use crate::model::inventory::Access;
@@ -250,19 +253,21 @@ fn command_links(cluster: &Cluster) -> BTreeMap<HostName, Arc<dyn Operate>> {
         } else {
             Rights::Login
         };
-        let containers = host.services.containers.clone();
+        let probe = cluster.probes.get(&host.name);
+        let login = login::HostLogin {
+            rights,
+            containers: host.services.containers.clone(),
+            probe: probe.map(|path| Arc::new(HostProbe::new(&cluster.inventory, host, path))),
+        };
         match host.access {
             Access::None => {}
             Access::Local => {
-                links.insert(
-                    host.name.clone(),
-                    Arc::new(local::Local::new(rights, containers)),
-                );
+                links.insert(host.name.clone(), Arc::new(local::Local { login }));
             }
             Access::Ssh => {
                 if let Some(destination) = cluster.ssh.get(&host.name) {
                     let config = cluster.ssh_config.clone();
-                    let link = ssh::Link::new(destination, config, rights, containers);
+                    let link = ssh::Link::with_login(destination.clone(), config, login);
                     links.insert(host.name.clone(), Arc::new(link));
                 }
             }

@@ -44,8 +44,13 @@ const ANY: &[&str] = &["*"];
 /// which may not see the model can still name a node.
 const ROOMS: &[Room] = &[
     Room {
-        name: "model",
+        name: "scripts",
         rooms: &[],
+        outside: &[],
+    },
+    Room {
+        name: "model",
+        rooms: &["scripts::read"],
         outside: &[],
     },
     Room {
@@ -96,8 +101,8 @@ const ROOMS: &[Room] = &[
             "model::broker::NodeType",
             "model::queue::Condition",
             "model::message::Start",
-            // The scripts that sources run live next to the code that parses their output.
             "model::source",
+            "scripts",
         ],
         outside: &["secrecy::"],
     },

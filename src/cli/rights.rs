@@ -7,9 +7,12 @@ use crate::config::Cluster;
 use crate::engine::Engine;
 use crate::engine::rights::{Need, Part, State};
 use crate::findings::Severity;
+use crate::invocation::probe::{HostProbe, USUAL_PATH};
+use crate::model::inventory::Access;
 use crate::model::words::and;
 use clap::Args;
 use serde_json::json;
+use std::io::Write;
 
 /// Options of `rights`.
 #[derive(Debug, Args)]
@@ -17,11 +20,48 @@ pub struct RightsArgs {
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Table)]
     pub format: Format,
+    /// Print the read-only script with which a login can watch this host without being root
+    #[arg(long, value_name = "HOST", conflicts_with = "format")]
+    pub probe: Option<String>,
+}
+
+const ADVICE: [&str; 2] = [
+    "To watch without root, install the script of `rmqtop rights --probe HOST` on each host, and set \
+     `probe` there. Its one sudoers line allows no change.",
+    "With no sudo at all, rmqtop loses what only root can read: logs, HAProxy's socket, protected \
+     configuration files, containers, the comparison of cookies, and why a broker does not start.",
+];
+
+/// Prints the probe of a host; asks nobody.
+fn print_probe(cluster: &Cluster, name: &str) -> anyhow::Result<u8> {
+    let hosts = &cluster.inventory.hosts;
+    let Some(host) = hosts.iter().find(|it| it.name.as_str() == name) else {
+        let known = and(hosts.iter().map(|it| &it.name));
+        anyhow::bail!(
+            "your configuration has no host `{}`; it has {known}",
+            name.escape_debug()
+        );
+    };
+    let path = cluster
+        .probes
+        .get(&host.name)
+        .map_or(USUAL_PATH, String::as_str);
+    // It is a program, so `--ascii` must not change it.
+    let text = HostProbe::new(&cluster.inventory, host, path).text();
+    writeln!(std::io::stdout(), "{text}")?;
+    Ok(0)
 }
 
 /// Checks which rights are granted, and prints all that are needed.
 pub async fn run(cluster: &Cluster, args: &RightsArgs, out: &Out) -> anyhow::Result<u8> {
+    if let Some(host) = &args.probe {
+        return print_probe(cluster, host);
+    }
     announce(cluster);
+    let mut hosts = cluster.inventory.hosts.iter();
+    let lacks_probe =
+        hosts.any(|it| it.access != Access::None && !cluster.probes.contains_key(&it.name));
+    let advice: &[&str] = if lacks_probe { &ADVICE } else { &[] };
     let engine = Engine::open(cluster);
     let parts = engine.rights().await;
     engine.close();
@@ -31,10 +71,15 @@ pub async fn run(cluster: &Cluster, args: &RightsArgs, out: &Out) -> anyhow::Res
             "cluster": cluster.name,
             "observed_at": whole_seconds(crate::clock::now().wall),
             "rights": parts,
+            "advice": advice,
         }))?)?,
         Format::Table => {
             for line in text(&parts, out) {
                 out.line(&line)?;
+            }
+            for paragraph in advice {
+                out.line("")?;
+                out.line(paragraph)?;
             }
         }
     }

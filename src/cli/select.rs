@@ -237,6 +237,7 @@ fn local_broker() -> anyhow::Result<Cluster> {
         ssh_config: None,
         inventory,
         ssh: BTreeMap::new(),
+        probes: BTreeMap::new(),
         sudo: BTreeSet::new(),
         via_ssh: BTreeSet::new(),
         pages: BTreeMap::new(),

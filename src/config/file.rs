@@ -5,20 +5,19 @@ mod amqp;
 mod blueprint;
 mod canary;
 mod haproxy;
+mod host;
 mod judged;
 mod machines;
 mod words;
 
 use super::secret::SecretSource;
-use super::{AccessRule, Cluster, Config, Management, Page, Scheme};
-use crate::model::inventory::{Access, HostEntry, Inventory, Keepalived, ServiceNames, Thresholds};
-use crate::model::name::{HostName, NodeName};
+use super::{AccessRule, Cluster, Config, Management, Scheme};
+use crate::model::inventory::{Inventory, Thresholds};
 use amqp::RawAmqp;
-use blueprint::{PageDefaults, RawBlueprint};
+use blueprint::RawBlueprint;
 use canary::RawCanary;
-use haproxy::RawHaproxy;
+use host::RawHost;
 use judged::RawAccepted;
-use machines::{Place, RawContainers, RawServices, check_port};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -167,24 +166,6 @@ struct RawManagement {
     client_cert: Option<PathBuf>,
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct RawHost {
-    name: Spanned<HostName>,
-    ssh: Option<Spanned<String>>,
-    address: Option<String>,
-    node: Option<Spanned<NodeName>>,
-    haproxy: Option<Spanned<RawHaproxy>>,
-    keepalived: Option<Spanned<bool>>,
-    #[serde(default)]
-    sudo: bool,
-    via_ssh: Option<Spanned<bool>>,
-    port: Option<Spanned<u16>>,
-    services: Option<Spanned<RawServices>>,
-    #[serde(default)]
-    container: RawContainers,
-}
-
 fn http() -> Scheme {
     Scheme::Http
 }
@@ -192,7 +173,7 @@ fn http() -> Scheme {
 impl RawCluster {
     fn validate(self, name: &str, folder: &Path) -> Result<Cluster, Fault> {
         let hosts_at = self.hosts.span().start;
-        let (mut ssh, mut pages) = (BTreeMap::new(), BTreeMap::new());
+        let (mut ssh, mut pages, mut probes) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         let (mut sudo, mut via_ssh) = (BTreeSet::new(), BTreeSet::new());
         let (mut hosts, mut places) = (Vec::new(), Vec::new());
         let (mut names, mut nodes) = (BTreeSet::new(), BTreeSet::new());
@@ -202,9 +183,8 @@ impl RawCluster {
             let host = raw.name.get_ref().clone();
             raw.is_alone(&mut names, &mut nodes)?;
             via_ssh.extend(raw.is_via_ssh()?.then(|| host.clone()));
-            if raw.sudo {
-                sudo.insert(host);
-            }
+            probes.extend(raw.probe()?.map(|path| (host.clone(), path)));
+            sudo.extend(raw.sudo.then_some(host));
             places.push(raw.place());
             hosts.push(raw.validate(folder, &blueprint.page, &mut ssh, &mut pages)?);
         }
@@ -240,6 +220,7 @@ impl RawCluster {
             },
             ssh,
             sudo,
+            probes,
             via_ssh,
             pages,
             management,
@@ -254,106 +235,6 @@ fn no_broker(cluster: &str, at: usize) -> Fault {
     Fault {
         at,
         message: format!("cluster `{cluster}` has no broker: give at least one host a `node`"),
-    }
-}
-
-impl RawHost {
-    fn place(&self) -> Place {
-        let name = self.name.span().start;
-        Place {
-            port: self.port.as_ref().map_or(name, |port| port.span().start),
-            services: self.services.as_ref().map_or(name, |s| s.span().start),
-            keepalived: self.keepalived.as_ref().map_or(name, |k| k.span().start),
-        }
-    }
-
-    /// Checks that no earlier host has the same name or node, and records both.
-    fn is_alone(
-        &self,
-        names: &mut BTreeSet<HostName>,
-        nodes: &mut BTreeSet<NodeName>,
-    ) -> Result<(), Fault> {
-        let host = self.name.get_ref();
-        if !names.insert(host.clone()) {
-            let message = format!("host `{host}` is declared twice");
-            let at = self.name.span().start;
-            return Err(Fault { at, message });
-        }
-        match &self.node {
-            Some(node) if !nodes.insert(node.get_ref().clone()) => Err(Fault {
-                at: node.span().start,
-                message: format!("node `{}` is declared on two hosts", node.get_ref()),
-            }),
-            Some(_) | None => Ok(()),
-        }
-    }
-
-    /// Whether its ports are reached through SSH; fails if the host has no SSH connection.
-    fn is_via_ssh(&self) -> Result<bool, Fault> {
-        let Some(via_ssh) = self.via_ssh.as_ref().filter(|it| *it.get_ref()) else {
-            return Ok(false);
-        };
-        let lack = match self.ssh.as_ref().map(|word| word.get_ref().as_str()) {
-            None => "has no ssh; give its destination",
-            Some("local") => "is this machine, so its ports need no SSH; leave via_ssh out",
-            Some(_) => return Ok(true),
-        };
-        Err(Fault {
-            at: via_ssh.span().start,
-            message: format!("host `{}` has via_ssh, but {lack}", self.name.get_ref()),
-        })
-    }
-
-    fn validate(
-        self,
-        folder: &Path,
-        usual: &PageDefaults,
-        ssh: &mut BTreeMap<HostName, String>,
-        pages: &mut BTreeMap<HostName, Page>,
-    ) -> Result<HostEntry, Fault> {
-        let name = self.name.into_inner();
-        let access = match &self.ssh {
-            None => Access::None,
-            Some(word) if word.get_ref() == "local" => Access::Local,
-            Some(_) => Access::Ssh,
-        };
-        if let (Access::Ssh, Some(word)) = (access, &self.ssh) {
-            check_destination(word)?;
-            ssh.insert(name.clone(), word.get_ref().clone());
-        }
-        let address = self.address.unwrap_or_else(|| match (access, &self.ssh) {
-            (Access::Local, _) => "127.0.0.1".to_owned(),
-            (Access::Ssh, Some(word)) => host_part(word.get_ref()).to_owned(),
-            _ => name.to_string(),
-        });
-        let mut balancer = None;
-        if let Some(raw) = self.haproxy {
-            let (entry, page) = haproxy::validate(raw, &name, access, usual.at(&address), folder)?;
-            balancer = Some(entry);
-            pages.insert(name.clone(), page);
-        }
-        let port = self
-            .port
-            .map(|port| check_port(&name, self.node.as_ref(), port));
-        let port = port.transpose()?;
-        let services = self.services.map(Spanned::into_inner).unwrap_or_default();
-        let mut entry = HostEntry {
-            machine: name.clone(),
-            addresses: address.parse::<IpAddr>().ok().into_iter().collect(),
-            name,
-            address,
-            access,
-            node: self.node.map(Spanned::into_inner),
-            balancer,
-            keepalived: match self.keepalived.map(Spanned::into_inner) {
-                Some(true) => Keepalived::Expected,
-                Some(false) | None => Keepalived::Absent,
-            },
-            port,
-            services: ServiceNames::default(),
-        };
-        entry.services = services.joined(self.container, &entry)?;
-        Ok(entry)
     }
 }
 
@@ -457,39 +338,6 @@ fn password(
                  {prefix}password_file, {prefix}password_command"
             ),
         }),
-    }
-}
-
-/// `ssh` would treat a destination that starts with `-` as an option.
-fn check_destination(word: &Spanned<String>) -> Result<(), Fault> {
-    let text = word.get_ref();
-    let ok = !text.is_empty()
-        && !text.starts_with('-')
-        && !text.contains(|c: char| c.is_whitespace() || c.is_control());
-    if ok {
-        return Ok(());
-    }
-    let message = format!(
-        "ssh is `{}`; expected a destination such as root@192.168.0.12",
-        text.escape_debug()
-    );
-    Err(Fault {
-        at: word.span().start,
-        message,
-    })
-}
-
-/// The host of `user@host`, `host`, or `ssh://user@host:port`.
-fn host_part(destination: &str) -> &str {
-    let (rest, is_url) = match destination.strip_prefix("ssh://") {
-        Some(rest) => (rest, true),
-        None => (destination, false),
-    };
-    let host = rest.rsplit_once('@').map_or(rest, |(_, host)| host);
-    if is_url {
-        host.split_once(':').map_or(host, |(host, _)| host)
-    } else {
-        host
     }
 }
 

@@ -11,6 +11,7 @@ use crate::model::observation::FailureKind;
 use crate::model::words::and;
 use crate::remote::http::{self, HttpFault, Trust};
 use crate::remote::password;
+use crate::remote::trace;
 use crate::remote::way::{Endpoint, Way};
 use futures_util::future::join_all;
 use secrecy::{ExposeSecret, SecretString};
@@ -121,7 +122,7 @@ impl<'a> ApiSession<'a> {
             let (kind, words) = http::explain(&error, LIMIT);
             format!("{url}: {words}{}", advice(kind, &words))
         };
-        let answer = request.send().await.map_err(explained)?;
+        let answer = trace::send(request).await.map_err(explained)?;
         let status = answer.status().as_u16();
         let text = answer.text().await.map_err(explained)?;
         let (base, user) = (&self.base, self.who());
@@ -156,7 +157,7 @@ pub(super) async fn greet(
     let socket = way.socket(at).await?;
     let client = http::client(&access.trust(scheme), socket.as_deref())?;
     let asked = client.head(format!("{scheme}://{at}/")).timeout(LIMIT);
-    asked.send().await.map(drop).map_err(|error| {
+    trace::send(asked).await.map(drop).map_err(|error| {
         let (kind, words) = http::explain(&error, LIMIT);
         HttpFault { kind, words }
     })

@@ -101,6 +101,8 @@ struct Known<'a> {
     model: &'a Model,
     now: Moment,
     logins: &'a BTreeMap<HostName, Result<Sudoer, RemoteError>>,
+    /// Whether the probe of each host that has one answers.
+    probes: &'a BTreeMap<HostName, Result<(), RemoteError>>,
     doors: &'a [(Opening, Knocked)],
 }
 
@@ -109,7 +111,8 @@ impl Engine {
     pub async fn rights(&self) -> Vec<Part> {
         let polled =
             |kind: SourceKind| kind == SourceKind::User || kind.spec().demand == Demand::Always;
-        let (mut model, logins) = tokio::join!(self.survey(polled), self.logins());
+        let (mut model, logins, probes) =
+            tokio::join!(self.survey(polled), self.logins(), self.try_probes());
         let permissions = Subject::Resources(Resource::Permissions);
         let doors = openings::doors(&self.cluster, &model);
         let knocks = doors
@@ -122,12 +125,27 @@ impl Engine {
             model: &model,
             now: crate::clock::now(),
             logins: &logins,
+            probes: &probes,
             doors: &doors,
         };
         let mut groups: Vec<Group> = Runbook::iter().map(|it| it.spec().group).collect();
         groups.dedup();
         let families = groups.into_iter().map(|group| known.family(group));
         std::iter::once(known.watching()).chain(families).collect()
+    }
+
+    async fn try_probes(&self) -> BTreeMap<HostName, Result<(), RemoteError>> {
+        let links = self
+            .links
+            .iter()
+            .filter(|(name, _)| self.cluster.probes.contains_key(name));
+        let asked = links.map(|(name, link)| async move {
+            (
+                name.clone(),
+                link.read(&Read::Nothing, HOST_LIMIT).await.map(drop),
+            )
+        });
+        join_all(asked).await.into_iter().collect()
     }
 
     /// What the login on each host may run.
@@ -148,11 +166,12 @@ impl Engine {
 
 impl Known<'_> {
     fn watching(&self) -> Part {
-        let mut needs = self.sudo(sudo::for_watching, true);
+        let mut needs = self.sudo(|host| self.watched_with(host), true);
         let has_shell = |it: &&mut Need| it.what.split(',').any(|path| path.ends_with("/sh"));
         for need in needs.iter_mut().filter(has_shell) {
             need.note("`sh` runs any command, so this line gives full root rights");
         }
+        needs.extend(self.probe_lines());
         needs.extend(self.user_who_watches());
         needs.extend(self.openings_from_here(None));
         needs.extend(self.forwarding());
@@ -166,8 +185,10 @@ impl Known<'_> {
 
     fn family(&self, group: Group) -> Part {
         let more = |host: &HostEntry| {
-            let watched = sudo::for_watching(host);
+            let watched = self.watched_with(host);
             let mut programs = for_family(group, host);
+            // Plans read more than a probe has.
+            programs.extend(sudo::for_watching(host));
             programs.retain(|program| !watched.contains(program));
             programs
         };

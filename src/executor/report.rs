@@ -133,6 +133,7 @@ pub fn markdown(record: &RunRecord) -> String {
         )
         .ok();
         if let Some(command) = &step.command {
+            let command = command.replace('\n', "\n   ");
             writeln!(out, "\n   ```sh\n   {command}\n   ```\n").ok();
         }
         if let Some(end) = &step.command_end {
@@ -213,7 +214,7 @@ fn before(plan: &Plan) -> String {
 
 fn details(step: &StepRecord) -> Vec<String> {
     let mut lines = Vec::new();
-    lines.extend(step.command.as_ref().map(|command| format!("$ {command}")));
+    lines.extend(step.brief_command().map(|command| format!("$ {command}")));
     lines.extend(step.output.iter().map(|line| format!("| {line}")));
     lines.extend(step.command_end.clone());
     if step.outcome().is_none() {

@@ -46,7 +46,7 @@ fn rerouted(plan: &Plan, model: &Model) -> Option<String> {
     plan.steps.iter().find_map(|step| {
         let host = model.inventory.host(&step.host)?;
         let sent = host.services.containers.change(step.change.as_ref()?);
-        (sent != step.argv()?).then(|| {
+        (!sent.means(&step.argv()?)).then(|| {
             let (id, sent) = (&step.id, sent.brief());
             format!(
                 "with your configuration, {id} would run `{sent}` on {}",

@@ -64,6 +64,20 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         if is_outdated {
             continue;
         }
+        // An upgrade of rmqtop outdates the probes of all hosts at once.
+        if failure.kind == FailureKind::Probe {
+            let cause = Cause {
+                system: System::Host,
+                host: None,
+                kind: failure.kind,
+                root: None,
+            };
+            by_cause
+                .entry(cause)
+                .or_default()
+                .push((source.kind, failure.message.as_str()));
+            continue;
+        }
         let root = match reason(model, source, system, failure.kind, now) {
             Reason::Known => continue,
             Reason::Finding(root) => Some(root),
@@ -131,6 +145,12 @@ fn drained(model: &Model, cause: &Cause<'_>, now: Moment) -> Option<&'static str
 /// Names the system and, if known, how it fails.
 fn title(cause: &Cause<'_>, met: &[(SourceKind, &str)]) -> String {
     let system = match (cause.system, cause.host) {
+        (System::Host, None) if met.iter().all(|(_, said)| said.contains("is outdated")) => {
+            return "the probe is outdated, so hosts cannot be read".to_owned();
+        }
+        (System::Host, None) => {
+            return "the probe does not run, so hosts cannot be read".to_owned();
+        }
         (System::Api, None) => "the management API".to_owned(),
         (System::Api, Some(host)) => format!("the management API of {host}"),
         (System::Haproxy, host) => {
@@ -304,6 +324,9 @@ fn cause(system: System, kind: FailureKind, message: &str) -> Option<&'static st
             "it is reached through SSH (`via_ssh`), which refuses the connection or forwards no ports"
         }
         FailureKind::Tls => TlsFault::of(message).cause(),
+        FailureKind::Probe => {
+            "a probe fits one release and configuration: install what `rmqtop rights --probe HOST` prints"
+        }
         FailureKind::Secret => "the password could not be read",
         FailureKind::Server
         | FailureKind::TooLarge

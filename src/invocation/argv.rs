@@ -1,13 +1,15 @@
 //! Owns a command as its arguments, and as a line that can be pasted into a shell.
 
-use super::container::ORDERS;
 use crate::model::name::NodeName;
+use crate::scripts::ScriptFile;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::time::Duration;
 
 /// Scripts up to this many characters are shown in full: three lines of a narrow screen.
 const SHORT: usize = 240;
+/// How a script that calls a container engine ends, today and in the journals of earlier releases.
+const ENGINE_CALLS: [&str; 2] = ["exec \"$engine\" \"$@\"\n", "exec \"$e\" \"$@\""];
 
 /// A program with its arguments. `Display` gives a line that can be pasted into a shell.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,6 +31,34 @@ impl Argv {
     /// The command line, shortened by [`brief`].
     pub fn brief(&self) -> String {
         brief(&self.to_string())
+    }
+
+    /// The program and its arguments.
+    pub(crate) fn words(&self) -> impl Iterator<Item = &str> {
+        std::iter::once(&self.program)
+            .chain(&self.args)
+            .map(String::as_str)
+    }
+
+    /// Whether both work on the same things. The text of a script may differ between releases.
+    pub(crate) fn means(&self, other: &Self) -> bool {
+        let values = if self.program == "sh" { 2 } else { 0 };
+        self.program == other.program && self.args.get(values..) == other.args.get(values..)
+    }
+
+    /// The command for the diagnostic log. It ends with the name of its script, if it has one: the
+    /// arguments of a script may be a salt, an encrypted cookie or the lines of a file.
+    pub(crate) fn logged(&self) -> String {
+        let mut words = Vec::new();
+        for word in self.words() {
+            // systemd-run gets its dollars doubled.
+            match ScriptFile::of(word).or_else(|| ScriptFile::of(&word.replace("$$", "$"))) {
+                Some(file) if file.name.starts_with("lib/") => words.push(file.name),
+                Some(file) => return format!("{} {}", words.join(" "), file.name),
+                None => words.push(if word.len() > SHORT { "…" } else { word }),
+            }
+        }
+        words.join(" ")
     }
 }
 
@@ -54,11 +84,12 @@ pub fn brief(command: &str) -> String {
     }
     let script = command.split_once(BEGIN).and_then(|(before, rest)| {
         let (script, words) = rest.split_once(END)?;
-        if ORDERS.contains(&script) {
+        if ENGINE_CALLS.iter().any(|call| script.ends_with(call)) {
             let (_container, order) = words.split_once(' ')?;
             return Some(format!("{before}docker {order}"));
         }
-        (script.len() > SHORT).then(|| format!("{before}{BEGIN}…{END}{words}"))
+        (script.len() > SHORT || script.contains('\n'))
+            .then(|| format!("{before}{BEGIN}…{END}{words}"))
     });
     let command = script.unwrap_or_else(|| command.to_owned());
     match (command.split_once('\n'), command.rsplit_once('\n')) {
@@ -83,18 +114,6 @@ pub(super) fn script<const N: usize>(text: &str, words: [&str; N]) -> Argv {
     argv.args.extend(words.map(str::to_owned));
     argv
 }
-
-/// For a script: sets `$long` to the option that [`bounded`] adds for the node in this parameter.
-macro_rules! long_names {
-    ($node:literal) => {
-        concat!(
-            "case ",
-            $node,
-            " in *@*.*) long=--longnames ;; *) long= ;; esac; "
-        )
-    };
-}
-pub(super) use long_names;
 
 /// A command line tool of RabbitMQ, with the node it acts on and its own timeout.
 pub(super) fn bounded(
@@ -148,6 +167,19 @@ mod tests {
     }
 
     #[test]
+    fn the_log_names_a_script_without_its_arguments() {
+        let argv = script(crate::scripts::change::COOKIE_INSTALL, ["canary"]);
+        assert_eq!(argv.logged(), "sh -c change/cookie_install.sh");
+        let logged = crate::invocation::keep::UnitName::new("a", 0, 0)
+            .start(argv)
+            .logged();
+        assert!(
+            logged.ends_with(" -- sh -c change/cookie_install.sh"),
+            "{logged}"
+        );
+    }
+
+    #[test]
     fn quoting_survives_a_shell() {
         assert_eq!(quoted("a b"), "'a b'");
         assert_eq!(quoted("it's; $(id)"), r"'it'\''s; $(id)'");
@@ -160,9 +192,19 @@ mod tests {
             let node = NodeName::parse(name).unwrap();
             let tool = bounded("rabbitmqctl", &node, Duration::ZERO, &["ping"]).to_string();
             assert_eq!(tool.ends_with(" --longnames ping"), is_long, "{tool}");
-            let argv = script(concat!(long_names!("$1"), "echo $long"), [name]);
+            let argv = script(
+                concat!(
+                    include_str!("../scripts/lib/broker_tool.sh"),
+                    r#"broker_tool echo "$1" 1 ping"#
+                ),
+                [name],
+            );
             let said = Command::new("sh").args(argv.args).output().unwrap();
-            assert_eq!(said.stdout == b"--longnames\n", is_long, "{name}");
+            assert_eq!(
+                said.stdout.ends_with(b" --longnames ping"),
+                is_long,
+                "{name}"
+            );
         }
     }
 }

@@ -5,41 +5,14 @@
 //! Container names are passed as arguments. Every command looks up which of the two engines has the
 //! container, so the result is never stale.
 
-mod functions;
-
 use super::{Argv, Change, KILL_AFTER, Read, ServiceVerb, script};
 use crate::model::inventory::Containers;
 use crate::model::log::Program;
 use crate::model::name::ServiceName;
 use crate::model::source::SourceKind;
-use functions::{BELOW, FUNCTIONS, WITHIN};
+use crate::scripts::change::{CONTAINER_ENABLE, CONTAINER_STOP};
+use crate::scripts::lib::{CONTAINER, CONTAINER_INSIDE, CONTAINER_ROOT, ENGINE_COMMAND};
 use std::time::Duration;
-
-/// Runs a command of the engine that has the container `$1`. Short enough to read and paste.
-macro_rules! to_engine {
-    ($before:literal) => {
-        concat!(
-            r#"e=docker; { podman container exists "$1" || ! command -v docker > /dev/null; } 2> /dev/null && e=podman; "#,
-            $before,
-            r#"shift; exec "$e" "$@""#
-        )
-    };
-}
-
-const ENGINE: &str = to_engine!("");
-
-/// Stops a container. An engine removes a container created with `--rm` when it stops, along with
-/// its anonymous volumes. Podman does not stop a paused container.
-const ENDING: &str = to_engine!(
-    r#"if [ "$("$e" container inspect --format "{{.HostConfig.AutoRemove}}" "$1" 2> /dev/null)" = true ]; then echo "$1 was made with --rm: if it stops, it is removed, perhaps with its data" >&2; exit 69; fi; "$e" unpause "$1" > /dev/null 2>&1; "#
-);
-
-/// Makes a container start at boot; Podman needs a systemd unit for that.
-const ENABLING: &str =
-    to_engine!(r#"[ "$e" = docker ] || systemctl --quiet enable podman-restart || exit; "#);
-
-/// All scripts that call an engine.
-pub(super) const ORDERS: [&str; 3] = [ENGINE, ENDING, ENABLING];
 
 /// How long a container may take to stop before its engine kills it, as systemd does with a service.
 const STOP_AFTER: Duration = Duration::from_secs(90);
@@ -119,19 +92,19 @@ impl Containers {
                     let words = ["exec", "-i", name.as_str(), &argv.program].map(str::to_owned);
                     return engine(name, words.into_iter().chain(argv.args));
                 }
-                Some(_) => format!("{FUNCTIONS}look_into \"$in_{program}\" \"$@\""),
+                Some(_) => format!("{CONTAINER}look_into \"$in_{program}\" \"$@\""),
             },
             Seat::Beside | Seat::Below if !self.has_any() => return argv,
-            Seat::Beside | Seat::Below if !is_script => format!("{FUNCTIONS}\"$@\""),
-            Seat::Beside => format!("{FUNCTIONS}{}", script_of(&argv)),
-            Seat::Below => format!("{FUNCTIONS}{BELOW}{}", script_of(&argv)),
+            Seat::Beside | Seat::Below if !is_script => format!("{CONTAINER}\"$@\""),
+            Seat::Beside => format!("{CONTAINER}{}", script_of(&argv)),
+            Seat::Below => format!("{CONTAINER}{CONTAINER_ROOT}{}", script_of(&argv)),
         };
         let name = |program| self.of(program).map_or("-", ServiceName::as_str);
         let names = [Program::Broker, Program::Haproxy, Program::Keepalived].map(name);
         let mut seated = script(&text, names);
         match seat {
             Seat::Inside(_) => {
-                let within = format!("{WITHIN}{}", script_of(&argv));
+                let within = format!("{CONTAINER_INSIDE}{}", script_of(&argv));
                 let words = ["sh", "-c", &within].map(str::to_owned);
                 seated.args.extend(words);
                 seated.args.extend(argv.args.into_iter().skip(2));
@@ -149,6 +122,11 @@ impl Containers {
     }
 }
 
+/// Runs `argv` where `read` runs.
+pub(super) fn reseated(containers: &Containers, read: &Read, argv: Argv) -> Argv {
+    containers.seated(argv, seat_of(read))
+}
+
 /// The text of `sh -c TEXT`.
 fn script_of(argv: &Argv) -> &str {
     argv.args.get(1).map_or("", String::as_str)
@@ -156,7 +134,7 @@ fn script_of(argv: &Argv) -> &str {
 
 /// A command for the engine that has this container.
 fn engine(container: &ServiceName, words: impl IntoIterator<Item = String>) -> Argv {
-    let mut argv = script(ENGINE, [container.as_str()]);
+    let mut argv = script(ENGINE_COMMAND, [container.as_str()]);
     argv.args.extend(words);
     argv
 }
@@ -178,15 +156,15 @@ fn order(container: &ServiceName, verb: ServiceVerb, limit: Duration) -> Argv {
         ServiceVerb::ResetFailed => return Argv::new("true", []),
     };
     let text = match verb {
-        ServiceVerb::Stop | ServiceVerb::Kill => ENDING,
-        ServiceVerb::Enable => ENABLING,
+        ServiceVerb::Stop | ServiceVerb::Kill => CONTAINER_STOP,
+        ServiceVerb::Enable => CONTAINER_ENABLE,
         ServiceVerb::Start
         | ServiceVerb::StartAnew
         | ServiceVerb::StartNoBlock
         | ServiceVerb::ResetFailed
         | ServiceVerb::Restart
         | ServiceVerb::RestartByForce
-        | ServiceVerb::Reload => ENGINE,
+        | ServiceVerb::Reload => ENGINE_COMMAND,
     };
     let mut argv = script(text, [container.as_str()]);
     let words = words.split(' ').chain([container.as_str()]);
@@ -235,7 +213,7 @@ fn seat_of(read: &Read) -> Seat {
 
 #[cfg(test)]
 mod tests {
-    use super::{Argv, Change, Containers, FUNCTIONS, Read, script};
+    use super::{Argv, CONTAINER, Change, Containers, Read, script};
     use crate::invocation::{CtlVerb, ServiceVerb};
     use crate::model::inventory::ServiceNames;
     use crate::model::name::{NodeName, ServiceName};
@@ -378,7 +356,7 @@ mod tests {
 
     #[test]
     fn a_broker_without_a_log_file_is_read_through_its_engine() {
-        let text = format!("{FUNCTIONS}container_logs '' 1 haproxy keepalived \"$1\"");
+        let text = format!("{CONTAINER}container_logs '' 1 haproxy keepalived \"$1\"");
         let said = |file, state| run(&script(&text, ["mq", "-", "-", file]), state).1;
         for state in ["running", "exited"] {
             assert_eq!(said("/no/such.log", state), "file broker started\n");

@@ -1,54 +1,13 @@
 //! Owns the commands that deal with the Erlang cookie of a host. None prints it, passes it as an
 //! argument, or writes it anywhere but into its own file. It travels encrypted with a key pair that
 //! the receiving host made for this one transfer, and whose private key never leaves that host.
-//!
-//! The scripts are constants. Each is one line, for the plans and journals that show it.
 
-use super::argv::long_names;
 use super::{Argv, script};
-use crate::model::name::{HostName, NodeName, ServiceName};
+use crate::model::name::{Digest, HostName, NodeName, ServiceName};
+use crate::scripts::change::{COOKIE_INSTALL, COOKIE_KEY};
+use crate::scripts::read::COOKIE_SEALED;
 use serde::{Deserialize, Serialize};
 use std::fmt;
-
-/// `$f` is the service's cookie file, in the home of its user, where the packages put it.
-macro_rules! cookie_file {
-    () => {
-        r#"f="$(getent passwd rabbitmq | cut -d : -f 6)/.erlang.cookie"; "#
-    };
-}
-
-/// Makes the key pair, in memory and readable only by root, and prints the public key.
-const KEY: &str = concat!(
-    "set -eu; umask 077; mkdir -p /run/rmqtop; rm -f /run/rmqtop/cookie.key; ",
-    "openssl genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:3072 -out /run/rmqtop/cookie.key 2> /dev/null; ",
-    "openssl pkey -in /run/rmqtop/cookie.key -pubout -outform DER | base64 -w 0",
-);
-
-/// Prints the cookie, encrypted with the given public key.
-const SEAL: &str = concat!(
-    "set -eu; ",
-    cookie_file!(),
-    r#"printf %s "$1" | base64 -d | openssl pkeyutl -encrypt -pubin -keyform DER -inkey /dev/stdin -pkeyopt rsa_padding_mode:oaep -in "$f" | base64 -w 0"#,
-);
-
-/// Decrypts the cookie and replaces the old one atomically; the old one stays beside it. An Erlang
-/// VM reads its cookie only at startup, so either the service must be stopped, or the node `$3` is
-/// told to use the new one. The node reads the file itself, because every user on the host could
-/// read an argument.
-const OPEN: &str = concat!(
-    "set -eu; umask 077; ",
-    cookie_file!(),
-    r#"new="$f.rmqtop"; "#,
-    long_names!("${3:-}"),
-    r#"if [ -z "${3:-}" ] && { systemctl is-active --quiet "$2" || pgrep -u rabbitmq beam > /dev/null; }; then echo "$2 or another Erlang VM of the user rabbitmq runs" >&2; exit 70; fi; "#,
-    r#"if [ -n "${3:-}" ] && [ "$(pgrep -c -u rabbitmq -f 'beam.* -s rabbit ')" -gt 1 ]; then echo 'another node on this host has the same cookie' >&2; exit 70; fi; "#,
-    r#"if [ -L "$f" ]; then echo 'the cookie is a symbolic link' >&2; exit 70; fi; "#,
-    r#"printf %s "$1" | base64 -d | openssl pkeyutl -decrypt -inkey /run/rmqtop/cookie.key -pkeyopt rsa_padding_mode:oaep -out "$new"; "#,
-    r#"rm -f /run/rmqtop/cookie.key; [ -s "$new" ]; "#,
-    r#"chown rabbitmq:rabbitmq "$new"; chmod 400 "$new"; sync "$new"; "#,
-    r#"if [ -n "${3:-}" ]; then rabbitmqctl -n "$3" -t 30 --silent $long eval '{ok, C} = file:read_file("'"$new"'"), erlang:set_cookie(binary_to_atom(string:trim(C), utf8)).' < /dev/null > /dev/null; fi; "#,
-    r#"if [ -e "$f" ]; then ln -f "$f" "$f.old"; fi; mv -f "$new" "$f""#,
-);
 
 /// A random salt, which makes digests useless to anyone who did not choose it.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -61,6 +20,19 @@ impl Salt {
         // The hasher's keys are the only source of randomness in std.
         let word = || RandomState::new().hash_one(0_u8);
         Self(format!("{:016x}{:016x}", word(), word()))
+    }
+
+    /// The salt of probes. Everybody knows it, so its digests keep only 16 bits.
+    pub(crate) fn short() -> Self {
+        Self("short".to_owned())
+    }
+
+    /// What `scripts/lib/digest.sh` prints for this secret.
+    pub(crate) fn digest(&self, secret: &str) -> Digest {
+        let whole = Digest::of(&format!("{}{secret}", self.0));
+        let last = whole.as_str().get(60..).filter(|_| *self == Self::short());
+        last.and_then(|it| Digest::parse(&format!("{it:0>64}")).ok())
+            .unwrap_or(whole)
     }
 
     pub(crate) fn as_str(&self) -> &str {
@@ -154,7 +126,7 @@ impl CookieVerb {
                 service,
                 running,
             } => open(&format!("SEALED-BY-{from}"), service, running.as_ref()),
-            Self::Key => Argv::new("sh", ["-c", KEY]),
+            Self::Key => Argv::new("sh", ["-c", COOKIE_KEY]),
             Self::Open {
                 sealed,
                 service,
@@ -165,14 +137,14 @@ impl CookieVerb {
 }
 
 fn open(sealed: &str, service: &ServiceName, running: Option<&NodeName>) -> Argv {
-    let mut argv = script(OPEN, [sealed, service.as_str()]);
+    let mut argv = script(COOKIE_INSTALL, [sealed, service.as_str()]);
     argv.args
         .extend(running.map(|node| node.as_str().to_owned()));
     argv
 }
 
 pub(super) fn seal(key: &PublicKey) -> Argv {
-    script(SEAL, [&key.0])
+    script(COOKIE_SEALED, [&key.0])
 }
 
 #[cfg(test)]
@@ -198,6 +170,22 @@ mod tests {
     fn an_encrypted_cookie_is_never_shown() {
         let sealed = Sealed::parse(&"QUJD".repeat(100)).unwrap();
         assert_eq!(format!("{sealed:?}"), "Sealed(…)");
+    }
+
+    #[test]
+    fn hosts_compute_the_same_digests_and_a_probe_shows_16_bits() {
+        let text = concat!(
+            include_str!("../scripts/lib/digest.sh"),
+            r#"printf word | digest "$0""#
+        );
+        for salt in [Salt::new(), Salt::short()] {
+            let said = std::process::Command::new("sh")
+                .args(["-c", text, salt.as_str()])
+                .output();
+            let said = String::from_utf8(said.unwrap().stdout).unwrap();
+            assert_eq!(said.trim(), salt.digest("word").as_str());
+            assert_eq!(said.starts_with(&"0".repeat(60)), salt == Salt::short());
+        }
     }
 
     #[test]

@@ -1,22 +1,12 @@
 //! Owns the subcommands of `rabbitmqctl`, `rabbitmq-queues` and `rabbitmq-upgrade`. Every argument is a constant or a validated name.
 
 use super::Argv;
-use super::argv::long_names;
 use crate::model::broker::NodeType;
 use crate::model::name::{ClusterName, NodeName};
+use crate::scripts::change::FORCE_STANDALONE;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::time::Duration;
-
-/// The command fails with `noproc`, and does nothing, for a second or two between the registration
-/// of the Erlang VM and the start of the store (seen on 4.0.5), so it is repeated.
-const FORCE_STANDALONE: &str = concat!(
-    long_names!("$1"),
-    r#"for i in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20; do "#,
-    r#"a=$(rabbitmqctl -n "$1" -t "$2" --silent $long force_standalone_khepri_boot 2>&1); c=$?; "#,
-    r#"case "$c$a" in 0*) break ;; *noproc*) sleep 2 ;; *) break ;; esac; done; "#,
-    r#"if [ -n "$a" ]; then echo "$a"; fi; exit "$c""#,
-);
 
 /// Closes connections 20 ms apart, like `close_all_connections`. That command is unsuitable: its
 /// `--limit` counts the connections of all nodes, and its `--global`, which is for one node, has no

@@ -1,107 +1,14 @@
 //! Owns the commands that edit and restore a configuration file on a host. A backup is kept beside
-//! the file, along with the new file's digest, so that a file changed since then is left alone. The
-//! scripts are one-line constants, because plans and journals show them.
+//! the file, along with the new file's digest, so that a file changed since then is left alone.
 
 use super::{Argv, quoted};
 use crate::model::name::{DataPath, Digest, Stamp};
 use crate::model::source::config_files::{ConfigKind, PASSWORD};
+use crate::scripts::change::{EDIT_FILE, RESTORE_FILE};
 use serde::{Deserialize, Serialize};
 
 /// The exit code of a command that left the file as it was.
 pub const UNCHANGED: i32 = 70;
-
-/// Exits if the file's digest is not the expected one. A missing file counts as empty.
-macro_rules! unless_changed {
-    ($known:literal) => {
-        concat!(
-            r#"old=$1; [ -e "$old" ] || old=/dev/null; "#,
-            r#"if [ "$(sha256sum < "$old" | cut -c 1-64)" != "#,
-            $known,
-            r#" ]; then echo "$1 was changed meanwhile" >&2; exit 70; fi; "#
-        )
-    };
-}
-
-/// Replaces lines of a file. The names of copies beside it end with a tilde, because logrotate
-/// reads whole folders. The program must accept the new file: `$check` is a function that prints
-/// the program's messages and returns 0 if it does. If it rejects the old file too, the file
-/// probably needs variables that only the service has, so the check before the reload decides. Only
-/// messages with `$fault` are shown. `$umask` applies to a new file.
-///
-/// Lines with a password are passed on standard input, because every user on the host can read
-/// arguments. The file is then made unreadable to other users.
-macro_rules! edit {
-    ($umask:literal, $check:expr, $fault:literal) => {
-        concat!(
-            "set -eu; umask ",
-            $umask,
-            "; PATH=$PATH:/usr/sbin:/sbin:/usr/local/sbin; ",
-            // The target of the link would be overwritten.
-            r#"if [ -L "$1" ]; then echo "$1 is a link now" >&2; exit 70; fi; "#,
-            unless_changed!(r#""$2""#),
-            r#"text=$5; case $text in *'<password>'*) text=$(cat); "#,
-            r#"if [ -z "$text" ]; then echo 'the lines with the password are missing' >&2; exit 70; fi ;; esac; "#,
-            r#"mkdir -p -- "$(dirname -- "$1")"; check() { "#,
-            $check,
-            r#"; }; new="$1.rmqtop~"; if [ -e "$1" ]; then cp -a -- "$1" "$new"; "#,
-            r#"[ "$text" = "$5" ] || chmod o= -- "$new"; fi; "#,
-            r#"printf '%s\n' "$text" | awk -v at="$3" -v drop=",$4," '"#,
-            r#"function add() { while ((getline line < "/dev/stdin") > 0) print line } "#,
-            r#"FNR == at { add() } index(drop, "," FNR ",") == 0 { print; next } "#,
-            r#"at == 0 && (getline line < "/dev/stdin") > 0 { print line (/\r$/ ? "\r" : "") } "#,
-            r#"END { if (FNR < at) add() }' "$old" > "$new"; "#,
-            r#"if ! said=$(check "$new") && { [ "$old" = /dev/null ] || (check "$old") > /dev/null; }; "#,
-            r#"then rm -f -- "$new"; "#,
-            "printf '%s\\n' \"$said\" | grep -F '",
-            $fault,
-            r#"' | grep -viE 'pass|secret|token|auth' | head -n 4 >&2; exit 70; fi; "#,
-            r#"if [ -e "$1" ]; then cp -a -- "$1" "$6"; else : > "$6"; fi; "#,
-            r#"sha256sum < "$new" | cut -c 1-64 > "${6%~}.sum${6##*[!~]}"; sync -- "$new"; "#,
-            unless_changed!(r#""$2""#),
-            r#"mv -f -- "$new" "$1""#,
-        )
-    };
-}
-
-const EDIT_HAPROXY: &str = edit!("077", r#"timeout 20 haproxy -c -f "$1" 2>&1"#, "[ALERT]");
-
-/// keepalived also starts despite errors that it can correct, see `model::source::config_check`.
-/// But if it complains about one of our checks, it will not run that check.
-const EDIT_KEEPALIVED: &str = edit!(
-    "077",
-    r#"code=0; said=$(timeout 20 keepalived -t -f "$1" 2>&1) || code=$?; case $code$(keepalived --version 2>&1) in [345]*" v2."[01].*) code=$((code + 1)) ;; esac; ours=$(printf '%s\n' "$said" | grep rmqtop_) || :; printf '%s\n' "${ours:-$said}"; case "$ours$code" in 2 | 4 | *rmqtop_*) return 1 ;; esac"#,
-    " "
-);
-
-/// For files that their program cannot check.
-const EDIT_UNCHECKED: &str = edit!("022", ":", " ");
-
-/// rsyslog refuses a file without any rule, so a rule that writes nothing is added for the check.
-const EDIT_RSYSLOG: &str = edit!(
-    "022",
-    r#"{ cat -- "$1"; echo "*.* /dev/null"; } | timeout 20 rsyslogd -N1 -f /dev/stdin 2>&1"#,
-    "error"
-);
-
-/// Ignores "insecure permissions": on Ubuntu, only the main file sets the user that may rotate logs
-/// in `/var/log`.
-const EDIT_LOGROTATE: &str = edit!(
-    "022",
-    concat!(
-        r#"said=$(timeout 20 logrotate -d "$1" 2>&1 | grep '^error' | grep -v 'insecure permissions' || :); "#,
-        r#"printf '%s\n' "$said"; [ -z "$said" ]"#
-    ),
-    "error"
-);
-
-/// Restores the copy that an edit kept, byte for byte. An empty copy means that there was no file.
-const RESTORE: &str = concat!(
-    "set -eu; ",
-    unless_changed!(r#""$(cat "${2%~}.sum${2##*[!~]}")""#),
-    r#"if [ ! -e "$2" ]; then echo "$2 is gone" >&2; exit 70; fi; "#,
-    r#"if [ ! -s "$2" ]; then rm -f -- "$1"; exit; fi; "#,
-    r#"cp -a -- "$2" "$1.rmqtop~"; sync -- "$1.rmqtop~"; mv -f -- "$1.rmqtop~" "$1""#,
-);
 
 /// A password in a configuration file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -187,17 +94,18 @@ impl FileVerb {
                 let numbers: Vec<String> = drop.iter().map(usize::to_string).collect();
                 let (at, drop) = (at.unwrap_or(0).to_string(), numbers.join(","));
                 let text = text.join("\n");
-                let words = [path.as_str(), digest.as_str(), &at, &drop, &text, &kept];
-                let script = match kind {
-                    ConfigKind::Haproxy => EDIT_HAPROXY,
-                    ConfigKind::Keepalived => EDIT_KEEPALIVED,
-                    ConfigKind::Hosts | ConfigKind::Broker | ConfigKind::Sysctl => EDIT_UNCHECKED,
-                    ConfigKind::Rsyslog => EDIT_RSYSLOG,
-                    ConfigKind::Logrotate => EDIT_LOGROTATE,
-                };
-                super::script(script, words)
+                let words = [
+                    path.as_str(),
+                    digest.as_str(),
+                    &at,
+                    &drop,
+                    &text,
+                    &kept,
+                    kind.word(),
+                ];
+                super::script(EDIT_FILE, words)
             }
-            Self::Restore => super::script(RESTORE, [path.as_str(), &kept]),
+            Self::Restore => super::script(RESTORE_FILE, [path.as_str(), &kept]),
         }
     }
 }

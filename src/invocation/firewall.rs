@@ -4,36 +4,9 @@
 use super::{Argv, script};
 use crate::model::firewall::{Opening, Traffic};
 use crate::model::name::{DataPath, Stamp};
+use crate::scripts::change::{OPEN_FIREWALLD, OPEN_NFTABLES, OPEN_UFW};
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
-
-/// firewall-cmd takes many ports, or many rich rules, in one call, but not both.
-const FIREWALLD: &str = concat!(
-    r#"set -e; zone=$1; shift; add() { kind=$1; shift; for rule; do shift; "#,
-    r#"case $rule in "--add-$kind="*) set -- "$@" "$rule" ;; esac; done; [ $# != 0 ] || return 0; "#,
-    r#"firewall-cmd --permanent "$zone" "$@" > /dev/null; firewall-cmd "$zone" "$@" > /dev/null; }; "#,
-    r#"for each in port protocol rich-rule; do add "$each" "$@"; done"#,
-);
-
-/// ufw knows the protocol `vrrp` since 0.36.2; an older one must let in everything from that host.
-const UFW: &str = concat!(
-    r#"set -ef; PATH=$PATH:/usr/sbin; for rule; do case $rule in "proto vrrp from "*[.:]*) "#,
-    r#"case $(ufw --dry-run allow $rule 2>&1) in *"Unsupported protocol"*) rule=${rule#proto vrrp} ;; esac ;; "#,
-    r#"esac; ufw allow $rule comment rmqtop > /dev/null; done"#,
-);
-
-/// `$1` is the file that is loaded at boot, if any, and `$2` the name of its backup. A file that names a
-/// chain which it does not define would leave the host without any firewall after a reboot; so it is
-/// checked against an empty ruleset first.
-const NFTABLES: &str = concat!(
-    r#"set -e; PATH=$PATH:/usr/sbin; file=$1; kept=$2; shift 2; if [ -n "$file" ]; then "#,
-    r#"new=$file.rmqtop~; cp -aL -- "$file" "$new"; echo >> "$new"; "#,
-    r#"for rule; do grep -qxF "$rule" "$new" || printf '%s\n' "$rule" >> "$new"; done; "#,
-    r#"if ! { echo 'flush ruleset'; cat -- "$new"; } | nft -c -f -; then rm -f -- "$new"; "#,
-    r#"echo "$file does not define this chain: save the ruleset there first" >&2; exit 70; fi; "#,
-    r#"cp -aLn -- "$file" "$kept" || :; sync -- "$new"; mv -f -- "$new" "$(readlink -f -- "$file")"; fi; "#,
-    r#"printf '%s\n' "$@" | nft -f -"#,
-);
 
 /// Where rules are added.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -58,13 +31,13 @@ impl RuleSet {
     /// The command that adds these openings.
     pub(super) fn argv(&self, openings: &[Opening]) -> Argv {
         let mut argv = match self {
-            Self::Firewalld(zone) => script(FIREWALLD, [&format!("--zone={zone}")]),
-            Self::Ufw => script(UFW, []),
-            Self::Nftables { saved: None, .. } => script(NFTABLES, ["", ""]),
+            Self::Firewalld(zone) => script(OPEN_FIREWALLD, [&format!("--zone={zone}")]),
+            Self::Ufw => script(OPEN_UFW, []),
+            Self::Nftables { saved: None, .. } => script(OPEN_NFTABLES, ["", ""]),
             Self::Nftables {
                 saved: Some((path, stamp)),
                 ..
-            } => script(NFTABLES, [path.as_str(), &path.aside(stamp)]),
+            } => script(OPEN_NFTABLES, [path.as_str(), &path.aside(stamp)]),
         };
         argv.args.extend(openings.iter().map(|opening| match self {
             Self::Firewalld(_) => for_firewalld(opening),

@@ -6,22 +6,10 @@ mod json;
 
 use super::Argv;
 use crate::model::name::{HaproxyName, SocketPath};
+use crate::scripts::change::{SERVER_DOWN, SERVER_SHUTDOWN, SERVER_STATE, SERVER_WEIGHT};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
-
-/// Sends commands. `HAProxy` answers a success with an empty
-/// line and a failure with a message, but `socat` exits with 0 in both cases; so any message becomes a
-/// failure. It is printed either way.
-macro_rules! send {
-    ($commands:literal) => {
-        concat!(
-            r#"a=$(echo ""#,
-            $commands,
-            r#"" | socat - "UNIX-CONNECT:$1") && { test -z "$a" || { echo "$a"; exit 69; }; }"#
-        )
-    };
-}
 
 /// The largest weight (configuration manual, `weight`).
 const MOST: u16 = 256;
@@ -191,14 +179,12 @@ impl SetServer {
             return form.argv();
         }
         let state = if self.is_down {
-            send!("set server $2/$3 health down; set server $2/$3 state $4")
+            SERVER_DOWN
         } else {
-            send!("set server $2/$3 state $4")
+            SERVER_STATE
         };
         let (script, value) = match self.state {
-            ServerState::Weight(weight) => {
-                (send!("set server $2/$3 weight $4"), weight.to_string())
-            }
+            ServerState::Weight(weight) => (SERVER_WEIGHT, weight.to_string()),
             word @ (ServerState::Ready | ServerState::Drain | ServerState::Maint) => {
                 (state, word.to_string())
             }
@@ -245,7 +231,7 @@ impl ShutSessions {
             "sh",
             [
                 "-c",
-                send!("shutdown sessions server $2/$3"),
+                SERVER_SHUTDOWN,
                 "rmqtop",
                 &self.via.to_string(),
                 self.backend.as_str(),

@@ -4,56 +4,13 @@
 
 use super::{Argv, script};
 use crate::model::name::RunId;
+use crate::scripts::change::JOURNAL_APPEND;
+use crate::scripts::read::JOURNALS;
 
 /// The exit code if the copy has diverged: another machine has resumed the run.
 pub const GOES_ON_OTHERWISE: i32 = 65;
 /// The exit code if the copy ends before the offset where the part begins.
 pub const TOO_SHORT: i32 = 66;
-
-/// Appends standard input to a copy, starting at byte `$2`; any overlap with the copy is only
-/// compared. The directory belongs to root and keeps the last 50 copies. The input is read before
-/// the lock is taken, so that a hung connection cannot block others.
-const ADD: &str = r#"umask 077
-dir=/var/lib/rmqtop/runs
-mkdir -p $dir && cd $dir || exit 73
-new=.new.$$
-trap 'rm -f $new' EXIT
-timeout 15 cat > $new || exit 74
-exec 9>> .lock
-flock -w 2 9 || exit 75
-copy=$1.jsonl
-[ -e "$copy" ] || : > "$copy"
-# A line that is not whole was cut when the host or the connection failed.
-[ -z "$(tail -c 1 "$copy")" ] || sed -i '$d' "$copy"
-over=$(($(stat -c %s "$copy") - $2))
-[ $over -ge 0 ] || exit 66
-size=$(stat -c %s $new)
-if [ $over -lt "$size" ]; then both=$over; else both=$size; fi
-known=$(tail -c +$(($2 + 1)) "$copy" | head -c "$both" | cksum)
-if [ "$known" != "$(head -c "$both" $new | cksum)" ]; then
-    [ "$3" = opens ] || exit 65
-    mv "$copy" "$1.other.jsonl"
-    over=0
-fi
-tail -c +$((over + 1)) $new >> "$copy" || exit 74
-ls -t -- *.jsonl | tail -n +51 | while read -r old; do rm -f -- "$old"; done"#;
-
-/// Prints who holds the lock of the host, and the copy of one run or, without an argument, all of
-/// them. `end` proves that the output is complete. Only the kernel knows whether the lock is held:
-/// testing it by taking it could make others fail to get it. On a host that is a container, /proc/locks
-/// hides it, because `flock` itself has ended; the holder's descriptor still shows it.
-const PRINT: &str = r#"# reads only
-lock=/run/rmqtop/lock
-inode=$(stat -c %i $lock 2> /dev/null) && grep -qs "FLOCK .*:$inode 0 EOF" /proc/locks /proc/[0-9]*/fdinfo/9 &&
-    echo "holder $(head -n 1 $lock | head -c 4096)"
-if [ -d /var/lib/rmqtop ]; then
-    cd /var/lib/rmqtop/runs || exit
-    if [ "$1" ]; then set -- "$1.jsonl"; else set -- *.jsonl; fi
-    for copy; do
-        [ ! -f "$copy" ] || { echo "journal ${copy%.jsonl}"; cat "$copy"; echo; }
-    done
-fi
-echo end"#;
 
 /// A part of a journal, for the copy on a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -72,12 +29,15 @@ impl JournalPart {
     /// The command, which reads the lines from standard input.
     pub fn argv(&self) -> Argv {
         let place = if self.opens { "opens" } else { "continues" };
-        script(ADD, [&plain(&self.run), &self.from.to_string(), place])
+        script(
+            JOURNAL_APPEND,
+            [&plain(&self.run), &self.from.to_string(), place],
+        )
     }
 }
 
 pub(super) fn print(of: Option<&RunId>) -> Argv {
-    script(PRINT, [&of.map(plain).unwrap_or_default()])
+    script(JOURNALS, [&of.map(plain).unwrap_or_default()])
 }
 
 /// Sanitises the run id for use as a file name.
@@ -88,7 +48,7 @@ fn plain(run: &RunId) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{ADD, GOES_ON_OTHERWISE, JournalPart, PRINT, TOO_SHORT};
+    use super::{GOES_ON_OTHERWISE, JOURNAL_APPEND, JOURNALS, JournalPart, TOO_SHORT};
     use crate::model::name::RunId;
     use std::fs;
     use std::io::Write;
@@ -126,7 +86,7 @@ mod tests {
             opens,
             text: text.to_owned(),
         };
-        on_host(root, ADD, &part.argv().args[3..], text).0
+        on_host(root, JOURNAL_APPEND, &part.argv().args[3..], text).0
     }
 
     #[test]
@@ -166,7 +126,7 @@ mod tests {
     fn the_last_fifty_are_kept_and_printed() {
         let root = tempfile::tempdir().unwrap();
         let root = root.path();
-        let nothing = on_host(root, PRINT, &[], "");
+        let nothing = on_host(root, JOURNALS, &[], "");
         assert_eq!(nothing, (0, "end\n".to_owned()));
         let runs = root.join("rmqtop/runs");
         fs::create_dir_all(&runs).unwrap();
@@ -175,9 +135,9 @@ mod tests {
         }
         assert_eq!(add(root, 0, true, "a\ntor"), 0);
         assert_eq!(fs::read_dir(&runs).unwrap().count(), 51, "50 and the lock");
-        let one = on_host(root, PRINT, &[RUN.to_owned()], "").1;
+        let one = on_host(root, JOURNALS, &[RUN.to_owned()], "").1;
         assert_eq!(one, format!("journal {RUN}\na\ntor\nend\n"));
-        let all = on_host(root, PRINT, &[], "").1;
+        let all = on_host(root, JOURNALS, &[], "").1;
         assert_eq!(all.matches("journal ").count(), 50);
     }
 }

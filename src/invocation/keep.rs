@@ -4,50 +4,8 @@
 
 use super::{Argv, Read, script};
 use crate::model::inventory::Containers;
-
-/// Holds the lock of a host. The lock and the output of detached commands are in `/run/rmqtop`,
-/// which belongs to root.
-///
-/// The lock uses `flock`, so it is released when its holder exits. The holder is this script, which
-/// exits when its input ends or is idle for fifteen seconds. A client machine that loses power
-/// therefore frees the host too, whereas `sshd` alone would keep the session for hours.
-///
-/// The first holder after a boot finds no directory, and leaves a marker file that the next holder
-/// removes. The marker means that nothing is known about commands from before the boot.
-const HOLD: &str = r#"exec 2>&1
-umask 077
-[ -d /run/rmqtop ] && known=1
-mkdir -p /run/rmqtop || exit 73
-exec 9>>/run/rmqtop/lock
-flock -n 9
-case $? in
-0) ;;
-1) echo held; cat /run/rmqtop/lock; exit 75 ;;
-*) exit 69 ;;
-esac
-printf '%s\n' "$1" > /run/rmqtop/lock
-echo taken
-if [ "$known" ]; then rm -f /run/rmqtop/first; else : > /run/rmqtop/first; fi
-find /run/rmqtop -name '*.out' -mmin +1440 -delete 2>/dev/null
-while [ "$(timeout 15 head -c 1)" = . ]; do :; done
-: > /run/rmqtop/lock"#;
-
-/// Prints the state of a unit, whether its command was started, whether the host may have lost
-/// track of it, an empty line, and its output. Exits with 127 if units are unavailable: systemd is
-/// not running there (`sd_booted(3)`), or one of its tools is missing.
-const STATE: &str = r#"[ -d /run/systemd/system ] && command -v systemd-run >/dev/null || exit 127
-systemctl show "$1.service" --property=LoadState --property=ActiveState \
-    --property=ExecMainCode --property=ExecMainStatus || exit
-[ ! -e "/run/rmqtop/$1.out" ] || echo Printed=yes
-[ ! -e /run/rmqtop/first ] || echo Booted=yes
-echo
-if [ -r "/run/rmqtop/$1.out" ]; then head -c 65536 "/run/rmqtop/$1.out"; fi"#;
-
-/// Removes a finished unit once its result is fetched. Its emptied output file stays for a day, as
-/// proof that the command started.
-const CLEAR: &str = r#"systemctl stop "$1.service" 2>/dev/null
-systemctl reset-failed "$1.service" 2>/dev/null
-: > "/run/rmqtop/$1.out""#;
+use crate::scripts::change::{CLEAR_COMMAND_UNIT, LOCK};
+use crate::scripts::read::COMMAND_UNIT;
 
 /// The lock of a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -66,7 +24,7 @@ impl HostLock {
     /// Prints `taken` and holds the lock until its input ends; or prints `held` and the holder's
     /// text.
     pub fn argv(&self) -> Argv {
-        script(HOLD, [&self.words])
+        script(LOCK, [&self.words])
     }
 }
 
@@ -116,12 +74,12 @@ impl UnitName {
 
     /// Reports the state and output of the unit.
     pub fn state(&self) -> Argv {
-        script(STATE, [&self.0])
+        script(COMMAND_UNIT, [&self.0])
     }
 
     /// Removes the unit and its output, and records that its command was started.
     pub fn clear(&self) -> Argv {
-        script(CLEAR, [&self.0])
+        script(CLEAR_COMMAND_UNIT, [&self.0])
     }
 }
 

@@ -1,228 +1,9 @@
 //! Owns the queries about keepalived on a host: its files without their secrets, and its state. The
 //! scripts are constants and only read.
-//!
-//! Secrets are removed on the host, before anything is sent: the whole `authentication` block, the
-//! keys of `auth_hmac`, the values of keywords that name a password, arguments of scripts, comments,
-//! and the values of definitions unless they are a number, an address, an interface, a path, or
-//! configuration.
 
 use super::Argv;
 use crate::model::name::ServiceName;
-
-/// Prints `id NAME`, then `file PATH` with the lines of that file, each prefixed with `|`; for a
-/// pattern first `pattern PATTERN`, then the files that match it. `skipped PATH` is a file that
-/// keepalived would not read either, `cut PATH` one that is too long. `end` proves that the output
-/// is complete.
-///
-/// Without a pattern it reads the file given to the running keepalived, or else the default file.
-const FILES: &str = r##"# reads only
-LC_ALL=C
-export LC_ALL
-main=/etc/keepalived/keepalived.conf
-id=$(uname -n)
-id=${id%%.*}
-for process in /proc/[0-9]*; do
-    { read -r name < "$process/comm"; } 2> /dev/null || continue
-    # Neutron starts others, for its routers.
-    [ "$name" = keepalived ] && [ "$(readlink "$process/root")" = / ] &&
-        ! grep -qs /neutron/ "$process/cmdline" || continue
-    given=$(tr '\0' '\n' < "$process/cmdline" | awk '
-        want { print want " " $0; want = ""; next }
-        /^(-f|--use-file)$/ { want = "main" }
-        /^(-i|--config-id)$/ { want = "id" }
-        sub(/^(-f|--use-file=)/, "") && $0 != "" { print "main " $0 }
-        sub(/^(-i|--config-id=)/, "") && $0 != "" { print "id " $0 }')
-    main=$(printf '%s\n' "$given" | sed -n 's/^main \(\/\)/\1/p' | grep . || echo "$main")
-    id=$(printf '%s\n' "$given" | sed -n 's/^id //p' | grep . || echo "$id")
-    break
-done
-folders=${main%/*}/*
-for pattern; do folders="$folders ${pattern%/*}/*"; done
-named=$(grep -hsE -e 'auth_pass|passw|secret|token' -e '(^|[[:space:]])key([[:space:]]+[^[:space:]]+){2}' $folders 2> /dev/null |
-    tr '${}' '\n  ' | awk '
-    NR > 1 { sub(/[^A-Za-z0-9_].*/, ""); printf " %s", $0 }')
-links=$(ls /sys/class/net | tr '\n' ' ')
-print_file() {
-    if [ ! -f "$1" ] || [ ! -r "$1" ] || [ -x "$1" ]; then
-        echo "skipped $1"
-        return
-    fi
-    [ "$(wc -c < "$1")" -le 262144 ] || { echo "cut $1"; return; }
-    echo "file $1"
-    awk -v named="$named " -v links=" $links" '
-    function harmless(value) {
-        return value == "" || value ~ /^[0-9][0-9]?[0-9]?$/ || value ~ /^(MASTER|BACKUP)$/ ||
-            value ~ /^[0-9]+\.[0-9]+\.[0-9]+\.[0-9]+(\/[0-9]+)?$/ ||
-            value ~ /^[0-9a-fA-F]*:[0-9a-fA-F]*:[0-9a-fA-F:]*(\/[0-9]+)?$/ ||
-            value ~ /^\/[^ \t]*$/ || index(links, " " value " ")
-    }
-    # Where the keyword of a script ends, or 0. After other words it counts only before a quote,
-    # a path or a parameter: it may be a name.
-    function script_end(part,    keyword) {
-        keyword = "(script|misc_path|quorum_up|quorum_down|notify|notify_[a-z_]*|" \
-            "(startup|shutdown|vrrp_notify_fifo|lvs_notify_fifo)_script)"
-        if (!match(part " ", "^[ \t]*(@[^ \t]*[ \t]+)?" keyword "[ \t\"\047]") &&
-            !match(part, "[ \t)]" keyword "[ \t]*[\"\047/$]")) return 0
-        part = substr(part, 1, RSTART + RLENGTH - 2)
-        sub(/[ \t]+$/, "", part)
-        return length(part)
-    }
-    # The same for a key of auth_hmac, which has a number; the key of SSL is a path.
-    function key_end(part) {
-        return match(" " part, /[ \t)]key[ \t]+"?[0-9$]/) ? RSTART + 2 : 0
-    }
-    # Whether it defines a parameter as a command line, or as options for one.
-    function defines_command(part) {
-        return part ~ /^[ \t]*(@[^ \t]*[ \t]+)?\$[A-Za-z0-9_]+[ \t]*=[ \t]*["\047]?(-|(\$[{]_PWD[}])?\/)[^ \t]*[ \t]+[^ \t\\]/
-    }
-    function without_arguments(part,    size, rest, quote, program) {
-        if (!(size = script_end(part))) return part
-        rest = substr(part, size + 1)
-        part = substr(part, 1, size)
-        sub(/^[ \t]+/, "", rest)
-        quote = rest ~ /^"/ ? "\"" : ""
-        gsub(/"/, "", rest)
-        sub(/[ \t]+$/, "", rest)
-        program = rest
-        sub(/[ \t=].*/, "", program)
-        if (program == rest || program ~ /(^|\/)(killall|pidof|pgrep|systemctl)$/ && rest !~ /[^A-Za-z0-9_. \t\/-]/)
-            return part " " quote rest quote
-        sub(/^\047/, "", program)
-        return part " \"" program " <removed>\""
-    }
-    # Whether the brace that `rest` starts with is inside an argument or a key, not part of a block.
-    function is_in_value(part, rest,    inside, copy) {
-        if (defines_command(part) || rest ~ /^[{]/ && defines_command(part rest)) return 1
-        inside = rest ~ /^([{]|[}][^ \t}#!\\])/
-        if (key_end(part)) return inside
-        if (!script_end(part)) return 0
-        copy = substr(part, script_end(part) + 1)
-        if (copy ~ /^[ \t]*\047/) return gsub(/\047/, "", copy) % 2
-        return copy ~ /[^ \t]/ && inside
-    }
-    function rule(part,    lead, word, rest, tail) {
-        if (part !~ /[^ \t]/) return part
-        if (hidden) return ""
-        match(part, /^[ \t]*(@[^ \t]*[ \t]+)?/)
-        lead = substr(part, 1, RLENGTH)
-        part = substr(part, RLENGTH + 1)
-        word = part
-        sub(/[ \t"].*/, "", word)
-        last = word
-        if (part ~ /^\$[A-Za-z_][A-Za-z0-9_]*[ \t]*=/) {
-            word = part
-            sub(/[ \t]*=.*/, "", word)
-            rest = substr(part, index(part, "=") + 1)
-            sub(/^[ \t]+/, "", rest)
-            tail = sub(/[ \t]*\\$/, "", rest) ? " \\" : ""
-            sub(/[ \t]+$/, "", rest)
-            if (index(named, " " substr(word, 2) " ") || tolower(word) ~ /pass|pw|secret|auth|key|token/ ||
-                defines_command(part)) {
-                muted = tail != ""
-                return lead word "=<removed>"
-            }
-            if (harmless(rest)) return lead word "=" rest tail
-            if (tail != "" || opens) return lead word "=" rule(rest) tail
-            return lead word "=<removed>"
-        }
-        if (word ~ /^~/) {
-            if (part ~ /auth_pass|passw|secret|token/) return lead "<removed>"
-            if (word ~ /^~LST/ && script_end(part)) return lead "<removed>"
-            tail = substr(part, index(part, "(") + 1)
-            sub(/[^A-Za-z0-9_].*/, "", tail)
-            if (index(named, " " tail " ")) return lead "<removed>"
-        }
-        # Every rule applies to what the others left, so their order cannot let a secret through.
-        if (word ~ /^(path|url|digest)$/) part = word " <removed>"
-        part = without_arguments(part)
-        if (key_end(part)) part = substr(part, 1, key_end(part)) " <removed>"
-        if (match(part, /(auth_pass|passwd|password|passphrase|secret|token)/))
-            part = substr(part, 1, RSTART + RLENGTH - 1) " <removed>"
-        return lead part
-    }
-    {
-        line = $0
-        sub(/\r+$/, "", line)
-        if (muted) {
-            muted = line ~ /\\$/
-            print "|" (muted ? "\\" : "")
-            next
-        }
-        out = ""; part = ""; quoted = 0; note = ""
-        size = length(line)
-        opens = line ~ /[{}]/
-        for (i = 1; i <= size; i++) {
-            c = substr(line, i, 1)
-            if (c == "\"") quoted = !quoted
-            if (c == "\\" && i < size) { part = part c substr(line, ++i, 1); continue }
-            if (!quoted && (c == "#" || c == "!")) {
-                note = substr(line, i)
-                if (note !~ /^[#!]+ *rmqtop:/) note = c
-                break
-            }
-            if (!quoted && c == "{" && substr(line, i - 1, 1) == "$") {
-                while (i < size && substr(line, i, 1) != "}") part = part substr(line, i++, 1)
-                part = part substr(line, i, 1)
-                continue
-            }
-            if (!quoted && (c == "{" || c == "}")) {
-                if (is_in_value(part, substr(line, i))) {
-                    # Where such a value ends is unclear, so it takes the rest of the line.
-                    part = part " " substr(line, i)
-                    break
-                }
-                out = out rule(part) c
-                if (c == "{" && last == "authentication") hidden = 1
-                if (c == "}") hidden = 0
-                part = ""; last = ""
-                continue
-            }
-            part = part c
-        }
-        print "|" out rule(part) note
-    }' "$1"
-}
-echo "id $id"
-if [ $# = 0 ]; then
-    echo "main $main"
-    print_file "$main"
-else
-    IFS=
-    for pattern; do
-        echo "pattern $pattern"
-        for path in $pattern; do
-            [ ! -e "$path" ] || print_file "$path"
-        done
-    done
-fi
-echo end"##;
-
-/// What systemd reports about the service, how many keepalived processes there are, which links are
-/// up, and what keepalived last logged about its instances and checks.
-const STATE: &str = r#"# reads only
-LC_ALL=C
-export LC_ALL
-systemctl show "$1" --property=LoadState --property=ActiveState --property=SubState --property=StateChangeTimestampMonotonic || exit
-count=0
-for process in /proc/[0-9]*; do
-    { read -r name < "$process/comm"; } 2> /dev/null || continue
-    [ "$name" = keepalived ] || continue
-    # Those of Neutron, of containers and of guests are not the host's own.
-    grep -qs -e /neutron/ -e '^NSpid:.*[0-9][[:space:]][[:space:]]*[0-9]' "$process/cmdline" "$process/status" && continue
-    [ "$(readlink "$process/root" 2> /dev/null || echo /)" = / ] || continue
-    count=$((count + 1))
-    { read -r pid name state rest < "$process/stat"; } 2> /dev/null && [ "$state" = T ] && echo frozen
-done
-echo "processes=$count"
-for link in /sys/class/net/*; do
-    { read -r state < "$link/operstate" && read -r flags < "$link/flags"; } 2> /dev/null || continue
-    [ $((flags & 1)) = 1 ] || state=down
-    echo "link=${link##*/} $state"
-done
-journalctl -q -t Keepalived_vrrp -n 100 -o cat 2> /dev/null |
-    grep -E 'Entering .* STATE|VRRP_Script\(|effective priority|now returning|is down|Netlink reports|permanent error|FAULT' |
-    tail -n 18 | sed 's/^/log=/'
-echo end"#;
+use crate::scripts::read::{KEEPALIVED_FILES, KEEPALIVED_STATE};
 
 /// An absolute path or glob pattern that an include may name.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -246,18 +27,18 @@ impl FilePattern {
 }
 
 pub(super) fn files(of: &[FilePattern]) -> Argv {
-    let mut argv = Argv::new("sh", ["-c", FILES, "rmqtop"]);
+    let mut argv = Argv::new("sh", ["-c", KEEPALIVED_FILES, "rmqtop"]);
     argv.args.extend(of.iter().map(|pattern| pattern.0.clone()));
     argv
 }
 
 pub(super) fn state(service: &ServiceName) -> Argv {
-    Argv::new("sh", ["-c", STATE, "rmqtop", service.as_str()])
+    Argv::new("sh", ["-c", KEEPALIVED_STATE, "rmqtop", service.as_str()])
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{FILES, FilePattern, files};
+    use super::{FilePattern, KEEPALIVED_FILES, files};
     use std::process::Command;
 
     /// What a host would send for this file.
@@ -266,7 +47,7 @@ mod tests {
         let path = folder.path().join("vrrp.conf");
         std::fs::write(&path, text).unwrap();
         let output = Command::new("sh")
-            .args(["-c", FILES, "rmqtop", path.to_str().unwrap()])
+            .args(["-c", KEEPALIVED_FILES, "rmqtop", path.to_str().unwrap()])
             .output()
             .unwrap();
         let sent = String::from_utf8(output.stdout).unwrap();

@@ -1,30 +1,11 @@
-//! Owns the command that installs packages on a host. It is a one-line constant, and the packages
-//! come from a fixed list.
+//! Owns the command that installs packages on a host. The packages come from a fixed list.
 
 use super::{Argv, script};
 use crate::model::source::packages::{Manager, Package};
-
-/// Debian starts a service when it installs it. HAProxy and keepalived must wait for their
-/// configuration, so they are masked during the installation (a reboot also unmasks them). An
-/// example file from a package is moved aside, because the plan expects no file; a file that
-/// existed before stays. The broker is started, as a blank node.
-const INSTALL: &str = concat!(
-    "set -eu; manager=$1; shift; export DEBIAN_FRONTEND=noninteractive LC_ALL=C; held=; fresh=; ",
-    "for name; do case $name in haproxy) file=/etc/haproxy/haproxy.cfg ;; ",
-    "keepalived) file=/etc/keepalived/keepalived.conf ;; *) continue ;; esac; ",
-    r#"held="$held $name.service"; if [ ! -e "$file" ]; then fresh="$fresh $file"; fi; done; "#,
-    r#"free() { for file in $fresh; do if [ -e "$file" ]; then mv -- "$file" "$file.example"; fi; done; "#,
-    r#"if [ -n "$held" ]; then systemctl --runtime --quiet unmask $held; fi; }; "#,
-    r#"trap free EXIT; trap 'exit 1' HUP INT TERM; "#,
-    r#"if [ -n "$held" ]; then systemctl --runtime --quiet mask $held; fi; "#,
-    r#"if [ "$manager" = apt ]; then "#,
-    r#"apt-get install -y -q -o Dpkg::Options::=--force-confold -o DPkg::Lock::Timeout=120 "$@" < /dev/null; "#,
-    r#"else "$manager" install -y -q "$@" < /dev/null; fi; "#,
-    r#"case " $* " in *" rabbitmq-server "*) systemctl --quiet enable --now rabbitmq-server ;; esac"#,
-);
+use crate::scripts::change::INSTALL_PACKAGES;
 
 pub(super) fn install(manager: Manager, packages: &[Package]) -> Argv {
-    let mut argv = script(INSTALL, [manager.into()]);
+    let mut argv = script(INSTALL_PACKAGES, [manager.into()]);
     argv.args.extend(packages.iter().map(Package::to_string));
     argv
 }

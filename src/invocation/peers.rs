@@ -1,43 +1,9 @@
 //! Owns the query that checks whether a host can resolve the other nodes and reach their ports.
 
 use super::Argv;
+use crate::model::inventory::{AmqpTls, HostEntry, Inventory};
 use crate::model::name::NodeName;
-
-/// Prints one line for each name that resolves, and one for each port that was tried. bash makes
-/// the connections, because every broker host has it; without it, only the names are resolved. epmd
-/// reports an Erlang VM's distribution port (request `n`); if that node is down, the default port
-/// at least shows whether packets arrive. The script ends within five seconds.
-const TEXT: &str = r#"LC_ALL=C; export LC_ALL
-command -v getent > /dev/null || { echo 'getent is missing' >&2; exit 69; }
-limit=; command -v bash > /dev/null && command -v timeout > /dev/null && limit='timeout 2'
-knock() {
-    said=$($limit bash -c ': < "/dev/tcp/$0/$1"' "$3" "$4" 2>&1)
-    case "$? $said" in
-    '0 '*) said=open ;;
-    '124 '* | '143 '*) said=silent ;;
-    *refused*) said=refused ;;
-    *) said=rejected ;;
-    esac
-    echo "port $1 $2 $4 $said"
-}
-meet() {
-    at=$3
-    if found=$($limit getent hosts "$2"); then at=$2; echo "$found"; fi
-    if [ -z "$limit" ]; then return; fi
-    erlang=$(timeout 1 bash -c 'exec 3<> "/dev/tcp/$0/4369" && printf "\0\1n" >&3 && cat <&3' "$at" 2> /dev/null |
-        tr -d '\0' | awk -v name="$1" '$(NF - 3) == name && $(NF - 1) == "port" { print $NF }')
-    knock "$1@$2" epmd "$at" 4369 &
-    knock "$1@$2" erlang "$at" "${erlang:-25672}" &
-    knock "$1@$2" amqp "$at" "$4" &
-    knock "$1@$2" api "$at" "$5" &
-    wait
-}
-while [ $# -ge 5 ]; do
-    meet "$1" "$2" "$3" "$4" "$5" &
-    shift 5
-done
-wait
-echo end"#;
+use crate::scripts::read::PEERS;
 
 /// Another node, for a host to resolve and connect to.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -52,8 +18,31 @@ pub struct Peer {
     pub api: u16,
 }
 
+impl Peer {
+    /// The other nodes, with the ports that their peers must be able to reach.
+    pub(crate) fn all(inventory: &Inventory, of: &HostEntry) -> Vec<Self> {
+        let amqp = &inventory.amqp;
+        let usual = if amqp.tls == AmqpTls::Always {
+            5671
+        } else {
+            5672
+        };
+        let others = inventory.nodes().filter(|(other, _)| other.name != of.name);
+        let peer = |(host, other): (&HostEntry, &NodeName)| Self {
+            node: other.clone(),
+            address: host.address.clone(),
+            amqp: amqp
+                .port
+                .or(inventory.blueprint.broker_port)
+                .unwrap_or(usual),
+            api: host.port.unwrap_or(inventory.api.port),
+        };
+        others.map(peer).collect()
+    }
+}
+
 pub(super) fn ask(of: &[Peer]) -> Argv {
-    let mut argv = Argv::new("sh", ["-c", TEXT, "rmqtop"]);
+    let mut argv = Argv::new("sh", ["-c", PEERS, "rmqtop"]);
     for peer in of {
         argv.args.extend([
             peer.node.name_part().to_owned(),

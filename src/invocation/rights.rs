@@ -2,36 +2,17 @@
 //! only reads.
 
 use super::{Argv, script};
-
-/// Prints `login UID NAME`, then for each argument `allowed PROGRAM PATH`, `refused PROGRAM PATH`,
-/// or `absent PROGRAM`. `end` proves that the output is complete. `sudo -l` also lists what needs a
-/// password, so the script actually runs `sh`, which everything else depends on.
-const LOOK: &str = r#"# reads only
-LC_ALL=C
-export LC_ALL
-PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
-uid=$(id -u)
-echo "login $uid $(id -un)"
-may() {
-    [ "$uid" = 0 ] && return
-    sudo -n -l -- "$1" && { [ "$1" != sh ] || sudo -n -- sh -c :; }
-}
-for program; do
-    if ! path=$(command -v "$program"); then echo "absent $program"
-    elif may "$program" > /dev/null 2>&1; then echo "allowed $program $path"
-    else echo "refused $program $path"; fi
-done
-echo end"#;
+use crate::scripts::read::RIGHTS;
 
 pub(super) fn look(programs: &[String]) -> Argv {
-    let mut argv = script(LOOK, []);
+    let mut argv = script(RIGHTS, []);
     argv.args.extend(programs.iter().cloned());
     argv
 }
 
 #[cfg(test)]
 mod tests {
-    use super::LOOK;
+    use super::RIGHTS;
     use std::os::unix::fs::PermissionsExt;
     use std::process::Command;
 
@@ -49,7 +30,7 @@ mod tests {
         tool("sudo", "[ \"$2\" = -l ] && [ \"$4\" != cat ]");
         let path = format!("{}:/usr/bin:/bin", folder.path().display());
         let said = Command::new("/bin/sh")
-            .args(["-c", LOOK, "rmqtop", "ls", "sh", "cat", "no-such-program"])
+            .args(["-c", RIGHTS, "rmqtop", "ls", "sh", "cat", "no-such-program"])
             .env("PATH", path)
             .output()
             .unwrap();

@@ -3,6 +3,8 @@
 use super::Argv;
 use crate::model::inventory::ServiceNames;
 use crate::model::name::ServiceName;
+use crate::scripts::change::{RESTART_BY_FORCE, START_ANEW, STOP_OR_KILL};
+use crate::scripts::read::UNIT_STATES;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -38,18 +40,6 @@ pub enum ServiceVerb {
 /// How long a hanging service has to stop before it is killed.
 pub const KILL_AFTER: Duration = Duration::from_secs(30);
 
-/// The stop job remains while the processes are killed, so that systemd does not restart the
-/// service (systemd.service(5), `Restart=`). A unit that ends by a signal is `failed`.
-const STOP_OR_KILL: &str = concat!(
-    r#"timeout "$2" systemctl stop "$1" && exit 0; "#,
-    r#"systemctl kill --signal=SIGKILL "$1"; exec timeout "$2" systemctl stop "$1""#,
-);
-
-const RESTART_BY_FORCE: &str =
-    r#"systemctl kill --signal=SIGKILL "$1"; exec systemctl restart "$1""#;
-
-const START_ANEW: &str = r#"systemctl reset-failed "$1"; exec systemctl start "$1""#;
-
 impl ServiceVerb {
     pub(super) fn argv(self, name: &ServiceName) -> Argv {
         let name = name.as_str();
@@ -71,24 +61,8 @@ impl ServiceVerb {
     }
 }
 
-/// Prints a block of `key=value` lines for each of two services, in the order of the arguments,
-/// then the host's `uptime=` in seconds, and `listens=` for each TCP socket, if they could be
-/// listed. systemd 252 (Debian 12) and later know these properties. It changes nothing.
-const LOOK: &str = r#"# reads only
-LC_ALL=C
-export LC_ALL
-systemctl show "$1" "$2" --property=LoadState --property=ActiveState --property=SubState \
-    --property=Result --property=NRestarts --property=ExecMainCode --property=ExecMainStatus \
-    --property=ExecMainExitTimestampMonotonic --property=InactiveExitTimestampMonotonic \
-    --property=StateChangeTimestampMonotonic --property=TimeoutStartUSec || exit
-echo
-read -r uptime rest < /proc/uptime && echo "uptime=$uptime"
-sockets=$(ss -Hltn 2>/dev/null) && echo sockets=known &&
-    echo "$sockets" | while read -r state received sent local rest; do echo "listens=$local"; done
-exit 0"#;
-
 /// Asks for the state of the broker and of HAProxy, in this order, and what listens on their host.
 pub(super) fn states(of: &ServiceNames) -> Argv {
     let [broker, haproxy] = [&of.broker, &of.haproxy].map(ServiceName::as_str);
-    Argv::new("sh", ["-c", LOOK, "rmqtop", broker, haproxy])
+    Argv::new("sh", ["-c", UNIT_STATES, "rmqtop", broker, haproxy])
 }

@@ -3,10 +3,10 @@
 //! the host could read an argument, and `rabbitmqctl add_user` no longer reads standard input
 //! (4.3.6 with Erlang 29).
 
-use super::argv::long_names;
 use super::{Argv, script};
 use crate::model::inventory::CANARY_PERMISSIONS;
 use crate::model::name::NodeName;
+use crate::scripts::change::CREATE_USERS;
 use serde_json::json;
 use std::time::Duration;
 
@@ -17,23 +17,10 @@ pub const MONITOR_PASSWORD: &str = "/var/lib/rmqtop/monitor.password";
 /// Stands for that password in the definitions.
 const GENERATED: &str = "@generated@";
 
-/// Also removes `guest`, whose password everybody knows, unless that is the configured user; exit
-/// code 67 means that it is already gone. The API is enabled last, so that it is never reachable
-/// with that password. A lost connection must not end the script half-way.
-const MAKE: &str = concat!(
-    long_names!("$1"),
-    r#"set -eu; f=$(mktemp /run/rmqtop-user.XXXXXX); trap 'rm -f -- "$f"' EXIT; trap 'exit 1' HUP INT TERM; "#,
-    r#"mkdir -p -- "$(dirname -- "$4")"; [ -s "$4" ] || (umask 077; od -An -N16 -tx1 /dev/urandom | tr -d ' ' > "$4"); "#,
-    r#"awk -v mark="$5" 'NR == FNR { word = $0; next } { sub(mark, word); print }' "$4" - > "$f"; chown rabbitmq "$f"; "#,
-    r#"rabbitmqctl -n "$1" -t "$2" --silent $long import_definitions "$f" < /dev/null > /dev/null; "#,
-    r#"if [ "$3" != guest ]; then rabbitmqctl -n "$1" -t "$2" --silent $long delete_user guest < /dev/null || [ $? = 67 ]; fi; "#,
-    r#"rabbitmq-plugins -n "$1" -t "$2" --silent $long enable rabbitmq_management < /dev/null > /dev/null"#,
-);
-
 pub(super) fn make(node: &NodeName, name: &str, limit: Duration) -> Argv {
     let seconds = limit.as_secs().max(1).to_string();
     script(
-        MAKE,
+        CREATE_USERS,
         [node.as_str(), &seconds, name, MONITOR_PASSWORD, GENERATED],
     )
 }

@@ -109,6 +109,8 @@ pub enum FailureKind {
     /// The fault is on this machine: a file named in the configuration cannot be read, or a program
     /// is missing.
     Local,
+    /// The host's probe is outdated, missing, or not allowed.
+    Probe,
 }
 
 impl FailureKind {
@@ -126,6 +128,7 @@ impl FailureKind {
             | Self::TooLarge
             | Self::HostKey
             | Self::Login
+            | Self::Probe
             | Self::Tls => true,
             Self::Timeout
             | Self::Unreachable
@@ -156,6 +159,7 @@ impl FailureKind {
                 | Self::Login
                 | Self::Forward
                 | Self::Local
+                | Self::Probe
         )
     }
 
@@ -173,7 +177,12 @@ impl FailureKind {
     pub fn is_settled(self) -> bool {
         matches!(
             self,
-            Self::Unauthorized | Self::HostKey | Self::NotConfigured | Self::Secret | Self::Local
+            Self::Unauthorized
+                | Self::HostKey
+                | Self::NotConfigured
+                | Self::Secret
+                | Self::Local
+                | Self::Probe
         )
     }
 }

@@ -13,7 +13,6 @@ pub mod packages;
 mod readings;
 pub mod settings;
 mod spec;
-mod unit;
 mod usual;
 
 pub use readings::Readings;

@@ -4,6 +4,7 @@
 use super::http;
 use super::outcome::{CommandOutcome, RemoteError, Response};
 use super::password::password;
+use super::trace;
 use super::way::Way;
 use crate::config::Management;
 use crate::config::secret::SecretSource;
@@ -139,7 +140,7 @@ impl Writer {
 
     /// Never retries: a connection that breaks may have delivered the request first.
     async fn exchange(&self, request: RequestBuilder, limit: Duration) -> CommandOutcome {
-        let mut response = match request.send().await {
+        let mut response = match trace::send(request).await {
             Ok(response) => response,
             Err(error) => {
                 let (kind, words) = http::explain(&error, limit);

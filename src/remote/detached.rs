@@ -168,7 +168,7 @@ pub(super) async fn refusal(channel: &dyn Channel, change: &Change) -> Option<St
     let mut lines = vec![(lock, lock_words)];
     if change.is_command() {
         let argv = channel.containers().change(change);
-        let plain_words = rights.of(argv.clone()).to_string();
+        let plain_words = rights.of(argv.clone()).brief();
         lines.push((argv, plain_words));
     }
     for (argv, line) in lines {

@@ -3,8 +3,10 @@
 
 use super::channel::Channel;
 use super::hold::{self, Hold, HoldError};
+use super::login::HostLogin;
 use super::outcome::{CommandOutcome, Output, RemoteError};
 use super::pipe::{self, LineReader};
+use super::trace::Trace;
 use super::{Lines, Observe};
 use crate::invocation::keep::Rights;
 use crate::invocation::{Argv, Read};
@@ -25,18 +27,19 @@ use tokio::time::timeout;
 /// This machine.
 #[derive(Debug, Clone, Default)]
 pub struct Local {
-    rights: Rights,
-    containers: Containers,
+    pub(super) login: HostLogin,
 }
 
 impl Local {
     /// Creates a link to this machine; `rights` applies to commands that need root.
     pub fn new(rights: Rights, containers: Containers) -> Self {
-        Self { rights, containers }
-    }
-
-    fn argv_of(&self, read: &Read) -> Argv {
-        self.rights.of_read(read, &self.containers)
+        Self {
+            login: HostLogin {
+                rights,
+                containers,
+                probe: None,
+            },
+        }
     }
 }
 
@@ -98,6 +101,17 @@ async fn finish(mut child: Child, input: Option<&str>) -> Result<Output, RemoteE
     })
 }
 
+async fn run(argv: &Argv, input: Option<&str>, limit: Duration) -> Result<Output, RemoteError> {
+    let stdin = input.map_or_else(Stdio::null, |_| Stdio::piped());
+    let child = start(argv, stdin, OnDrop::Kill)?;
+    timeout(limit, finish(child, input))
+        .await
+        .unwrap_or_else(|_elapsed| {
+            let text = format!("{} did not end in time", argv.program);
+            Err(fault(FailureKind::Timeout, text))
+        })
+}
+
 impl Observe for Local {
     fn read<'a>(
         &'a self,
@@ -105,25 +119,19 @@ impl Observe for Local {
         limit: Duration,
     ) -> BoxFuture<'a, Result<Output, RemoteError>> {
         async move {
-            let argv = self.argv_of(read);
-            let stdin = match read.stdin() {
-                Some(_) => Stdio::piped(),
-                None => Stdio::null(),
-            };
-            let child = start(&argv, stdin, OnDrop::Kill)?;
-            timeout(limit, finish(child, read.stdin()))
-                .await
-                .unwrap_or_else(|_elapsed| {
-                    let text = format!("{} did not end in time", argv.program);
-                    Err(fault(FailureKind::Timeout, text))
-                })
+            let (argv, input) = self.login.command(read);
+            let trace = Trace::command("local", &argv);
+            let output = run(&argv, input, limit).await;
+            trace.end_read(output.as_ref());
+            let answer = self.login.answer(read, output?);
+            answer.map_err(|error| fault(FailureKind::Probe, error.to_string()))
         }
         .boxed()
     }
 
     fn lines<'a>(&'a self, read: &'a Read) -> BoxFuture<'a, Result<Lines, RemoteError>> {
         async move {
-            let child = start(&self.argv_of(read), Stdio::piped(), OnDrop::Kill)?;
+            let child = start(&self.login.command(read).0, Stdio::piped(), OnDrop::Kill)?;
             let (sender, lines) = mpsc::channel(256);
             tokio::spawn(async move { pump(child, &sender).await });
             Ok(lines)
@@ -174,6 +182,7 @@ impl Channel for Local {
         input: Option<&'a SecretString>,
         limit: Duration,
     ) -> BoxFuture<'a, CommandOutcome> {
+        let trace = Trace::command("local", argv);
         async move {
             let stdin = input.map_or_else(Stdio::null, |_| Stdio::piped());
             let input = input.map(SecretString::expose_secret);
@@ -187,6 +196,7 @@ impl Channel for Local {
                 Err(_elapsed) => CommandOutcome::TimedOut,
             }
         }
+        .inspect(|outcome| trace.end_change(outcome))
         .boxed()
     }
 
@@ -203,11 +213,11 @@ impl Channel for Local {
     }
 
     fn rights(&self) -> Rights {
-        self.rights
+        self.login.rights
     }
 
     fn containers(&self) -> &Containers {
-        &self.containers
+        &self.login.containers
     }
 
     fn hurry(&self) {}

@@ -12,6 +12,7 @@ mod source;
 
 use super::outcome::{CommandOutcome, Output, RemoteError};
 use super::password::password;
+use super::trace::Trace;
 use super::way::{self, Endpoint};
 use super::{Printed, Watch};
 use crate::config::Cluster;
@@ -194,7 +195,9 @@ impl Courier {
             query: AMQPQueryString::default(),
         };
         let name = ConnectionProperties::default().with_connection_name("rmqtop".into());
+        let trace = Trace::begin(|| format!("AMQP login of {} to {vhost}", at.user));
         let connection = Connection::connect_uri(uri, name).await;
+        trace.end(connection.as_ref().map(|_| "connected"));
         connection.map_err(|error| (FailureKind::Refused, error.to_string()))
     }
 }

@@ -4,6 +4,7 @@
 use super::http::{self, HttpFault, Trust};
 use super::outcome::{CommandOutcome, Output, RemoteError};
 use super::password::password;
+use super::trace;
 use super::way::Way;
 use crate::config::Page;
 use crate::guard::Permit;
@@ -49,7 +50,10 @@ impl PageWriter {
             if let Some((user, word)) = &login {
                 request = request.basic_auth(user, Some(word.expose_secret()));
             }
-            match request.send().await.map(|response| refusal(&response)) {
+            match trace::send(request)
+                .await
+                .map(|response| refusal(&response))
+            {
                 Ok(None) => {}
                 Ok(Some(why)) => return ended(REFUSED, why),
                 Err(error) => {

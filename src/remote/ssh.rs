@@ -1,6 +1,6 @@
 //! Owns one SSH connection per host, through the system's `ssh` and its control socket. It is
 //! opened on first use, shared by all callers, and reopened after a loss; many commands run over it
-//! at once. Only typed argv goes over it, with every word escaped.
+//! at once. Only typed argv goes over it, in the form of `invocation::delivery`.
 
 mod change;
 mod forward;
@@ -10,10 +10,13 @@ mod stream;
 mod words;
 
 use super::backoff::{Backoff, roll};
+use super::login::HostLogin;
 use super::outcome::{Output, RemoteError};
 use super::pipe;
+use super::trace::Trace;
 use super::way::Forward;
 use super::{Lines, Observe, Usage};
+use crate::invocation::delivery::{self, FrameError, Framing};
 use crate::invocation::keep::Rights;
 use crate::invocation::{Argv, Read};
 use crate::model::inventory::Containers;
@@ -41,6 +44,9 @@ const RETRY: Backoff = Backoff {
 };
 /// Retry interval while only a person can fix the cause.
 const SETTLED_RETRY: Duration = Duration::from_secs(60);
+
+/// The exit codes with which a shell reports that a signal ended its command.
+const SIGNALS: std::ops::Range<i32> = 129..160;
 
 type Attempt = Shared<BoxFuture<'static, Result<Arc<Master>, RemoteError>>>;
 /// Keeps the connection up while a command runs over it.
@@ -74,8 +80,7 @@ impl OpenError {
 #[derive(Debug)]
 pub struct Link {
     target: Target,
-    rights: Rights,
-    containers: Containers,
+    login: HostLogin,
     state: Arc<Mutex<State>>,
 }
 
@@ -105,13 +110,25 @@ impl Link {
         rights: Rights,
         containers: Containers,
     ) -> Self {
-        Self {
-            target: Target {
-                destination: destination.into(),
-                ssh_config,
-            },
+        let login = HostLogin {
             rights,
             containers,
+            probe: None,
+        };
+        Self::with_login(destination.into(), ssh_config, login)
+    }
+
+    pub(super) fn with_login(
+        destination: String,
+        ssh_config: Option<PathBuf>,
+        login: HostLogin,
+    ) -> Self {
+        Self {
+            target: Target {
+                destination,
+                ssh_config,
+            },
+            login,
             state: Arc::default(),
         }
     }
@@ -149,7 +166,9 @@ impl Link {
         let target = self.target.clone();
         let state = Arc::clone(&self.state);
         let task = tokio::spawn(async move {
+            let trace = Trace::begin(|| format!("SSH login to {}", target.destination));
             let outcome = Master::connect(&target).await.map(Arc::new);
+            trace.end(outcome.as_ref().map(|_| "connected"));
             settle(&mut lock(&state), outcome.as_ref());
             outcome
         });
@@ -185,9 +204,10 @@ impl Link {
         master: &Arc<Master>,
         argv: &Argv,
         stdin: fn() -> Stdio,
+        framing: Framing,
     ) -> Result<Child<Hold>, OpenError> {
         match timeout(OPEN_LIMIT, master.session.check()).await {
-            Ok(Ok(())) => self.open(master, argv, stdin).await,
+            Ok(Ok(())) => self.open(master, argv, stdin, framing).await,
             Ok(Err(_dead)) => Err(OpenError::NotSent(self.lost(master))),
             Err(_elapsed) => Err(OpenError::NotSent(self.half_open(master))),
         }
@@ -205,10 +225,12 @@ impl Link {
         master: &Arc<Master>,
         argv: &Argv,
         stdin: fn() -> Stdio,
+        framing: Framing,
     ) -> Result<Child<Hold>, OpenError> {
-        let mut command = Session::to_command(Hold(Arc::clone(master)), argv.program.as_str());
+        let sent = delivery::wrap(argv, framing);
+        let mut command = Session::to_command(Hold(Arc::clone(master)), sent.program.as_str());
         command
-            .args(&argv.args)
+            .args(&sent.args)
             .stdin(stdin())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
@@ -223,7 +245,13 @@ impl Link {
             opened = timeout(OPEN_LIMIT, command.spawn()).await;
         }
         match opened {
-            Ok(Ok(child)) => Ok(child),
+            Ok(Ok(child)) => match framing {
+                Framing::Whole => Ok(child),
+                Framing::Stream => self
+                    .skip_login(argv, child)
+                    .await
+                    .map_err(OpenError::InDoubt),
+            },
             Ok(Err(Error::SshMux(refusal))) if is_refusal(&refusal.to_string()) => {
                 let text = format!("no channel: {refusal}");
                 let error = self.target.error(FailureKind::Server, text);
@@ -253,11 +281,22 @@ impl Link {
             return Err(self.target.error(FailureKind::TooLarge, text));
         }
         let code = self.exit_code(master, child).await?;
-        Ok(Output {
-            code,
-            stdout: stdout.text,
-            stderr: stderr.text,
-        })
+        let errors = delivery::unwrap_errors(&stderr.text);
+        match delivery::unwrap(&stdout.text) {
+            Ok(answer) => Ok(Output {
+                code: code.filter(|it| !SIGNALS.contains(it)),
+                stdout: answer.to_owned(),
+                stderr: errors.to_owned(),
+            }),
+            Err(cut @ FrameError::NotEnded) => {
+                Err(self.target.error(FailureKind::Lost, cut.to_string()))
+            }
+            Err(refused @ FrameError::NotBegun) => {
+                let said = stdout.text.lines().chain(errors.lines()).next_back();
+                let text = format!("{refused}: {}", said.unwrap_or("no reason given"));
+                Err(self.target.error(FailureKind::Server, text))
+            }
+        }
     }
 
     /// The exit status; `None` for a signal. The protocol does not distinguish a signal from a
@@ -282,17 +321,17 @@ impl Link {
         if let Some(output) = again.transpose() {
             return self.judged(read, output.map(Ok));
         }
-        let argv = self.argv_of(read);
+        let (argv, input) = self.login.command(read);
         // A connection that died unnoticed is replaced once: a read can safely be sent again.
         for is_last in [false, true] {
             let master = self.master().await?;
-            let stdin = match read.stdin() {
+            let stdin = match input {
                 Some(_) => Stdio::piped,
                 None => Stdio::null,
             };
-            match self.open(&master, &argv, stdin).await {
+            match self.open(&master, &argv, stdin, Framing::Whole).await {
                 Ok(child) => {
-                    let output = timeout_at(deadline, self.finish(&master, child, read.stdin()));
+                    let output = timeout_at(deadline, self.finish(&master, child, input));
                     return self.judged(read, output.await);
                 }
                 Err(error) if is_last => return Err(error.into_inner()),
@@ -314,7 +353,11 @@ impl Link {
         output: Result<Result<Output, RemoteError>, E>,
     ) -> Result<Output, RemoteError> {
         let program = read.argv().program;
-        match output {
+        let answer = |output| {
+            let answer = self.login.answer(read, output);
+            answer.map_err(|error| self.target.error(FailureKind::Probe, error.to_string()))
+        };
+        match output.map(|it| it.and_then(answer)) {
             Ok(Ok(output)) if output.code == Some(127) => {
                 let text = format!("{program}: command not found");
                 Err(self.target.error(FailureKind::Absent, text))
@@ -328,7 +371,7 @@ impl Link {
     }
 
     fn argv_of(&self, read: &Read) -> Argv {
-        self.rights.of_read(read, &self.containers)
+        self.login.command(read).0
     }
 
     fn late(&self, limit: Duration) -> RemoteError {
@@ -376,9 +419,12 @@ impl Observe for Link {
         limit: Duration,
     ) -> BoxFuture<'a, Result<Output, RemoteError>> {
         async move {
-            timeout(limit, self.run(read, Instant::now() + limit))
-                .await
-                .unwrap_or_else(|_elapsed| Err(self.late(limit)))
+            let host = &self.target.destination;
+            let trace = Trace::begin(|| format!("{host}: {}", self.argv_of(read).logged()));
+            let output = timeout(limit, self.run(read, Instant::now() + limit)).await;
+            let output = output.unwrap_or_else(|_elapsed| Err(self.late(limit)));
+            trace.end_read(output.as_ref());
+            output
         }
         .boxed()
     }

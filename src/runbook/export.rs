@@ -156,7 +156,13 @@ pub fn plan_markdown(plan: &Plan) -> String {
         let (title, limit) = (escaped(&step.title), step.deadline.as_secs());
         text.line(format_args!("{number}. **{title}**, within {limit} s"));
         if let Some(argv) = step.argv() {
-            text.line(format_args!("   - {}: `{argv}`", step.place()));
+            let (place, command) = (step.place(), argv.to_string());
+            if command.contains('\n') {
+                text.line(format_args!("   - {place}:"));
+                text.each("     ", format!("```sh\n{command}\n```").lines());
+            } else {
+                text.line(format_args!("   - {place}: `{command}`"));
+            }
         }
         text.each("   - ", conditions(step).map(|line| escaped(&line)));
     }
@@ -223,11 +229,11 @@ pub fn plan_script(plan: &Plan, ways: Ways<'_>) -> String {
                 change.argv().to_string()
             };
             match change.by_hand() {
-                None if step.takes_back.is_some() => text.comment(line),
+                None if step.takes_back.is_some() => line.lines().for_each(|it| text.comment(it)),
                 None => text.line(line),
                 Some(words) => {
                     text.comment(words);
-                    text.comment(line);
+                    line.lines().for_each(|it| text.comment(it));
                 }
             }
         }

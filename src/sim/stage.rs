@@ -221,6 +221,7 @@ fn cluster(
             accepted: Vec::new(),
         },
         ssh,
+        probes: BTreeMap::new(),
         sudo: BTreeSet::new(),
         via_ssh: BTreeSet::new(),
         management,

@@ -7,6 +7,7 @@ mod forwarded;
 mod proof;
 mod url;
 
+use crate::remote::trace;
 use arriving::Body;
 pub(crate) use arriving::arriving;
 
@@ -396,8 +397,8 @@ impl Client {
 /// does not indicate a fault.
 async fn send(request: reqwest::RequestBuilder) -> Result<reqwest::Response, reqwest::Error> {
     let again = request.try_clone();
-    match (request.send().await, again) {
-        (Err(error), Some(again)) if was_hung_up(&error) => again.send().await,
+    match (trace::send(request).await, again) {
+        (Err(error), Some(again)) if was_hung_up(&error) => trace::send(again).await,
         (outcome, _) => outcome,
     }
 }

@@ -29,7 +29,7 @@ use crate::config::Cluster;
 use crate::invocation::cookie::Salt;
 use crate::invocation::peers::Peer;
 use crate::model::broker::QueuePage;
-use crate::model::inventory::{AmqpTls, HostEntry, Inventory};
+use crate::model::inventory::{HostEntry, Inventory};
 use crate::model::name::{HostName, NodeName};
 use crate::model::observation::{FailureKind, Observation, SourceFailure, SourceId, SourceKind};
 use crate::model::subject::Subject;
@@ -94,7 +94,8 @@ impl Site<'_> {
             SourceKind::StatsAdmin => Arc::new(StatsAdmin::of(self.haproxy()?)?),
             SourceKind::Names => {
                 let needs_nodes = host.node.is_some() || host.balancer.is_some();
-                let others = Some(self.peers()).filter(|it| needs_nodes && !it.is_empty())?;
+                let others = Some(Peer::all(&self.cluster.inventory, host))
+                    .filter(|it| needs_nodes && !it.is_empty())?;
                 Arc::new(NamesOnHost { reach, others })
             }
             SourceKind::Adverts => Arc::new(Capture(reach, self.cluster.may_probe?)),
@@ -152,30 +153,6 @@ impl Site<'_> {
         })
     }
 
-    /// The other nodes, with the ports that their peers must be able to reach.
-    fn peers(&self) -> Vec<Peer> {
-        let inventory = &self.cluster.inventory;
-        let amqp = &inventory.amqp;
-        let usual = if amqp.tls == AmqpTls::Always {
-            5671
-        } else {
-            5672
-        };
-        let others = inventory
-            .nodes()
-            .filter(|(other, _)| other.name != self.host.name);
-        let peer = |(host, other): (&HostEntry, &NodeName)| Peer {
-            node: other.clone(),
-            address: host.address.clone(),
-            amqp: amqp
-                .port
-                .or(inventory.blueprint.broker_port)
-                .unwrap_or(usual),
-            api: host.port.unwrap_or(inventory.api.port),
-        };
-        others.map(peer).collect()
-    }
-
     fn haproxy(&self) -> Option<Haproxy> {
         let (host, inventory) = (self.host, &self.cluster.inventory);
         let pages = &self.cluster.pages;
@@ -202,7 +179,12 @@ impl Fleet {
     /// SSH, and their sources report that.
     pub fn new(cluster: &Cluster, links: &BTreeMap<HostName, Arc<dyn Observe>>) -> Self {
         let inventory = &cluster.inventory;
-        let (api, salt) = (Arc::new(Api::new(cluster, links)), Salt::new());
+        let api = Arc::new(Api::new(cluster, links));
+        let salt = if cluster.probes.is_empty() {
+            Salt::new()
+        } else {
+            Salt::short()
+        };
         let mut sources = Vec::new();
         let mut definitions = Vec::new();
         for host in &inventory.hosts {

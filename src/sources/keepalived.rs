@@ -124,7 +124,13 @@ impl Keepalived {
                 gaps.push("too many files are included".to_owned());
                 break;
             }
-            self.fetch(patterns, &mut files, &mut gaps).await?;
+            self.fetch(patterns.clone(), &mut files, &mut gaps).await?;
+            // A probe takes no patterns, and answers with the includes that it finds itself.
+            let mut asked = patterns.iter().map(FilePattern::as_str);
+            if let Some(pattern) = asked.find(|it| !files.matches.contains_key(*it)) {
+                gaps.push(format!("{pattern} is included but could not be read"));
+                break;
+            }
         }
         let parsed = read(&files);
         let mut config = instances::of(&parsed);
@@ -160,7 +166,7 @@ fn take(output: &Output, files: &mut Files, gaps: &mut Vec<String>) -> Result<()
             ("id", id) => id.clone_into(&mut files.id),
             ("main", path) => path.clone_into(&mut files.main),
             ("pattern", text) => {
-                files.matches.entry(text.to_owned()).or_default();
+                files.matches.insert(text.to_owned(), Vec::new());
                 pattern = Some(text.to_owned());
             }
             ("file", path) => {

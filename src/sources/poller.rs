@@ -8,6 +8,7 @@ use crate::model::queue::depths::{FEW, LASTS, RARELY};
 use crate::model::queue::trouble;
 use crate::model::source::{Cost, Pace};
 use crate::remote::backoff::{Backoff, roll};
+use crate::remote::trace::Trace;
 use futures_util::FutureExt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -135,13 +136,16 @@ impl PollControl {
 pub(super) async fn ask<S: Source + ?Sized>(source: &S, longest: Duration) -> Observation {
     let limit = source.cadence().limit.min(longest);
     let begun = Instant::now();
-    match timeout(limit, source.observe()).await {
+    let trace = Trace::begin(|| format!("source {}", source.id()));
+    let observation = match timeout(limit, source.observe()).await {
         Ok(observation) => observation,
         Err(_elapsed) => {
             let failure = late(source, limit).await;
             seen(source.id(), begun, Err(failure))
         }
-    }
+    };
+    trace.end(observation.outcome.as_ref().map(|_| "answered"));
+    observation
 }
 
 /// Describes a timeout, depending on whether the other side accepts connections at all.

@@ -6,7 +6,7 @@ use crate::invocation::Read;
 use crate::invocation::call::{Place, ScriptCall};
 use crate::invocation::cookie::Salt;
 use crate::model::inventory::{HostEntry, Keepalived};
-use crate::model::observation::SourceKind;
+use crate::model::observation::{FailureKind, SourceKind};
 use crate::model::sudo::Sudoer;
 use crate::model::text::Shown;
 use crate::model::words::and;
@@ -50,6 +50,43 @@ pub(super) fn all_programs(host: &HostEntry) -> Programs {
 }
 
 impl Known<'_> {
+    /// The programs that watching runs as root on this host, apart from a probe.
+    pub(super) fn watched_with(&self, host: &HostEntry) -> Programs {
+        if self.cluster.probes.contains_key(&host.name) {
+            Programs::new()
+        } else {
+            for_watching(host)
+        }
+    }
+
+    /// The sudoers line of each probe.
+    pub(super) fn probe_lines(&self) -> impl Iterator<Item = Need> {
+        self.cluster.probes.iter().map(|(host, path)| {
+            let login = self
+                .logins
+                .get(host)
+                .and_then(|it| it.as_ref().ok()?.name.as_ref());
+            let (state, reason) = match self.probes.get(host) {
+                Some(Ok(())) => (State::There, None),
+                Some(Err(it)) if it.kind == FailureKind::Probe => {
+                    (State::Missing, Some(it.message.to_string()))
+                }
+                Some(Err(it)) => (State::Unknown, Some(it.to_string())),
+                None => (State::Unknown, None),
+            };
+            Need {
+                kind: Kind::Sudo,
+                of: vec![host.to_string()],
+                what: format!(
+                    "{} ALL=(root) NOPASSWD: {path}",
+                    login.map_or("LOGIN", Shown::as_str)
+                ),
+                state,
+                reason,
+            }
+        })
+    }
+
     /// The sudoers lines for these programs. With `is_first`, also lists root logins, which need none.
     pub(super) fn sudo(&self, of: impl Fn(&HostEntry) -> Programs, is_first: bool) -> Vec<Need> {
         let needs = self.hosts().filter_map(|host| {

@@ -63,6 +63,7 @@ fn failed(kind: FailureKind) -> Result<Sudoer, RemoteError> {
 /// The result of `ask`, given these answers.
 fn said<T>(
     model: &Model,
+    probes: &BTreeMap::new(),
     logins: &Logins,
     doors: &[(Opening, Knocked)],
     ask: impl Fn(&Known<'_>) -> T,
@@ -71,6 +72,7 @@ fn said<T>(
         cluster: &cluster(),
         model,
         now: clock::now(),
+        probes: &BTreeMap::new(),
         logins,
         doors,
     })
@@ -272,6 +274,7 @@ fn via_ssh_needs_an_sshd_that_forwards() {
             cluster,
             model: &model,
             now: clock::now(),
+            probes: &BTreeMap::new(),
             logins: &logins,
             doors: &[],
         };

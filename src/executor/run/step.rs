@@ -212,7 +212,7 @@ impl Run<'_> {
         let begun = Instant::now();
         let Some(outcome) = self.send(index, step, change, &unit, lookout).await else {
             return StepOutcome::Unknown {
-                reason: format!("the operator left while `{}` ran", change.argv()),
+                reason: format!("the operator left while `{}` ran", change.argv().brief()),
             };
         };
         let ended = self.command_ended(index, step, &outcome);

@@ -1,20 +1,13 @@
 //! Owns the capture of VRRP adverts on a host, and the parser of tcpdump's lines.
 
 use super::{Payload, Script};
+use crate::scripts::read::ADVERTS;
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 
-/// Without `-v`, tcpdump does not print the password in an advert. It sees packets before the host's
-/// firewall does, and `-p` keeps the interfaces as they are.
-const TEXT: &str = r"PATH=$PATH:/usr/sbin
-command -v tcpdump > /dev/null || { echo 'tcpdump is not installed' >&2; exit 69; }
-timeout 2 tcpdump --immediate-mode -lnpt -c 200 -i any proto 112
-case $? in 0 | 124) echo end ;; *) exit 1 ;; esac
-";
-
 /// It is not in the table of sources, whose scripts anybody may run.
 pub const SCRIPT: Script = Script {
-    text: TEXT,
+    text: ADVERTS,
     read: |text| read(text).map(Payload::Adverts),
 };
 

@@ -1,65 +1,15 @@
 //! Owns what HAProxy and keepalived report when they only check their own files. A program that
 //! would refuse its files must not be stopped or reloaded.
 
-use super::unit::of_unit;
 use super::{Payload, Script};
 use crate::model::front::Front;
 use crate::model::text::Shown;
+use crate::scripts::read::CONFIG_CHECK;
 use serde::{Deserialize, Serialize};
 use std::str::FromStr;
 
-/// Prints `checked PROGRAM CODE` for each of the two programs that is installed, and what it
-/// reports about its files. The program, its files (`-f`) and its variables come from its service,
-/// as they do at a start. A quoted line of a file may hold a secret, and is left out.
-const TEXT: &str = concat!(
-    r#"LC_ALL=C
-PATH=$PATH:/usr/sbin:/sbin
-export LC_ALL PATH
-haproxy=${box_haproxy:-$4}
-keepalived=${box_keepalived:-$5}
-"#,
-    of_unit!(),
-    r#"check() {
-    name=$1
-    unit=$2
-    usual=$3
-    shift 3
-    program=$(program_of "$unit")
-    program=${program:-$(command -v "$name")}
-    command -v "$program" > /dev/null || return
-    for file in $(files_of "$unit"); do
-        usual=
-        set -- "$@" -f "$file"
-    done
-    [ -z "$usual" ] || set -- "$@" -f "$usual"
-    said=$(
-        while read -r variable; do
-            [ -z "$variable" ] || export "$variable"
-        done << VARIABLES
-$(variables_of "$unit")
-VARIABLES
-        "$program" "$@" 2>&1
-    )
-    code=$?
-    # keepalived 2.0 and 2.1 count one less (`lib/scheduler.h`).
-    case $name$code$("$program" --version 2>&1) in
-        keepalived[345]*" v2."[01].*) code=$((code + 1)) ;;
-    esac
-    echo "checked $name $code"
-    printf '%s\n' "$said" | grep -viE 'pass|secret|token|auth' | sed -n "$lines" |
-        head -n 4 | cut -c 1-240 | sed "s/^/said $name /"
-}
-set -f
-lines='/^\[ALERT\]/p'
-check haproxy "$haproxy" /etc/haproxy/haproxy.cfg -c
-lines='/[^ ]/p'
-check keepalived "$keepalived" '' -t
-echo end
-"#
-);
-
 pub(super) const SCRIPT: Script = Script {
-    text: TEXT,
+    text: CONFIG_CHECK,
     read: |text| read(text).map(Payload::ConfigCheck),
 };
 
@@ -125,7 +75,7 @@ fn read(text: &str) -> Option<ConfigCheck> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Fit, Front, TEXT, read};
+    use super::{CONFIG_CHECK, Fit, Front, read};
     use rstest::rstest;
     use std::os::unix::fs::PermissionsExt;
     use std::process::Command;
@@ -183,7 +133,16 @@ mod tests {
         std::fs::write(&program, text).unwrap();
         std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();
         let path = format!("{}:/usr/bin:/bin", folder.path().display());
-        let words = ["-c", TEXT, "rmqtop", "", "", "", "no-such", "no-such"];
+        let words = [
+            "-c",
+            CONFIG_CHECK,
+            "rmqtop",
+            "",
+            "",
+            "",
+            "no-such",
+            "no-such",
+        ];
         let said = Command::new("sh").env("PATH", path).args(words).output();
         let said = String::from_utf8(said.unwrap().stdout).unwrap();
         assert!(

@@ -5,11 +5,10 @@ mod related;
 
 pub use related::Related;
 
-use super::unit::of_unit;
 use super::{Payload, Script};
 use crate::model::name::{DataPath, Digest, HostName, Stamp};
 use crate::model::text::Shown;
-use related::related;
+use crate::scripts::read::CONFIG_FILES;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -20,159 +19,8 @@ pub const PASSWORD: &str = "<password>";
 /// The placeholder for a password that differs from the configured one.
 pub const OTHER_PASSWORD: &str = "<other-password>";
 
-/// Prints `of KIND` for each kind of file, and `file PATH` for each file that the service passes to
-/// its program. For a single file it adds `at` with the path behind any link, its `digest`,
-/// `absent` if it does not exist, `unread` if it has changed since its program last read it, and
-/// its lines. Only the lines that the editors need leave the host whole, after a bar. Of the others
-/// only the structure is printed, after a tilde, because they may hold a secret, such as the login
-/// in the request of an HTTP check; in haproxy.cfg, `…` stands for the rest. For each password in
-/// our part it prints the digest of salt and password as `secret`, in the order of the lines.
-/// Several files of HAProxy are printed as `parts`.
-const TEXT: &str = concat!(
-    r#"LC_ALL=C
-export LC_ALL
-set -f
-salt=$3
-"#,
-    of_unit!(),
-    related!(),
-    r##"now=$(date +%s)
-show() {
-    echo "of $1"
-    printf '%s\n' "$2" | sed 's/^/file /'
-    [ "$(printf '%s\n' "$2" | wc -l)" = 1 ] || { [ "$1" != haproxy ] || parts "$2" "$4"; return; }
-    content "$2" "$3" "$4"
-    [ ! -r "$path" ] || [ "$1" = hosts ] || secrets "$1"
-}
-# Of what a program gets as an argument, everybody on the host could read it.
-secrets() {
-    awk -v kind="$1" '
-        /^[ \t]*# rmqtop: begin / { ours = 1 }
-        { sub(/\r$/, "") }
-        ours && kind == "haproxy" && $1 $2 == "statsauth" && sub(/^[^:]*:/, "")
-        ours && kind == "keepalived" && match($0, /auth_pass .*/) { print substr($0, RSTART + 10) }
-        /^[ \t]*# rmqtop: end / { ours = 0 }' "$path" |
-        while IFS= read -r word; do
-            echo "secret $(printf '%s%s' "$salt" "$word" | sha256sum | cut -c 1-64)"
-        done
-}
-# `$root` is where the host sees the files of a container.
-content() {
-    path=$root$1
-    if [ -e "$path" ]; then
-        [ -f "$path" ] && [ -r "$path" ] || return
-        [ -n "$root" ] || path=$(readlink -f -- "$path")
-    fi
-    echo "at ${path#"$root"}"
-    if [ ! -e "$path" ]; then
-        echo "digest $(sha256sum < /dev/null | cut -c 1-64)"
-        echo absent
-        return
-    fi
-    echo "digest $(sha256sum < "$path" | cut -c 1-64)"
-    [ -z "$2" ] || [ $((now - $(stat -c %Z -- "$path"))) -ge $(($2 - 1)) ] || echo unread
-    awk "$3" "$path"
-}
-said_by_others() {
-    find "$1.conf" "$1.d" -type f ! -name '*rmqtop*' -exec grep -hsv '^[[:space:]]*#' {} + 2> /dev/null |
-        grep -oE 'imudp|/var/log/[^]["'"'"' ;,{}()]+' | sort -u | sed 's/^/file /'
-}
-youngest() { ps -o etimes= -C "$1" 2> /dev/null | sort -n | head -n 1 | tr -d ' '; }
-
-root=${box_haproxy:+$(root_of "$box_haproxy")}
-[ -e "$root/" ] || root=
-given=$(files_of "${box_haproxy:-$4}" | while read -r path; do
-    if [ -d "$root$path" ]; then find "$root$path" -maxdepth 1 -name '[!.]*.cfg' | sort | sed "s:^$root::"; else printf '%s\n' "$path"; fi
-done)
-show haproxy "${given:-/etc/haproxy/haproxy.cfg}" "$(youngest haproxy)" '
-    /^[ \t]*# rmqtop: begin / { ours = 1 }
-    {
-        line = $0
-        sub(/\r$/, "", line)
-        indent = match(line, /^[ \t]*/) ? substr(line, 1, RLENGTH) : ""
-        accepted = match(line, /# rmqtop: accept .*/) ? " " substr(line, RSTART) : ""
-        if (ours && $1 $2 == "statsauth") sub(/:.*/, ":<password>", line)
-        if (ours || line ~ /^[ \t]*# rmqtop: accept / || $1 ~ /^(bind|server|server-template|default-server|mode|balance|timeout|log)$/ || $1 $2 == "statssocket" ||
-            $1 ~ /^(acme|backend|cache|crt-store|defaults|fcgi-app|frontend|global|http-errors)$/ ||
-            $1 ~ /^(listen|log-forward|log-profile|mailers|peers|program|resolvers|ring|traces|userlist)$/)
-            print "|" line
-        else if ($1 ~ /^#/ || NF == 0) print "~" substr($1, 1, 1)
-        else {
-            $0 = line
-            kept = $2 ~ /["\047]/ && NF > 2 && $2 !~ /^"[^"]*"$/ ? 1 : 2
-            if ($1 ~ /^(stats|tcp-request|http-request)$/ && $1 $2 != "statsauth")
-                while ($(kept + 1) ~ /^(if|TRUE|reject|deny|auth|tarpit|silent-drop)$/) kept++
-            if ($1 ~ /^(pre)?setenv$/ && $3 ~ /^"?(tcp|http|1?567[12]|[0-9][0-9]?[0-9]?[0-9]?[0-9]?m?[smhd])"?$/) kept = 3
-            shown = $1
-            for (at = 2; at <= kept; at++) shown = shown " " $at
-            print "~" indent shown (NF > kept && $(kept + 1) !~ /^#/ ? " …" : "") accepted
-        }
-    }
-    /^[ \t]*# rmqtop: end / { ours = 0 }'
-
-root=${box_keepalived:+$(root_of "$box_keepalived")}
-[ -e "$root/" ] || root=
-given=$(files_of "${box_keepalived:-$5}")
-since=$(youngest keepalived)
-renewed=$(systemctl show "$5" --property=ExecReload --value | sed -n 's/.*start_time=\[\([A-Z][^]]*\)\].*/\1/p' | tail -n 1)
-renewed=${renewed:+$((now - $(date -d "$renewed" +%s)))}
-[ -z "$since" ] || [ -z "$renewed" ] || [ "$renewed" -ge "$since" ] || since=$renewed
-path=
-show keepalived "${given:-/etc/keepalived/keepalived.conf}" "$since" '
-    /^[ \t]*# rmqtop: begin / { ours = 1 }
-    {
-        line = $0
-        sub(/\r$/, "", line)
-        bare = line
-        gsub(/"[^"]*"/, "", bare)
-        sub(/["#!].*/, "", bare)
-        sub(/[ \t]+$/, "", bare)
-        word = match(bare, /^[ \t]*[A-Za-z_][A-Za-z0-9_.-]*/) ? substr(bare, 1, RLENGTH) : ""
-        if (match(bare, /^[ \t]*[@$~]/)) word = substr(bare, 1, RLENGTH)
-        key = word
-        gsub(/[ \t]/, "", key)
-        whole = key ~ /^(global_defs|vrrp_(instance|script|track_process|track_file|sync_group)|group)$/ ||
-            key ~ /^(state|interface|virtual_router_id|priority|advert_int|nopreempt|preempt|preempt_delay)$/ ||
-            key ~ /^(unicast_src_ip|unicast_peer|virtual_ipaddress|virtual_ipaddress_excluded)$/ ||
-            key ~ /^(track_script|track_interface|track_process|track_file|interval|weight|fall|rise|include)$/ ||
-            bare ~ /^[ \t]*[A-Za-z0-9_.-]+[ \t]+weight[ \t]+-?[0-9]+([ \t]+(no)?reverse)?$/ ||
-            bare ~ /^[ \t{}]*$/ || bare ~ /^[ \t]*[0-9a-fA-F]*[.:][0-9a-fA-F.:]+(\/[0-9]+)?([ \t]|$)/
-        accepted = match(line, /# rmqtop: accept .*/) ? " " substr(line, RSTART) : ""
-        braces = bare
-        gsub(/[^{}]/, "", braces)
-        if (ours) sub(/auth_pass .*/, "auth_pass <password>", line)
-        if (ours) print "|" line
-        else if (goes_on) print "~"
-        else if ((whole || line ~ /^[ \t]*# rmqtop: accept /) && bare !~ /pass|secret|token/) print "|" bare accepted
-        else print "~" word (key == "script" && line ~ /haproxy/ ? " haproxy" : "") (braces == "" ? "" : " " braces) accepted
-        goes_on = line ~ /\\[ \t]*$/
-    }
-    /^[ \t]*# rmqtop: end / { ours = 0 }'
-if [ -f "$path" ] && [ -r "$path" ]; then related "$path" "$5"; fi
-
-root=
-show hosts /etc/hosts '' '{ sub(/\r$/, ""); print "|" $0 }'
-echo 'of broker'
-content /etc/rabbitmq/conf.d/20-rmqtop.conf '' '/^# rmqtop: begin / { ours = 1 } { print ours ? "|" $0 : "~" } /^# rmqtop: end / { ours = 0 }'
-echo 'of sysctl'
-content /etc/sysctl.d/90-rmqtop.conf '' '{ print "|" $0 }'
-
-echo 'of rsyslog'
-if [ -x /usr/sbin/rsyslogd ]; then
-    said_by_others /etc/rsyslog
-    content /etc/rsyslog.d/20-rmqtop.conf "$(youngest rsyslogd)" '{ print "|" $0 }'
-fi
-echo 'of logrotate'
-if [ -x /usr/sbin/logrotate ]; then
-    said_by_others /etc/logrotate
-    content /etc/logrotate.d/rmqtop '' '{ print "|" $0 }'
-fi
-echo end
-"##
-);
-
 pub(super) const SCRIPT: Script = Script {
-    text: TEXT,
+    text: CONFIG_FILES,
     read: |text| read(text).map(Payload::ConfigFiles),
 };
 
@@ -374,14 +222,14 @@ impl Raw {
 
 #[cfg(test)]
 mod tests {
-    use super::{ConfigFiles, ConfigKind, Digest, OTHER_PASSWORD, PASSWORD, TEXT, read};
+    use super::{CONFIG_FILES, ConfigFiles, ConfigKind, Digest, OTHER_PASSWORD, PASSWORD, read};
     use std::process::Command;
 
     /// Runs the script as if the file at `path` contained `text`.
     fn on_host(path: &str, text: &str) -> (String, ConfigFiles) {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), text).unwrap();
-        let script = TEXT.replace(path, file.path().to_str().unwrap());
+        let script = CONFIG_FILES.replace(path, file.path().to_str().unwrap());
         let words = [
             "-c",
             &script,

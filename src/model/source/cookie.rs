@@ -1,26 +1,15 @@
 //! Owns what a host reports about its Erlang cookie: never the cookie, and nothing that could
 //! reveal it. The cookies of two hosts can only be compared.
 //!
-//! Copy this file for a source that one script on the host answers: script, report and parser are
-//! together, because we define the lines at both ends.
+//! Copy this file for a source that one script on the host answers.
 
 use super::{Payload, Script};
+use crate::scripts::read::COOKIE;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// Prints the cookie's owner, whether a setting overrides it, and a salted digest of the part that
-/// the Erlang VM reads.
-const TEXT: &str = r#"f="$(getent passwd rabbitmq | cut -d : -f 6)/.erlang.cookie"
-command -v openssl > /dev/null && echo openssl
-grep -qsE '^[^#]*(ERLANG_COOKIE=|-setcookie)' /etc/rabbitmq/rabbitmq-env.conf /etc/default/rabbitmq-server && echo overridden
-[ -s "$f" ] || { echo none; exit 0; }
-stat -c 'file %U %a %F' "$f"
-printf 'digest '
-{ printf %s "$3"; tr -d '[:space:]' < "$f"; } | sha256sum | cut -d ' ' -f 1
-"#;
-
 pub(super) const SCRIPT: Script = Script {
-    text: TEXT,
+    text: COOKIE,
     read: |text| read(text).map(Payload::Cookie),
 };
 

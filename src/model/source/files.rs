@@ -1,4 +1,4 @@
-//! Owns the script that inspects what a node left on its host's disk, and its answer: members, who
+//! Owns the report of what a node left on its host's disk: members, who
 //! ran last, release, store, and what its log says about its latest start.
 
 use super::{Payload, Script};
@@ -7,123 +7,14 @@ use crate::model::host::UnitState;
 use crate::model::name::NodeName;
 use crate::model::shutdown::{DataDirectory, NodeFiles, Patience};
 use crate::model::text::Shown;
+use crate::scripts::read::NODE_FILES;
 use std::time::Duration;
 
-/// Finds the node's log, or nothing if it logs to no file: `$log`, and the folder `$logs`. Holds the
-/// shell function that finds a setting of its environment. The names of the node and of its service
-/// are the arguments. `$box_root`, if it is set, is where the file system of the node is.
-macro_rules! environment {
-    () => {
-        r#"LC_ALL=C
-export LC_ALL
-service=$2
-set_to() {
-    systemctl show "${box_broker:-$service}" --property=Environment | tr ' ' '\n' | tr -d '"' |
-        sed -n "s/^\(Environment=\)\{0,1\}RABBITMQ_$1=//p" | tail -n 1 | grep . && return
-    sed -n "s/^[[:space:]]*\(export[[:space:]]\{1,\}\)\{0,1\}\(RABBITMQ_\)\{0,1\}$1=//p" \
-        "$box_root/etc/default/rabbitmq-server" "$box_root/etc/rabbitmq/rabbitmq-env.conf" 2>/dev/null | tail -n 1 | tr -d "\"'"
-}
-configured() {
-    sed -n "s/^[[:space:]]*$1[[:space:]]*=[[:space:]]*//p" \
-        "$box_root/etc/rabbitmq/rabbitmq.conf" "$box_root"/etc/rabbitmq/conf.d/*.conf 2>/dev/null | tail -n 1
-}
-logs=$(configured 'log\.dir')
-logs=${logs:-$(set_to LOG_BASE)}
-logs=${logs:-/var/log/rabbitmq}
-log=$(set_to LOGS)
-log=${log:-$(configured 'log\.file')}
-case ${log:=$1.log} in
-    - | false) log= ;;
-    /*) ;;
-    *) log=$logs/$log ;;
-esac
-log=${log:+$box_root$log} logs=$box_root$logs
-"#
-    };
-}
-pub(super) use environment;
-
-/// Like `environment`, but for root only.
-macro_rules! settings {
-    () => {
-        concat!(
-            environment!(),
-            r#"if [ "$(id -u)" != 0 ]; then
-    echo "only root may look into the data directory" >&2
-    exit 77
-fi
-"#
-        )
-    };
-}
-
-/// What the log says about the latest start, as lines `log=…`.
-macro_rules! start_log {
-    () => {
-        r#"if [ -f "$log" ]; then
-    tail -c 262144 "$log" | awk '
-        / Starting RabbitMQ [0-9]/ { n = 0; waits = 0 }
-        / retries left/ && ++waits < 2 { next }
-        /Error while waiting for|retries left|BOOT FAILED|waiting for .*leader|timeout_waiting_for|inconsistent_cluster|[Ii]nvalid challenge|enospc|[Nn]o space left|duplicate_node_name|already running on|seems to be in use|eaddrinuse|dist_port_already_used|failed_to_prepare_configuration|schema_integrity|Error during startup|incompatible_feature_flags|cannot_connect|failed_to_cluster/ {
-            sub(/^[^>]*> /, "")
-            line[n++] = $0
-        }
-        END { for (i = n > 4 ? n - 4 : 0; i < n; i++) print "log=" line[i] }'
-fi
-"#
-    };
-}
-
-/// What the log says about the latest start; if it says nothing, what the service printed, because
-/// a start that fails early fails before there is a log.
-pub const START_LOG: &str = concat!(
-    settings!(),
-    "{\n",
-    start_log!(),
-    r#"} | grep . && exit 0
-{
-    for said in "$service.log" "$service.error.log" startup_log startup_err; do
-        if [ -f "$logs/$said" ]; then tail -n 60 "$logs/$said"; fi
-    done
-    journalctl --unit="$service" --output=cat --lines=60 --no-pager
-} 2>/dev/null | grep -E 'BOOT FAILED|inconsistent_cluster|[Ii]nvalid challenge|enospc|[Nn]o space left|duplicate_node_name|already running on|eaddrinuse|[Ee]rror' |
-    tail -n 4 | sed 's/^/log=/'
-exit 0"#
-);
-
-/// Prints `key=value` lines. Exits with 77 (`EX_NOPERM`) without permission to read, because an
-/// unreadable directory must never pass for a missing one.
-///
-/// Paths are Debian's and Red Hat's, unless `rabbitmq-env.conf` names others (configuration guide,
-/// "Environment Variables"). The log is read from the latest start on. Every start logs once that
-/// it waits for tables, so only a second wait is worth reporting.
-const TEXT: &str = concat!(
-    settings!(),
-    r#"systemctl show "$service" --property=ActiveState --property=InactiveEnterTimestampMonotonic
-read -r uptime rest < /proc/uptime && echo "uptime=$uptime"
-for place in /usr/lib/rabbitmq/lib/rabbitmq_server-*; do
-    if [ -d "$place" ]; then echo "release=${place##*/rabbitmq_server-}"; fi
-done
-if [ -n "$RABBITMQ_VERSION" ]; then echo "release=$RABBITMQ_VERSION"; fi
-base=$(set_to MNESIA_BASE)
-data=$(set_to MNESIA_DIR)
-data=${data:-${base:-/var/lib/rabbitmq/mnesia}/$1}
-if [ -d "$data" ]; then echo "data=$data"; fi
-for name in nodes_running_at_shutdown cluster_nodes.config; do
-    if [ -f "$data/$name" ]; then
-        echo "$name=$(head -c 65536 "$data/$name" | tr '\n' ' ')"
-    fi
-done
-if [ -f "$data/schema.DAT" ]; then echo mnesia=yes; fi
-if [ -f "$data/force_load" ]; then echo force_load=yes; fi
-if grep -qw khepri_db "$data-feature_flags" 2>/dev/null; then echo khepri=yes; fi
-"#,
-    start_log!(),
-    "exit 0"
-);
+/// The script that prints what the log says about the latest start.
+pub const START_LOG: &str = crate::scripts::read::START_LOG;
 
 pub(super) const SCRIPT: Script = Script {
-    text: TEXT,
+    text: NODE_FILES,
     read: |text| parse(text).map(Payload::NodeFiles),
 };
 

@@ -6,27 +6,13 @@ use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::text::Shown;
+use crate::scripts::read::MACHINE;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// One line for each fact, with its name first. `$2`, `$4` and `$5` are the services of the broker,
-/// `HAProxy` and keepalived.
-const TEXT: &str = r#"echo "clock $(date +%s)"
-echo "boot $(cat /proc/sys/kernel/random/boot_id)"
-echo "uptime $(cut -d . -f 1 /proc/uptime)"
-echo "load $(cut -d ' ' -f 1 /proc/loadavg) $(nproc)"
-awk '$1 == "MemTotal:" { t = $2 } $1 == "MemAvailable:" { print "memory", t, $2 }' /proc/meminfo
-df -Pk / /var/lib/rabbitmq /var/log 2> /dev/null | awk 'NR > 1 && !seen[$6]++ { print "disk", $2, $4, $6 }'
-for unit in "$2" "$4" "$5"; do echo "start $unit $(systemctl show -p UnitFileState --value "$unit" 2> /dev/null)"; done
-(. /etc/os-release && echo "version system $PRETTY_NAME")
-haproxy -v 2> /dev/null | awk 'NR == 1 { print "version haproxy", $3 }'
-keepalived --version 2>&1 | awk 'NR == 1 && $1 == "Keepalived" { print "version keepalived", $2 }'
-echo end
-"#;
-
 pub(super) const SCRIPT: Script = Script {
-    text: TEXT,
+    text: MACHINE,
     read: |text| read(text).map(Payload::Machine),
 };
 
@@ -143,7 +129,7 @@ fn space(size: Option<&str>, free: Option<&str>) -> Option<Space> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Shown, Space, TEXT, read};
+    use super::{MACHINE, Shown, Space, read};
     use std::process::Command;
 
     /// The answer is from a Debian host where `HAProxy` is installed but disabled.
@@ -175,7 +161,7 @@ mod tests {
     fn script_works_on_this_machine() {
         let services = ["sh", "", "rabbitmq-server", "", "haproxy", "keepalived"];
         let output = Command::new("sh")
-            .args(["-c", TEXT])
+            .args(["-c", MACHINE])
             .args(services)
             .output();
         let text = String::from_utf8(output.unwrap().stdout).unwrap();

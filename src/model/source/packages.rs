@@ -4,38 +4,12 @@
 use super::{Payload, Script};
 use crate::model::broker::Version;
 use crate::model::text::Shown;
+use crate::scripts::read::PACKAGES;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Prints the manager, and for each package the installed version and the one that it would install. A
-/// later line replaces an earlier one.
-const TEXT: &str = r#"LC_ALL=C
-export LC_ALL
-set -- rabbitmq-server haproxy keepalived socat
-if command -v socat > /dev/null; then echo 'installed socat unpackaged'; fi
-if command -v apt-get > /dev/null; then
-    echo 'manager apt'
-    apt-cache policy "$@" | awk '
-        /^[^ ]/ { name = $1; sub(/:$/, "", name) }
-        $1 == "Installed:" && $2 != "(none)" { print "installed", name, $2 }
-        $1 == "Candidate:" && $2 != "(none)" { print "candidate", name, $2 }'
-elif command -v dnf > /dev/null || command -v yum > /dev/null; then
-    manager=yum
-    listed=available
-    if command -v dnf > /dev/null; then
-        manager=dnf
-        listed=--available
-    fi
-    echo "manager $manager"
-    rpm -q --qf 'installed %{NAME} %{VERSION}-%{RELEASE}\n' "$@" | grep '^installed '
-    "$manager" -q list "$listed" "$@" 2> /dev/null |
-        awk 'NF == 3 { sub(/\.[^.]*$/, "", $1); print "candidate", $1, $2 }'
-fi
-echo end
-"#;
-
 pub(super) const SCRIPT: Script = Script {
-    text: TEXT,
+    text: PACKAGES,
     read: |text| read(text).map(Payload::Packages),
 };
 
@@ -133,7 +107,7 @@ fn read(text: &str) -> Option<PackageReport> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Manager, Package, Shown, TEXT, read, release};
+    use super::{Manager, PACKAGES, Package, Shown, read, release};
     use rstest::rstest;
     use std::os::unix::fs::PermissionsExt;
     use std::path::Path;
@@ -154,7 +128,10 @@ mod tests {
             std::fs::set_permissions(place(name), mode).unwrap();
         }
         let mut shell = Command::new("/bin/sh");
-        let output = shell.env("PATH", folder.path()).args(["-c", TEXT]).output();
+        let output = shell
+            .env("PATH", folder.path())
+            .args(["-c", PACKAGES])
+            .output();
         String::from_utf8(output.unwrap().stdout).unwrap()
     }
 

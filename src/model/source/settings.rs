@@ -1,95 +1,13 @@
 //! Owns what decides how the programs of a host start: the broker's files without their secrets, and
 //! the settings of the kernel, `SELinux` and the Erlang cookie that matter to them.
 
-use super::files::environment;
 use super::{Payload, Script};
 use crate::model::text::Shown;
+use crate::scripts::read::SETTINGS;
 use serde::{Deserialize, Serialize};
 
-/// One line for each fact, with its name first, and the files after them. Of rabbitmq.conf only the
-/// values that a rule compares leave the host, of Erlang terms only the names of such settings.
-const TEXT: &str = concat!(
-    environment!(),
-    r#"say() { if [ -r "$2" ]; then echo "$1 $(head -n 1 "$2")"; fi; }
-if [ -s /var/lib/rmqtop/monitor.password ]; then echo 'monitor 1'; fi
-say nonlocal4 /proc/sys/net/ipv4/ip_nonlocal_bind
-say nonlocal6 /proc/sys/net/ipv6/ip_nonlocal_bind
-say enforcing /sys/fs/selinux/enforce
-say connects /sys/fs/selinux/booleans/haproxy_connect_any
-if [ -r /etc/selinux/config ]; then sed -n 's/^SELINUX=/selinux /p' /etc/selinux/config; fi
-cookie="$(getent passwd rabbitmq | cut -d : -f 6)/.erlang.cookie"
-if [ -f "$cookie" ] &&
-    ! grep -qsE '^[^#]*(ERLANG_COOKIE=|-setcookie)' /etc/rabbitmq/rabbitmq-env.conf /etc/default/rabbitmq-server; then
-    echo "cookie $(stat -L -c '%U %a' "$cookie") $(systemctl show "$service" --property=User --value)"
-fi
-show() {
-    if [ ! -f "$1" ]; then return; fi
-    if [ ! -r "$1" ]; then exit 77; fi
-    echo "file ${1#"$box_root"}"
-    awk "$2" "$1"
-}
-# The environment overrides the files for AMQP, and they override it for Erlang.
-set_in_files() {
-    cat "$box_root$new" "$box_root${others:-/etc/rabbitmq/conf.d}"/*.conf 2> /dev/null |
-        sed -n "s/^[[:space:]]*$1[[:space:]]*=[[:space:]]*\([^#[:space:]]*\).*/\1/p" | tail -n 1 | sed 's/.*://' | grep .
-}
-main=$(set_to CONFIG_FILE)
-main=${main:-/etc/rabbitmq/rabbitmq}
-# A node that finds the old format does not read the new one.
-case $main in *.conf) old= ;; *) old=${main%.config}.config ;; esac
-main=${main%.conf}
-new=${main%.config}.conf
-if [ -n "$old" ] && [ -f "$box_root$old" ]; then new=; fi
-# The files of a container that is stopped cannot be seen.
-if [ -n "$box_root" ] && [ ! -d "$box_root/etc" ]; then exit 69; fi
-others=$(set_to CONFIG_FILES)
-port=$(set_to NODE_PORT | grep -x '[1-9][0-9]*')
-echo "amqp ${port:-$(set_in_files 'listeners\.tcp\.[^=[:space:]]*')}"
-erlang=$(set_in_files 'distribution\.listener\.port_range\.min' || set_to DIST_PORT)
-echo "erlang ${erlang:-${port:+$((port + 20000))}}"
-for file in "$box_root$new" "$box_root${others:-/etc/rabbitmq/conf.d}"/*.conf; do
-    show "$file" '
-    {
-        sub(/\r$/, "")
-        accepted = match($0, /# rmqtop: accept .*/) ? substr($0, RSTART) : ""
-        sub(/#.*/, "")
-        gsub(/^[ \t]+|[ \t]+$/, "")
-        at = index($0, "=")
-        key = at ? substr($0, 1, at - 1) : ""
-        sub(/[ \t]+$/, "", key)
-        if ($0 == "") shown = ""
-        else if (!at) shown = $1 == "include" ? "include …" : "…"
-        else if (substr($0, at + 1) ~ /^[ \t]*$/) shown = key " ="
-        else if (key ~ /^(listeners|loopback_users|disk_free_limit|vm_memory_high_watermark|auth_backends)(\.|$)/ ||
-            key ~ /^(cluster_name|cluster_partition_handling|consumer_timeout|default_queue_type|default_user)$/ ||
-            key ~ /^(channel_max|heartbeat|max_message_size|net_ticktime|proxy_protocol|queue_master_locator)$/)
-            shown = $0
-        else shown = key " = …"
-        print "|" shown (shown != "" && accepted != "" ? " " : "") accepted
-    }'
-done
-advanced=$(set_to ADVANCED_CONFIG_FILE)
-for file in "$box_root$old" "$box_root${advanced:-/etc/rabbitmq/advanced.config}"; do
-    show "$file" '
-    BEGIN { known = "auth_backends|cluster_partition_handling|consumer_timeout|default_queue_type|default_user" \
-        "|disk_free_limit|heartbeat|loopback_users|max_message_size|net_ticktime|proxy_protocol" \
-        "|queue_master_locator|ssl_listeners|tcp_listeners|vm_memory_high_watermark" }
-    {
-        sub(/%.*/, "")
-        shown = NR == 1 ? "[" : ""
-        while (match($0, known)) {
-            shown = shown " " substr($0, RSTART, RLENGTH)
-            $0 = substr($0, RSTART + RLENGTH)
-        }
-        print "|" shown
-    }'
-done
-echo end
-"#
-);
-
 pub(super) const SCRIPT: Script = Script {
-    text: TEXT,
+    text: SETTINGS,
     read: |text| read(text).map(Payload::Settings),
 };
 
@@ -184,7 +102,7 @@ fn cookie(text: &str) -> Option<CookieFile> {
 
 #[cfg(test)]
 mod tests {
-    use super::{TEXT, read};
+    use super::{SETTINGS, read};
     use std::process::Command;
 
     /// Runs the script on a host with these files.
@@ -192,7 +110,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("rabbitmq.conf"), conf).unwrap();
         std::fs::write(folder.path().join("advanced.config"), terms).unwrap();
-        let script = TEXT.replace("/etc/rabbitmq", folder.path().to_str().unwrap());
+        let script = SETTINGS.replace("/etc/rabbitmq", folder.path().to_str().unwrap());
         let words = ["-c", &script, "rmqtop", "rabbit@a", "no-such-unit"];
         let said = Command::new("sh").args(words).output().unwrap();
         let said = String::from_utf8(said.stdout).unwrap();
@@ -260,7 +178,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("rabbitmq.conf"), conf).unwrap();
         std::fs::write(folder.path().join("rabbitmq-env.conf"), variable).unwrap();
-        let script = TEXT.replace("/etc/rabbitmq", folder.path().to_str().unwrap());
+        let script = SETTINGS.replace("/etc/rabbitmq", folder.path().to_str().unwrap());
         let words = ["-c", &script, "rmqtop", "rabbit@a", "no-such-unit"];
         let said = Command::new("sh").args(words).output().unwrap();
         let report = read(&String::from_utf8(said.stdout).unwrap()).unwrap();

@@ -256,18 +256,12 @@ mod tests {
     use std::time::Duration;
     use strum::IntoEnumIterator;
 
-    /// Sources have no commands that change anything, and their scripts must not either.
+    /// The tests of `scripts` check that these only read.
     #[test]
     fn scripts_only_read() {
-        let writes = [
-            "rm", "mv", "cp", "ln", "tee", "dd", "touch", "mkdir", "chmod", "chown", "kill",
-        ];
-        for kind in SourceKind::iter() {
-            let text = kind.spec().script.map_or("", |script| script.text);
-            let mut words = text.split(|c: char| !c.is_alphanumeric());
-            assert_eq!(words.find(|word| writes.contains(word)), None, "{kind}");
-            let calls = |command| text.matches(command).count();
-            assert_eq!(calls("systemctl "), calls("systemctl show "), "{kind}");
+        for script in SourceKind::iter().filter_map(|kind| kind.spec().script) {
+            let name = crate::scripts::ScriptFile::of(script.text).unwrap().name;
+            assert!(name.starts_with("read/"), "{name}");
         }
     }
 

@@ -3,6 +3,7 @@
 
 use super::{Link, OpenError};
 use crate::invocation::Argv;
+use crate::invocation::delivery::Framing;
 use crate::invocation::keep::Rights;
 use crate::model::inventory::Containers;
 use crate::model::observation::FailureKind;
@@ -10,6 +11,7 @@ use crate::remote::Observe;
 use crate::remote::channel::Channel;
 use crate::remote::hold::{self, Hold, HoldError};
 use crate::remote::outcome::{CommandOutcome, RemoteError};
+use crate::remote::trace::Trace;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use openssh::Stdio;
@@ -24,6 +26,7 @@ impl Channel for Link {
         input: Option<&'a SecretString>,
         limit: Duration,
     ) -> BoxFuture<'a, CommandOutcome> {
+        let trace = Trace::command(&self.target.destination, argv);
         async move {
             let deadline = Instant::now() + limit;
             let master = match timeout_at(deadline, self.master()).await {
@@ -37,7 +40,7 @@ impl Channel for Link {
                     None => Stdio::null,
                 };
                 let input = input.map(SecretString::expose_secret);
-                match self.open_surely(&master, argv, stdin).await {
+                match self.open_surely(&master, argv, stdin, Framing::Whole).await {
                     Ok(child) => match self.finish(&master, child, input).await {
                         Ok(output) => CommandOutcome::Ended(output),
                         Err(error) => CommandOutcome::Lost(error),
@@ -50,6 +53,7 @@ impl Channel for Link {
                 .await
                 .unwrap_or(CommandOutcome::TimedOut)
         }
+        .inspect(|outcome| trace.end_change(outcome))
         .boxed()
     }
 
@@ -57,7 +61,7 @@ impl Channel for Link {
         async move {
             let master = self.master().await.map_err(HoldError::Failed)?;
             let mut child = self
-                .open_surely(&master, argv, Stdio::piped)
+                .open_surely(&master, argv, Stdio::piped, Framing::Stream)
                 .await
                 .map_err(|error| HoldError::Failed(error.into_inner()))?;
             let (stdin, stdout) = (child.stdin().take(), child.stdout().take());
@@ -70,11 +74,11 @@ impl Channel for Link {
     }
 
     fn rights(&self) -> Rights {
-        self.rights
+        self.login.rights
     }
 
     fn containers(&self) -> &Containers {
-        &self.containers
+        &self.login.containers
     }
 
     fn hurry(&self) {

@@ -5,6 +5,7 @@
 use super::master::Master;
 use super::{Hold, Link, Phase};
 use crate::invocation::Read;
+use crate::invocation::delivery::Framing;
 use crate::remote::Usage;
 use crate::remote::backoff::roll;
 use crate::remote::outcome::Output;
@@ -80,7 +81,9 @@ impl Link {
             channel
         } else {
             let argv = read.repeated(self.argv_of(read));
-            self.open(master, &argv, Stdio::piped).await.ok()?
+            self.open(master, &argv, Stdio::piped, Framing::Stream)
+                .await
+                .ok()?
         };
         let (mut to, mut from) = (channel.stdin().take()?, channel.stdout().take()?);
         let output = ask(&mut to, &mut from).await?;

@@ -3,18 +3,24 @@
 
 use super::master::{Master, Target};
 use super::{Hold, Link, OPEN_LIMIT, OpenError};
-use crate::invocation::Read;
+use crate::invocation::delivery::{self, FrameError, Framing};
+use crate::invocation::{Argv, Read};
 use crate::model::observation::FailureKind;
 use crate::remote::Lines;
 use crate::remote::outcome::RemoteError;
 use crate::remote::pipe::{self, LineReader};
+use crate::remote::trace::Trace;
 use openssh::{Child, ChildStderr, Stdio};
 use std::sync::Arc;
+use std::time::Duration;
+use tokio::io::AsyncReadExt;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 /// How many lines may wait for their reader.
 const LINES_QUEUED: usize = 256;
+/// How long a login's profile may take.
+const LOGIN_LIMIT: Duration = Duration::from_secs(5);
 
 impl Link {
     /// Starts `read`, and passes its lines on.
@@ -23,18 +29,43 @@ impl Link {
         // Standard input stays open for as long as the lines are needed: closing it stops the
         // command on the host, even if this process is killed.
         let child = self
-            .open(&master, &self.argv_of(read), Stdio::piped)
+            .open(&master, &self.argv_of(read), Stdio::piped, Framing::Stream)
             .await
             .map_err(OpenError::into_inner)?;
         let (sender, lines) = mpsc::channel(LINES_QUEUED);
         let link = Self {
             target: self.target.clone(),
-            rights: self.rights,
-            containers: self.containers.clone(),
+            login: self.login.clone(),
             state: Arc::clone(&self.state),
         };
         tokio::spawn(async move { link.pump(master, child, &sender).await });
         Ok(lines)
+    }
+
+    /// Reads what the login prints, up to the first byte of the command's own output.
+    pub(super) async fn skip_login(
+        &self,
+        argv: &Argv,
+        mut child: Child<Hold>,
+    ) -> Result<Child<Hold>, RemoteError> {
+        let trace = Trace::command(&self.target.destination, argv);
+        let skipped = timeout(LOGIN_LIMIT, async {
+            let (mark, mut seen) = (delivery::mark(), Vec::new());
+            let stdout = child.stdout().as_mut()?;
+            while !seen.ends_with(mark.as_bytes()) {
+                seen.push(stdout.read_u8().await.ok()?);
+            }
+            Some(())
+        });
+        let begun = match skipped.await {
+            Ok(Some(())) => Ok(child),
+            Ok(None) => Err(self
+                .target
+                .error(FailureKind::Lost, FrameError::NotBegun.to_string())),
+            Err(_elapsed) => Err(self.late(LOGIN_LIMIT)),
+        };
+        trace.end(begun.as_ref().map(|_| "started"));
+        begun
     }
 
     /// Forwards lines until the command or the connection ends, or the receiver is dropped.
@@ -81,7 +112,9 @@ impl Link {
         };
         match timeout(OPEN_LIMIT, ended).await {
             Ok((Err(error), _)) => error,
-            Ok((Ok(code), stderr)) => ended_error(&self.target, code, &stderr),
+            Ok((Ok(code), stderr)) => {
+                ended_error(&self.target, code, delivery::unwrap_errors(&stderr))
+            }
             Err(_elapsed) => self
                 .target
                 .error(FailureKind::Lost, "the command closed its output"),

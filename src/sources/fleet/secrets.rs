@@ -80,7 +80,7 @@ impl Secrets {
         }
         let own = word.await.ok().flatten().map(|word| {
             let word = kind.word_of(word.expose_secret());
-            Digest::of(&format!("{}{word}", self.salt.as_str()))
+            self.salt.digest(&word)
         });
         known.insert(whose, (Instant::now(), own.clone()));
         own

@@ -62,6 +62,7 @@ impl Model {
             FailureKind::Forward
             | FailureKind::NotConfigured
             | FailureKind::Secret
+            | FailureKind::Probe
             | FailureKind::Local => Response::Unknown,
             FailureKind::HeldUp
             | FailureKind::Unauthorized

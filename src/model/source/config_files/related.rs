@@ -7,98 +7,6 @@ use super::ConfigFile;
 use crate::model::text::Shown;
 use serde::{Deserialize, Serialize};
 
-/// `related FILE UNIT` prints `command NUMBER LINE` for each command in the file, and
-/// `related PATH` for each script and file of options, followed by its lines after a plus. `crlf`
-/// follows a first line that ends with a carriage return. `parts FILES PROGRAM` prints in the same
-/// way what a program of awk lets through of each file.
-macro_rules! related {
-    () => {
-        r##"harmless='
-    BEGIN {
-        count = split("if then elif else fi do done while until for in case esac exit return set exec command " \
-            "sudo time test true false echo printf logger mail sleep service start stop restart status " \
-            "is-active ps aux grep egrep pgrep pidof pkill killall wc curl wget nc ncat haproxy keepalived " \
-            "sh bash dash env nginx haproxy.service keepalived.service --no-header --no-headers --quiet /dev/null : ? systemctl", list, " ")
-        while (count) known[list[count--]] = 1
-    }
-    function vetted(text,    parts, count, part) {
-        if (text ~ /^[][${}=<>!]+$/ && length(text) > 2) return "…"
-        count = split(text, parts, /[][${}=<>! ]/)
-        for (; count; count--) {
-            part = parts[count]
-            sub(/^(\/usr)?(\/local)?\/s?bin\/|^\/etc\/init\.d\//, "", part)
-            if (part != "" && !(part in known) && part !~ /^-?[0-9][0-9]?$|^-[A-Za-oq-z][A-Za-z]?[A-Za-z]?$/) return "…"
-        }
-        return text
-    }
-    function safe(text,    shown, first, size) {
-        shown = ""
-        while (text != "" && (first = substr(text, 1, 1)) != "#") {
-            if (first == "\"" || first == "\047") {
-                size = index(substr(text, 2), first)
-                if (!size) return shown "……"
-                shown = shown first vetted(substr(text, 2, size - 1)) first
-                size++
-            } else if (match(text, /^[^ \t;&|()`"\047]+/)) {
-                size = RLENGTH
-                shown = shown vetted(substr(text, 1, size))
-            } else {
-                size = 1
-                shown = shown first
-            }
-            text = substr(text, size + 1)
-        }
-        return shown
-    }
-    { crlf = sub(/\r$/, ""); accepted = match($0, /# rmqtop: accept .*/) ? " " substr($0, RSTART) : "" }'
-related() {
-    commands=$(awk "$harmless"'
-        /^[ \t]*# rmqtop: begin / { ours = 1 }
-        /^[ \t]*# rmqtop: end / { ours = 0 }
-        !ours && /^[ \t]*timeout[ \t]+[0-9]+[ \t]*$/ { print "command " NR " " $0 }
-        !ours && !/[{}]/ && match($0, /^[ \t]*(script|notify|notify_(master|backup|fault|stop))[ \t]+/) {
-            key = substr($0, 1, RLENGTH)
-            rest = substr($0, RLENGTH + 1)
-            if (sub(/^"/, "", rest)) sub(/".*/, "", rest); else sub(/[ \t#!].*/, "", rest)
-            program = match(rest, /^\/[A-Za-z0-9_.\/-]+( |$)/) ? substr(rest, 1, RLENGTH) : ""
-            print "command " NR " " key "\"" program safe(substr(rest, length(program) + 1)) "\"" accepted
-        }' "$1")
-    [ -z "$commands" ] || printf '%s\n' "$commands"
-    # The programs of the system are not checks that somebody wrote.
-    printf '%s\n' "$commands" | sed -n 's|^[^"]*"\(/[^ "]*\).*|\1|p' | sort -u |
-        grep -vE '^(/usr)?/s?bin/|/init\.d/' | while read -r file; do
-        { [ -f "$root$file" ] && grep -Iqs . "$root$file"; } || continue
-        awk -v file="$file" "$harmless"'
-            NR == 1 && /^#!/ && !/[\/ ](ba|da)?sh( |$)/ { exit }
-            NR == 1 { print "related " file }
-            { print "+" (NR == 1 && /^#!/ ? "#!" safe(substr($0, 3)) : safe($0) accepted) }
-            NR == 1 && crlf { print "crlf" }' "$root$file"
-    done
-    [ -z "$root" ] || return 0
-    systemctl show "$2" --property=EnvironmentFiles --value 2> /dev/null | sed 's/ (.*//' | while read -r file; do
-        { [ -f "$file" ] && [ -r "$file" ]; } || continue
-        echo "related $file"
-        awk '{
-            name = match($0, /^(KEEPALIVED_OPTIONS|DAEMON_ARGS)=/) ? substr($0, 1, RLENGTH) : ""
-            accepted = match($0, /^# rmqtop: accept .*/) ? $0 : ""
-            sub(/#.*/, "")
-            facility = match($0, /(-S|--log-facility) +[0-7]/) ? substr($0, RSTART, RLENGTH) : ""
-            print "+" (name == "" ? accepted : name "\"… " facility "\"")
-        }' "$file"
-    done
-}
-parts() {
-    printf '%s\n' "$1" | while read -r file; do
-        { [ -f "$root$file" ] && [ -r "$root$file" ]; } || continue
-        echo "related $file"
-        awk "$2" "$root$file" | sed 's/^./+/'
-    done
-}
-"##
-    };
-}
-pub(super) use related;
-
 /// What lints need beside a file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Related {
@@ -175,7 +83,10 @@ mod tests {
         let text = format!(
             "LC_ALL=C; export LC_ALL; root=\nsystemctl() {{ echo '{at}/options (ignore_errors=yes)'; }}\n\
              {}related {at}/conf unit",
-            related!()
+            include_str!(concat!(
+                env!("OUT_DIR"),
+                "/scripts/lib/keepalived_commands.sh"
+            ))
         );
         let said = Command::new("sh").args(["-c", &text]).output().unwrap();
         let said = String::from_utf8(said.stdout).unwrap().replace(at, "");
@@ -239,9 +150,9 @@ mod tests {
             std::fs::write(folder.path().join(name), text).unwrap();
         }
         let script = format!(
-            "systemctl() {{ case $* in *lb*ExecStart*) echo '{{ argv[]=haproxy -f {at}/main -f {at}/d/ \
+            "systemctl() {{ case $* in *ExecStart*lb) echo '{{ argv[]=haproxy -f {at}/main -f {at}/d/ \
              -- {at}/last ; }}' ;; esac; }}\n{}",
-            super::super::TEXT
+            super::super::CONFIG_FILES
         );
         let words = ["-c", &script, "rmqtop", "", "", "salt", "lb", "no-such"];
         let said = Command::new("sh").args(words).output();

@@ -1,11 +1,13 @@
-//! Owns the shell functions that let scripts written for systemd services query containers too.
-//! They are constants, and change nothing.
+# Goes before a script on a host with containers. Its functions stand in for `systemctl show`, `journalctl`,
+# `socat` and the programs themselves, and ask Docker or Podman; other services are passed on to systemd.
+# Files of a stopped container are read by a temporary container from the same image, which mounts the volumes
+# read-only.
+#
+# Arguments:  the containers of the broker, HAProxy and keepalived, or `-`; it shifts them away
+# Output:     none
+# Exit codes: does not exit
 
-/// Intercepts calls to `systemctl show`, `journalctl`, `socat` and the programs themselves in our
-/// scripts. `-` stands for a program that is not in a container; other services are passed on to
-/// systemd. Files of a stopped container are read by a temporary container from the same image,
-/// which mounts the volumes read-only.
-pub(super) const FUNCTIONS: &str = r#"in_broker=$1 in_haproxy=$2 in_keepalived=$3
+in_broker=$1 in_haproxy=$2 in_keepalived=$3
 shift 3
 shown='{{.Name}}|{{.State.Status}}|{{.State.Pid}}|{{.Image}}|{{.State.ExitCode}}|{{.RestartCount}}'
 shown="$shown|{{json .State.StartedAt}}|{{json .State.FinishedAt}}|{{.HostConfig.RestartPolicy.Name}}"
@@ -15,6 +17,7 @@ names=$(printf '%s\n' "$in_broker" "$in_haproxy" "$in_keepalived" | grep -vxe -)
 boxes=
 for engine in podman docker; do
     command -v "$engine" > /dev/null || continue
+    # shellcheck disable=SC2086 # a list of words
     seen=$("$engine" container inspect --format "$shown" $names 2> /dev/null)
     whole=$?
     boxes="$boxes$(printf '%s\n' "$seen" | sed "s/^/$engine|/")
@@ -27,7 +30,7 @@ find_engine() {
     done << END
 $boxes
 END
-    said= unsure=
+    said='' unsure=''
     for engine in podman docker; do
         command -v "$engine" > /dev/null || continue
         why=$("$engine" container inspect --format . "$1" 2>&1)
@@ -82,7 +85,7 @@ command_of() {
 }
 after_boot() {
     at=$(date -d "$(echo "$1" | tr -d '"')" +%s 2> /dev/null) || at=0
-    read -r up rest < /proc/uptime
+    read -r up _ < /proc/uptime
     at=$((at - $(date +%s) + ${up%.*}))
     if [ "$at" -gt 0 ]; then echo "${at}000000"; else echo 0; fi
 }
@@ -108,10 +111,11 @@ facts() (
         stopping | removing) active=deactivating changed=$began ended=0 code=0 ;;
         *) active=inactive changed=$ended ;;
     esac
-    [ "$state" != restarting ] || state=auto-restart
+    sub=$state
+    [ "$state" != restarting ] || sub=auto-restart
     [ "$code" -eq 0 ] || result=exit-code
     [ "$code" -le 128 ] || { how=2 code=$((code - 128)) result=signal; }
-    printf '%s\n' LoadState=loaded "ActiveState=$active" "SubState=$state" "Result=$result" "NRestarts=$restarts" \
+    printf '%s\n' LoadState=loaded "ActiveState=$active" "SubState=$sub" "Result=$result" "NRestarts=$restarts" \
         "ExecMainCode=$how" "ExecMainStatus=$code" "ExecMainExitTimestampMonotonic=$ended" \
         "InactiveExitTimestampMonotonic=$began" "InactiveEnterTimestampMonotonic=$ended" \
         "StateChangeTimestampMonotonic=$changed" "Environment=$variables"
@@ -129,17 +133,16 @@ show_box() {
     fi
     printf '%s\n' "$known" | while IFS= read -r fact; do
         case " $only " in *" ${fact%%=*} "*) ;; *) continue ;; esac
-        if [ -n "$bare" ]; then printf '%s\n' "${fact#*=}"; else printf '%s\n' "$fact"; fi
+        printf '%s\n' "$fact"
     done
 }
 systemctl() (
-    order=$1 options= only= bare= units= later= end=0
+    order=$1 options='' only='' units='' later='' end=0
     shift
     while [ $# -gt 0 ]; do
         case $1 in
             -p) options="$options -p $2" only="$only $2"; shift ;;
             --property=*) options="$options $1" only="$only ${1#*=}" ;;
-            --value) options="$options $1" bare=yes ;;
             -*) options="$options $1" ;;
             *) units="$units $1" ;;
         esac
@@ -148,6 +151,7 @@ systemctl() (
     for unit in $units; do
         [ "$order$later" != showyes ] || echo
         later=yes
+        # shellcheck disable=SC2086 # a list of words
         if is_box "$unit"; then show_box "$unit" || end=$?; else command systemctl "$order" $options "$unit" || end=$?; fi
     done
     return "$end"
@@ -165,6 +169,7 @@ journalctl() (
 )
 container_logs() {
     since=$1 until=$2 haproxy=$3 keepalived=$4 file=$5
+    # shellcheck disable=SC2086 # a list of words
     printed_by() { [ "$1" != - ] && find_engine "$1" 2> /dev/null && "$engine" logs $2 ${since:+--since "$since"} --until "$until" "$1" 2>&1 | tail -n "$most"; }
     most=2000
     [ -n "$since" ] || most=200
@@ -188,6 +193,7 @@ container_logs() {
 }
 if [ "$in_broker" != - ]; then
     # Its settings are those of its container, even if a unit starts that.
+    # shellcheck disable=SC2034 # for the script that follows
     box_broker=$in_broker
     rabbitmqctl() { inside "$in_broker" rabbitmqctl "$@"; }
     # For a container with a network of its own, the engine itself listens on the host.
@@ -205,6 +211,7 @@ if [ "$in_broker" != - ]; then
     }
 fi
 if [ "$in_haproxy" != - ]; then
+    # shellcheck disable=SC2034 # for the script that follows
     box_haproxy=$in_haproxy
     # Whoever only watches starts no container to learn a version.
     haproxy() { if [ "$1" = -v ]; then inside "$in_haproxy" haproxy -v; else look_into "$in_haproxy" haproxy "$@"; fi; }
@@ -217,19 +224,7 @@ if [ "$in_haproxy" != - ]; then
     }
 fi
 if [ "$in_keepalived" != - ]; then
+    # shellcheck disable=SC2034 # for the script that follows
     box_keepalived=$in_keepalived
     keepalived() { if [ "$1" = --version ]; then inside "$in_keepalived" keepalived --version; else look_into "$in_keepalived" keepalived "$@"; fi; }
 fi
-"#;
-
-/// Replaces `systemctl` for a script inside a container: reports the container's environment and
-/// the facts that the host passed in.
-pub(super) const WITHIN: &str = r#"systemctl() {
-    case $* in *=Environment*) echo "Environment=$(env | tr '\n' ' ')" ;; *) printf '%s\n' "$BOX_FACTS" ;; esac
-}
-"#;
-
-/// Finds the path of the broker's file system on the host.
-pub(super) const BELOW: &str = r#"box_root=
-if [ "$in_broker" != - ]; then box_root=$(root_of "$in_broker") || box_root=/proc/0/root; fi
-"#;

@@ -1,0 +1,391 @@
+//! The probe: one script that an administrator installs on a host, so that a login can watch it without
+//! being root. It has the reads of that host with their arguments fixed, and is called with the name of one.
+//! Reads that show a secret, or take a path, are not in it.
+
+use super::call::{Place, ScriptCall};
+use super::container::reseated;
+use super::cookie::Salt;
+use super::keep::Rights;
+use super::peers::Peer;
+use super::{Argv, Read, quoted, script};
+use crate::model::inventory::{HostEntry, Inventory, Keepalived};
+use crate::model::name::{Digest, HostName};
+use crate::model::source::SourceKind;
+use crate::model::text::Shown;
+use crate::scripts::ScriptFile;
+use crate::scripts::lib::{CONTAINER, PROBE};
+use crate::scripts::read::{ADVERTS, KEEPALIVED_FILES};
+use std::collections::BTreeSet;
+use strum::IntoEnumIterator;
+
+/// Where a probe is installed, unless the configuration names another path.
+pub(crate) const USUAL_PATH: &str = "/usr/local/sbin/rmqtop-probe";
+
+/// The probe of one host, as this release and this configuration need it.
+#[derive(Debug, Clone)]
+pub(crate) struct HostProbe {
+    host: HostName,
+    path: String,
+    names: BTreeSet<String>,
+    code: String,
+    /// A digest of the code.
+    version: String,
+}
+
+/// Why the output of a probe cannot be used.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum ProbeError {
+    /// It may answer for another unit or node, or in another format.
+    #[error(
+        "the probe is outdated; replace {path} with the output of `rmqtop rights --probe {host}`"
+    )]
+    Outdated { path: String, host: HostName },
+    #[error(
+        "the probe {path} did not run ({reason}); `rmqtop rights --probe {host}` says how to install it"
+    )]
+    NotRun {
+        path: String,
+        host: HostName,
+        reason: Shown,
+    },
+}
+
+impl HostProbe {
+    pub(crate) fn new(inventory: &Inventory, host: &HostEntry, path: &str) -> Self {
+        let commands = commands(inventory, host);
+        let code = code(&commands);
+        Self {
+            host: host.name.clone(),
+            path: path.to_owned(),
+            names: commands.into_iter().map(|it| it.name).collect(),
+            version: Digest::of(&code).as_str().chars().take(16).collect(),
+            code,
+        }
+    }
+
+    /// The file to install.
+    pub(crate) fn text(&self) -> String {
+        let Self {
+            host,
+            path,
+            version,
+            code,
+            ..
+        } = self;
+        let header = ScriptFile::of(PROBE).map_or("", ScriptFile::header);
+        format!(
+            "#!/bin/sh\n\
+             # The probe of rmqtop for {host}. It only reads. After you have reviewed it, as root:\n#\n\
+             #   install -o root -g root -m 755 THIS_FILE {path}\n\
+             #   echo 'LOGIN ALL=(root) NOPASSWD: {path}' > /etc/sudoers.d/rmqtop-probe\n#\n\
+             # Only root may be able to write to its folder. In rmqtop's configuration, the host gets\n#\n\
+             #   probe = \"{path}\"\n#\n\
+             {header}\n# shellcheck disable=SC2016,SC2030,SC2031,SC2317 # programs of awk; each read is a subshell\n\n\
+             version={version}\n{code}"
+        )
+    }
+
+    /// The command and its input, if the probe has this read.
+    pub(crate) fn call<'a>(&self, read: &'a Read) -> Option<(Argv, Option<&'a str>)> {
+        let name = name_of(read).filter(|it| self.names.contains(it))?;
+        let position = if let Read::Script(call) = read {
+            Some(call.place.as_str())
+        } else {
+            None
+        };
+        Some((Rights::Sudo.of(Argv::new(&self.path, [&name])), position))
+    }
+
+    /// The output of the read itself.
+    pub(crate) fn answer<'a>(&self, output: &'a str, errors: &str) -> Result<&'a str, ProbeError> {
+        let (path, host) = (self.path.clone(), self.host.clone());
+        let (first, rest) = output.split_once('\n').unwrap_or((output, ""));
+        match first.strip_prefix("rmqtop-probe ") {
+            Some(version) if version == self.version => Ok(rest),
+            Some(_) => Err(ProbeError::Outdated { path, host }),
+            None => {
+                let reason = Shown::new(errors.lines().last().unwrap_or("it is another program"));
+                Err(ProbeError::NotRun { path, host, reason })
+            }
+        }
+    }
+}
+
+/// A read of a probe.
+struct Command {
+    name: String,
+    argv: Argv,
+    input: Option<&'static str>,
+}
+
+/// The name of a read in a probe; `None` if no probe has it.
+fn name_of(read: &Read) -> Option<String> {
+    let name = match read {
+        // A package manager may write its cache.
+        Read::Script(call) if call.of != SourceKind::Packages => return Some(call.of.to_string()),
+        Read::Ping { node } => return Some(format!("ping_{node}")),
+        Read::Nothing => "version",
+        Read::CaptureAdverts(_) => "adverts",
+        Read::UnitStates { .. } => "unit_states",
+        Read::Runtimes => "runtimes",
+        Read::HaproxyStatistics { .. } => "haproxy_statistics",
+        Read::HaproxyLevel { .. } => "haproxy_level",
+        Read::KeepalivedFiles { .. } => "keepalived_files",
+        Read::KeepalivedState { .. } => "keepalived_state",
+        Read::ClusterStatus { .. } => "cluster_status",
+        Read::Contents { .. } => "contents",
+        Read::StartLog { .. } => "start_log",
+        Read::Peers { .. } => "peers",
+        Read::Journals { of: None } => "journals",
+        Read::Script(_)
+        | Read::Journals { .. }
+        | Read::Addresses
+        | Read::WatchAddresses
+        | Read::WatchAdverts(_)
+        | Read::Definitions { .. }
+        | Read::Rights { .. }
+        | Read::Surroundings
+        | Read::HaproxyFiles
+        | Read::Users { .. }
+        | Read::BrokerFacts { .. }
+        | Read::Names { .. }
+        | Read::SealedCookie { .. }
+        | Read::DataSettings { .. }
+        | Read::DataDirectory { .. } => return None,
+    };
+    Some(name.to_owned())
+}
+
+/// What a watcher reads on this host as root, with these very arguments.
+fn reads(inventory: &Inventory, host: &HostEntry) -> Vec<Read> {
+    let services = &host.services;
+    let is_scripted = |kind: &SourceKind| {
+        kind.spec().script.is_some() && kind.spec().scope.covers(inventory, host)
+    };
+    let scripted = SourceKind::iter().filter(is_scripted).map(|of| {
+        Read::Script(ScriptCall {
+            of,
+            node: host.node.clone(),
+            services: services.clone(),
+            salt: Salt::short(),
+            place: Place::default(),
+        })
+    });
+    let peers = Peer::all(inventory, host);
+    let mut reads: Vec<Read> = scripted.collect();
+    if let Some(node) = &host.node {
+        reads.extend(peers.iter().map(|it| Read::Ping {
+            node: it.node.clone(),
+        }));
+        reads.extend([
+            Read::ClusterStatus { node: node.clone() },
+            Read::Contents { node: node.clone() },
+            Read::StartLog {
+                node: node.clone(),
+                service: services.broker.clone(),
+            },
+        ]);
+    }
+    if let Some(socket) = host.balancer.as_ref().and_then(|it| it.socket.clone()) {
+        reads.push(Read::HaproxyLevel {
+            socket: socket.clone(),
+        });
+        reads.push(Read::HaproxyStatistics { socket });
+    }
+    if host.keepalived == Keepalived::Expected {
+        reads.push(Read::KeepalivedState {
+            service: services.keepalived.clone(),
+        });
+    }
+    reads.extend([
+        Read::Runtimes,
+        Read::Peers { of: peers },
+        Read::Journals { of: None },
+    ]);
+    reads.retain(|read| read.wants_root() || services.containers.asks_engine(read));
+    // Every watcher polls the units, and so notices an outdated probe on any host.
+    reads.extend([
+        Read::UnitStates {
+            of: services.clone(),
+        },
+        Read::Nothing,
+    ]);
+    reads
+}
+
+fn commands(inventory: &Inventory, host: &HostEntry) -> Vec<Command> {
+    let containers = &host.services.containers;
+    let command = |read: &Read, argv| {
+        let (name, input) = (name_of(read)?, read.stdin());
+        Some(Command {
+            name,
+            argv: reseated(containers, read, argv),
+            input,
+        })
+    };
+    let reads = reads(inventory, host);
+    let mut commands: Vec<Command> = reads
+        .iter()
+        .filter_map(|it| command(it, it.argv()))
+        .collect();
+    if host.keepalived == Keepalived::Expected {
+        let all = script(KEEPALIVED_FILES, ["--with-includes"]);
+        commands.extend(command(&Read::KeepalivedFiles { of: Vec::new() }, all));
+        commands.push(Command {
+            name: "adverts".to_owned(),
+            argv: script(ADVERTS, []),
+            input: None,
+        });
+    }
+    commands
+}
+
+/// A function for each script, and the list of reads that calls them.
+fn code(commands: &[Command]) -> String {
+    let (mut functions, mut arms) = (vec![PROBE.to_owned()], Vec::new());
+    let header = |text: &str| ScriptFile::of(text).map_or("", ScriptFile::header);
+    if commands
+        .iter()
+        .any(|it| it.argv.words().any(|word| word.starts_with(CONTAINER)))
+    {
+        functions.push(format!(
+            "{}\ncontainers() {{\n{CONTAINER}}}\n",
+            header(CONTAINER)
+        ));
+    }
+    for Command { name, argv, input } in commands {
+        let mut words: Vec<String> = argv.words().map(quoted).collect();
+        let text = argv
+            .args
+            .get(1)
+            .filter(|_| argv.program == "sh" && !name.contains('@'));
+        if let Some(text) = text {
+            let body = text.replace(CONTAINER, "containers \"$@\"\nshift 3\n");
+            functions.push(format!(
+                "{}\nread_{name}() (\n{}\n)\n",
+                header(text),
+                body.trim_end()
+            ));
+            words.splice(..4, [format!("read_{name}")]);
+        }
+        if name == "logs" {
+            words.pop();
+            words.push("\"$position\"".to_owned());
+        }
+        let input = input.map(|it| format!("echo {} | ", quoted(it.trim_end())));
+        arms.push(format!(
+            "    {}) {}{} ;;\n",
+            quoted(name),
+            input.unwrap_or_default(),
+            words.join(" ")
+        ));
+    }
+    format!(
+        "{}\ncase $1 in\n{}    *) usage ;;\nesac",
+        functions.join("\n"),
+        arms.concat()
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{HostProbe, KEEPALIVED_FILES, ProbeError, Read, USUAL_PATH};
+    use crate::model::name::NodeName;
+    use std::path::Path;
+    use std::process::{Command, Output};
+
+    /// The probe of the article's first host, with more keys for that host.
+    fn probe(keys: &str) -> HostProbe {
+        let text = include_str!("../../tests/config/valid/article.toml");
+        let text = text.replacen(
+            "keepalived = true",
+            &format!("{keys}\nkeepalived = true"),
+            1,
+        );
+        let config = crate::config::file::parse(Path::new("config.toml"), &text).unwrap();
+        let inventory = &config.choose(None).unwrap().inventory;
+        HostProbe::new(inventory, &inventory.hosts[0], USUAL_PATH)
+    }
+
+    fn run(probe: &HostProbe, words: &[&str], input: &str) -> Output {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, probe.text()).unwrap();
+        let mut shell = Command::new("sh");
+        shell
+            .args(["-c", r#"printf %s "$0" | sh "$@""#, input])
+            .arg(file.path());
+        shell.args(words).output().unwrap()
+    }
+
+    #[test]
+    fn it_accepts_only_the_name_of_a_read() {
+        for probe in [
+            probe(""),
+            probe("container = { broker = 'mq', keepalived = 'vrrp' }"),
+        ] {
+            assert!(run(&probe, &["version"], "").status.success());
+            let others: [&[&str]; 5] = [
+                &[],
+                &["id"],
+                &["cookie_sealed"],
+                &["keepalived_files", "/etc/passwd"],
+                &["*"],
+            ];
+            for words in others {
+                assert_eq!(run(&probe, words, "").status.code(), Some(64), "{words:?}");
+            }
+            assert_eq!(run(&probe, &["logs"], "1:a[$(id)]").status.code(), Some(64));
+            let node = NodeName::parse("rabbit@rabbit-node1").unwrap();
+            assert_eq!(probe.call(&Read::Definitions { node }), None);
+            assert!(!probe.text().contains("# change/"));
+        }
+    }
+
+    #[test]
+    fn the_answer_of_another_probe_is_not_used() {
+        let (installed, needed) = (probe(""), probe("services = { broker = 'mq' }"));
+        let said = String::from_utf8(run(&installed, &["machine"], "").stdout).unwrap();
+        assert!(installed.answer(&said, "").unwrap().starts_with("clock "));
+        assert!(matches!(
+            needed.answer(&said, ""),
+            Err(ProbeError::Outdated { .. })
+        ));
+        assert!(matches!(
+            needed.answer("", "sudo: no"),
+            Err(ProbeError::NotRun { .. })
+        ));
+    }
+
+    #[test]
+    fn includes_are_followed_on_the_host() {
+        let folder = tempfile::tempdir().unwrap();
+        let at = folder.path().to_str().unwrap();
+        for (name, text) in [
+            (
+                "main",
+                "$N=b\ninclude {a,${N}}.conf # both\n# include other\n",
+            ),
+            ("a.conf", "include ${_PWD}/c*\n"),
+            ("b.conf", "priority 2\n"),
+            ("c1", "priority 3\nauth_pass canary\n"),
+            ("other", "canary\n"),
+        ] {
+            std::fs::write(folder.path().join(name), text).unwrap();
+        }
+        let text =
+            KEEPALIVED_FILES.replace("/etc/keepalived/keepalived.conf", &format!("{at}/main"));
+        let said = Command::new("sh")
+            .args(["-c", &text, "rmqtop", "--with-includes"])
+            .output();
+        let said = String::from_utf8(said.unwrap().stdout)
+            .unwrap()
+            .replace(at, "");
+        assert!(
+            said.contains(
+                "pattern /b.conf\nfile /b.conf\n|priority 2\npattern /c*\nfile /c1\n|priority 3\n"
+            ),
+            "{said}"
+        );
+        assert!(!said.contains("canary"), "{said}");
+    }
+}

@@ -1,0 +1,163 @@
+//! The table of all shell code that runs on hosts. `scripts/read/` only reads, `scripts/change/` is only
+//! sent with a permit, and `scripts/lib/` has what they share. Each file opens with its arguments, output
+//! and exit codes; `build.rs` leaves that comment out, and puts each `. lib/NAME.sh` in its place.
+
+/// A script with its origin.
+#[derive(Debug)]
+pub(crate) struct ScriptFile {
+    /// Its path below `src/scripts`.
+    pub(crate) name: &'static str,
+    /// What is sent.
+    pub(crate) text: &'static str,
+    source: &'static str,
+}
+
+impl ScriptFile {
+    /// The script that `text` is, or ends with after the functions for containers.
+    pub(crate) fn of(text: &str) -> Option<&'static Self> {
+        ALL.iter().find(|file| text.ends_with(file.text))
+    }
+
+    /// Its opening comment.
+    pub(crate) fn header(&self) -> &'static str {
+        self.source.split("\n\n").next().unwrap_or_default()
+    }
+}
+
+macro_rules! table {
+    ($($folder:ident { $($constant:ident = $name:literal,)* })*) => {
+        $(pub(crate) mod $folder {
+            $(pub(crate) const $constant: &str = include_str!(concat!(env!("OUT_DIR"), "/scripts/", $name));)*
+        })*
+
+        static ALL: &[ScriptFile] = &[$($(ScriptFile {
+            name: $name,
+            text: $folder::$constant,
+            source: include_str!(concat!("scripts/", $name)),
+        },)*)*];
+    };
+}
+
+table! {
+    read {
+        ADVERTS = "read/adverts.sh",
+        COMMAND_UNIT = "read/command_unit.sh",
+        CONFIG_CHECK = "read/config_check.sh",
+        CONFIG_FILES = "read/config_files.sh",
+        COOKIE = "read/cookie.sh",
+        COOKIE_SEALED = "read/cookie_sealed.sh",
+        DATA_DIRECTORY = "read/data_directory.sh",
+        DATA_SETTINGS = "read/data_settings.sh",
+        FIREWALL = "read/firewall.sh",
+        HAPROXY_OUTLINE = "read/haproxy_outline.sh",
+        JOURNALS = "read/journals.sh",
+        KEEPALIVED_FILES = "read/keepalived_files.sh",
+        KEEPALIVED_STATE = "read/keepalived_state.sh",
+        LOGS = "read/logs.sh",
+        MACHINE = "read/machine.sh",
+        NODE_FILES = "read/node_files.sh",
+        PACKAGES = "read/packages.sh",
+        PEERS = "read/peers.sh",
+        RIGHTS = "read/rights.sh",
+        SETTINGS = "read/settings.sh",
+        START_LOG = "read/start_log.sh",
+        SURROUNDINGS = "read/surroundings.sh",
+        UNIT_STATES = "read/unit_states.sh",
+        WATCH_ADDRESSES = "read/watch_addresses.sh",
+        WATCH_ADVERTS = "read/watch_adverts.sh",
+    }
+    change {
+        CLEAR_COMMAND_UNIT = "change/clear_command_unit.sh",
+        CONTAINER_ENABLE = "change/container_enable.sh",
+        CONTAINER_STOP = "change/container_stop.sh",
+        COOKIE_INSTALL = "change/cookie_install.sh",
+        COOKIE_KEY = "change/cookie_key.sh",
+        CREATE_USERS = "change/create_users.sh",
+        DRILL_BEGIN = "change/drill_begin.sh",
+        DRILL_END = "change/drill_end.sh",
+        EDIT_FILE = "change/edit_file.sh",
+        FORCE_STANDALONE = "change/force_standalone.sh",
+        INSTALL_PACKAGES = "change/install_packages.sh",
+        JOURNAL_APPEND = "change/journal_append.sh",
+        LOCK = "change/lock.sh",
+        OPEN_FIREWALLD = "change/open_firewalld.sh",
+        OPEN_NFTABLES = "change/open_nftables.sh",
+        OPEN_UFW = "change/open_ufw.sh",
+        RESTART_BY_FORCE = "change/restart_by_force.sh",
+        RESTORE_FILE = "change/restore_file.sh",
+        SERVER_DOWN = "change/server_down.sh",
+        SERVER_SHUTDOWN = "change/server_shutdown.sh",
+        SERVER_STATE = "change/server_state.sh",
+        SERVER_WEIGHT = "change/server_weight.sh",
+        SET_ASIDE = "change/set_aside.sh",
+        START_ANEW = "change/start_anew.sh",
+        STOP_OR_KILL = "change/stop_or_kill.sh",
+    }
+    // The other files of `lib/` are only included by scripts.
+    lib {
+        CONTAINER = "lib/container.sh",
+        CONTAINER_INSIDE = "lib/container_inside.sh",
+        CONTAINER_ROOT = "lib/container_root.sh",
+        DELIVER = "lib/deliver.sh",
+        ENGINE_COMMAND = "lib/engine_command.sh",
+        PROBE = "lib/probe.sh",
+        REPEAT = "lib/repeat.sh",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ALL;
+    use regex::Regex;
+    use std::fs;
+
+    #[test]
+    fn every_file_is_used_and_states_its_interface() {
+        let mut files = Vec::new();
+        for folder in ["lib", "read", "change"] {
+            for entry in fs::read_dir(format!("src/scripts/{folder}")).unwrap() {
+                let entry = entry.unwrap();
+                let name = format!("{folder}/{}", entry.file_name().display());
+                files.push((name, fs::read_to_string(entry.path()).unwrap()));
+            }
+        }
+        for (name, text) in &files {
+            let is_included = files
+                .iter()
+                .any(|(_, it)| it.contains(&format!("\n. {name}\n")));
+            assert!(
+                is_included || ALL.iter().any(|it| it.name == name),
+                "{name}"
+            );
+            let (header, _) = text.split_once("\n\n").unwrap();
+            assert!(header.lines().all(|it| it.starts_with('#')), "{name}");
+            for part in ["# Arguments: ", "# Output: ", "# Exit codes: "] {
+                assert!(header.contains(part), "{name} lacks {part}");
+            }
+        }
+    }
+
+    /// A quick guard. The proof is the end-to-end case that runs each of them under strace.
+    #[test]
+    fn no_read_script_has_a_command_that_writes() {
+        let writes = Regex::new(concat!(
+            r"(^|[;&|({]|then|else|do) *(rm|mv|cp|ln|tee|dd|touch|mkdir|chmod|chown|mktemp) ",
+            r"|kill [^$a-z]|sed -i| -delete|systemctl (start|stop|re|enable|disable|kill|mask)",
+            r#"| [12]?>>? *("?\$|/[a-ce-z])"#,
+        ))
+        .unwrap();
+        for planted in [
+            "a; rm -f b",
+            "sed -i d a",
+            "echo > \"$a\"",
+            "echo >> /tmp/a",
+            "kill -9 1",
+        ] {
+            assert!(writes.is_match(planted), "{planted}");
+        }
+        for file in ALL.iter().filter(|it| !it.name.starts_with("change/")) {
+            let mut code = file.text.lines().filter(|it| !it.trim().starts_with('#'));
+            assert_eq!(code.find(|it| writes.is_match(it)), None, "{}", file.name);
+        }
+    }
+}

@@ -1,0 +1,13 @@
+# `broker_tool PROGRAM NODE SECONDS WORD...` runs a command line tool of RabbitMQ. The tools do not see a
+# `USE_LONGNAME` that is set only in the service.
+#
+# Arguments:  none
+# Output:     none
+# Exit codes: does not exit
+
+broker_tool() (
+    program=$1 node=$2 seconds=$3
+    shift 3
+    case $node in *@*.*) set -- --longnames "$@" ;; esac
+    "$program" -n "$node" -t "$seconds" --silent "$@" < /dev/null
+)

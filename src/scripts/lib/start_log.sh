@@ -1,0 +1,24 @@
+# `start_log` prints what the broker's log says about its latest start, as lines `log=TEXT`. Every start logs
+# once that it waits for tables, so only a second wait is worth reporting.
+#
+# Arguments:  those of the script: NODE BROKER_UNIT
+# Output:     none
+# Exit codes: 77 for anyone but root, because an unreadable folder must never pass for a missing one
+
+. lib/broker_env.sh
+
+if [ "$(id -u)" != 0 ]; then
+    echo "only root may look into the data directory" >&2
+    exit 77
+fi
+start_log() {
+    [ -f "$log" ] || return 0
+    tail -c 262144 "$log" | awk '
+        / Starting RabbitMQ [0-9]/ { n = 0; waits = 0 }
+        / retries left/ && ++waits < 2 { next }
+        /Error while waiting for|retries left|BOOT FAILED|waiting for .*leader|timeout_waiting_for|inconsistent_cluster|[Ii]nvalid challenge|enospc|[Nn]o space left|duplicate_node_name|already running on|seems to be in use|eaddrinuse|dist_port_already_used|failed_to_prepare_configuration|schema_integrity|Error during startup|incompatible_feature_flags|cannot_connect|failed_to_cluster/ {
+            sub(/^[^>]*> /, "")
+            line[n++] = $0
+        }
+        END { for (i = n > 4 ? n - 4 : 0; i < n; i++) print "log=" line[i] }'
+}

@@ -1,0 +1,48 @@
+# Lets HAProxy and keepalived check their own files, with the program, files and variables of a real start. A
+# quoted line of a file may hold a secret, and is left out.
+#
+# Arguments:  NODE BROKER_UNIT SALT HAPROXY_UNIT KEEPALIVED_UNIT
+# Output:     `checked PROGRAM CODE` and `said PROGRAM TEXT` for each program that is installed; `end` proves
+#             that it is complete
+# Exit codes: 0
+
+. lib/base.sh
+. lib/unit.sh
+
+haproxy=${box_haproxy:-$4}
+keepalived=${box_keepalived:-$5}
+check() {
+    name=$1
+    unit=$2
+    usual=$3
+    shift 3
+    program=$(program_of "$name" "$unit")
+    command -v "$program" > /dev/null || return
+    for file in $(files_of "$name" "$unit"); do
+        usual=
+        set -- "$@" -f "$file"
+    done
+    [ -z "$usual" ] || set -- "$@" -f "$usual"
+    said=$(
+        while read -r variable; do
+            [ -z "$variable" ] || export "${variable?}"
+        done << VARIABLES
+$(variables_of "$unit")
+VARIABLES
+        "$program" "$@" 2>&1
+    )
+    code=$?
+    # keepalived 2.0 and 2.1 count one less (`lib/scheduler.h`).
+    case $name$code$("$program" --version 2>&1) in
+        keepalived[345]*" v2."[01].*) code=$((code + 1)) ;;
+    esac
+    echo "checked $name $code"
+    printf '%s\n' "$said" | grep -viE 'pass|secret|token|auth' | sed -n "$lines" |
+        head -n 4 | cut -c 1-240 | sed "s/^/said $name /"
+}
+set -f
+lines='/^\[ALERT\]/p'
+check haproxy "$haproxy" /etc/haproxy/haproxy.cfg -c
+lines='/[^ ]/p'
+check keepalived "$keepalived" '' -t
+echo end
