@@ -1,36 +1,36 @@
 //! Owns the state of the screen: panes, lists, modals, runs, messages. `App::update` is the only
 //! writer: synchronous, pure, with the time as an argument. No I/O, no drawing, no clock.
 
-mod asked;
-pub mod availability;
 pub mod changes;
-pub mod command;
 pub mod effect;
-pub mod field;
 pub mod fleet;
 pub mod focus;
-mod heard;
-pub mod keymap;
+mod input;
 pub mod lints;
 pub mod list;
-pub mod looked;
 mod loss;
-mod marks;
 pub mod modal;
 pub mod msg;
-pub mod navigate;
 pub mod notice;
-pub mod offers;
-pub mod pace;
 pub mod past;
 pub mod policies;
-pub mod run;
-pub mod runs;
-mod search;
+mod polling;
+mod runbooks;
 pub mod setup;
-mod sweep;
 pub mod views;
 mod wall;
+
+// These keep their paths, whichever folder they are in.
+pub use input::availability;
+pub use input::command;
+pub use input::keymap;
+pub use input::navigate;
+pub use input::text_field as field;
+pub use polling::refresh_rate as pace;
+pub use runbooks::fetched_messages as looked;
+pub use runbooks::offers;
+pub use runbooks::run_list as runs;
+pub use runbooks::run_progress as run;
 
 use crate::action::Action;
 use crate::findings::criticals::{Criticals, Edge};
@@ -43,7 +43,6 @@ use crate::model::message::Looked;
 use crate::model::moment::Moment;
 use crate::model::observation::Observation;
 use crate::model::policy::usage::PolicyUse;
-use asked::Polled;
 use changes::{Changes, News};
 use command::CommandSpec;
 use effect::{Effect, Leaving};
@@ -59,6 +58,7 @@ use modal::palette::Entry;
 use msg::{Fit, Msg, Ticket};
 use notice::{Notice, Tone};
 use past::Past;
+use polling::on_demand::Polled;
 use runs::Runs;
 pub use setup::Setup;
 use std::collections::BTreeMap;

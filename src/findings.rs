@@ -3,34 +3,21 @@
 //! Pure functions over the model.
 
 pub mod accepted;
-mod advert;
 mod age;
-mod alarm;
-mod balancer;
-mod canary;
-mod capacity;
+mod broker;
 mod cause;
-mod clients;
 pub mod criticals;
 pub mod expected;
 mod fold;
+mod front;
 mod impact;
-mod logins;
-mod member;
 pub mod needs;
-mod partition;
-mod placed;
 mod queue;
-mod release;
 mod remedy;
 pub mod seen;
-mod server;
 mod source;
-mod statistics;
 mod threshold;
 mod unread;
-mod vhost;
-mod vip;
 pub mod what_if;
 
 pub use age::Age;
@@ -180,23 +167,23 @@ impl Check {
 
 /// All checks. Add new ones here.
 pub static CHECKS: [Check; 19] = [
-    member::CHECK,
-    release::CHECK,
-    statistics::CHECK,
-    capacity::CHECK,
-    alarm::CHECK,
-    partition::CHECK,
-    vip::CHECK,
-    advert::CHECK,
-    balancer::CHECK,
-    server::CHECK,
-    canary::CHECK,
-    placed::CHECK,
+    broker::member::CHECK,
+    broker::release::CHECK,
+    broker::statistics::CHECK,
+    broker::capacity::CHECK,
+    broker::alarm::CHECK,
+    broker::partition::CHECK,
+    front::vip::CHECK,
+    front::vrrp_advert::CHECK,
+    front::balancer::CHECK,
+    front::server::CHECK,
+    front::canary::CHECK,
+    front::missing_server::CHECK,
     unread::CHECK,
     queue::CHECK,
-    vhost::CHECK,
-    clients::CHECK,
-    logins::CHECK,
+    broker::vhost::CHECK,
+    front::clients::CHECK,
+    broker::logins::CHECK,
     threshold::CHECK,
     source::CHECK,
 ];

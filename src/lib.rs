@@ -85,7 +85,7 @@
 //! - A new **pane** is a file in `view/pane/` and its line in `view::pane::PANES`; `channels.rs` is
 //!   the one to copy. A new kind of thing in its list is a variant of `Subject`.
 //! - A new **runbook** is a file in `runbook/` with its row and its planner (copy
-//!   `runbook/rename_cluster.rs`), a variant of `action::Action`, and its line in `runbook.rs`.
+//!   `runbook/catalog/cluster/rename_cluster.rs`), a variant of `action::Action`, and its line in `runbook.rs`.
 //! - A new **scenario** of `rmqtop demo` is a variant of `sim::scenario::Scenario` with its
 //!   events. It answers `sources` and `remote` like a real cluster, so that nothing above them can
 //!   tell the difference.

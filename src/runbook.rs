@@ -2,61 +2,32 @@
 //! versions, hazards and the blast radius; does no I/O and reads no clock.
 //!
 //! A new runbook is its `Action`, a file of its own with its row (`RunbookSpec`) and its planner,
-//! and its line in the table below: copy `rename_cluster`.
+//! and its line in the table of `catalog`: copy `rename_cluster`.
 
-mod alarm_relief;
-mod amqp;
 pub mod answer;
 pub mod arg;
-mod batch;
 mod blast;
-mod bootstrap;
+mod catalog;
 pub mod checks;
-mod clients_rebalance;
-mod connection_close;
 mod contained;
-mod cookie_align;
 mod deploy;
 pub mod export;
 pub mod fingerprint;
 pub mod hint;
 mod judge;
-mod lb_deploy;
-mod lb_server;
-mod leave;
-mod logs_setup;
 pub(crate) mod loss;
-mod membership;
-mod mirror;
-mod node;
-mod node_type;
+mod mirror_policy;
 pub mod plan;
-mod policy;
-mod power;
 mod prelude;
 pub mod question;
-mod queue;
-mod queue_look;
-mod queue_move;
-mod queue_replay;
-mod recover_partition;
-mod rename_cluster;
-mod replicas;
 pub mod rights;
-mod rolling_restart;
 mod rotation;
-mod service;
 pub mod spec;
 mod steps;
 pub(crate) mod survey;
 pub mod target;
 mod unmanaged;
-mod upgrade_advice;
-mod vip_deploy;
-mod vip_drill;
-mod vip_move;
 pub mod way_back;
-mod wipe;
 pub(crate) mod written;
 
 use crate::action::{Action, Runbook, Tier};
@@ -64,94 +35,11 @@ use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::node::NodeState;
 use crate::model::observation::SourceKind;
+use catalog::planner;
 use loss::Consent;
 use plan::{Plan, Refusal};
 use spec::{Ask, RunbookSpec};
 use target::Asked;
-
-/// Generates `Runbook::spec` and `planner` from lines of `Action { fields }: its row, its planner;`.
-macro_rules! runbooks {
-    ($asked:ident, $consent:ident; $($name:ident $({ $($field:ident),* })?: $spec:path, $planner:expr;)*) => {
-        impl Runbook {
-            /// The runbook's spec.
-            pub fn spec(self) -> &'static RunbookSpec {
-                match self { $(Self::$name => &$spec,)* }
-            }
-        }
-
-        fn planner($asked: Asked<'_>, $consent: Consent) -> Result<Plan, Refusal> {
-            match $asked.action { $(Action::$name $({ $($field),* })? => $planner,)* }
-        }
-    };
-}
-
-// The table of all runbooks. Add new ones here.
-runbooks! { asked, consent;
-    RestartApp { node }: node::RESTART_APP, node::restart_app(asked.at(node)?);
-    StopApp { node }: node::STOP_APP, node::stop_app(asked.at(node)?);
-    StartApp { node }: node::START_APP, node::start_app(asked.at(node)?);
-    Join { node, to, kind }: membership::JOIN,
-        membership::join(asked.joining(node, to.as_ref())?, *kind);
-    Rejoin { node, to }: membership::REJOIN, membership::rejoin(asked.joining(node, to.as_ref())?);
-    Leave { node }: leave::LEAVE, leave::leave(asked.through(node, None)?);
-    Forget { node, via }: leave::FORGET, leave::forget(asked.through(node, via.as_ref())?);
-    ForgetOffline { node, on }: power::FORGET_OFFLINE, power::forget_offline(asked, node, on);
-    NodeType { node, kind }: node_type::NODE_TYPE,
-        node_type::plan(asked.through(node, None)?, *kind);
-    Wipe { node }: wipe::WIPE, wipe::plan(asked.through(node, None)?);
-    StartNode { node }: node::START_NODE, node::start_node(asked.at(node)?);
-    StopNode { node, manner }: node::STOP_NODE, node::stop_node(asked.at(node)?, *manner);
-    RestartNode { node }: node::RESTART_NODE, node::restart_node(asked.at(node)?);
-    Drain { node }: node::DRAIN, node::drain(asked.at(node)?);
-    Revive { node }: node::REVIVE, node::revive(asked.at(node)?);
-    AlarmRelief { node, limit }: alarm_relief::ALARM_RELIEF,
-        alarm_relief::plan(asked.at(node)?, *limit);
-    QuorumGrow { node }: replicas::GROW, replicas::grow(asked.through(node, None)?);
-    QuorumShrink { node }: replicas::SHRINK, replicas::shrink(asked.through(node, None)?);
-    QueueMove { vhost, queues, to, which }: queue_move::MOVE,
-        queue_move::plan(asked.anywhere()?, vhost, queues, to, which, consent);
-    QueueLook { vhost, queue, limit, from }: queue_look::LOOK,
-        queue_look::plan(asked.anywhere()?, vhost, queue, *limit, *from, consent);
-    QueueReplay { vhost, queues, into, which }: queue_replay::REPLAY,
-        queue_replay::plan(asked.anywhere()?, vhost, queues, *into, which, consent);
-    QueuePurge { vhost, queues }: queue::PURGE, queue::purge(asked.anywhere()?, vhost, queues);
-    QueueDelete { vhost, queues, only }: queue::DELETE,
-        queue::delete(asked.anywhere()?, vhost, queues, only);
-    ConnectionClose { connections, user, reason }: connection_close::CLOSE,
-        connection_close::plan(asked.anywhere()?, connections, user.as_ref(), reason);
-    PolicySet { rule }: policy::SET, policy::set(asked.anywhere()?, rule, consent);
-    PolicyClear { vhost, name }: policy::CLEAR, policy::clear(asked.anywhere()?, vhost, name, consent);
-    MirrorMajority { vhost, pattern }: mirror::MAJORITY,
-        mirror::majority(asked.anywhere()?, vhost, pattern, consent);
-    MirrorSync { vhost, queue }: mirror::SYNC, mirror::sync(asked.anywhere()?, vhost, queue);
-    LbServer { server, to, shut_after, manner }: lb_server::LB_SERVER,
-        lb_server::plan(asked, server, *to, *shut_after, *manner);
-    LbDeploy { hosts, adopt, undo }: lb_deploy::LB_DEPLOY,
-        lb_deploy::plan(asked, hosts, adopt.as_ref(), undo.as_ref());
-    ClientsRebalance { at_once }: clients_rebalance::REBALANCE,
-        clients_rebalance::plan(asked, *at_once);
-    VipDeploy { hosts, adopt, undo }: vip_deploy::VIP_DEPLOY,
-        vip_deploy::plan(asked, hosts, adopt.as_ref(), undo.as_ref());
-    VipMove { to }: vip_move::VIP_MOVE, vip_move::plan(asked, to.as_ref());
-    VipDrill { mode }: vip_drill::VIP_DRILL, vip_drill::plan(asked, *mode);
-    LogsSetup { hosts }: logs_setup::LOGS_SETUP, logs_setup::plan(asked, hosts);
-    Service { host, program, order }: service::SERVICE,
-        service::plan(asked, host, *program, *order);
-    RollingRestart { only, manner }: rolling_restart::ROLLING_RESTART,
-        rolling_restart::plan(asked, only, *manner);
-    StopCluster: power::STOP_CLUSTER, power::stop(asked);
-    StartCluster: power::START_CLUSTER, power::start(asked);
-    RenameCluster { name }: rename_cluster::RENAME_CLUSTER,
-        rename_cluster::plan(asked.anywhere()?, name);
-    Rebalance: replicas::REBALANCE, replicas::rebalance(asked.anywhere()?);
-    RecoverLostNode: power::RECOVER_LOST_NODE, power::recover_lost(asked);
-    RecoverPartition { trust }: recover_partition::RECOVER_PARTITION,
-        recover_partition::plan(asked.at(trust)?);
-    UpgradeAdvice { to }: upgrade_advice::UPGRADE_ADVICE,
-        upgrade_advice::plan(asked.anywhere()?, *to);
-    CookieAlign { nodes }: cookie_align::COOKIE_ALIGN, cookie_align::plan(asked, nodes);
-    Bootstrap { packages }: bootstrap::BOOTSTRAP, bootstrap::plan(asked, *packages);
-}
 
 impl Action {
     /// The row of the action's runbook.

@@ -1,7 +1,8 @@
 //! Owns the order of findings: the worst cause first, each followed by its consequences. The
 //! severity of a consequence does not count.
 
-use super::{Finding, Root, Severity, partition};
+use super::{Finding, Root, Severity};
+use crate::findings::broker::partition;
 use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;

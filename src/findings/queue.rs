@@ -3,7 +3,8 @@
 //! that only redeliver), Q7 (queues whose consumers take no more) and Q8 (mirrors that lag). Queues with
 //! the same problem and the same missing nodes share one finding, however many there are.
 
-use super::{Cause, Check, Explanation, Finding, Root, Severity, vhost};
+use super::{Cause, Check, Explanation, Finding, Root, Severity};
+use crate::findings::broker::vhost;
 use crate::model::broker::{Backlog, QueuePage, QueueRow};
 use crate::model::format::{age, rate};
 use crate::model::moment::Moment;

@@ -235,8 +235,9 @@ fn reason(
     let entry = model.inventory.host(host);
     let is_barred = kind == FailureKind::NotConfigured
         && entry.is_some_and(|entry| entry.access == Access::None);
-    let is_reported = system == System::Haproxy && super::balancer::tells(model, host, now);
-    if is_barred || is_reported || super::canary::tells(model, source, now) {
+    let is_reported =
+        system == System::Haproxy && crate::findings::front::balancer::tells(model, host, now);
+    if is_barred || is_reported || crate::findings::front::canary::tells(model, source, now) {
         return Reason::Known;
     }
     let node = entry.and_then(|entry| entry.node.as_ref());
@@ -257,16 +258,17 @@ fn reason(
         if (silent && view.state != NodeState::Running) || (is_its_own && (away || stranger)) {
             return Reason::Finding(Root::member(node));
         }
-        if is_api && let Some(root) = super::server::shut(model, &view, now) {
+        if is_api && let Some(root) = crate::findings::front::server::shut(model, &view, now) {
             return Reason::Finding(root);
         }
     }
-    let frozen = entry.and_then(|entry| super::member::frozen::root(model, entry, now));
+    let frozen =
+        entry.and_then(|entry| crate::findings::broker::member::frozen::root(model, entry, now));
     if let Some(root) = frozen.filter(|_| kind.is_silence()) {
         return Reason::Finding(root);
     }
     let is_silent = model.liveness(host, now) == Liveness::Silent;
-    if is_silent && super::balancer::tells(model, host, now) {
+    if is_silent && crate::findings::front::balancer::tells(model, host, now) {
         return Reason::Finding(Root::balancer(host));
     }
     // A member that has just stopped answering delays all responses until its peers notice.

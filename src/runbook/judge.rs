@@ -2,9 +2,11 @@
 //! One file for each kind of fact, whoever asks: a check before the plan, or a step before and
 //! after its change.
 
+pub(super) mod alarms;
 pub(super) mod balancers;
 pub(super) mod boot;
 pub(super) mod canary;
+pub(super) mod clients;
 pub(super) mod cluster;
 pub(super) mod config;
 pub(super) mod disk;
@@ -14,6 +16,7 @@ pub(super) mod front;
 pub(super) mod joining;
 pub(super) mod leaving;
 pub(super) mod members;
+pub(super) mod network;
 pub(super) mod packages;
 pub(super) mod policy;
 pub(super) mod power;

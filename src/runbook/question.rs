@@ -10,16 +10,12 @@ mod table;
 
 pub use needs::Needs;
 
-use super::alarm_relief;
 use super::answer::{Answer, unknown};
-use super::bootstrap::{broker, firewall, settings};
 use super::checks::{ALARMS, BALANCERS, COOKIE, PUBLISHING, QUORUM};
-use super::clients_rebalance;
-use super::connection_close;
 use super::judge::balancers::Admission;
 use super::judge::{
-    balancers, boot, canary, cluster, config, disk, fate, front, members, packages, policy, power,
-    queue, queues,
+    alarms, balancers, boot, canary, clients, cluster, config, disk, fate, front, members, network,
+    packages, policy, power, queue, queues,
 };
 use crate::invocation::haproxy::{ServerState, SetServer};
 use crate::model::Model;
@@ -217,13 +213,13 @@ questions! { model, now;
         about [], needs &[SourceKind::Machine], boot::starts_broker(model, host, now);
     FirewallOpen as firewall_open { host: HostName, zone: String, openings: Vec<Opening> }
         ("the firewall of {host} has the new rules") from [Subject::Host(host.clone())]
-        about [], needs &[SourceKind::Firewall], firewall::is_open(model, host, zone, openings, now)?;
+        about [], needs &[SourceKind::Firewall], network::is_open(model, host, zone, openings, now)?;
     PortsOpen as ports_open { nodes: Vec<NodeName> }
         ("the hosts of {} reach each other's ports", and(nodes))
-        about [], needs &[SourceKind::Names], broker::met(model, nodes, now);
+        about [], needs &[SourceKind::Names], network::met(model, nodes, now);
     ListensOnlyAt as listens_only_at { host: HostName, at: SocketAddr }
         ("{host} listens at {at}, and not at all its addresses") from [Subject::Host(host.clone())]
-        about [], needs &[SourceKind::Services], settings::listens_only_at(model, host, *at, now);
+        about [], needs &[SourceKind::Services], network::listens_only_at(model, host, *at, now);
     /// `through` is the host of a load balancer, or the canary's name for a VIP.
     CanaryServed as canary_served { through: HostName }
         ("the canary opens a channel through {through}") from [Subject::Host(through.clone())]
@@ -268,7 +264,7 @@ questions! { model, now;
     AlarmOver as alarm_over { node: NodeName, resource: Resource }
         ("{node} has no {resource} alarm any more")
         about [node], needs &[SourceKind::Alarms, SourceKind::Management],
-        alarm_relief::is_over(model, node, resource, now);
+        alarms::is_over(model, node, resource, now);
     VirtualHostsRun as virtual_hosts_run { node: NodeName }
         ("{node} reports that every virtual host runs there")
         about [node], needs &[SourceKind::VirtualHosts],
@@ -340,16 +336,16 @@ questions! { model, now;
 
     ClientsSpread
         ("no member has many more clients than the others")
-        about [], needs MANAGEMENT, clients_rebalance::spread(model, now);
+        about [], needs MANAGEMENT, clients::spread(model, now);
     ClientsMoved as clients_moved { from: NodeName, at_most: u64, in_all: u64 }
         ("{from} has at most {at_most} clients, and all members together at least {in_all}")
-        about [], needs MANAGEMENT, clients_rebalance::moved(model, from, *at_most, *in_all, now);
+        about [], needs MANAGEMENT, clients::moved(model, from, *at_most, *in_all, now);
     BacklogBelow as backlog_below { limit: u64 }
         ("at most {limit} messages wait for a consumer")
-        about [], needs &[SourceKind::Totals], clients_rebalance::backlog_below(model, *limit, now);
+        about [], needs &[SourceKind::Totals], clients::backlog_below(model, *limit, now);
     ConnectionsClosed as connections_closed { names: Vec<Shown> }
         ("{}", closed(names))
-        about [], needs &[SourceKind::Connections], connection_close::closed(model, names, now);
+        about [], needs &[SourceKind::Connections], clients::closed(model, names, now);
 
     CookieShared as cookie_shared { node: NodeName, with: NodeName }
         ("{}: those of {node} and {with}", COOKIE.title)

@@ -4,6 +4,7 @@
 //! HAProxy's checks.
 
 pub(super) mod file;
+pub(super) mod server;
 
 use super::prelude::*;
 use super::question::BalancerServer;

@@ -2,9 +2,9 @@
 //! costly to read, so that is asked only if what is already known leaves a question open.
 
 use super::judge::fate::of_policy;
-use super::mirror;
 use super::prelude::*;
 use crate::model::fate::policy::PolicyOutcome;
+use crate::runbook::mirror_policy::majority_rule;
 
 /// The virtual host whose queues and routes a plan of `action` must know, if it is not known yet.
 pub(crate) fn missing_vhost(action: &Action, model: &Model, now: Moment) -> Option<Subject> {
@@ -46,7 +46,7 @@ fn policy_outcome<'a>(
     } else if let Action::PolicyClear { vhost, name } = action {
         Some((vhost, of_policy(model, (vhost, name), None, now)))
     } else if let Action::MirrorMajority { vhost, pattern } = action {
-        let rule = mirror::rule(vhost, pattern, model.members().len());
+        let rule = majority_rule(vhost, pattern, model.members().len());
         Some((
             vhost,
             of_policy(model, (vhost, &rule.name), Some(&rule), now),

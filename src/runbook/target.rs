@@ -2,7 +2,7 @@
 //! the member to send commands through.
 
 use super::checks::Checks;
-use super::membership;
+use super::checks::{COOKIE, NAMES, PORTS};
 use super::plan::Refusal;
 use crate::action::Action;
 use crate::model::Model;
@@ -132,7 +132,7 @@ impl<'a> Asked<'a> {
     ) -> Result<Target<'a>, Refusal> {
         let target = self.at(node)?;
         let joining = self.through(node, to);
-        joining.map_err(|refusal| membership::unmet(refusal, target, to))
+        joining.map_err(|refusal| unmet(refusal, target, to))
     }
 
     /// Finds the member through which to make a change: the one that was named, otherwise the first
@@ -234,4 +234,17 @@ impl<'a> Asked<'a> {
         let nodes = self.model.nodes(self.now);
         !nodes.is_empty() && nodes.iter().all(|node| states.contains(&node.state))
     }
+}
+
+/// The checks that need no member that answers: whether the node and each member that it could join
+/// know each other's names and share a cookie.
+fn unmet(refusal: Refusal, target: Target<'_>, to: Option<&NodeName>) -> Refusal {
+    let mut checks = Checks::new(target.action);
+    for (_, other) in target.model.inventory.nodes() {
+        if other != target.node && to.is_none_or(|to| to == other) {
+            let via = Some(other);
+            checks.make_all([&NAMES, &PORTS, &COOKIE], Target { via, ..target });
+        }
+    }
+    checks.behind(refusal)
 }

@@ -3,9 +3,9 @@
 //! second process, and `reload` would fail after a file has been changed.
 
 use super::prelude::*;
-use super::service::has;
 use crate::invocation::drill::{DrillFault, DrillVerb};
 use crate::model::host::UnitState;
+use crate::model::inventory::Keepalived;
 use crate::model::name::ServiceName;
 use crate::model::observation::FailureKind;
 use crate::model::vrrp::Daemon;
@@ -117,5 +117,12 @@ impl Unmanaged {
                 "do it by hand, or install {program} with its {noun}; {OTHER_NAME}"
             )),
         }
+    }
+}
+
+pub(in crate::runbook) fn has(host: &HostEntry, program: Front) -> bool {
+    match program {
+        Front::Haproxy => host.balancer.is_some(),
+        Front::Keepalived => host.keepalived == Keepalived::Expected,
     }
 }

@@ -65,10 +65,13 @@ fn a_run(plan: &Plan, events: &[RunEvent]) -> Value {
     let time = Regex::new("-[0-9]{8}-[0-9]{6}").unwrap();
     // The two clusters have different files.
     let edit = Regex::new("sh -c .* rmqtop (/etc/[^ ]*) [0-9a-f]{64} .*").unwrap();
+    // A long script counts by its name.
+    let script = Regex::new(r"(?s)sh -c '# (change/\w+\.sh)\n.*\n' rmqtop ").unwrap();
     let (mut sent, mut steps, mut end) = (Vec::new(), Vec::new(), None);
     for event in events {
         if let RunEventKind::Sending { step: at, command } = &event.what {
             let line = format!("{}: {command}", step(*at).host);
+            let line = script.replace(&line, "sh -c $1 rmqtop ");
             let line = edit.replace(&line, "edit $1");
             sent.push(time.replace_all(&line, "-TIME").into_owned());
         } else if let RunEventKind::StepEnded { step: at, outcome } = &event.what {

@@ -5,9 +5,9 @@ use crate::blueprint::haproxy::place::servers_of;
 use crate::blueprint::haproxy::server::{self, Setting};
 use crate::model::name::Stamp;
 use crate::model::source::config_files::{ConfigKind, Content};
+use crate::runbook::deploy;
 use crate::runbook::judge::config;
 use crate::runbook::prelude::*;
-use crate::runbook::{deploy, lb_deploy};
 
 /// A server by its names in haproxy.cfg: proxy, then server.
 pub(in crate::runbook) type Names = (String, String);
@@ -46,7 +46,7 @@ pub(in crate::runbook) fn names(
     let Some(host) = model.inventory.host_of(node) else {
         return Err(format!("your configuration names no host for {node}"));
     };
-    let member = lb_deploy::member(asked, on, host, node).map_err(|refusal| refusal.reason)?;
+    let member = super::server::member(asked, on, host, node).map_err(|refusal| refusal.reason)?;
     Ok(servers_of(&file.lines, &member))
 }
 

@@ -11,7 +11,7 @@ set -- rabbitmq-server haproxy keepalived socat
 if command -v socat > /dev/null; then echo 'installed socat unpackaged'; fi
 if command -v apt-get > /dev/null; then
     echo 'manager apt'
-    apt-cache policy "$@" | awk '
+    apt-cache -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= policy "$@" | awk '
         /^[^ ]/ { name = $1; sub(/:$/, "", name) }
         $1 == "Installed:" && $2 != "(none)" { print "installed", name, $2 }
         $1 == "Candidate:" && $2 != "(none)" { print "candidate", name, $2 }'

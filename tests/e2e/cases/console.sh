@@ -48,7 +48,7 @@ case_no_key_changes_anything_in_a_read_only_console() {
     record_requests
     open_console monitor
     press 6
-    eventually 30 "the article's check takes 15 s to notice a fault" on_screen 'mq-node1 +UP .* 15s'
+    eventually 30 "three checks take 3 s to notice a fault" on_screen 'mq-node1 +UP .* 3s'
     RANDOM=11
     for ((i = 0; i < 500; i++)); do press "${keys[RANDOM % ${#keys[@]}]}"; done
     expect "the console is still there" on_screen READ-ONLY

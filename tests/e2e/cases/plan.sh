@@ -7,7 +7,7 @@ NODE3=rabbit@rabbit-node3
 
 # The commands that the product may send just to look. Everything else is a change.
 READS='^(ip -o (addr show|monitor address)|systemctl (is-active|show) [a-z -]+|epmd -names'
-READS+='|socat - UNIX-CONNECT:/run/haproxy/admin\.sock|true)$'
+READS+='|socat - UNIX-CONNECT:/run/haproxy/admin\.sock|true|sh -c read/[a-z_]+\.sh.*)$'
 
 # Records the state that a restart of an app, or any bigger change, would alter.
 before() {
@@ -33,9 +33,8 @@ expect_untouched() {
     expect_same "the cluster's members" "$members" "$(membership node1)"
 }
 
-# A command as sshd received it, without the quotes that the client added, and without the constant
-# scripts that declare themselves read-only.
-unquoted() { sed -e '/^sh -c .# reads only$/,/^\(echo end\|exit 0\)/d' -e "s/['\"\\\\]//g"; }
+# A command as sshd received it, without the quotes that the client added.
+unquoted() { sed "s/['\"\\\\]//g"; }
 
 case_the_recorders_record() {
     before

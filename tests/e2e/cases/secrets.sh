@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# A password exists only in memory: in no process list, no output, no journal, and on no host. There
+# A password exists only in memory: in no process list, no output, no journal or log, and on no host. There
 # are three of them: for the management API, for HAProxy's page, and for the canary's user.
 
 # Reads the command lines of all processes repeatedly, and keeps those with the password. grep gets
@@ -29,7 +29,7 @@ expect_each_is_found() {
 
 # Runs rmqtop, and checks that its output does not contain the password.
 quietly() {
-    rmqtop "$@"
+    RMQTOP_LOG=trace rmqtop --log-file "$CASE_DIR/diagnostic" "$@"
     expect_not "a password in what '$*' said" grep -qaF -f "$CASE_DIR/secrets" "$out" "$err"
 }
 
@@ -73,7 +73,8 @@ canary_went_through() {
 }
 
 on_a_terminal() {
-    as_operator script -q -c "$RMQTOP --config $CASE_DIR/config.toml monitor" "$CASE_DIR/screen" < "$CASE_DIR/keys"
+    as_operator script -q -c "$RMQTOP --config $CASE_DIR/config.toml --log-file $CASE_DIR/diagnostic monitor" \
+        "$CASE_DIR/screen" < "$CASE_DIR/keys"
 }
 
 # The console on a terminal, until the canary has succeeded.
@@ -116,6 +117,12 @@ case_a_password_is_found_nowhere() {
     expect_not "a password in a process list" seen
     expect "there is a journal" test -n "$(find "$CASE_DIR/state" -type f -size +0)"
     expect_not "a password in the journal" grep -rqaF -f "$CASE_DIR/secrets" "$CASE_DIR/state"
+    for format in 'GET http://.*/api/' 'PUT http://.*/api/policies' 'GET http://.*:8100/' 'source canary' \
+        'read/unit_states.sh' 'rabbitmqctl .* stop_app'; do
+        expect "the log has $format, with duration and outcome" grep -qE "ms=[0-9]+ outcome=.*$format" "$CASE_DIR/diagnostic"
+    done
+    printf '%s:%s' "$LAB_USER" "$(< "$LAB_STATE/password")" | base64 > "$CASE_DIR/header"
+    expect_not "a password in the log" grep -qaF -f "$CASE_DIR/secrets" -f "$CASE_DIR/header" "$CASE_DIR/diagnostic"
     without_three_secrets
     for host in "${LAB_HOSTS[@]}"; do
         expect_not "a password on $host" grep -rqaF -f "$CASE_DIR/secrets" \

@@ -32,8 +32,10 @@ forget_recorder() { # host
     rm -f "$root/root/record" "$root/root/recorded"
 }
 
+# One command on each line, without the script that delivers it, and with a read script as its name.
 recorded() { # host
-    cat "$(host_root "$1")/root/recorded"
+    sed -E -e "s/^sh -c '[^']*' rmqtop [0-9a-f]{32} (whole|stream) //" \
+        -e "s|'%# (read/[a-z_]+\.sh)[^']*'|\1|" "$(host_root "$1")/root/recorded"
 }
 
 # Records the start of every request to the management API, on each host.

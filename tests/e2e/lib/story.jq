@@ -14,6 +14,8 @@ def a_run: if any(.event == "refused") then {refused: (map(.refusal | select(.))
    # What is moved aside is named after the time.
    sent: map(.what | select(.event == "sending") | "\($plan.steps[.step].host): \(.command)" |
      gsub("-[0-9]{8}-[0-9]{6}"; "-TIME") |
+     # A long script counts by its name.
+     sub("sh -c '# (?<name>change/\\w+\\.sh)\n[\\s\\S]*\n' rmqtop "; "sh -c \(.name) rmqtop ") |
      # The two clusters have different files.
      sub("sh -c .* rmqtop (?<file>/etc/[^ ]*) [0-9a-f]{64} .*"; "edit \(.file)")),
    steps: map(.what | select(.event == "step_ended") | "\($plan.steps[.step].id) \(ended($plan.steps[.step]))"),

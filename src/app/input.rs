@@ -1,0 +1,9 @@
+//! From a key to a command: the command table, key bindings, typed text and marks.
+
+pub mod availability;
+pub mod command;
+pub mod keymap;
+pub(super) mod marks;
+pub mod navigate;
+pub(super) mod search;
+pub mod text_field;

@@ -1,0 +1,121 @@
+//! Owns whether a command can be used now, and why not. An unavailable command stays visible with
+//! its reason; nothing here hides anything.
+
+use crate::app::App;
+use crate::app::command::{Command, SavedAs};
+use crate::app::list::Loaded;
+use crate::app::past::Step;
+use crate::model::moment::Moment;
+use crate::model::subject::Subject;
+
+/// Why nothing can be asked or changed during a pause.
+pub(in crate::app) const PAUSED: &str = "the console is paused; <pause> continues";
+
+/// Whether something can be used now.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Availability {
+    /// Available.
+    Enabled,
+    /// Unavailable, for this reason.
+    Disabled(String),
+}
+
+impl Availability {
+    fn when(possible: impl Into<Option<bool>>, reason: &str) -> Self {
+        if possible.into() == Some(true) {
+            Self::Enabled
+        } else {
+            Self::Disabled(reason.to_owned())
+        }
+    }
+}
+
+impl App {
+    /// A message that the focused list has no columns, and where to find a list that does.
+    pub(in crate::app) fn lacks_columns(&self) -> String {
+        if self.pane().lists().any(|list| !list.headings().is_empty()) {
+            self.with_keys(
+                "this list has no columns to sort or save; <next-list> goes to one that has",
+            )
+        } else {
+            "this list has no columns to sort or save".to_owned()
+        }
+    }
+
+    /// Whether `command` can be used now.
+    #[expect(clippy::too_many_lines, reason = "a table: what each command needs")]
+    pub fn availability(&self, command: Command, now: Moment) -> Availability {
+        match command {
+            Command::Open | Command::Copy | Command::Mark | Command::MarkRange => {
+                Availability::when(self.selected(now).is_some(), "nothing is selected")
+            }
+            Command::Edit => Availability::when(
+                matches!(self.selected(now), Some(Subject::Policy { .. })),
+                "only a policy can be edited",
+            ),
+            Command::NextList => {
+                Availability::when(self.pane().beside.is_some(), "this view has one list only")
+            }
+            Command::SaveAs(SavedAs::Json | SavedAs::Csv)
+                if self.list().loaded(self) != Loaded::Rows =>
+            {
+                Availability::Disabled("the rows of this list are not known".to_owned())
+            }
+            Command::Columns | Command::SaveAs(SavedAs::Json | SavedAs::Csv)
+                if self.list().headings().is_empty() =>
+            {
+                Availability::Disabled(self.lacks_columns())
+            }
+            Command::SaveAs(SavedAs::Json | SavedAs::Csv) => self
+                .uncounted(now)
+                .map_or(Availability::Enabled, Availability::Disabled),
+            Command::Count => self.may_count(),
+            Command::Run => Availability::when(
+                self.run_in_focus().is_some(),
+                "nothing was run in this session",
+            ),
+            Command::Plan | Command::Undo if self.forbids_any().is_some() => {
+                Availability::Disabled(self.forbids_any().unwrap_or_default())
+            }
+            Command::Plan => Availability::when(self.aside.is_some(), "no plan was put aside"),
+            Command::Undo => Availability::when(
+                self.way_back(now).is_some(),
+                "only a run that changed a policy can be undone here",
+            ),
+            Command::LastView | Command::HistoryBack => {
+                Availability::when(self.trail.last().is_some(), "this is the first view")
+            }
+            Command::HistoryForward => {
+                Availability::when(self.trail.can_forward(), "this is the latest view")
+            }
+            Command::Earlier => {
+                Availability::when(self.can_travel(Step::Earlier), "nothing older is kept")
+            }
+            Command::Later => {
+                Availability::when(self.can_travel(Step::Later), "this is the present")
+            }
+            Command::PollNow => Availability::when(self.frozen.is_none(), &self.with_keys(PAUSED)),
+            Command::Actions
+            | Command::Logs
+            | Command::Save
+            | Command::SaveAs(_)
+            | Command::Columns
+            | Command::Suspend
+            | Command::Pane(_)
+            | Command::Back
+            | Command::Palette
+            | Command::Filter
+            | Command::Faults
+            | Command::Up
+            | Command::Down
+            | Command::PageUp
+            | Command::PageDown
+            | Command::Top
+            | Command::Bottom
+            | Command::Pause
+            | Command::Help
+            | Command::Quit
+            | Command::Interrupt => Availability::Enabled,
+        }
+    }
+}

@@ -1,0 +1,5 @@
+//! What the console polls, and how often it polls and draws.
+
+pub(super) mod on_demand;
+pub(super) mod queue_sweep;
+pub mod refresh_rate;

@@ -1,0 +1,138 @@
+//! Owns the polling that depends on what is on screen: its pace, the sources of a pane, the subject
+//! whose details are open, and the other clusters while the palette lists them.
+
+use crate::app::App;
+use crate::app::effect::Effect;
+use crate::app::fleet::ClusterLine;
+use crate::app::modal::Modal;
+use crate::app::modal::palette::Entry;
+use crate::findings::needs;
+use crate::model::moment::Moment;
+use crate::model::observation::{SourceId, SourceKind};
+use crate::model::queue::is_stopped;
+use crate::model::source::{Demand, Pace};
+use crate::model::subject::Subject;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use strum::IntoEnumIterator;
+
+/// The minimum time between two polls of another cluster.
+const PAUSE: Duration = Duration::from_secs(30);
+
+/// The current state of screen-dependent polling.
+#[derive(Debug, Clone, Default)]
+pub(in crate::app) struct Polled {
+    pub(in crate::app) pace: Pace,
+    kinds: Vec<SourceKind>,
+    /// Those of them that are on screen.
+    shown: Vec<SourceKind>,
+    thing: Option<Subject>,
+    /// When the other clusters were last polled.
+    others_at: Option<Moment>,
+    /// Their answers since then, by cluster name.
+    pub(in crate::app) others: BTreeMap<String, Result<ClusterLine, String>>,
+}
+
+impl Polled {
+    /// Whether `source` is polled only because it is on screen.
+    pub(in crate::app) fn awaits(&self, source: &SourceId) -> bool {
+        source.kind.spec().demand == Demand::Looking
+            && (source.about.is_some() || self.shown.contains(&source.kind))
+    }
+}
+
+impl App {
+    /// Returns the effects that adjust polling to what is now on screen.
+    pub(in crate::app) fn ask_for_screen(&mut self, now: Moment) -> Vec<Effect> {
+        let mut effects = self.glance_at_others(now);
+        effects.extend(self.adjust_pace(now));
+        effects.extend(self.look_at_pane(now));
+        effects.extend(self.look_into_details());
+        effects
+    }
+
+    fn adjust_pace(&mut self, now: Moment) -> Option<Effect> {
+        let pace = if self.frozen.is_some() {
+            Pace::Paused
+        } else if self.may_rest(now) {
+            Pace::Resting
+        } else {
+            Pace::Running
+        };
+        (std::mem::replace(&mut self.asked.pace, pace) != pace).then_some(Effect::SetPace(pace))
+    }
+
+    /// The state of another cluster, or why polling it failed; `None` until it answers.
+    pub fn other_cluster(&self, name: &str) -> Option<&Result<ClusterLine, String>> {
+        self.asked.others.get(name)
+    }
+
+    /// Polls the other clusters while one of them is selected in the palette.
+    fn glance_at_others(&mut self, now: Moment) -> Vec<Effect> {
+        let Some(Modal::Palette(palette)) = self.modals.last() else {
+            return Vec::new();
+        };
+        if self.asked.others_at.is_some_and(|at| now.since(at) < PAUSE) {
+            return Vec::new();
+        }
+        self.asked.others.clear();
+        if !matches!(
+            palette.matches().get(palette.selected),
+            Some(Entry::Cluster(_))
+        ) {
+            return Vec::new();
+        }
+        self.asked.others_at = Some(now);
+        self.setup
+            .others
+            .iter()
+            .cloned()
+            .map(Effect::Glance)
+            .collect()
+    }
+
+    /// Polls the sources that only the visible lists and the findings need; `None` if they are already polled.
+    fn look_at_pane(&mut self, now: Moment) -> Option<Effect> {
+        let asked = self.pane().lists();
+        let mut asked: Vec<_> = asked.flat_map(|list| list.asks(self)).copied().collect();
+        let for_lints = self.asked_for_lints().iter().copied();
+        let more: Vec<_> = for_lints.filter(|kind| !asked.contains(kind)).collect();
+        asked.extend(more);
+        // Host details show whether the nodes' hosts can resolve and reach each other.
+        let is_host = self.modals.iter().any(|modal| {
+            matches!(
+                modal,
+                Modal::Detail(
+                    Subject::Host(_) | Subject::Balancer(_) | Subject::Proxy { .. },
+                    ..
+                )
+            )
+        });
+        asked.extend(is_host.then_some(SourceKind::Names));
+        self.asked.shown.clone_from(&asked);
+        let due = needs::due(&self.model, now).into_iter();
+        asked.extend(due.filter(|kind| !self.asked.shown.contains(kind)));
+        if asked == self.asked.kinds {
+            return None;
+        }
+        self.asked.kinds.clone_from(&asked);
+        Some(Effect::LookAt(asked))
+    }
+
+    /// Polls the subject whose details or list are on screen, even behind a menu; `None` if it is
+    /// already polled.
+    fn look_into_details(&mut self) -> Option<Effect> {
+        let is_asked = |thing: &Subject| SourceKind::iter().any(|kind| kind.is_about(thing));
+        // The broker does not find a queue that is down, and each attempt costs it a list.
+        let is_down = |thing: &Subject| {
+            !self.model.queues_are_well && self.model.queue_row(thing).is_some_and(is_stopped)
+        };
+        let thing = self.opened().filter(|it| is_asked(it) && !is_down(it));
+        let thing = thing.or_else(|| self.pane().list.about(self));
+        if thing == self.asked.thing {
+            return None;
+        }
+        self.asked.thing.clone_from(&thing);
+        Some(Effect::LookInto(thing))
+    }
+}

@@ -1,0 +1,89 @@
+//! Owns the messages that a run has shown. They stay until the next fetch, or until a run changes
+//! their queue, and are never saved.
+
+use crate::action::Action;
+use crate::app::App;
+use crate::app::modal::Modal;
+use crate::model::message::Looked;
+use crate::model::name::RunId;
+use crate::model::subject::Subject;
+use crate::model::text::Shown;
+use std::sync::Arc;
+
+/// The name of the pane that shows them.
+pub const MESSAGES: &str = "messages";
+
+impl Looked {
+    /// The queue that holds the messages.
+    pub(in crate::app) fn home(&self) -> Subject {
+        Subject::queue(&self.vhost, &self.queue)
+    }
+}
+
+impl App {
+    /// Shows newly fetched messages in place of the run that fetched them.
+    pub(in crate::app) fn show_messages(&mut self, looked: Arc<Looked>) {
+        self.looked = Some(looked);
+        self.judged += 1;
+        self.lists.remove(MESSAGES);
+        // A filter that is being typed was meant for what closes here.
+        self.filter = None;
+        self.modals
+            .retain(|modal| !matches!(modal, Modal::Run(..) | Modal::Detail(..)));
+        if self.modals.is_empty() {
+            self.visit(MESSAGES);
+        }
+    }
+
+    /// Forgets the messages once the run `id` has changed their queue.
+    pub(in crate::app) fn forget_taken_messages(&mut self, id: &RunId) {
+        let Some(run) = self.runs.get(id).filter(|run| run.has_sent()) else {
+            return;
+        };
+        let action = &run.record.plan.action;
+        let changed = (action.spec().looks_into)(action);
+        let is_stale = |looked: &mut Arc<Looked>| {
+            !matches!(action, Action::QueueLook { .. })
+                && changed.contains(&Subject::queue(&looked.vhost, &looked.queue))
+        };
+        if self.looked.take_if(is_stale).is_some() {
+            self.judged += 1;
+            self.lists.remove(MESSAGES);
+        }
+    }
+
+    /// The thing that an action on `subject` applies to. For a message or a finding about a queue,
+    /// that is the queue.
+    pub(in crate::app) fn home_of(&self, subject: &Subject) -> Subject {
+        match (subject, &self.looked) {
+            (Subject::Message(_), Some(looked)) => looked.home(),
+            (Subject::Finding { about, .. } | Subject::Change { about, .. }, _)
+                if matches!(**about, Subject::Queue { .. } | Subject::Policy { .. }) =>
+            {
+                Subject::clone(about)
+            }
+            _ => subject.clone(),
+        }
+    }
+
+    /// The runbook for the fetched messages, if `subject` is one of them.
+    pub(in crate::app) fn runbook_for_message(&self, subject: &Subject) -> Option<&'static str> {
+        let looked = self.looked.as_ref();
+        let looked = looked.filter(|_| matches!(subject, Subject::Message(_)))?;
+        let has_dead = looked.messages.iter().any(|it| !it.deaths.is_empty());
+        Some(if has_dead {
+            "queue-replay"
+        } else {
+            "queue-move"
+        })
+    }
+
+    /// The body of a message, to be copied.
+    pub(in crate::app) fn body_of(&self, number: u64) -> String {
+        let mut messages = self.looked.iter().flat_map(|looked| &looked.messages);
+        let message = messages.find(|message| message.number == number);
+        let lines = message.map_or(&[][..], |message| message.body.lines());
+        let lines: Vec<&str> = lines.iter().map(Shown::as_str).collect();
+        lines.join("\n")
+    }
+}

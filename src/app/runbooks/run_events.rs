@@ -1,0 +1,163 @@
+//! Owns how the console reacts to a run: to its start, its events and its end, and to the key that
+//! stops it.
+
+use crate::action::Tier;
+use crate::app::App;
+use crate::app::changes::{Event, SHORT_ACTION};
+use crate::app::effect::{Effect, Leaving};
+use crate::app::modal::Modal;
+use crate::app::notice::Tone;
+use crate::app::run::Run;
+use crate::app::run::StopAsked;
+use crate::executor::event::RunOutcome;
+use crate::executor::record::{RunNews, RunRecord};
+use crate::model::moment::Moment;
+use crate::model::name::RunId;
+use crate::model::subject::Subject;
+
+impl App {
+    /// Shows a run as soon as it is confirmed.
+    pub(in crate::app) fn begun(&mut self, record: RunRecord, now: Moment) {
+        let id = record.run.clone();
+        // An earlier message about the plan no longer applies.
+        self.notice = None;
+        self.aside.take_if(|aside| *aside == record.plan.action);
+        self.note_run(&id, &record.plan.action.brief(), None, now);
+        self.runs.begin(record, now);
+        self.judge(now);
+        self.modals.retain(|modal| !matches!(modal, Modal::Run(..)));
+        self.show_run(id);
+    }
+
+    pub(in crate::app) fn heard(&mut self, news: RunNews, now: Moment) -> Vec<Effect> {
+        match news {
+            RunNews::Event(event) => {
+                let closely = self.closely(now, |app| {
+                    app.runs.apply(&event, now);
+                    app.say_end(&event.run, now);
+                });
+                if closely.is_empty() {
+                    self.after(&event)
+                } else {
+                    closely
+                }
+            }
+            RunNews::Looked(looked) => {
+                self.show_messages(looked);
+                Vec::new()
+            }
+            RunNews::Ended { run, outcome } => self.closely(now, |app| {
+                app.runs.end(&run, outcome);
+                app.say_end(&run, now);
+            }),
+            RunNews::Journals(Ok(look)) => self.closely(now, |app| {
+                for id in app.runs.read(look, now) {
+                    if let Some(run) = app
+                        .runs
+                        .get(&id)
+                        .filter(|it| it.record.plan.cluster == app.setup.cluster)
+                    {
+                        app.note_run(
+                            &id,
+                            &run.record.plan.action.brief(),
+                            run.ended().cloned(),
+                            now,
+                        );
+                    }
+                }
+            }),
+            RunNews::Journals(Err(fault)) => {
+                self.runs.fault = Some(fault);
+                Vec::new()
+            }
+        }
+    }
+
+    /// Applies news of a run. Once the last run has ended, no state counts as expected any more, so
+    /// every source is polled again: a fault that the run repaired must not raise an alarm while the
+    /// next poll is pending, and what it removed must not stay on screen.
+    fn closely(&mut self, now: Moment, fold: impl FnOnce(&mut Self)) -> Vec<Effect> {
+        let is_grave = |run: &Run| run.has_sent() && run.record.plan.tier() > Tier::Change;
+        let changes = !self.expects(now).is_empty() || self.under_way().is_some_and(is_grave);
+        fold(self);
+        self.judge(now);
+        let is_over = changes && self.under_way().is_none();
+        if is_over && self.frozen.is_none() {
+            vec![Effect::PollNow]
+        } else {
+            Vec::new()
+        }
+    }
+
+    /// Writes the start or the end of a run into the timeline.
+    fn note_run(&mut self, id: &RunId, action: &str, outcome: Option<RunOutcome>, now: Moment) {
+        let what = Event::Run {
+            run: id.clone(),
+            action: action.to_owned(),
+            outcome,
+        };
+        let about = Subject::Run(id.clone());
+        self.changes_now().add(what, about, None, now);
+    }
+
+    /// Writes the end of a run into the timeline, and shows a message if the run is not on screen.
+    fn say_end(&mut self, id: &RunId, now: Moment) {
+        if self
+            .runs
+            .get(id)
+            .is_some_and(|run| run.stop == StopAsked::AfterStep && run.ended().is_some())
+        {
+            // It promises a stop that has now happened.
+            self.notice = None;
+        }
+        let ended = self.runs.get(id).and_then(|run| {
+            let outcome = run.ended()?.clone();
+            Some((run.record.plan.action.brief(), outcome))
+        });
+        if let Some((action, outcome)) = ended {
+            self.note_run(id, &action, Some(outcome), now);
+            self.forget_taken_messages(id);
+            self.unmark_done(id);
+            if self
+                .runs
+                .get(id)
+                .is_some_and(|run| run.way_back().is_some())
+            {
+                self.say(
+                    Tone::Plain,
+                    self.with_keys("<undo> plans the way back"),
+                    now,
+                );
+            }
+        }
+        let is_shown = matches!(self.modals.last(), Some(Modal::Run(..)));
+        let run = self.runs.get(id).filter(|_| !is_shown);
+        if let Some((run, outcome)) = run.and_then(|run| Some((run, run.ended()?))) {
+            // With its arguments, a long action would push the outcome off the screen.
+            let action = &run.record.plan.action;
+            let whole = Some(action.brief()).filter(|words| words.len() <= SHORT_ACTION);
+            let action = whole.as_deref().unwrap_or(action.spec().name);
+            let words = format!("{action}: {outcome}; {}", self.with_keys("<run> shows it"));
+            self.say(Tone::News, words, now);
+        }
+    }
+
+    pub(in crate::app) fn interrupt(&mut self, now: Moment) -> Vec<Effect> {
+        let Some(run) = self.runs.own_mut() else {
+            return vec![Effect::Quit(Leaving::Done)];
+        };
+        let id = run.id().clone();
+        if run.stop == StopAsked::AfterStep {
+            return vec![Effect::Quit(Leaving::RunLeft { run: id })];
+        }
+        run.stop = StopAsked::AfterStep;
+        let words = if run.has_sent() {
+            "the run stops after this step; ctrl-c again quits without waiting"
+        } else {
+            "the run stops before it sends anything; ctrl-c again quits without waiting"
+        };
+        self.show_run(id.clone());
+        self.say(Tone::Plain, words, now);
+        vec![Effect::StopRun { run: id }]
+    }
+}

@@ -1,0 +1,10 @@
+//! The findings about brokers: members, alarms, partitions, releases and logins.
+
+pub(super) mod alarm;
+pub(super) mod capacity;
+pub(super) mod logins;
+pub(super) mod member;
+pub(super) mod partition;
+pub(super) mod release;
+pub(super) mod statistics;
+pub(super) mod vhost;

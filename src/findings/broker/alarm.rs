@@ -1,0 +1,193 @@
+//! Owns D10: a memory or disk alarm, which blocks publishers on every node, not only on the one
+//! that raised it; and D11: connections through HAProxy break while they are blocked.
+
+use crate::action::Runbook;
+use crate::findings::{Cause, Check, Explanation, Finding, Root, Severity};
+use crate::model::Model;
+use crate::model::alarm::{Alarm, Resource};
+use crate::model::format::bytes;
+use crate::model::moment::Moment;
+use crate::model::observation::SourceKind;
+use crate::model::subject::Subject;
+use crate::model::words::count;
+
+pub(in crate::findings) const CHECK: Check = Check {
+    look: check,
+    reads: &[SourceKind::Management, SourceKind::Alarms],
+    finds: &[
+        Explanation {
+            id: "D10",
+            title: "a memory or disk alarm blocks publishers everywhere",
+            means: "Publishers are blocked on every node of the cluster, not only on the one with \
+                the alarm. Consumers continue.",
+            needs: "The management API of any member.",
+            next: "For memory: see what uses it (in the node's details, or rabbitmq-diagnostics \
+                memory_breakdown), and let consumers drain the deepest queues. For disk: free \
+                space in the data directory.",
+            origin: "RabbitMQ documentation, Memory and Disk Alarms.",
+        },
+        Explanation {
+            id: "D11",
+            title: "connections through a load balancer break during an alarm",
+            means: "A blocked publisher that loses its connection does not know which of its \
+                messages arrived, and may publish them twice.",
+            needs: "The statistics of HAProxy, SSH if there is a VIP, and an rmqtop that was watching \
+                when the alarm began.",
+            next: "End the alarm. Afterwards compare HAProxy's timeouts with the heartbeat (lint L8).",
+            origin: "HAProxy management guide, 9.1: cli_abrt, srv_abrt; RabbitMQ documentation, \
+                Blocked Connection Notifications.",
+        },
+    ],
+};
+
+/// The hosts of members may differ in size, but not by this factor.
+const ODD: u64 = 8;
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let found = |alarm: &Alarm| {
+        let Alarm { node, resource } = alarm;
+        let (effect, next) = match resource {
+            Resource::Memory => (
+                ": publishers are blocked on every node",
+                Some("cause not known; next: the node's details show what uses its memory"),
+            ),
+            Resource::Disk => (
+                ": publishers are blocked on every node",
+                Some(
+                    "cause not known; next: find out what fills the disk of its data directory \
+                    (`df -h`)",
+                ),
+            ),
+            // `rabbit_alarm` (up to 3.x): the node accepts no new connections during the alarm.
+            Resource::Other(word) if word.raw().contains("file") => {
+                (": it accepts no new connections", None)
+            }
+            Resource::Other(_) => ("", None),
+        };
+        let title = format!("{resource} alarm on {node}{effect}");
+        let mut finding = Finding::new(
+            "D10",
+            Severity::Critical,
+            Subject::Node(node.clone()),
+            title,
+        )
+        .evidence(figures(model, alarm, now))
+        .causes(odd_limit(model, alarm, now).or_else(|| next.map(Cause::from)));
+        if resource.has_limit() {
+            finding.impact.extend(blocked(model, now));
+        }
+        match model.relief(alarm, now) {
+            Some(limit) => finding.answered_with(Runbook::AlarmRelief, format!("{node} {limit}")),
+            None => finding,
+        }
+    };
+    let mut all: Vec<Finding> = model.alarms(now).iter().map(found).collect();
+    let root = all
+        .first()
+        .map(|first| Root::new("D10", first.subject.clone()));
+    all.extend(root.into_iter().flat_map(|root| aborted(model, &root, now)));
+    all
+}
+
+/// D11, for each load balancer.
+fn aborted(model: &Model, alarm: &Root, now: Moment) -> Vec<Finding> {
+    let found = model
+        .aborted_before_alarm
+        .iter()
+        .filter_map(|(host, before)| {
+            let since = model.aborted(host, now)?.checked_sub(*before)?;
+            let connections = count(since, "connection");
+            let title =
+                format!("{connections} through HAProxy on {host} broke since the alarm began");
+            let finding = Finding::new(
+                "D11",
+                Severity::Warning,
+                Subject::Balancer(host.clone()),
+                title,
+            );
+            let cause = Cause::suspected(
+                "HAProxy's timeouts close connections that the broker no longer reads",
+                "HAProxy logs them with CD, not with cD or sD: then the clients gave up",
+            );
+            let probes = "HAProxy also counts probes that connect and leave".to_owned();
+            // Without SSH we probe the VIP ourselves.
+            let is_probed = model.balancer(host, now)?.vips_open.is_some();
+            (since > 0 && !is_probed).then(|| {
+                finding
+                    .evidence([probes])
+                    .causes([cause])
+                    .follows(alarm.clone())
+            })
+        });
+    found.collect()
+}
+
+/// How many publishers are blocked; `None` without a current list that shows one.
+fn blocked(model: &Model, now: Moment) -> Option<String> {
+    let fresh = SourceKind::Connections.spec().fresh;
+    let page = model.connections.current(now, fresh)?;
+    let blocked = page.rows.iter().filter(|row| row.is_blocked()).count();
+    let is_exact = page.is_whole() && page.rows.iter().all(|row| row.state.is_some());
+    let least = if is_exact { "" } else { "at least " };
+    let verb = if blocked == 1 { "is" } else { "are" };
+    let publishers = count(blocked, "publisher");
+    (blocked > 0).then(|| {
+        format!("{least}{publishers} {verb} blocked; any other client will be once it publishes")
+    })
+}
+
+/// Detects a limit far from the other members' limits. The cause is then the limit, not memory or
+/// disk usage.
+fn odd_limit(model: &Model, alarm: &Alarm, now: Moment) -> Option<Cause> {
+    let nodes = model.nodes(now);
+    let limits = |is_own: bool| {
+        let nodes = nodes
+            .iter()
+            .filter(move |it| (it.name == alarm.node) == is_own);
+        nodes.filter_map(|it| match alarm.resource {
+            Resource::Memory => it.stats?.memory_limit,
+            Resource::Disk => it.stats?.disk_free_limit,
+            Resource::Other(_) => None,
+        })
+    };
+    let own = limits(true).next()?;
+    let (word, other) = match alarm.resource {
+        Resource::Memory => {
+            let least = limits(false).min()?;
+            (
+                "watermark",
+                (own.saturating_mul(ODD) <= least).then_some(least)?,
+            )
+        }
+        Resource::Disk => {
+            let most = limits(false).max()?;
+            ("limit", (own >= most.saturating_mul(ODD)).then_some(most)?)
+        }
+        Resource::Other(_) => return None,
+    };
+    let (own, other) = (bytes(own), bytes(other));
+    Some(Cause::suspected(
+        format!("somebody changed its {word}: it is {own}, but {other} on the other members"),
+        "its host differs that much from the others",
+    ))
+}
+
+/// The usage and limit behind the alarm; `None` if they are missing or predate the alarm.
+fn figures(model: &Model, alarm: &Alarm, now: Moment) -> Option<String> {
+    let stats = model.node(&alarm.node, now).stats?;
+    match alarm.resource {
+        Resource::Memory => {
+            let figures = stats.memory_used.zip(stats.memory_limit);
+            let (used, limit) = figures.filter(|(used, limit)| used > limit)?;
+            let (used, limit) = (bytes(used), bytes(limit));
+            Some(format!("memory used {used}, watermark {limit}"))
+        }
+        Resource::Disk => {
+            let figures = stats.disk_free.zip(stats.disk_free_limit);
+            let (free, limit) = figures.filter(|(free, limit)| free < limit)?;
+            let (free, limit) = (bytes(free), bytes(limit));
+            Some(format!("disk free {free}, limit {limit}"))
+        }
+        Resource::Other(_) => None,
+    }
+}

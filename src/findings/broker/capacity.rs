@@ -1,0 +1,150 @@
+//! Owns N7: a member is near an Erlang VM limit, and will refuse clients when it reaches it;
+//! and N8: it will soon run out of disk space or file descriptors at its current rate.
+
+use crate::findings::{Check, Explanation, Finding, Severity};
+use crate::model::Model;
+use crate::model::format::{age, bytes};
+use crate::model::moment::Moment;
+use crate::model::node::{NodeState, NodeView};
+use crate::model::observation::SourceKind;
+use crate::model::trend::Supply;
+use std::time::Duration;
+
+pub(in crate::findings) const CHECK: Check = Check {
+    look: check,
+    reads: &[SourceKind::Management],
+    finds: &[
+        Explanation {
+            id: "N7",
+            title: "a member is near a limit at which it refuses clients",
+            means: "Each connection takes a file descriptor and several Erlang processes. Near the \
+                limit, new clients are refused.",
+            needs: "The management API of any member.",
+            next: "See which clients open so many connections (the Connections pane). Raise the \
+                limit of the service, and restart the node.",
+            origin: "RabbitMQ documentation, Networking: open file handle limit; Runtime Tuning.",
+        },
+        Explanation {
+            id: "N8",
+            title: "a member will soon run out of disk space or file descriptors",
+            means: "If this goes on, a disk alarm will block all publishers, or the member will refuse \
+                new clients. At the current rate that takes an hour at most.",
+            needs: "The management API, and an rmqtop that has watched for ten minutes: `check` sees \
+                only one moment.",
+            next: "Find what grows: queues or logs on the disk, connections for file descriptors.",
+            origin: "RabbitMQ documentation, Free Disk Space Alarms; Networking: open file handle limit.",
+        },
+    ],
+};
+
+/// At this usage, in percent, little time is left. Up to 3.13 a node stops accepting clients once
+/// connections take 90 % of its descriptors (`file_handle_cache`).
+const NEAR: u64 = 75;
+const FULL: u64 = 88;
+
+/// How many minutes ahead a rate is trusted.
+const SOON: u64 = 60;
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let nodes = model.nodes(now).into_iter();
+    let running = nodes.filter(|view| view.state == NodeState::Running);
+    let mut found = Vec::new();
+    for view in running {
+        found.extend(near(model, &view, now));
+        for supply in [Supply::Disk, Supply::Descriptors] {
+            found.extend(runs_out(model, &view, supply, now));
+        }
+    }
+    found
+}
+
+/// N8. Once nothing is left, D10 or N7 reports it.
+fn runs_out(model: &Model, view: &NodeView<'_>, supply: Supply, now: Moment) -> Option<Finding> {
+    let node = &view.name;
+    let rate = model
+        .trends
+        .get(node)?
+        .per_minute(supply, now)
+        .filter(|rate| *rate > 0)?;
+    let left = supply.left(view.stats?).filter(|left| *left > 0)?;
+    let minutes = Some(left.div_ceil(rate)).filter(|minutes| *minutes <= SOON)?;
+    let (what, figures, impact, next) = match supply {
+        Supply::Disk => (
+            "reach its disk limit",
+            format!(
+                "{} left above the limit, {} less every minute",
+                bytes(left),
+                bytes(rate)
+            ),
+            "publishers will then be blocked on every node",
+            "look for growing queues, and at the logs on its disk",
+        ),
+        Supply::Descriptors => (
+            "run out of file descriptors",
+            format!("{left} left, {rate} fewer every minute"),
+            "it will then accept no new clients",
+            "look for a client that opens connections and never closes them",
+        ),
+    };
+    let time = age(Duration::from_secs(minutes * 60));
+    let title = format!("at this rate {node} will {what} in about {time}");
+    let mut finding = Finding::new("N8", Severity::Warning, view.subject(), title);
+    finding.impact.push(impact.to_owned());
+    Some(
+        finding
+            .evidence([figures])
+            .causes([format!("cause not known; next: {next}")]),
+    )
+}
+
+fn near(model: &Model, view: &NodeView<'_>, now: Moment) -> Vec<Finding> {
+    let Some(stats) = view.stats else {
+        return Vec::new();
+    };
+    let service = view
+        .host
+        .map_or("its service", |host| host.services.broker.as_str());
+    let container = view
+        .host
+        .and_then(|host| host.services.containers.broker.as_ref());
+    let raise = if let Some(container) = container {
+        format!("next: recreate the container {container} with a higher `--ulimit nofile`")
+    } else {
+        format!("next: raise `LimitNOFILE` of {service} (`systemctl edit`), then restart the node")
+    };
+    let limits = [
+        (
+            stats.fd_used.zip(stats.fd_total),
+            "file descriptors",
+            "it accepts no clients",
+            raise,
+        ),
+        (
+            stats.proc_used.zip(stats.proc_total),
+            "Erlang processes",
+            "new connections and channels fail",
+            "next: raise `+P` in RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS, then restart the node"
+                .to_owned(),
+        ),
+    ];
+    let found = limits
+        .into_iter()
+        .filter_map(|(figures, things, then, next)| {
+            let (used, total) = figures.filter(|(_, total)| *total > 0)?;
+            let share = used.saturating_mul(100) / total;
+            let severity = match share {
+                FULL.. => Severity::Critical,
+                NEAR.. => Severity::Warning,
+                _ => return None,
+            };
+            let node = &view.name;
+            let title = format!("{node} uses {share} % of its {things}; at the limit {then}");
+            let clients = model.connections_of(node, now);
+            let finding = Finding::new("N7", severity, view.subject(), title);
+            let finding = finding.evidence([format!("{used} of {total} {things}")]);
+            let finding =
+                finding.evidence(clients.map(|count| format!("client connections: {count}")));
+            Some(finding.causes([next]))
+        });
+    found.collect()
+}

@@ -1,0 +1,250 @@
+//! Owns N1 (a member is not running, or its state is unknown), N2 (it is in maintenance mode), N4
+//! (it is running but is not a member) and N5 (too few are running for a majority). The wording
+//! depends on which row of the state table matched.
+
+mod doubt;
+pub(in crate::findings) mod frozen;
+mod waits;
+mod words;
+
+use crate::action::Runbook;
+use crate::findings::{Check, Explanation, Finding, Remedy, Severity};
+use crate::model::Model;
+use crate::model::broker::{MetadataStore, QueueType};
+use crate::model::moment::Moment;
+use crate::model::node::{NodeState, NodeView};
+use crate::model::observation::SourceKind;
+use crate::model::words::and;
+
+pub(in crate::findings) const CHECK: Check = Check {
+    look: check,
+    reads: &[
+        SourceKind::Management,
+        SourceKind::Services,
+        SourceKind::Haproxy,
+    ],
+    finds: &[
+        Explanation {
+            id: "N1",
+            title: "a member is not running",
+            means: "Its clients lost their connections and reconnect elsewhere. Queues with their \
+                only copy there cannot be used until it is back; replicated queues continue while \
+                a majority of their replicas is online.",
+            needs: "The management API of any member. With SSH, rmqtop also shows why: the app is \
+                stopped, the service is down, it is starting, it keeps restarting, or it hangs.",
+            next: "If its host is silent, bring the host back first. Then start-node NODE if its \
+                service is down, or start-app NODE if only the app is stopped.",
+            origin: "RabbitMQ documentation, Clustering: node failure handling.",
+        },
+        Explanation {
+            id: "N2",
+            title: "a member is in maintenance mode",
+            means: "It accepts no new clients, and the leaders of replicated queues have moved \
+                away. Classic queues without mirrors stay on it; clients reach them through the \
+                other members. Until it is back, its replicas are not updated.",
+            needs: "The management API; before RabbitMQ 3.11.19 and 3.12.1 also SSH, because the \
+                API does not report it there.",
+            next: "revive NODE ends maintenance; so does a restart.",
+            origin: "RabbitMQ documentation, Upgrading: maintenance mode.",
+        },
+        Explanation {
+            id: "N4",
+            title: "a declared node runs but is not a member",
+            means: "Clients that reach it see a different broker: other queues, other messages, \
+                perhaps other users. It is critical if a load balancer sends clients to it.",
+            needs: "The management API of the node itself and of another member.",
+            next: "Take it out of the load balancers. Then join NODE if it is blank, or rejoin \
+                NODE if it still counts itself as a member; both delete its data.",
+            origin: "RabbitMQ documentation, Clustering: resetting and removing nodes.",
+        },
+        Explanation {
+            id: "N5",
+            title: "too few members are running to form a majority",
+            means: "Quorum queues and streams stop if most of their replicas are down. With Khepri \
+                nothing can be declared any more, and a member that starts waits for a majority.",
+            needs: "The management API of a member that runs, or the hosts over SSH if none does.",
+            next: "Start what can be started: start-cluster if all are down. If a member is lost \
+                for good, recover-lost-node starts the others without it.",
+            origin: "RabbitMQ documentation, Quorum Queues: availability; Metadata Store.",
+        },
+    ],
+};
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let nodes = model.nodes(now);
+    let mut found: Vec<Finding> = nodes
+        .iter()
+        .filter(|node| {
+            // Only peers can report on a node without a host; their silence is reported separately.
+            let is_asked = match node.host {
+                Some(host) => model.was_asked(SourceKind::Management, &host.name),
+                None => model.views(now).next().is_some(),
+            };
+            node.state != NodeState::Unknown || is_asked
+        })
+        .filter_map(|node| judge(model, node, now))
+        .collect();
+    found.extend(majority(model, &nodes, now));
+    found
+}
+
+fn judge(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> {
+    match node.state {
+        NodeState::Running if node.member == Some(false) => stranger(model, node, now),
+        NodeState::Running => maintenance(model, node, now),
+        NodeState::AppStopped
+        | NodeState::Down
+        | NodeState::Unreachable
+        | NodeState::NotRunning
+        | NodeState::Starting
+        | NodeState::Restarting
+        | NodeState::Hung
+        | NodeState::Unknown => Some(words::stopped(model, node, now)),
+    }
+}
+
+/// Maintenance is intended, but it still costs redundancy and is easily forgotten.
+fn maintenance(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> {
+    (node.draining == Some(true)).then(|| {
+        let who = if model.expected.nodes.contains(&node.name) {
+            "a run"
+        } else {
+            "somebody"
+        };
+        let title = format!("{} is drained: it accepts no clients", node.name);
+        let finding = Finding::new("N2", Severity::Warning, node.subject(), title)
+            .evidence(left_behind(model, node))
+            .causes([format!(
+                "{who} put it into maintenance mode; a restart ends that too"
+            )]);
+        words::answered(
+            model,
+            node,
+            now,
+            finding,
+            Remedy::for_subject(Runbook::Revive),
+        )
+    })
+}
+
+/// The classic queues that stay on it: only replicated queues can move their leaders.
+fn left_behind(model: &Model, node: &NodeView<'_>) -> Option<String> {
+    let page = model.queues.last()?;
+    let stays = page.rows.iter().filter(|row| {
+        let is_raft = matches!(row.queue_type, Some(QueueType::Quorum | QueueType::Stream));
+        !is_raft && row.leader.as_ref() == Some(&node.name)
+    });
+    let count = stays.count();
+    (count > 0).then(|| format!("classic queues that stay on it: {count}"))
+}
+
+/// N4: the node is declared and running, but the members do not list it. Clients sent there see a
+/// different broker.
+fn stranger(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> {
+    let name = &node.name;
+    let own = model.broker(&node.host?.name, now);
+    // A node that was never a member and one that left look the same.
+    let believes = own.is_some_and(|report| report.nodes.len() > 1);
+    let used = &node.known.served_by;
+    let (severity, title) = if used.is_empty() {
+        let title = format!("{name} runs, but is not a member of the cluster");
+        (Severity::Warning, title)
+    } else {
+        let title = format!(
+            "{name} is not a member of the cluster, but gets clients from {}",
+            and(used)
+        );
+        (Severity::Critical, title)
+    };
+    let (cause, runbook) = if believes {
+        let cause = "the other members have forgotten it, but it still counts itself as one of \
+            them";
+        (cause, Runbook::Rejoin)
+    } else {
+        let cause = "it either left, was reset, or never joined";
+        (cause, Runbook::Join)
+    };
+    let finding = Finding::new("N4", severity, node.subject(), title)
+        .evidence(["the other members do not list it".to_owned()])
+        .causes([cause]);
+    Some(words::answered(
+        model,
+        node,
+        now,
+        finding,
+        Remedy::for_subject(runbook),
+    ))
+}
+
+fn majority_title(away: &[&NodeView<'_>], all: usize) -> String {
+    // A member that is hung or out of reach may well be running.
+    let may_run =
+        |node: &&NodeView<'_>| matches!(node.state, NodeState::Hung | NodeState::Unreachable);
+    let [none, one, many] = if away.iter().any(may_run) {
+        ["answers", "does not answer", "do not answer"]
+    } else {
+        ["is running", "is not running", "are not running"]
+    };
+    match away.len() {
+        count if count == all => format!("none of the {all} members {none}"),
+        1 => format!("1 of {all} members {one}: no majority"),
+        count => format!("{count} of {all} members {many}: no majority"),
+    }
+}
+
+/// N5: the majority is lost. It is shown above the findings about individual members.
+fn majority(model: &Model, nodes: &[NodeView<'_>], now: Moment) -> Option<Finding> {
+    let members = nodes.iter().filter(|node| node.member != Some(false));
+    let (mut all, mut away) = (0_usize, Vec::new());
+    for node in members {
+        all += 1;
+        // A member that is unreachable only from here is still available to the others.
+        let only_from_here = node.state == NodeState::Unreachable && !node.known.up.is_empty();
+        if node.state.is_away() && !only_from_here {
+            away.push(node);
+        }
+    }
+    if all < 2 || away.len() * 2 < all {
+        return None;
+    }
+    let title = majority_title(&away, all);
+    let lines = away
+        .iter()
+        .map(|node| format!("{} is {}", node.name, node.state.words()));
+    let store = model.capability(now).store;
+    let is_khepri = store == Some(MetadataStore::Khepri);
+    let has_quorum = model.queues.last().is_some_and(|page| {
+        let is_quorum = |row: &crate::model::broker::QueueRow| {
+            row.queue_type == Some(QueueType::Quorum) || row.queue_type == Some(QueueType::Stream)
+        };
+        page.rows.iter().any(is_quorum)
+    });
+    let loses = [
+        is_khepri.then_some(
+            "the metadata store Khepri needs a majority: nothing can be declared, and a starting \
+             member waits for one",
+        ),
+        has_quorum.then_some("quorum queues and streams need a majority of their replicas"),
+    ];
+    let finding = Finding::new("N5", Severity::Critical, model.subject(), title)
+        .evidence(lines)
+        .evidence(loses.into_iter().flatten().map(str::to_owned))
+        .causes(["each of these members has a finding of its own"]);
+    let is_down = |node: &&&NodeView<'_>| {
+        let host = node.host.map(|host| &host.name);
+        node.state == NodeState::Down && host.is_some_and(|it| model.service(it, now).is_some())
+    };
+    let is_silent = |node: &&NodeView<'_>| node.state == NodeState::Unreachable;
+    Some(if away.iter().filter(is_down).count() == all {
+        finding.answered_by(Runbook::StartCluster)
+    } else if away.iter().any(is_silent) {
+        finding.causes([if away.len() == all {
+            "next: bring the silent hosts back; if one is lost for good, recover-lost-node starts \
+             the others without it"
+        } else {
+            "next: bring the silent hosts back"
+        }])
+    } else {
+        finding
+    })
+}

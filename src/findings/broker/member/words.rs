@@ -1,0 +1,481 @@
+//! Owns the text about a member that is down or in an unknown state: the title, the severity, the
+//! causes supported by evidence, what to check next, and the applicable runbook.
+
+use super::doubt::weighed;
+use super::{frozen, waits};
+use crate::action::Runbook;
+use crate::findings::Remedy;
+use crate::findings::{Finding, Root, Severity};
+use crate::model::Model;
+use crate::model::broker::MetadataStore;
+use crate::model::certificate::TlsFault;
+use crate::model::host::UnitState;
+use crate::model::inventory::{Access, ServiceNames};
+use crate::model::moment::Moment;
+use crate::model::name::ServiceName;
+use crate::model::node::{NodeState, NodeView, Response, Service, Silence, StateRule};
+use crate::model::observation::FailureKind;
+use crate::model::start::StartFault;
+use crate::model::text::Shown;
+use crate::model::words::and;
+use std::time::Duration;
+
+/// A start that takes longer than this is unusual.
+const USUAL_START: Duration = Duration::from_secs(120);
+
+/// A blank node starts faster than this.
+const BLANK_START: Duration = Duration::from_secs(20);
+
+/// N1.
+pub(super) fn stopped(model: &Model, node: &NodeView<'_>, now: Moment) -> Finding {
+    if let Some(host) = node
+        .host
+        .filter(|host| frozen::root(model, host, now).is_some())
+    {
+        return frozen::finding(node, &host.name);
+    }
+    let why = fault(node).map(|(fault, _)| waits::words(model, node, fault, now));
+    let why = why.or_else(|| waits::silently(model, node, now));
+    let (severity, title) = sentence(node, why.as_deref());
+    let finding = Finding::new("N1", severity, node.subject(), title)
+        .evidence(node.evidence.iter().cloned())
+        .causes(weighed(node, causes(model, node, now)));
+    let kind = node.known.door_fault.as_ref().map(|failure| failure.kind);
+    let is_login = kind.is_some_and(FailureKind::is_of_login);
+    // A wrong password affects every member, so it is one fault, not a fault of each member.
+    let finding = if is_login && matches!(node.rule, StateRule::Serves | StateRule::Undecided) {
+        finding.follows(Root::new("S1", model.subject()))
+    } else {
+        finding
+    };
+    match answer(node) {
+        Some(runbook) => answered(model, node, now, finding, runbook),
+        None => finding,
+    }
+}
+
+/// Names the runbook if it can run, or says why it cannot.
+pub(super) fn answered(
+    model: &Model,
+    node: &NodeView<'_>,
+    now: Moment,
+    finding: Finding,
+    runbook: Remedy,
+) -> Finding {
+    let reached = node.host.filter(|host| host.access != Access::None);
+    let fails = node
+        .host
+        .and_then(|host| model.services.get(&host.name))
+        .is_some_and(|reading| reading.failure().is_some());
+    match reached {
+        Some(host) if !fails || model.service(&host.name, now).is_some() => {
+            finding.answered_by(runbook)
+        }
+        Some(host) => {
+            let why = format!("{runbook} needs SSH to {}, which fails", host.name);
+            finding.causes([why])
+        }
+        None => finding.causes([format!("{runbook} needs SSH to its host")]),
+    }
+}
+
+/// `why` is the fault in the log of its latest start.
+fn sentence(node: &NodeView<'_>, why: Option<&str>) -> (Severity, String) {
+    let name = &node.name;
+    let host = node
+        .host
+        .map_or_else(|| name.short().to_owned(), |host| host.name.to_string());
+    let seen = &node.known;
+    let critical = |title| (Severity::Critical, title);
+    match node.state {
+        NodeState::Running => (Severity::Info, format!("{name} runs")),
+        NodeState::AppStopped => critical(format!("the app on {host} is stopped")),
+        NodeState::Down if node.member == Some(false) && seen.served_by.is_empty() => (
+            Severity::Warning,
+            format!("{name} is not a member of the cluster, and is down"),
+        ),
+        NodeState::Down => critical(format!("RabbitMQ is down on {host}, the host is up")),
+        NodeState::Unreachable if seen.up.is_empty() => {
+            critical(format!("the host {host} does not answer"))
+        }
+        NodeState::Unreachable => critical(format!(
+            "the host {host} does not answer from here; {} still {} {name} running",
+            and(&seen.up),
+            if seen.up.len() == 1 { "sees" } else { "see" }
+        )),
+        NodeState::NotRunning => {
+            let says = if seen.down.len() == 1 { "says" } else { "say" };
+            critical(format!(
+                "{name} is not running ({} {says} so)",
+                and(&seen.down)
+            ))
+        }
+        NodeState::Starting => starting(node, why),
+        NodeState::Restarting => {
+            let times = seen.service.as_ref().map_or(0, |service| service.restarts);
+            let times = match times {
+                0 => String::new(),
+                1 => ", once so far".to_owned(),
+                many => format!(", {many} times so far"),
+            };
+            let why = match why {
+                _ if is_forgotten(node) => ": no other member lists it".to_owned(),
+                Some(why) => format!(": {why}"),
+                None if is_first_restart(node) => {
+                    return critical(format!("RabbitMQ on {host} ended and is starting again"));
+                }
+                None => String::new(),
+            };
+            critical(format!(
+                "RabbitMQ on {host} crashes and is restarted{times}{why}"
+            ))
+        }
+        NodeState::Hung => critical(format!(
+            "{name} hangs: it accepts connections but does not answer"
+        )),
+        NodeState::Unknown => unknown(node, &host),
+    }
+}
+
+fn starting(node: &NodeView<'_>, why: Option<&str>) -> (Severity, String) {
+    let service = node.known.service.as_ref();
+    let since = service.and_then(|service| service.since);
+    let long = since.is_some_and(|since| since > USUAL_START);
+    let for_how_long = since.map_or_else(String::new, |since| {
+        format!(", for {} s so far", since.as_secs())
+    });
+    let still = service
+        .and_then(|service| service.life.as_ref()?.start_limit)
+        .zip(since)
+        .and_then(|(limit, since)| limit.checked_sub(since))
+        .map_or_else(String::new, |left| {
+            format!("; systemd gives up in {} s", left.as_secs())
+        });
+    let waits = match why {
+        _ if is_forgotten(node) => ": no other member lists it".to_owned(),
+        Some(why) => format!(": {why}"),
+        None => String::new(),
+    };
+    let severity = if long {
+        Severity::Critical
+    } else {
+        Severity::Warning
+    };
+    let title = format!("{} is starting{for_how_long}{waits}{still}", node.name);
+    (severity, title)
+}
+
+fn unknown(node: &NodeView<'_>, host: &str) -> (Severity, String) {
+    let name = &node.name;
+    let door = door(node, host);
+    if node.rule == StateRule::Serves {
+        let title = format!("{host} accepts clients, but {door}: the state of {name} is not known");
+        (Severity::Warning, title)
+    } else if node.rule == StateRule::Shunned {
+        let title = format!("no load balancer reaches {name}, and {door}");
+        (Severity::Critical, title)
+    } else if node.rule == StateRule::NothingAnswers {
+        let title = format!("no host answers this machine, including {host}");
+        (Severity::Unknown, title)
+    } else if node.rule == StateRule::Disputed {
+        let (up, down) = (&node.known.up, &node.known.down);
+        let title = format!(
+            "{} {} {name} running, {} {} not",
+            and(up),
+            if up.len() == 1 { "sees" } else { "see" },
+            and(down),
+            if down.len() == 1 { "does" } else { "do" },
+        );
+        (Severity::Unknown, title)
+    } else {
+        let title = format!("whether {name} runs is not known: {door}");
+        (Severity::Unknown, title)
+    }
+}
+
+/// The state of its management API, as the end of a sentence.
+fn door(node: &NodeView<'_>, host: &str) -> String {
+    let kind = node.known.door_fault.as_ref().map(|failure| failure.kind);
+    match (node.known.door, kind) {
+        (Response::Refused, _) => format!("nothing listens on the management port of {host}"),
+        (Response::Mute, _) => {
+            format!("the management API of {host} accepts connections but does not answer")
+        }
+        (Response::Silent, _) => format!("the management port of {host} does not answer"),
+        (_, Some(FailureKind::Tls)) => format!("TLS to the management API of {host} fails"),
+        (_, Some(FailureKind::Unauthorized)) => {
+            format!("the management API of {host} refuses the user or the password")
+        }
+        (_, Some(FailureKind::Forbidden)) => {
+            format!("the management API of {host} denies this user access")
+        }
+        (Response::Speaks, _) => format!("the management API of {host} gives no usable answer"),
+        (Response::OtherUsers, _) => {
+            format!("the management API of {host} refuses a login that other members accept")
+        }
+        (_, Some(FailureKind::Secret)) => {
+            format!("the management API of {host} needs a password")
+        }
+        (Response::Unknown, Some(_)) => format!("the management API of {host} cannot be asked"),
+        (Response::Unknown | Response::Open, _) => {
+            format!("the management API of {host} has not been asked recently")
+        }
+    }
+}
+
+/// Whether it is waiting for a cluster that no longer counts it as a member; on Khepri its log does
+/// not say so. A blank node would have finished starting by now.
+fn is_forgotten(node: &NodeView<'_>) -> bool {
+    let since = node
+        .known
+        .service
+        .as_ref()
+        .and_then(|service| service.since);
+    let waits = fault(node).is_none_or(|(fault, _)| fault.waits());
+    let is_starting = matches!(node.state, NodeState::Starting | NodeState::Restarting);
+    let long =
+        node.state == NodeState::Restarting || since.is_some_and(|since| since > BLANK_START);
+    is_starting && waits && long && node.member == Some(false)
+}
+
+/// The fault in the log of its latest start. A node logs that it is waiting for the others on every
+/// start, so that is not a fault if they are all running.
+fn fault<'n>(node: &'n NodeView<'_>) -> Option<(StartFault, &'n Shown)> {
+    let read = StartFault::read(&node.known.service.as_ref()?.log);
+    read.filter(|(fault, _)| !(fault.waits() && node.known.others_run))
+}
+
+/// Whether it exited once and is restarting, which needs no intervention.
+fn is_first_restart(node: &NodeView<'_>) -> bool {
+    let service = node.known.service.as_ref();
+    service.is_some_and(|service| service.boots() && service.restarts <= 1)
+}
+
+/// The causes supported by evidence, most certain first. If there are none, says so and suggests
+/// what to check next.
+fn causes(model: &Model, node: &NodeView<'_>, now: Moment) -> Vec<String> {
+    let host = node.host.map_or("its host", |host| host.name.as_str());
+    match node.state {
+        NodeState::Running => Vec::new(),
+        NodeState::AppStopped | NodeState::Down if node.member == Some(false) => {
+            vec!["it was forgotten, or never joined: the other members do not list it".to_owned()]
+        }
+        NodeState::AppStopped => paused(model, now).map_or_else(
+            || {
+                vec![format!(
+                    "cause not known; next: the end of the log of {} on {host}",
+                    node.name
+                )]
+            },
+            |why| vec![why],
+        ),
+        NodeState::Down => vec![down(node, host)],
+        NodeState::Unreachable => vec![unreachable(node, host)],
+        NodeState::NotRunning => vec![unseen(node, host)],
+        NodeState::Starting | NodeState::Restarting if is_forgotten(node) => vec![
+            "no other member lists it: it was forgotten or reset, and is waiting for a cluster it does \
+            not belong to"
+                .to_owned(),
+            StartFault::Forgotten.advice().to_owned(),
+        ],
+        NodeState::Starting | NodeState::Restarting => match fault(node) {
+            Some((fault, line)) => vec![
+                format!("{}: {line}", fault.words()),
+                fault.advice().to_owned(),
+            ],
+            None if node.state == NodeState::Starting => Vec::new(),
+            None => {
+                let life = node.known.service.as_ref().and_then(|it| it.life.as_ref());
+                let exit = life.and_then(|life| life.exit.as_ref());
+                let known = exit.map_or_else(
+                    || "cause not known".to_owned(),
+                    |exit| format!("its process {}", exit.words()),
+                );
+                let log = asks(node, ServiceNames::log_of);
+                vec![format!("{known}; next: {log} on {host}")]
+            }
+        },
+        NodeState::Hung => vec![
+            "cause not known: its process is overloaded, stopped, or waiting for its disk; only \
+            killing the process is sure to help"
+                .to_owned(),
+        ],
+        NodeState::Unknown => of_unknown(node, host),
+    }
+}
+
+/// The command that queries the node's service.
+fn asks(node: &NodeView<'_>, command: fn(&ServiceNames, &ServiceName) -> String) -> String {
+    let usual = ServiceNames::default();
+    let services = node.host.map_or(&usual, |host| &host.services);
+    command(services, &services.broker)
+}
+
+/// A member that sees no majority may stop its own app (`pause_minority`, Mnesia).
+fn paused(model: &Model, now: Moment) -> Option<String> {
+    let nodes = model.nodes(now);
+    let running = nodes
+        .iter()
+        .filter(|node| node.state == NodeState::Running)
+        .count();
+    let lost = running * 2 <= nodes.len();
+    let is_mnesia = model.capability(now).store == Some(MetadataStore::Mnesia);
+    (lost && is_mnesia).then(|| {
+        "no majority is running: with pause_minority a member then stops its own app, and starts \
+        it again when the others are back"
+            .to_owned()
+    })
+}
+
+/// The word for what runs the node: "service" or "container".
+fn noun(node: &NodeView<'_>) -> &'static str {
+    let service = node.known.service.as_ref();
+    service.map_or("service", Service::noun)
+}
+
+fn down(node: &NodeView<'_>, host: &str) -> String {
+    let service = node.known.service.as_ref();
+    if let Some((fault, line)) = fault(node)
+        && service.is_some_and(|service| service.unit == Some(UnitState::Failed))
+    {
+        return format!("{}: {line}", fault.words());
+    }
+    let life = service.and_then(|service| service.life.as_ref());
+    let result = life.map_or("", |life| life.result.raw());
+    let exit = life.and_then(|life| life.exit.as_ref());
+    // Container engines have no failed state; they report only how a container exited.
+    if let Some(exit) = exit.filter(|_| result != "success" && noun(node) == "container") {
+        let log = asks(node, ServiceNames::log_of);
+        return format!("its container {}; next: {log} on {host}", exit.words());
+    }
+    match service.and_then(|service| service.unit.as_ref()) {
+        Some(UnitState::Inactive) if matches!(result, "" | "success") => {
+            format!("its {} was stopped", noun(node))
+        }
+        Some(UnitState::Failed) if result == "start-limit-hit" => format!(
+            "it was started too often and systemd gave up; next: {} on {host}",
+            asks(node, ServiceNames::log_of)
+        ),
+        Some(UnitState::Failed) => {
+            let how = exit.map_or_else(|| result.to_owned(), |exit| format!("it {}", exit.words()));
+            format!("its service failed: {how}")
+        }
+        Some(UnitState::Deactivating) => format!("its {} is being stopped", noun(node)),
+        Some(_) | None => format!(
+            "cause not known; next: {} on {host}",
+            asks(node, ServiceNames::status_of)
+        ),
+    }
+}
+
+fn unreachable(node: &NodeView<'_>, host: &str) -> String {
+    let seen = &node.known;
+    if !seen.down.is_empty() {
+        format!("{host} is down, or also cut off from the other members")
+    } else if !seen.up.is_empty() {
+        format!("{host} went down a moment ago, or only the network path from here is cut")
+    } else {
+        format!("{host} is down, or the network path from here is cut")
+    }
+}
+
+fn unseen(node: &NodeView<'_>, host: &str) -> String {
+    let why = match &node.known.no_service {
+        _ if node.known.host.is_none() => {
+            return "cause not known: its host is not declared; next: read its log, or ask \
+                    whoever runs it"
+                .to_owned();
+        }
+        Some(failure) if failure.kind == FailureKind::NotConfigured => {
+            format!("no SSH is configured for {host}")
+        }
+        Some(failure) => format!("SSH: {failure}"),
+        None => "what its host reports does not explain it".to_owned(),
+    };
+    format!(
+        "cause not known: {why}; next: {} on {host}",
+        asks(node, ServiceNames::status_of)
+    )
+}
+
+fn of_unknown(node: &NodeView<'_>, host: &str) -> Vec<String> {
+    let kind = node.known.door_fault.as_ref().map(|failure| failure.kind);
+    let line = match (node.known.door, kind) {
+        _ if node.known.silence == Silence::Everything => {
+            "either this machine is cut off, or all hosts are down".to_owned()
+        }
+        (Response::Refused, _)
+            if node.known.by_host(Service::takes_clients) || !node.known.served_by.is_empty() =>
+        {
+            "the plugin rabbitmq_management is off there, or listens on a port other than the \
+             configured `port`"
+                .to_owned()
+        }
+        (Response::Refused, _) => {
+            let usual = ServiceNames::default();
+            let services = node.host.map_or(&usual, |host| &host.services);
+            let status = services.tool("rabbitmqctl status");
+            format!(
+                "RabbitMQ is not running there, its app is stopped, or its plugin rabbitmq_management is \
+                off; next: {status} on {host}"
+            )
+        }
+        (_, Some(FailureKind::Tls)) => {
+            let said = node
+                .known
+                .door_fault
+                .as_ref()
+                .map_or("", |it| it.message.as_str());
+            TlsFault::of(said).cause().to_owned()
+        }
+        (_, Some(FailureKind::Forbidden)) => {
+            "the configured user lacks the tag `monitoring`".to_owned()
+        }
+        (_, Some(FailureKind::Unauthorized)) => {
+            "the configured user or password is wrong".to_owned()
+        }
+        _ => return Vec::new(),
+    };
+    vec![line]
+}
+
+/// The runbook that applies to the node's state.
+fn answer(node: &NodeView<'_>) -> Option<Remedy> {
+    let fault = fault(node).map(|(fault, _)| fault);
+    let runbook = match node.state {
+        NodeState::Starting | NodeState::Restarting if is_forgotten(node) => Some(Runbook::Rejoin),
+        // The other members would reject its data at every start.
+        NodeState::AppStopped | NodeState::Down if node.member == Some(false) => {
+            Some(Runbook::Rejoin)
+        }
+        NodeState::AppStopped => Some(Runbook::StartApp),
+        NodeState::Down => {
+            let service = node.known.service.as_ref();
+            let unit = service.and_then(|service| service.unit.as_ref());
+            match unit {
+                Some(UnitState::Failed) => {
+                    fault.and_then(Runbook::fixing).or(Some(Runbook::StartNode))
+                }
+                Some(UnitState::Inactive) => Some(Runbook::StartNode),
+                Some(_) | None => None,
+            }
+        }
+        // A node with the wrong cookie must be stopped before it gets the cluster's cookie.
+        NodeState::Restarting | NodeState::Starting if fault == Some(StartFault::Cookie) => {
+            Some(Runbook::StopNode)
+        }
+        NodeState::Restarting => match fault {
+            Some(fault) if fault.waits() => None,
+            Some(fault) => Runbook::fixing(fault).or(Some(Runbook::StopNode)),
+            None if is_first_restart(node) => None,
+            None => Some(Runbook::StopNode),
+        },
+        NodeState::Starting => fault.and_then(Runbook::fixing),
+        NodeState::Hung => return Some(Remedy::for_subject(Runbook::StopNode).with("--kill")),
+        NodeState::Running
+        | NodeState::Unreachable
+        | NodeState::NotRunning
+        | NodeState::Unknown => None,
+    };
+    runbook.map(Remedy::for_subject)
+}

@@ -1,0 +1,96 @@
+//! Owns what should be the same everywhere: N6 (the members run different releases) and N9 (the
+//! hosts' clocks differ).
+
+use crate::findings::{Check, Explanation, Finding, Severity};
+use crate::model::Model;
+use crate::model::moment::Moment;
+use crate::model::name::NodeName;
+use crate::model::node::NodeState;
+use crate::model::observation::SourceKind;
+use crate::model::source::machine::CLOCK_SLACK;
+use crate::model::words::and;
+use std::collections::BTreeMap;
+
+pub(in crate::findings) const CHECK: Check = Check {
+    look: check,
+    reads: &[SourceKind::Management, SourceKind::Machine],
+    finds: &[
+        Explanation {
+            id: "N6",
+            title: "the members run different releases",
+            means: "Clients notice nothing. New features stay off, and some statistics may be \
+                missing, until all members run the same release.",
+            needs: "The management API of every member.",
+            next: "Finish the upgrade, one member at a time (drain NODE, new package, restart-node \
+                NODE). Enable the feature flags afterwards: a later upgrade needs them.",
+            origin: "RabbitMQ documentation, Upgrading: rolling upgrades; Feature Flags.",
+        },
+        Explanation {
+            id: "N9",
+            title: "the hosts' clocks differ",
+            means: "Logs and statistics of the hosts do not line up, and messages may expire early or \
+                late when a queue's leader moves.",
+            needs: "SSH to two hosts or more. Their clocks are read while the Hosts pane is shown.",
+            next: "Look at `timedatectl` on the hosts, and set up NTP.",
+            origin: "An operating rule: logs and expiry times need agreeing clocks.",
+        },
+    ],
+};
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let found = [releases(model, now), clocks(model, now)];
+    found.into_iter().flatten().collect()
+}
+
+/// N9. It compares the hosts with each other: the clock of this machine may be the wrong one.
+fn clocks(model: &Model, now: Moment) -> Option<Finding> {
+    let hosts = model.inventory.machines().map(|host| &host.name);
+    let offsets = hosts.filter_map(|host| Some((model.clock_ahead(host, now)?, host)));
+    let offsets: Vec<_> = offsets.collect();
+    let ((least, late), (most, early)) = (offsets.iter().min()?, offsets.iter().max()?);
+    let apart = most.abs_diff(*least);
+    // A host that answers slowly seems to be behind by that much.
+    let delay = model.source(SourceKind::Machine, late)?.took.as_secs();
+    if apart <= CLOCK_SLACK + delay {
+        return None;
+    }
+    let title = format!("the clock of {early} is {apart} s ahead of that of {late}");
+    let each = offsets
+        .iter()
+        .map(|(ahead, host)| format!("{host} {ahead:+} s"));
+    let finding = Finding::new("N9", Severity::Info, model.subject(), title);
+    let finding = finding.evidence([format!("compared with this machine: {}", and(each))]);
+    Some(finding.causes([format!(
+        "cause not known; next: `timedatectl` on {early} and {late}"
+    )]))
+}
+
+/// N6.
+fn releases(model: &Model, now: Moment) -> Option<Finding> {
+    let mut releases: BTreeMap<String, Vec<NodeName>> = BTreeMap::new();
+    for view in model.nodes(now) {
+        let is_member = view.state == NodeState::Running && view.member != Some(false);
+        // A member's last known release may be out of date.
+        let version = view.stats.and_then(|stats| stats.version.as_ref());
+        if let Some(version) = version.filter(|_| is_member) {
+            let release = version.to_string();
+            releases.entry(release).or_default().push(view.name);
+        }
+    }
+    if releases.len() < 2 {
+        return None;
+    }
+    let title = format!(
+        "the members run different releases: {}",
+        and(releases.keys())
+    );
+    let lines = releases
+        .iter()
+        .map(|(release, nodes)| format!("{release}: {}", and(nodes)));
+    let finding = Finding::new("N6", Severity::Info, model.subject(), title).evidence(lines);
+    Some(finding.causes([
+        "an upgrade is under way, or was not finished: new features stay off until all run the \
+         same",
+        "next: upgrade the others, then `rabbitmqctl enable_feature_flag all`",
+    ]))
+}

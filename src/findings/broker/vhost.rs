@@ -1,0 +1,63 @@
+//! Owns Q6: a member runs, but one of its virtual hosts does not.
+
+use crate::findings::{Cause, Check, Explanation, Finding, Root, Severity};
+use crate::model::Model;
+use crate::model::moment::Moment;
+use crate::model::name::{NodeName, VhostName};
+use crate::model::node::NodeState;
+use crate::model::observation::SourceKind;
+use crate::model::subject::Subject;
+use crate::model::words::some;
+
+pub(in crate::findings) const CHECK: Check = Check {
+    look: check,
+    reads: &[SourceKind::VirtualHosts],
+    finds: &[Explanation {
+        id: "Q6",
+        title: "a virtual host is stopped on a member",
+        means: "This member refuses the clients of that virtual host, and its queues there are \
+                stopped. Load balancers do not notice, and keep sending clients to it.",
+        needs: "The management API of the member itself.",
+        next: "Its log says why; then `rabbitmqctl restart_vhost -p NAME` on its host.",
+        origin: "RabbitMQ documentation, Monitoring: check_virtual_hosts.",
+    }],
+};
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let found = model.inventory.nodes().filter_map(|(host, node)| {
+        let title = match down_on(model, node, now) {
+            [] => return None,
+            [one] => format!("the virtual host {one} is stopped on {node}"),
+            several => format!("the virtual hosts {} are stopped on {node}", some(several)),
+        };
+        let cause = Cause::suspected(
+            "its message store crashed too often, or could not be recovered",
+            "the log of the member shows no crash",
+        );
+        let restart = host.services.tool("rabbitmqctl restart_vhost -p NAME");
+        let next = format!("next: {restart} on {}", host.name);
+        let finding = Finding::new("Q6", Severity::Critical, Subject::Node(node.clone()), title);
+        Some(finding.causes([cause, next.into()]))
+    });
+    found.collect()
+}
+
+/// The virtual hosts that are stopped on a running member.
+pub(in crate::findings) fn down_on<'m>(
+    model: &'m Model,
+    node: &NodeName,
+    now: Moment,
+) -> &'m [VhostName] {
+    let host = model.inventory.host_of(node);
+    let kind = SourceKind::VirtualHosts;
+    let down = host.and_then(|host| Model::current(&model.vhosts_down, &host.name, kind, now));
+    match down {
+        Some(down) if !down.is_empty() && model.node(node, now).state == NodeState::Running => down,
+        Some(_) | None => &[],
+    }
+}
+
+/// Q6 on this member.
+pub(in crate::findings) fn root(node: &NodeName) -> Root {
+    Root::new("Q6", Subject::Node(node.clone()))
+}

@@ -1,0 +1,9 @@
+//! The findings about the path of clients: the VIP, HAProxy, its servers, and the canary.
+
+pub(super) mod balancer;
+pub(super) mod canary;
+pub(super) mod clients;
+pub(super) mod missing_server;
+pub(super) mod server;
+pub(super) mod vip;
+pub(super) mod vrrp_advert;

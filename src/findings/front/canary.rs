@@ -1,0 +1,390 @@
+//! Owns the findings of the canary, which connects like a client: D19 (connections through the VIP
+//! fail), D20 (connections through a load balancer fail) and S6 (the canary's own login is wrong).
+//! `certificate` adds S7 and S8, `trip` S9, and `limit` S11.
+//! A handshake that is stale or was never tried proves nothing.
+
+mod certificate;
+mod limit;
+mod trip;
+
+use super::balancer;
+use crate::findings::broker::vhost;
+use crate::findings::{Cause, Check, Explanation, Finding, Root, Severity};
+use crate::model::Model;
+use crate::model::balancer::Entrance;
+use crate::model::canary::{CanaryPath, Greeting};
+use crate::model::inventory::HostEntry;
+use crate::model::moment::Moment;
+use crate::model::name::HostName;
+use crate::model::node::Liveness;
+use crate::model::observation::{FailureKind, SourceFailure, SourceId, SourceKind};
+use crate::model::subject::Subject;
+use crate::model::vip::{VipVerdict, VipView};
+use crate::model::words::{and, some};
+use std::collections::{BTreeMap, BTreeSet};
+
+pub(in crate::findings) const CHECK: Check = Check {
+    look: check,
+    reads: &[SourceKind::Canary, SourceKind::DirectCanary],
+    finds: &[
+        Explanation {
+            id: "D19",
+            title: "clients cannot connect through the VIP, though direct connections work",
+            means: "Clients that use the VIP cannot connect. HAProxy or the brokers would serve \
+                them at their own addresses, so the fault is on the path to the VIP.",
+            needs: "The canary (`[clusters.NAME.canary]`): AMQP handshakes through the VIP and \
+                bypassing it.",
+            next: "On a client's machine, look up the VIP's MAC address (ip neigh) and compare it \
+                with the holder's. A router or client may have cached the previous holder: \
+                vip-move sends new announcements.",
+            origin: "RFC 5798, 8.1: the VIP depends on ARP; the canary compares the paths.",
+        },
+        Explanation {
+            id: "D20",
+            title: "clients cannot connect through a load balancer, though a broker answers",
+            means: "Clients of this load balancer cannot connect, though a broker would serve \
+                them. If it does not hold the VIP, they will notice only after a failover.",
+            needs: "The canary (`[clusters.NAME.canary]`): AMQP handshakes through the load \
+                balancer and with the brokers.",
+            next: "Look at its frontend and servers in the HAProxy pane: maxconn, bind, and \
+                whether a server is left. The finding says how the connection failed.",
+            origin: "HAProxy configuration manual: bind, maxconn; the canary compares the paths.",
+        },
+        Explanation {
+            id: "S6",
+            title: "the canary itself cannot log in",
+            means: "Clients notice nothing: only the canary's own login, virtual host or TLS is \
+                wrong. Until it is corrected, nothing tests whether clients can connect.",
+            needs: "The canary (`[clusters.NAME.canary]`).",
+            next: "Compare its user, password and virtual host with the broker's (rabbitmqctl \
+                authenticate_user, list_user_permissions), and `tls_name` with the certificate.",
+            origin: "RabbitMQ documentation, Access Control.",
+        },
+        certificate::LAPSED,
+        certificate::EXPIRING,
+        trip::STUCK,
+        limit::REACHED,
+    ],
+};
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let balancers = model.inventory.balancers();
+    let mut found: Vec<Finding> = balancers
+        .filter_map(|(host, _)| at_balancer(model, host, now))
+        .collect();
+    let vips = model.vips(now);
+    found.extend(vips.iter().filter_map(|vip| at_vip(model, vip, now)));
+    found.extend(unfit(model, now).or_else(|| trip::denied(model, now)));
+    found.extend(limit::reached(model, now));
+    found.extend(trip::stuck(model, now));
+    found.extend(certificate::lapsed(model, now));
+    found.extend(certificate::expiring(model, now));
+    found
+}
+
+/// Whether S1 can skip this source's failure: a finding in this file already reports it, clients
+/// can connect anyway, or it is stale.
+pub(in crate::findings) fn tells(model: &Model, source: &SourceId, now: Moment) -> bool {
+    let Some(way) = CanaryPath::of(source, &model.inventory) else {
+        return false;
+    };
+    match model.greeting(&way, now) {
+        None | Some(Greeting::Served(_) | Greeting::Unfit(_)) => true,
+        // A firewall may let only the load balancers reach the brokers, and the load balancers may
+        // listen only on the VIP.
+        Some(Greeting::Failed(_)) => {
+            answering(model, now).iter().any(|(other, _)| *other != way)
+                || certificate::lapsed(model, now).is_some()
+        }
+    }
+}
+
+/// Why the handshake on this path failed, unless the certificate is the reason.
+fn failure<'m>(model: &'m Model, way: &CanaryPath, now: Moment) -> Option<&'m SourceFailure> {
+    let Greeting::Failed(failure) = model.greeting(way, now)? else {
+        return None;
+    };
+    failure.lapse.is_none().then_some(failure)
+}
+
+/// Whether clients are served without the load balancer on `host`.
+fn is_spared(model: &Model, host: &HostName, now: Moment) -> bool {
+    let others = answering(model, now);
+    let mut others = others.iter().map(|(way, _)| way);
+    let vips = &model.inventory.vips;
+    if vips.is_empty() {
+        return others.any(|way| matches!(way, CanaryPath::Balancer(_)));
+    }
+    let served = others.filter(|way| matches!(way, CanaryPath::Vip(_)));
+    served.count() == vips.len() || model.carries_clients(host, now) == Some(false)
+}
+
+/// Describes the paths on which a broker answers.
+fn answering(model: &Model, now: Moment) -> Vec<(CanaryPath, String)> {
+    ways(model)
+        .filter(|(way, _)| model.greeting(way, now).is_some_and(Greeting::is_answered))
+        .collect()
+}
+
+/// Every path that clients can take.
+fn ways(model: &Model) -> impl Iterator<Item = (CanaryPath, String)> {
+    let inventory = &model.inventory;
+    let vips = inventory.vips.iter();
+    let vips = vips.map(|vip| (CanaryPath::Vip(*vip), format!("the VIP {vip}")));
+    let balancers = inventory.balancers().map(|(host, _)| {
+        let name = &host.name;
+        (
+            CanaryPath::Balancer(name.clone()),
+            format!("HAProxy on {name}"),
+        )
+    });
+    let nodes = inventory.nodes();
+    let nodes = nodes.map(|(host, node)| (CanaryPath::Broker(host.name.clone()), node.to_string()));
+    vips.chain(balancers).chain(nodes)
+}
+
+/// Where a broker answers, as evidence.
+fn elsewhere(others: &[(CanaryPath, String)]) -> String {
+    format!(
+        "a broker answers at {}",
+        and(others.iter().map(|(_, at)| at))
+    )
+}
+
+/// D19: no broker answers at the VIP, but one does at another address.
+fn at_vip(model: &Model, vip: &VipView, now: Moment) -> Option<Finding> {
+    let address = vip.address;
+    let own = CanaryPath::Vip(address);
+    let failure = failure(model, &own, now)?;
+    let mut others = answering(model, now);
+    others.retain(|(way, _)| !matches!(way, CanaryPath::Vip(_)));
+    if others.is_empty() {
+        return None;
+    }
+    // If the holder is unknown, it could be any load balancer.
+    let mut may_hold = model.inventory.balancers().map(|(host, _)| host);
+    let culprit = may_hold.find(|host| {
+        let holds = vip.holders.is_empty() || vip.is_held_on(&host.name, &model.inventory);
+        holds && at_balancer(model, host, now).is_some()
+    });
+    let root = match (culprit, vip.verdict) {
+        (Some(host), _) => Some(("D20", Subject::Balancer(host.name.clone()))),
+        (None, VipVerdict::None) => Some(("D6", Subject::Vip(address))),
+        (None, VipVerdict::Split) => Some(("D18", Subject::Vip(address))),
+        (None, VipVerdict::WrongHolder) => Some(("V2", Subject::Vip(address))),
+        (None, VipVerdict::Unknown) => Some(("V3", Subject::Vip(address))),
+        (None, VipVerdict::Ok | VipVerdict::NoStandby) => None,
+    };
+    let severity = if model.was_cut_once(&own) {
+        Severity::Warning
+    } else {
+        Severity::Critical
+    };
+    let title =
+        format!("clients cannot connect through the VIP {address}, though a broker answers");
+    let finding = Finding::new("D19", severity, Subject::Vip(address), title)
+        .evidence([failure.to_string(), elsewhere(&others)])
+        .follows(
+            root.map(|(id, subject)| Root::new(id, subject))
+                .or_else(|| by_member(model, &own, failure, now)),
+        );
+    Some(if culprit.is_none() {
+        finding.causes(causes_at_vip(vip, failure))
+    } else {
+        finding
+    })
+}
+
+fn causes_at_vip(vip: &VipView, failure: &SourceFailure) -> Vec<Cause> {
+    let address = vip.address;
+    if failure.kind == FailureKind::Refused {
+        return vec![format!(
+            "HAProxy does not listen there: compare its `bind` lines with {address} and `amqp_port`"
+        ).into()];
+    }
+    let holder = match vip.holders.as_slice() {
+        [] => "its holder".to_owned(),
+        holders => and(holders),
+    };
+    if !failure.kind.suggests_host_dead() {
+        return vec![
+            Cause::suspected(
+                format!("HAProxy on {holder} sent this client to a broker that does not answer"),
+                "the canary reaches every broker directly",
+            ),
+            Cause::suspected(
+                format!("another machine has the address {address}, too"),
+                format!("`arping {address}` gets replies from one MAC address only"),
+            ),
+        ];
+    }
+    vec![
+        Cause::suspected(
+            format!("packets for {address} do not reach {holder}: an old ARP entry, or a firewall"),
+            format!("HAProxy on {holder} logs this machine's connections to {address}"),
+        ),
+        format!("next: `ip neigh show {address}` here should name the MAC address of {holder}")
+            .into(),
+    ]
+}
+
+/// D20: no broker answers through this load balancer, but one does by another route.
+fn at_balancer(model: &Model, host: &HostEntry, now: Moment) -> Option<Finding> {
+    let name = &host.name;
+    let own = CanaryPath::Balancer(name.clone());
+    let failure = failure(model, &own, now)?;
+    let others = answering(model, now);
+    if others.is_empty() || (failure.kind == FailureKind::Refused && is_at_vip(model, host, now)) {
+        return None;
+    }
+    let severity = if is_spared(model, name, now) || model.was_cut_once(&own) {
+        Severity::Warning
+    } else {
+        Severity::Critical
+    };
+    let title =
+        format!("clients cannot connect through HAProxy on {name}, though a broker answers");
+    let finding = Finding::new("D20", severity, Subject::Balancer(name.clone()), title)
+        .evidence([failure.to_string(), elsewhere(&others)]);
+    let root = balancer::fault(model, host, now).or_else(|| {
+        let is_silent = model.liveness(name, now) == Liveness::Silent;
+        host.node.as_ref().filter(|_| is_silent).map(Root::member)
+    });
+    Some(match root {
+        Some(root) => finding.follows(root),
+        None => finding
+            .causes(cause_at_balancer(failure.kind))
+            .follows(by_member(model, &own, failure, now)),
+    })
+}
+
+/// The member that must have turned the canary away, though a load balancer still sends it clients.
+fn by_member(
+    model: &Model,
+    way: &CanaryPath,
+    failure: &SourceFailure,
+    now: Moment,
+) -> Option<Root> {
+    let nodes = model.nodes(now).into_iter();
+    let mut used = nodes.filter(|node| !node.known.served_by.is_empty());
+    used.find_map(|node| {
+        let is_closed = node.state.is_away() || node.draining == Some(true);
+        if is_closed && model.was_cut_once(way) {
+            return Some(Root::member(&node.name));
+        }
+        let is_stopped = failure.kind == FailureKind::Server
+            && !vhost::down_on(model, &node.name, now).is_empty();
+        is_stopped.then(|| vhost::root(&node.name))
+    })
+}
+
+/// Whether HAProxy may be listening only on a VIP (`bind <VIP>:5671`). Its frontend is open on some
+/// address, so a refusal on the host's own address proves nothing.
+fn is_at_vip(model: &Model, host: &HostEntry, now: Moment) -> bool {
+    let report = model.balancer(&host.name, now);
+    let is_open = report.is_some_and(|report| {
+        let backends = model.broker_backends(host, report).into_iter();
+        let mut entrances = backends.flat_map(|backend| report.entrances(backend.name.raw()));
+        entrances.any(|frontend| frontend.entrance() == Entrance::Open)
+    });
+    is_open && !model.inventory.vips.is_empty()
+}
+
+fn cause_at_balancer(kind: FailureKind) -> Option<Cause> {
+    let (words, wrong_if) = if kind == FailureKind::Refused {
+        (
+            "HAProxy does not listen there: compare its `bind` lines with `amqp_port`",
+            "`ss -ltn` on its host shows the port: then a firewall rejects clients",
+        )
+    } else if kind == FailureKind::Mute {
+        (
+            "new clients wait: the `maxconn` of HAProxy or of its servers is reached, or it hangs",
+            "its statistics answer, and show no queue and no limit reached",
+        )
+    } else if kind == FailureKind::Lost {
+        (
+            "HAProxy accepts clients and has no server to send them to",
+            "its log names a server for these connections",
+        )
+    } else if kind.suggests_host_dead() {
+        (
+            "the network or a firewall drops packets to its client port",
+            "tcpdump on its host shows that it answers them",
+        )
+    } else {
+        return None;
+    };
+    Some(Cause::suspected(words, wrong_if))
+}
+
+/// S6: the canary's own settings are wrong, which says nothing about clients.
+fn unfit(model: &Model, now: Moment) -> Option<Finding> {
+    let all: Vec<CanaryPath> = ways(model).map(|(way, _)| way).collect();
+    let failures: Vec<&SourceFailure> = all
+        .iter()
+        .filter_map(|way| match model.greeting(way, now)? {
+            Greeting::Unfit(failure) => Some(failure).filter(|it| !limit::is_reached(it)),
+            Greeting::Served(_) | Greeting::Failed(_) => None,
+        })
+        .collect();
+    let words = [
+        (
+            FailureKind::Unauthorized,
+            "the brokers refuse the canary's user or password",
+        ),
+        (
+            FailureKind::Forbidden,
+            "the canary's user has no access to its virtual host",
+        ),
+        (FailureKind::Tls, "TLS fails for the canary"),
+    ];
+    let has = |kind| failures.iter().any(|failure| failure.kind == kind);
+    let is_gone = |it: &&SourceFailure| {
+        it.kind == FailureKind::Forbidden && it.message.as_str().ends_with(" not found")
+    };
+    let is_gone = failures.iter().any(is_gone);
+    let title = match words.iter().find(|(kind, _)| has(*kind)) {
+        _ if is_gone => "the canary's virtual host does not exist",
+        Some((_, words)) => *words,
+        None if failures.is_empty() => return None,
+        None => "the canary cannot log in: its password or a file cannot be read",
+    };
+    // If no member is visible, report unknown instead of a warning, as the other checks do.
+    let severity = if crate::findings::is_blind(model, now) {
+        Severity::Unknown
+    } else {
+        Severity::Warning
+    };
+    let mut finding =
+        Finding::new("S6", severity, model.subject(), title).evidence(by_reason(&failures));
+    if is_gone {
+        finding
+            .impact
+            .push("if clients use it too, they cannot connect".to_owned());
+        return Some(finding.causes(["it was deleted, or the canary's `vhost` is misspelt"]));
+    }
+    Some(finding.causes([format!(
+        "`[clusters.{}.canary]` in your configuration does not match the brokers; clients use \
+         their own logins",
+        model.inventory.cluster
+    )]))
+}
+
+/// One line per failure reason, listing where it occurred.
+fn by_reason(failures: &[&SourceFailure]) -> Vec<String> {
+    let mut places: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for failure in failures {
+        let text = failure.message.as_str();
+        let (place, reason) = text.split_once(": ").unwrap_or(("", text));
+        places.entry(reason).or_default().insert(place);
+    }
+    let line = |(reason, places): (&str, BTreeSet<&str>)| {
+        let places = some(places.into_iter().filter(|place| !place.is_empty()));
+        if places.is_empty() {
+            reason.to_owned()
+        } else {
+            format!("{places}: {reason}")
+        }
+    };
+    places.into_iter().map(line).collect()
+}

@@ -1,0 +1,42 @@
+//! Owns D17: keepalived advertises a priority that its file does not give it.
+
+use crate::action::Runbook;
+use crate::findings::{Cause, Check, Explanation, Finding, Severity};
+use crate::model::Model;
+use crate::model::moment::Moment;
+use crate::model::observation::SourceKind;
+use crate::model::subject::Subject;
+
+pub(in crate::findings) const CHECK: Check = Check {
+    look: check,
+    reads: &[SourceKind::Adverts, SourceKind::Keepalived],
+    finds: &[Explanation {
+        id: "D17",
+        title: "keepalived advertises another priority than its file gives",
+        means: "Clients notice nothing now. But the VIP may not move as the files say, and the next \
+                reload may move it.",
+        needs: "tcpdump and root on the holder. Adverts are captured while the VIP pane is shown, \
+                and by `lint`; never in read-only mode.",
+        next: "Check that the file says what you want, then reload keepalived.",
+        origin: "RFC 5798, 5.2.4: priority; keepalived.conf(5): weight.",
+    }],
+};
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let found = model.adverts.keys().filter_map(|host| {
+        let mut vips = model.inventory.vips.iter();
+        let title = vips.find_map(|vip| model.odd_priority(host, *vip, now))?;
+        let cause = Cause::suspected(
+            "the file was changed, and keepalived was not reloaded",
+            "keepalived started after the file's last change: then it reads another file",
+        );
+        let finding = Finding::new("D17", Severity::Warning, Subject::Host(host.clone()), title);
+        let reload = format!("{host} keepalived reload");
+        Some(
+            finding
+                .causes([cause])
+                .answered_with(Runbook::Service, reload),
+        )
+    });
+    found.collect()
+}

@@ -1,0 +1,10 @@
+//! The path of clients to the brokers: the VIP, keepalived, HAProxy, and the canary that tries it.
+
+pub mod canary;
+pub mod certificate;
+pub mod haproxy_state;
+pub mod haproxy_stats;
+pub mod reachability;
+pub mod server_mapping;
+pub mod vip;
+pub mod vrrp;

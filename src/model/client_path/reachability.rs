@@ -1,0 +1,362 @@
+//! Owns whether clients can connect, now or without something: through which host, and how many
+//! brokers are left behind it.
+
+use crate::model::Model;
+use crate::model::balancer::{Backend, BalancerReport, Entrance, ServerRow};
+use crate::model::canary::{CanaryPath, Greeting};
+use crate::model::front::BalancerState;
+use crate::model::inventory::HostEntry;
+use crate::model::moment::Moment;
+use crate::model::name::{HostName, NodeName};
+use crate::model::node::NodeState;
+use crate::model::subject::Subject;
+use crate::model::vip::VipVerdict;
+use crate::model::vip::takeover::{Failing, Takeover};
+use std::collections::BTreeSet;
+use std::fmt;
+use std::net::IpAddr;
+
+/// The things assumed missing in a what-if; none by default.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Without {
+    /// Brokers.
+    pub nodes: BTreeSet<NodeName>,
+    /// Hosts whose HAProxy is missing.
+    pub balancers: BTreeSet<HostName>,
+    /// Whole hosts, with everything on them.
+    pub hosts: BTreeSet<HostName>,
+    /// A server of the load balancers.
+    pub server: Option<Subject>,
+    /// A virtual address.
+    pub vip: Option<IpAddr>,
+}
+
+/// Whether clients can connect at one entry point.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Reach {
+    /// Clients can connect; the text says how.
+    Open(String),
+    /// Clients cannot connect; the text says why.
+    Shut(String),
+    /// Unknown; the text says why.
+    Unknown(String),
+}
+
+impl Reach {
+    /// Adds the name of the entry point.
+    fn at(self, door: &str) -> Self {
+        let named = |words: String| {
+            if words.contains(door) {
+                words
+            } else {
+                format!("{door}: {words}")
+            }
+        };
+        match self {
+            Self::Open(how) => Self::Open(named(how)),
+            Self::Shut(why) => Self::Shut(named(why)),
+            Self::Unknown(why) => Self::Unknown(named(why)),
+        }
+    }
+}
+
+impl fmt::Display for Reach {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Open(how) => write!(f, "clients can connect: {how}"),
+            Self::Shut(why) => write!(f, "clients cannot connect: {why}"),
+            Self::Unknown(why) => write!(f, "whether clients can connect is not known: {why}"),
+        }
+    }
+}
+
+impl Without {
+    /// Everything lost with `thing`; for a host, everything on its machine.
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "nobody connects through anything else"
+    )]
+    pub fn thing(model: &Model, thing: &Subject) -> Self {
+        let mut without = Self::default();
+        match thing {
+            Subject::Host(host) => {
+                let all = &model.inventory.hosts;
+                let machine = model.inventory.host(host).map(|entry| &entry.machine);
+                for entry in all.iter().filter(|entry| Some(&entry.machine) == machine) {
+                    without.hosts.insert(entry.name.clone());
+                    without.nodes.extend(entry.node.clone());
+                    let balancer = entry.balancer.as_ref().map(|_| entry.name.clone());
+                    without.balancers.extend(balancer);
+                }
+            }
+            Subject::Node(node) => {
+                without.nodes.insert(node.clone());
+            }
+            Subject::Balancer(host) => {
+                without.balancers.insert(host.clone());
+            }
+            Subject::Server { .. } => without.server = Some(thing.clone()),
+            Subject::Vip(address) => without.vip = Some(*address),
+            _ => {}
+        }
+        without
+    }
+
+    /// Whether no client gets through this server. HAProxy may not have noticed yet that its broker
+    /// is down.
+    fn lacks(
+        &self,
+        model: &Model,
+        on: &HostName,
+        backend: &Backend,
+        server: &ServerRow,
+        now: Moment,
+    ) -> bool {
+        let behind = model.member_behind(on, server);
+        let subject = Subject::Server {
+            balancer: Some(on.clone()),
+            backend: Some(backend.name.clone()),
+            name: server.name.clone(),
+        };
+        let is_away = |node| {
+            let view = model.node(node, now);
+            // A broker that is only unreachable from here may still serve the load balancers.
+            let is_lost = view.state != NodeState::Unreachable || view.known.served_by.is_empty();
+            self.nodes.contains(node) || (view.state.is_away() && is_lost)
+        };
+        behind.is_some_and(|(node, _)| is_away(node))
+            || self.server.as_ref().is_some_and(|it| it.is_about(&subject))
+    }
+}
+
+impl Model {
+    /// Whether clients could connect without these things: at each VIP; without VIPs at any
+    /// load balancer; without load balancers at any broker.
+    pub fn reach(&self, without: &Without, now: Moment) -> Vec<Reach> {
+        if !self.inventory.vips.is_empty() {
+            let vips = self.inventory.vips.iter();
+            let doors = vips.map(|vip| {
+                let proof = self.proof(*vip, without, now);
+                let door = proof.unwrap_or_else(|| self.at_vip(*vip, without, now));
+                if self.inventory.vips.len() > 1 {
+                    door.at(&vip.to_string())
+                } else {
+                    door
+                }
+            });
+            return doors.collect();
+        }
+        let balancers = self.inventory.balancers();
+        let doors: Vec<Reach> = balancers
+            .map(|(host, _)| self.at_balancer(host, without, now))
+            .collect();
+        if doors.is_empty() {
+            return vec![self.at_brokers(without, now)];
+        }
+        // One working entry point is enough.
+        let is_open = |door: &Reach| matches!(door, Reach::Open(_));
+        let (open, others): (Vec<_>, Vec<_>) = doors.into_iter().partition(is_open);
+        if open.is_empty() { others } else { open }
+    }
+
+    /// The canary's result at a VIP, if nothing is assumed missing.
+    fn proof(&self, vip: IpAddr, without: &Without, now: Moment) -> Option<Reach> {
+        if *without != Without::default() {
+            return None;
+        }
+        let way = CanaryPath::Vip(vip);
+        match self.greeting(&way, now)? {
+            Greeting::Served(_) => Some(Reach::Open(format!("a broker answers at {vip}"))),
+            Greeting::Failed(failure) if !self.was_cut_once(&way) => {
+                Some(Reach::Shut(failure.to_string()))
+            }
+            Greeting::Failed(_) | Greeting::Unfit(_) => None,
+        }
+    }
+
+    fn at_vip(&self, address: IpAddr, without: &Without, now: Moment) -> Reach {
+        if without.vip == Some(address) {
+            return Reach::Shut(format!("no host has {address}"));
+        }
+        let view = self.vip(address, now);
+        let Some(holder) = view.holders.first() else {
+            return if view.verdict == VipVerdict::None {
+                Reach::Shut(format!("no host holds {address}"))
+            } else {
+                self.at_unseen_vip(address, without, now)
+            };
+        };
+        let on_it = |hosts: &BTreeSet<HostName>| {
+            hosts
+                .iter()
+                .any(|host| self.inventory.speaker(host) == holder)
+        };
+        let failing = if on_it(&without.hosts) {
+            Failing::Host
+        } else if on_it(&without.balancers) {
+            Failing::Haproxy
+        } else {
+            return self.at_holder(address, holder, without, now);
+        };
+        match self.takeover(holder, address, failing, now) {
+            Takeover::By(next, within) => {
+                let moved = format!(
+                    "{next} takes {address} within {:.1} s",
+                    within.as_secs_f64()
+                );
+                match self.at_holder(address, &next, without, now) {
+                    Reach::Open(how) => Reach::Open(format!("{moved}; {how}")),
+                    Reach::Shut(why) => Reach::Shut(format!("{moved}, but {why}")),
+                    Reach::Unknown(why) => Reach::Unknown(format!("{moved}; {why}")),
+                }
+            }
+            Takeover::Never(why) if failing == Failing::Host => {
+                Reach::Shut(format!("nobody takes {address}: {why}"))
+            }
+            Takeover::Never(why) => Reach::Shut(format!("{address} stays on {holder}: {why}")),
+            Takeover::Unknown(why) => {
+                Reach::Unknown(format!("who would take {address} is not known: {why}"))
+            }
+        }
+    }
+
+    /// Whether clients can connect at a VIP whose holder is unknown; this machine may have tested
+    /// it.
+    fn at_unseen_vip(&self, address: IpAddr, without: &Without, now: Moment) -> Reach {
+        let is_open = self
+            .vip_is_open(now)
+            .filter(|_| *without == Without::default());
+        if is_open == Some(false) {
+            return Reach::Shut(format!("{address} accepts no connections"));
+        }
+        // HAProxy accepts connections even if it has no broker left.
+        let balancers = self.inventory.balancers();
+        let doors: Vec<Reach> = balancers
+            .map(|(host, _)| self.at_balancer(host, without, now))
+            .collect();
+        // A host that does not answer here may still answer its clients.
+        let is_seen = |(host, _)| self.balancer_state(host, now) != BalancerState::Unreachable;
+        let are_shut = !doors.is_empty() && doors.iter().all(|door| matches!(door, Reach::Shut(_)));
+        if are_shut && self.inventory.balancers().all(is_seen) {
+            return Reach::Shut("no load balancer can serve them".to_owned());
+        }
+        let has_brokers = doors.iter().all(|door| matches!(door, Reach::Open(_)));
+        if is_open == Some(true) && has_brokers {
+            Reach::Open(format!("{address} accepts connections"))
+        } else {
+            Reach::Unknown(format!("who holds {address} is not known"))
+        }
+    }
+
+    /// Whether clients can connect at a VIP on this host: through its HAProxy, or else directly to
+    /// its broker.
+    fn at_holder(
+        &self,
+        address: IpAddr,
+        holder: &HostName,
+        without: &Without,
+        now: Moment,
+    ) -> Reach {
+        let is_here = |host: &&HostEntry| self.inventory.speaker(&host.name) == holder;
+        let mut balancers = self.inventory.balancers().map(|(host, _)| host);
+        if let Some(host) = balancers.find(is_here) {
+            return self.at_balancer(host, without, now);
+        }
+        let nodes = self.inventory.nodes();
+        let node = nodes
+            .filter(|(host, _)| is_here(host))
+            .map(|(_, node)| node)
+            .next();
+        let Some(node) = node else {
+            return Reach::Unknown(format!(
+                "what listens at {address} on {holder} is not known"
+            ));
+        };
+        if !without.nodes.contains(node) && self.node(node, now).state == NodeState::Running {
+            Reach::Open(format!("{address} leads to {node}"))
+        } else {
+            Reach::Shut(format!("{address} leads to {node}, which is not running"))
+        }
+    }
+
+    pub(in crate::model) fn at_balancer(
+        &self,
+        host: &HostEntry,
+        without: &Without,
+        now: Moment,
+    ) -> Reach {
+        let name = &host.name;
+        if without.balancers.contains(name) {
+            return Reach::Shut(format!("HAProxy on {name} is not running"));
+        }
+        match self.balancer_state(host, now) {
+            BalancerState::Down => return Reach::Shut(format!("HAProxy on {name} is down")),
+            BalancerState::Unreachable => return Reach::Shut(format!("{name} does not answer")),
+            BalancerState::Up | BalancerState::Unknown => {}
+        }
+        let Some(report) = self.balancer(name, now) else {
+            if self.balancer_hangs(name, now) {
+                return Reach::Shut(format!("HAProxy on {name} hangs"));
+            }
+            return Reach::Unknown(format!("the statistics of HAProxy on {name} are not known"));
+        };
+        let backends = self.broker_backends(host, report);
+        let doors = backends
+            .iter()
+            .map(|backend| self.at_backend(name, report, backend, without, now));
+        let doors: Vec<Reach> = doors.collect();
+        let open = doors.iter().find(|door| matches!(door, Reach::Open(_)));
+        open.or_else(|| doors.first()).cloned().unwrap_or_else(|| {
+            Reach::Unknown(format!(
+                "HAProxy on {name} shows no backend for the brokers"
+            ))
+        })
+    }
+
+    fn at_backend(
+        &self,
+        on: &HostName,
+        report: &BalancerReport,
+        backend: &Backend,
+        without: &Without,
+        now: Moment,
+    ) -> Reach {
+        let entrances = report.entrances(backend.name.raw());
+        let shut = |door: &&crate::model::balancer::Frontend| {
+            matches!(door.entrance(), Entrance::Closed | Entrance::Full)
+        };
+        if !entrances.is_empty() && entrances.iter().all(shut) {
+            return Reach::Shut(format!("HAProxy on {on} accepts no clients"));
+        }
+        if report.full_at.is_some() || backend.is_full() {
+            return Reach::Shut(format!("HAProxy on {on} is full"));
+        }
+        let all = backend.servers.len();
+        let serves = |server: &&ServerRow| {
+            server.takes_clients() && !without.lacks(self, on, backend, server, now)
+        };
+        let usable = backend.servers.iter().filter(serves).count();
+        match usable {
+            0 if report.may_lack_servers(backend.name.raw()) => {
+                Reach::Unknown(format!("not all servers of HAProxy on {on} could be read"))
+            }
+            0 => Reach::Shut(format!("HAProxy on {on} has no broker left")),
+            _ => Reach::Open(format!("HAProxy on {on} has {usable} of {all} brokers")),
+        }
+    }
+
+    fn at_brokers(&self, without: &Without, now: Moment) -> Reach {
+        let nodes = self.nodes(now);
+        let left = nodes
+            .iter()
+            .filter(|view| view.state == NodeState::Running && !without.nodes.contains(&view.name));
+        match left.count() {
+            0 if nodes.iter().any(|view| view.state == NodeState::Unknown) => {
+                Reach::Unknown("the state of some nodes is not known".to_owned())
+            }
+            0 => Reach::Shut("no node runs".to_owned()),
+            1 => Reach::Open("1 node runs".to_owned()),
+            several => Reach::Open(format!("{several} nodes run")),
+        }
+    }
+}

@@ -1,0 +1,11 @@
+//! The members of the cluster: their state, alarms, partitions, releases, and what is on their disks.
+
+pub mod alarm;
+pub mod boot_faults;
+pub mod capability;
+pub mod data_directory;
+pub mod node;
+pub mod partition;
+pub mod refused_logins;
+pub mod shutdown;
+pub mod upgrade_paths;

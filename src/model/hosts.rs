@@ -1,0 +1,6 @@
+//! What the hosts report about themselves: addresses, services, firewalls, rights and logs.
+
+pub mod firewall;
+pub mod log;
+pub mod services;
+pub mod sudo;

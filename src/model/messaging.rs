@@ -1,0 +1,9 @@
+//! What the brokers hold: virtual hosts, queues, messages, policies and connections.
+
+pub mod connections;
+pub mod message;
+pub(crate) mod message_loss;
+pub mod policy;
+pub mod queue;
+pub mod resource;
+pub(crate) mod vhost;

@@ -1,0 +1,122 @@
+//! Owns the one model of what the broker does with messages: which it keeps, dead-letters, drops,
+//! duplicates or alters, with counts. Every runbook that moves, shows or deletes messages, or changes
+//! a policy, asks it; so does a move while it runs. Pure.
+//!
+//! The broker drops a message in these ways (the guides on queue length, TTL, dead lettering, quorum
+//! queues and streams; `rabbit_amqqueue_process`, `rabbit_fifo`, `rabbit_dead_letter`):
+//!
+//! | way | where it is judged |
+//! |---|---|
+//! | a length or byte limit, in each overflow mode | `forecast` |
+//! | the TTL of a queue or of a message; a queue that expires | `forecast`, `replay` |
+//! | a dead letter with no exchange, no route, a full queue, or a cycle ahead | `forecast`, `routes` |
+//! | the delivery limit of a quorum queue | `requeue` |
+//! | the end of at-least-once dead lettering while letters are held | `policy` |
+//! | the retention of a stream | `forecast`, `policy` |
+//! | a purge or a delete, which takes held and delayed messages too | `topology::Contents` |
+//! | a publish that is confirmed though it never reached its queue | `replay`, `room` |
+//! | a queue that is transient or deletes itself | `transfer` names it |
+
+mod forecast;
+pub(crate) mod policy;
+pub(crate) mod replay;
+pub(crate) mod requeue;
+pub(crate) mod room;
+mod routes;
+pub(crate) mod settings;
+#[cfg(test)]
+mod tests;
+pub(crate) mod topology;
+pub(crate) mod transfer;
+
+use crate::model::name::QueueName;
+use crate::model::words::count;
+use std::fmt;
+
+/// What becomes of some messages.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Fate {
+    /// They stay as they are.
+    Kept,
+    /// They exist afterwards, but differ.
+    Altered,
+    /// Another queue gets a copy.
+    Duplicated,
+    /// They leave their queue for another one that keeps them.
+    DeadLettered,
+    /// A full queue does not accept them, so they stay with their sender.
+    Rejected,
+    /// They cease to exist.
+    Dropped,
+    /// They may cease to exist.
+    Unknown,
+}
+
+impl Fate {
+    /// Whether messages are gone, or may be.
+    pub(crate) fn is_loss(self) -> bool {
+        matches!(self, Self::Dropped | Self::Unknown)
+    }
+}
+
+/// The messages of one queue that share a fate.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Share {
+    pub(crate) queue: QueueName,
+    pub(crate) fate: Fate,
+    /// At most this many; `None` if the broker has not counted them.
+    pub(crate) count: Option<u64>,
+    /// The setting of `queue` that decides it, as policies spell it.
+    pub(crate) key: Option<&'static str>,
+    /// Why, as a clause.
+    pub(crate) cause: String,
+}
+
+impl fmt::Display for Share {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let verb = match self.fate {
+            Fate::Kept | Fate::Altered | Fate::Duplicated => return f.write_str(&self.cause),
+            Fate::DeadLettered => "will be dead-lettered from",
+            Fate::Rejected => "will be rejected by",
+            Fate::Dropped => "will be dropped from",
+            Fate::Unknown => "may be dropped from",
+        };
+        let messages = self.count.map_or_else(
+            || "an unknown number of messages".to_owned(),
+            |number| count(number, "message"),
+        );
+        write!(f, "{messages} {verb} {}: {}", self.queue, self.cause)
+    }
+}
+
+/// What becomes of all messages that an action touches.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Outcome(pub(crate) Vec<Share>);
+
+impl Outcome {
+    /// The shares that are gone afterwards, or may be.
+    pub(crate) fn losses(&self) -> impl Iterator<Item = &Share> {
+        self.0.iter().filter(|share| share.fate.is_loss())
+    }
+
+    /// The shares that a limit pushes out or keeps out, and all losses: with any of them, messages
+    /// that are sent to a queue do not all stay there.
+    pub(crate) fn misfits(&self) -> impl Iterator<Item = &Share> {
+        self.0.iter().filter(|share| {
+            let is_overflow = share.key.is_some_and(|key| key.starts_with("max-length"));
+            share.fate.is_loss()
+                || (is_overflow && matches!(share.fate, Fate::DeadLettered | Fate::Rejected))
+        })
+    }
+
+    /// Adds a fact about `count` messages that loses none of them.
+    fn note(&mut self, queue: &QueueName, fate: Fate, count: Option<u64>, cause: String) {
+        self.0.push(Share {
+            queue: queue.clone(),
+            fate,
+            count,
+            key: None,
+            cause,
+        });
+    }
+}

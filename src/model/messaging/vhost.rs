@@ -1,0 +1,45 @@
+//! Owns the inventory of one virtual host: its queues with their arguments, its exchanges and its
+//! bindings. It is read only for a plan or a run that must know where messages go.
+
+use crate::model::name::QueueName;
+use crate::model::queue::report::QueueReport;
+use crate::model::queue::settings::Keys;
+use crate::model::text::Shown;
+use serde::{Deserialize, Serialize};
+
+/// Everything in a virtual host that routes or holds messages.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct VhostReport {
+    /// Its queues, without their consumers, bindings and history.
+    pub(crate) queues: Vec<(QueueName, QueueReport)>,
+    pub(crate) exchanges: Vec<ExchangeRow>,
+    pub(crate) bindings: Vec<BindingRow>,
+}
+
+/// An exchange.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct ExchangeRow {
+    pub(crate) name: String,
+    /// `direct`, `topic`, or the type of a plugin.
+    pub(crate) kind: String,
+    pub(crate) arguments: Keys,
+    /// The policy in force.
+    pub(crate) policy: Option<Shown>,
+}
+
+/// A binding of a queue or of an exchange.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct BindingRow {
+    pub(crate) source: String,
+    pub(crate) to: Bound,
+    pub(crate) key: String,
+    pub(crate) arguments: Keys,
+}
+
+/// The destination of a binding.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Bound {
+    Queue(QueueName),
+    Exchange(String),
+}

@@ -1,0 +1,108 @@
+//! Every runbook, in four families, and the table that leads from an action to its planner. The rest of
+//! `runbook` is the machinery that they share, and imports none of them.
+
+mod cluster;
+mod front;
+mod node;
+mod queue;
+
+use super::loss::Consent;
+use super::plan::{Plan, Refusal};
+use super::spec::RunbookSpec;
+use super::target::Asked;
+use crate::action::{Action, Runbook};
+use cluster::{
+    bootstrap, recover_partition, rename_cluster, rolling_restart, stop_start_cluster,
+    upgrade_advice,
+};
+use front::{
+    clients_rebalance, lb_deploy, lb_server, logs_setup, service, vip_deploy, vip_drill, vip_move,
+};
+use node::{alarm_relief, cookie_align, join, leave, node_type, start_stop, wipe};
+use queue::{
+    connection_close, mirror, policy, purge_delete, queue_look, queue_move, queue_replay, replicas,
+};
+
+/// Generates `Runbook::spec` and `planner` from lines of `Action { fields }: its row, its planner;`.
+macro_rules! runbooks {
+    ($asked:ident, $consent:ident; $($name:ident $({ $($field:ident),* })?: $spec:path, $planner:expr;)*) => {
+        impl Runbook {
+            /// The runbook's spec.
+            pub fn spec(self) -> &'static RunbookSpec {
+                match self { $(Self::$name => &$spec,)* }
+            }
+        }
+
+        pub(super) fn planner($asked: Asked<'_>, $consent: Consent) -> Result<Plan, Refusal> {
+            match $asked.action { $(Action::$name $({ $($field),* })? => $planner,)* }
+        }
+    };
+}
+
+// The table of all runbooks. Add new ones here.
+runbooks! { asked, consent;
+    RestartApp { node }: start_stop::RESTART_APP, start_stop::restart_app(asked.at(node)?);
+    StopApp { node }: start_stop::STOP_APP, start_stop::stop_app(asked.at(node)?);
+    StartApp { node }: start_stop::START_APP, start_stop::start_app(asked.at(node)?);
+    Join { node, to, kind }: join::JOIN,
+        join::join(asked.joining(node, to.as_ref())?, *kind);
+    Rejoin { node, to }: join::REJOIN, join::rejoin(asked.joining(node, to.as_ref())?);
+    Leave { node }: leave::LEAVE, leave::leave(asked.through(node, None)?);
+    Forget { node, via }: leave::FORGET, leave::forget(asked.through(node, via.as_ref())?);
+    ForgetOffline { node, on }: stop_start_cluster::FORGET_OFFLINE, stop_start_cluster::forget_offline(asked, node, on);
+    NodeType { node, kind }: node_type::NODE_TYPE,
+        node_type::plan(asked.through(node, None)?, *kind);
+    Wipe { node }: wipe::WIPE, wipe::plan(asked.through(node, None)?);
+    StartNode { node }: start_stop::START_NODE, start_stop::start_node(asked.at(node)?);
+    StopNode { node, manner }: start_stop::STOP_NODE, start_stop::stop_node(asked.at(node)?, *manner);
+    RestartNode { node }: start_stop::RESTART_NODE, start_stop::restart_node(asked.at(node)?);
+    Drain { node }: start_stop::DRAIN, start_stop::drain(asked.at(node)?);
+    Revive { node }: start_stop::REVIVE, start_stop::revive(asked.at(node)?);
+    AlarmRelief { node, limit }: alarm_relief::ALARM_RELIEF,
+        alarm_relief::plan(asked.at(node)?, *limit);
+    QuorumGrow { node }: replicas::GROW, replicas::grow(asked.through(node, None)?);
+    QuorumShrink { node }: replicas::SHRINK, replicas::shrink(asked.through(node, None)?);
+    QueueMove { vhost, queues, to, which }: queue_move::MOVE,
+        queue_move::plan(asked.anywhere()?, vhost, queues, to, which, consent);
+    QueueLook { vhost, queue, limit, from }: queue_look::LOOK,
+        queue_look::plan(asked.anywhere()?, vhost, queue, *limit, *from, consent);
+    QueueReplay { vhost, queues, into, which }: queue_replay::REPLAY,
+        queue_replay::plan(asked.anywhere()?, vhost, queues, *into, which, consent);
+    QueuePurge { vhost, queues }: purge_delete::PURGE, purge_delete::purge(asked.anywhere()?, vhost, queues);
+    QueueDelete { vhost, queues, only }: purge_delete::DELETE,
+        purge_delete::delete(asked.anywhere()?, vhost, queues, only);
+    ConnectionClose { connections, user, reason }: connection_close::CLOSE,
+        connection_close::plan(asked.anywhere()?, connections, user.as_ref(), reason);
+    PolicySet { rule }: policy::SET, policy::set(asked.anywhere()?, rule, consent);
+    PolicyClear { vhost, name }: policy::CLEAR, policy::clear(asked.anywhere()?, vhost, name, consent);
+    MirrorMajority { vhost, pattern }: mirror::MAJORITY,
+        mirror::majority(asked.anywhere()?, vhost, pattern, consent);
+    MirrorSync { vhost, queue }: mirror::SYNC, mirror::sync(asked.anywhere()?, vhost, queue);
+    LbServer { server, to, shut_after, manner }: lb_server::LB_SERVER,
+        lb_server::plan(asked, server, *to, *shut_after, *manner);
+    LbDeploy { hosts, adopt, undo }: lb_deploy::LB_DEPLOY,
+        lb_deploy::plan(asked, hosts, adopt.as_ref(), undo.as_ref());
+    ClientsRebalance { at_once }: clients_rebalance::REBALANCE,
+        clients_rebalance::plan(asked, *at_once);
+    VipDeploy { hosts, adopt, undo }: vip_deploy::VIP_DEPLOY,
+        vip_deploy::plan(asked, hosts, adopt.as_ref(), undo.as_ref());
+    VipMove { to }: vip_move::VIP_MOVE, vip_move::plan(asked, to.as_ref());
+    VipDrill { mode }: vip_drill::VIP_DRILL, vip_drill::plan(asked, *mode);
+    LogsSetup { hosts }: logs_setup::LOGS_SETUP, logs_setup::plan(asked, hosts);
+    Service { host, program, order }: service::SERVICE,
+        service::plan(asked, host, *program, *order);
+    RollingRestart { only, manner }: rolling_restart::ROLLING_RESTART,
+        rolling_restart::plan(asked, only, *manner);
+    StopCluster: stop_start_cluster::STOP_CLUSTER, stop_start_cluster::stop(asked);
+    StartCluster: stop_start_cluster::START_CLUSTER, stop_start_cluster::start(asked);
+    RenameCluster { name }: rename_cluster::RENAME_CLUSTER,
+        rename_cluster::plan(asked.anywhere()?, name);
+    Rebalance: replicas::REBALANCE, replicas::rebalance(asked.anywhere()?);
+    RecoverLostNode: stop_start_cluster::RECOVER_LOST_NODE, stop_start_cluster::recover_lost(asked);
+    RecoverPartition { trust }: recover_partition::RECOVER_PARTITION,
+        recover_partition::plan(asked.at(trust)?);
+    UpgradeAdvice { to }: upgrade_advice::UPGRADE_ADVICE,
+        upgrade_advice::plan(asked.anywhere()?, *to);
+    CookieAlign { nodes }: cookie_align::COOKIE_ALIGN, cookie_align::plan(asked, nodes);
+    Bootstrap { packages }: bootstrap::BOOTSTRAP, bootstrap::plan(asked, *packages);
+}

@@ -1,0 +1,238 @@
+//! Owns `rolling-restart`: each member in turn is taken out by the load balancers, put into
+//! maintenance mode, restarted, and put back only when its replicas have caught up. If a member
+//! does not come back, the run ends, and the others keep serving. With `--reboot` its host boots again
+//! instead (`reboot`).
+
+mod reboot;
+
+use crate::action::RestartManner;
+use crate::runbook::catalog::queue::mirror;
+use crate::runbook::catalog::queue::replicas;
+use crate::runbook::judge::queues::synchronised_by_hand;
+use crate::runbook::prelude::*;
+use crate::runbook::rotation;
+use crate::runbook::steps::for_member;
+use reboot::Machine;
+
+pub(in crate::runbook) static ROLLING_RESTART: RunbookSpec = RunbookSpec {
+    name: "rolling-restart",
+    known_as: &["systemctl restart, one by one"],
+    words: "restart one member at a time, while the others serve",
+    details: "The member whose host holds the VIP comes last. HAProxy drains each member first, \
+        and uses it again once its virtual hosts run, its replicas are online and its mirrors are \
+        in sync. No further member restarts during an alarm. At the end, queue leaders are \
+        rebalanced. With --reboot the hosts of the members reboot, one at a time; the VIP leaves \
+        each host first.",
+    args: &[
+        Arg {
+            key: "only",
+            place: Place::Options,
+            value: "NODE",
+            label: "restarts",
+            help: "one after the other, the holder of the VIP last",
+            ask: Some(|asking| Prompt::Marks(asking.nodes(), Marked::All)),
+            ..OPTION
+        },
+        Arg {
+            key: "reboot",
+            takes: Takes::Flag {
+                field: "manner",
+                off: "restart their services",
+                on: "reboot their hosts",
+            },
+            label: "how",
+            help: "reboot the hosts, for instance after a system upgrade",
+            ..OPTION
+        },
+    ],
+    tier: |_| Tier::Disrupt,
+    forbids: no_member_runs,
+    takes_down: Down::Current,
+    asks: &[
+        Ask::Queues,
+        Ask::Maintenance,
+        Ask::Mirrors,
+        Ask::Of(SourceKind::Machine),
+    ],
+    takes_out: true,
+    ..USUAL
+};
+
+/// The timeout given for `rabbitmq-upgrade await_online_quorum_plus_one` in the upgrade guide.
+const QUORUM_DEADLINE: Duration = Duration::from_secs(600);
+
+pub(in crate::runbook) fn plan(
+    asked: Asked<'_>,
+    only: &[NodeName],
+    manner: RestartManner,
+) -> Result<Plan, Refusal> {
+    let Asked { action, model, now } = asked;
+    let members = order(model, only, now);
+    let targets = members.iter().map(|node| asked.at(node));
+    let targets = targets.collect::<Result<Vec<_>, _>>()?;
+    let mut checks = Checks::new(action);
+    let Some(first) = targets.first().copied() else {
+        return Err(checks.refused("your configuration names no node"));
+    };
+    check(&mut checks, first, &targets)?;
+    let machines = match manner {
+        RestartManner::Service => Vec::new(),
+        RestartManner::Reboot => reboot::machines(&mut checks, &targets)?,
+    };
+    let by_hand = synchronised_by_hand(model, now).filter(|_| targets.len() > 1);
+    let by_hand = by_hand.unwrap_or_default();
+    let steps = targets.iter().enumerate();
+    let steps = steps.flat_map(|(at, target)| member(*target, &by_hand, machines.get(at)));
+    let spread = model.all_queues(now).is_ok();
+    let spread = spread.then(|| replicas::rebalance_step(first));
+    checks.plan(
+        first,
+        blast_radius(&targets, &machines),
+        steps.chain(spread).collect(),
+    )
+}
+
+/// The requested members, or all; one whose host holds a VIP comes last, so that a problem first
+/// shows up on the others.
+pub(in crate::runbook) fn order(model: &Model, only: &[NodeName], now: Moment) -> Vec<NodeName> {
+    let mut nodes = model.members();
+    if only.is_empty() {
+        nodes.retain(|node| model.is_member(node, now) != Some(false));
+    } else {
+        // Unknown nodes are refused by name.
+        let strangers = only.iter().filter(|node| !nodes.contains(node));
+        let strangers: Vec<_> = strangers.cloned().collect();
+        nodes.retain(|node| only.contains(node));
+        nodes.extend(strangers);
+    }
+    nodes.sort_by_key(|node| {
+        let host = model.inventory.host_of(node);
+        host.is_some_and(|host| model.holds_a_vip(&host.name, now))
+    });
+    nodes
+}
+
+fn check(
+    checks: &mut Checks<'_>,
+    first: Target<'_>,
+    targets: &[Target<'_>],
+) -> Result<(), Refusal> {
+    let (model, now) = (first.model, first.now);
+    let mut nodes = targets.iter().map(|target| target.node);
+    if let Some(node) = nodes.find(|node| model.is_member(node, now) == Some(false)) {
+        let reason = format!("{node} is not a member of the cluster");
+        return checks.refuse(reason, format!("join it first: join {node}"));
+    }
+    for check in [&FRESH, &CAPABILITY] {
+        checks.make_each(check, targets);
+    }
+    checks.make_all([&WHOLE, &PARTITION, &ALARMS], first);
+    let of_each = [
+        &QUORUM,
+        &MAJORITY,
+        &MIRRORS,
+        &CONNECTIONS,
+        &VIP,
+        &BALANCERS,
+        &DRAINABLE,
+    ];
+    // This check assumes that the host stays up; `reboot` has a stricter one.
+    let is_asked = |check: &&Check| check.id != VIP.id || !first.action.reboots();
+    for check in of_each.into_iter().filter(is_asked) {
+        checks.make_each(check, targets);
+    }
+    checks.make(&LISTED, first);
+    if targets.len() > 1 {
+        checks.make(&MIRRORS_FOLLOW, first);
+        if synchronised_by_hand(model, now).is_some_and(|queues| !queues.is_empty()) {
+            checks.make(&MAY_SYNCHRONISE, first);
+        }
+    }
+    let node = first.node;
+    if model.running_without(node, now).1 <= 1 {
+        let reason =
+            format!("{node} is the only member: the whole cluster would be down meanwhile");
+        return checks.refuse(reason, format!("restart it alone: restart-node {node}"));
+    }
+    Ok(())
+}
+
+/// `machines` are the hosts that reboot.
+fn blast_radius(targets: &[Target<'_>], machines: &[Machine<'_>]) -> Vec<String> {
+    let (things, restarts, names): (_, _, Vec<&str>) = if machines.is_empty() {
+        let names = targets.iter().map(|target| target.node.as_str());
+        ("member", "restarted", names.collect())
+    } else {
+        let names = machines.iter().map(Machine::name);
+        ("host", "rebooted", names.collect())
+    };
+    let mut sentences = vec![match names.as_slice() {
+        [one] => format!("{one} is {restarts} while the others serve"),
+        _ => format!(
+            "one {things} after the other is {restarts}: {}",
+            names.join(", ")
+        ),
+    }];
+    if !machines.is_empty() {
+        sentences.extend(reboot::others(targets));
+    }
+    for (at, target) in targets.iter().enumerate() {
+        let mut of_one = blast::of_stop(*target, "it runs again");
+        of_one.extend(machines.get(at).map(Machine::effects).unwrap_or_default());
+        let node = target.node;
+        sentences.extend(of_one.iter().map(|sentence| format!("{node}: {sentence}")));
+    }
+    sentences
+}
+
+/// The steps that restart one member and then synchronise the mirrors of these queues. If `machine`
+/// is given, it is rebooted instead.
+fn member(target: Target<'_>, by_hand: &[&QueueRow], machine: Option<&Machine<'_>>) -> Vec<Step> {
+    let (node, orders) = (target.node, rotation::drains(target));
+    let mut drain = target.drain();
+    let drained = [drain.after.clone(), vec![target.others_unchanged()]].concat();
+    // This is awaited while all members still serve.
+    let mut steps = vec![quorum(target)];
+    if let Some(machine) = machine {
+        drain.before.extend(machine.may_begin());
+        let drains = rotation::drained(target, &orders, drain);
+        steps.extend(machine.rebooted(drains, drained));
+    } else {
+        steps.extend(rotation::drained(target, &orders, drain));
+        steps.extend([target.stop_node().only_if(drained), target.start_node()]);
+    }
+    steps.push(caught_up(target));
+    let sync = |row: &&QueueRow| {
+        let (vhost, queue) = (&row.vhost, &row.name);
+        let step = mirror::sync_step(target, vhost, queue);
+        let id = format!("sync {vhost} {queue}");
+        Step { id, ..step }
+    };
+    steps.extend(by_hand.iter().map(sync));
+    steps.extend(rotation::used_again(target, &orders));
+    for_member(node, steps)
+}
+
+/// No queue may depend on the member that restarts: one replica more than a majority must be online, as
+/// reported by the member itself, which covers every queue in which it takes part.
+fn quorum(target: Target<'_>) -> Step {
+    let (model, node) = (target.model, target.node);
+    let title = format!("wait until no quorum depends on {node}");
+    let mut after = vec![Question::not_quorum_critical(node), Question::NoAlarms];
+    let mirroring = model.capability(target.now).has_mirroring() != Some(false);
+    if mirroring && model.all_queues(target.now).is_ok() {
+        after.push(Question::mirrors_ready(node));
+    }
+    let step = target.step("quorum", title, QUORUM_DEADLINE);
+    step.only_if([target.others_unchanged()]).done_when(after)
+}
+
+fn caught_up(target: Target<'_>) -> Step {
+    let node = target.node;
+    let title = format!("wait until {node} serves and its replicas have caught up");
+    target.step("replicas", title, QUORUM_DEADLINE).done_when([
+        Question::virtual_hosts_run(node),
+        Question::replicas_online(node),
+        Question::not_quorum_critical(node),
+    ])
+}

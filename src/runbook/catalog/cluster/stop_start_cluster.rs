@@ -1,0 +1,227 @@
+//! Owns the runbooks for whole clusters: `stop-cluster`, `start-cluster`, `forget-offline` and
+//! `recover-lost-node`, and what they share: the members while no broker answers, and the steps
+//! that start them. `order` decides who starts first.
+
+mod order;
+mod recover;
+mod standalone;
+mod standing;
+mod start;
+mod stop;
+
+pub(in crate::runbook) use recover::{forget_offline, recover_lost};
+pub(in crate::runbook) use start::plan as start;
+pub(in crate::runbook) use stop::plan as stop;
+
+use crate::model::host::UnitState;
+use crate::runbook::prelude::*;
+use crate::runbook::rotation::BALANCER_DEADLINE;
+
+pub(in crate::runbook) static STOP_CLUSTER: RunbookSpec = RunbookSpec {
+    name: "stop-cluster",
+    known_as: &["systemctl stop, all"],
+    words: "stop every member and record the order",
+    details: "RAM members stop first. The broker on the host with the VIP stops last.",
+    args: &[],
+    tier: |_| Tier::Disrupt,
+    forbids: |asked| {
+        let stopped = [
+            NodeState::Down,
+            NodeState::Unreachable,
+            NodeState::NotRunning,
+        ];
+        let reason = || "no member runs".to_owned();
+        asked.all_are(&stopped).then(reason)
+    },
+    takes_down: Down::SoFar,
+    asks: &[Ask::Queues],
+    ..USUAL
+};
+
+pub(in crate::runbook) static START_CLUSTER: RunbookSpec = RunbookSpec {
+    name: "start-cluster",
+    known_as: &["systemctl start, all"],
+    words: "start every member in the right order",
+    details: "On Mnesia the member that stopped last starts first; the members' disks show which \
+        one that is, so you can run this from any machine. On Khepri a majority starts together.",
+    args: &[],
+    tier: |_| Tier::Change,
+    forbids: |asked| {
+        let reason = || "every member is already running".to_owned();
+        asked.all_are(&[NodeState::Running]).then(reason)
+    },
+    takes_down: Down::All,
+    asks: &[Ask::Of(SourceKind::NodeFiles)],
+    ..USUAL
+};
+
+/// Running the CLI tool offline needs the broker's files.
+const OFFLINE: Outside = Outside {
+    programs: &[Program::Broker],
+    why: "which cannot run commands while its broker is down",
+    instead: "start a container of the same image with its volumes and a shell, and run `rabbitmqctl \
+        forget_cluster_node --offline` there",
+};
+
+pub(in crate::runbook) static FORGET_OFFLINE: RunbookSpec = RunbookSpec {
+    name: "forget-offline",
+    known_as: &["forget_cluster_node --offline"],
+    group: Group::Membership,
+    words: "remove a lost member while the cluster is down",
+    details: "Works on the disk of the survivor with the newest data (Mnesia, until 4.2).",
+    args: &[
+        NODE,
+        Arg {
+            key: "on",
+            place: Place::Needed,
+            value: "SURVIVOR",
+            label: "on the disk of",
+            help: "the survivor that stopped last: its disk has the latest state",
+            ..OPTION
+        },
+    ],
+    begins: &[NodeState::Down, NodeState::Unreachable],
+    forbids: a_member_runs,
+    takes_down: Down::Current,
+    asks: &[
+        Ask::Of(SourceKind::NodeFiles),
+        Ask::Of(SourceKind::ConfigFiles),
+    ],
+    outside: Some(OFFLINE),
+    ..USUAL
+};
+
+pub(in crate::runbook) static RECOVER_LOST_NODE: RunbookSpec = RunbookSpec {
+    name: "recover-lost-node",
+    known_as: &["force_boot"],
+    words: "start a cluster without the member that stopped last",
+    details: "On Mnesia the lost member is forgotten offline, and the others start. On Khepri a \
+        majority starts and forgets it; without a majority, one survivor continues alone and the \
+        others are dropped.",
+    args: &[],
+    forbids: |asked| {
+        let waits_in_vain = lacks_majority(asked);
+        a_member_runs(asked).filter(|_| !waits_in_vain)
+    },
+    takes_down: Down::All,
+    asks: &[
+        Ask::Of(SourceKind::NodeFiles),
+        Ask::Of(SourceKind::ConfigFiles),
+    ],
+    ..USUAL
+};
+
+/// The time limit from the systemd command until the Erlang VM is registered.
+const RUNTIME_DEADLINE: Duration = Duration::from_secs(60);
+/// A node waits up to 300 s for the others (Mnesia 10 times 30 s; Khepri for a leader), then boots.
+const BOOT_DEADLINE: Duration = Duration::from_secs(420);
+/// Queues recover after their node has started: large ones must read their index.
+const QUEUES_DEADLINE: Duration = Duration::from_secs(180);
+
+/// Why the data of a survivor cannot be edited offline: the cluster is running.
+fn a_member_runs(asked: Asked<'_>) -> Option<String> {
+    let nodes = asked.model.nodes(asked.now);
+    let running = nodes.iter().find(|node| node.state == NodeState::Running)?;
+    Some(format!(
+        "{} runs: forget removes a lost member from a running cluster",
+        running.name
+    ))
+}
+
+/// Whether a cluster on Khepri has no majority, because too many hosts do not answer. The Erlang
+/// VMs of its members may still be up.
+fn lacks_majority(asked: Asked<'_>) -> bool {
+    let nodes = asked.model.nodes(asked.now);
+    let present = nodes.iter().filter(|node| !node.state.is_out_of_sight());
+    asked.model.capability(asked.now).store == Some(MetadataStore::Khepri)
+        && present.count() <= nodes.len() / 2
+}
+
+/// The declared nodes that are, or may be, members: all of them if no broker answers.
+///
+/// # Errors
+///
+/// A refusal if a member is not declared, or its host cannot be reached for commands.
+fn members(asked: Asked<'_>) -> Result<Vec<Target<'_>>, Refusal> {
+    let declared: Vec<_> = asked
+        .model
+        .inventory
+        .nodes()
+        .map(|(_, node)| node)
+        .collect();
+    let members = asked.model.members();
+    if let Some(undeclared) = members.iter().find(|name| !declared.contains(name)) {
+        asked.at(undeclared)?;
+    }
+    if declared.is_empty() {
+        return Checks::new(asked.action).refuse(
+            "your configuration names no node",
+            "add `node = …` to the hosts that run a broker",
+        );
+    }
+    let members = declared.into_iter();
+    let members = members.filter(|node| asked.model.is_member(node, asked.now) != Some(false));
+    members.map(|node| asked.at(node)).collect()
+}
+
+/// An id that is unique in a plan with a step of this kind for each member.
+fn id(verb: &str, node: &NodeName) -> String {
+    format!("{verb}-{}", node.short())
+}
+
+impl Target<'_> {
+    /// Starts the service and continues as soon as the Erlang VM is up: the app may wait for
+    /// members that are started next.
+    fn start_runtime(self) -> Step {
+        let (node, service) = (self.node, self.service());
+        let title = format!("start {service} of {node}; its app may wait for the others");
+        self.step(&id("start", node), title, RUNTIME_DEADLINE)
+            .sends(self.systemd(ServiceVerb::StartNoBlock))
+            .only_if([Question::stopped(vec![node.clone()])])
+            .proved_by([Question::runtime_up(node)])
+    }
+
+    /// Starts the app of a member whose Erlang VM is up but does not boot by itself; otherwise its
+    /// service.
+    fn start_any(self) -> Vec<Step> {
+        let idles =
+            self.state == NodeState::AppStopped && self.unit().is_some_and(UnitState::is_up);
+        if idles {
+            let id = id("start-app", self.node);
+            let runs = Question::self_reports(self.node);
+            let step = self.start_app().proved_by([runs]);
+            return vec![Step { id, ..step }];
+        }
+        self.unlimited(self.start_runtime())
+    }
+}
+
+/// Waits until `nodes` run, and each sees the others running.
+pub(in crate::runbook) fn run_together(host: HostName, step: &str, nodes: &[NodeName]) -> Step {
+    let title = match nodes {
+        [one] => format!("wait until {one} runs"),
+        several => format!("wait until {} run and see each other", and(several)),
+    };
+    let together = Question::run_together(nodes.to_vec());
+    Step::new(step, title, host, BOOT_DEADLINE).proved_by([together])
+}
+
+/// Waits until no queue is down and, if the number is known, until there are as many as before.
+fn queues_well(host: HostName, durable: Option<u64>) -> Step {
+    let mut after = vec![Question::QueuesUp];
+    after.extend(durable.map(Question::queues_back));
+    let title = "wait until no queue is down or without a majority";
+    Step::new("queues", title, host, QUEUES_DEADLINE).proved_by(after)
+}
+
+/// Waits until the load balancers use all of these members, if any was in use.
+fn balancers_use(host: HostName, members: &[Target<'_>]) -> Option<Step> {
+    let used = members.iter().filter_map(|target| {
+        let on = target.waiting_balancers();
+        (!on.is_empty()).then(|| Question::balancers_use(target.node, on))
+    });
+    let used: Vec<_> = used.collect();
+    let title = "wait until the load balancers use the members again";
+    let step = Step::new("load-balancers", title, host, BALANCER_DEADLINE);
+    (!used.is_empty()).then(|| step.proved_by(used))
+}

@@ -1,0 +1,375 @@
+//! Owns `lb-deploy`: the proxy of the brokers in haproxy.cfg, written and loaded on one load balancer after
+//! the other.
+
+use super::service::returning;
+use crate::blueprint::haproxy::place::{Obstacle, edit};
+use crate::blueprint::haproxy::{Check, Member, Page, Proxy, global};
+use crate::blueprint::keepalived;
+use crate::model::name::{HaproxyName, RunId, SocketPath};
+use crate::model::source::config_files::{ConfigKind, Content, PASSWORD};
+use crate::model::source::packages::{Package, release};
+use crate::runbook::contained;
+use crate::runbook::deploy::{
+    FileChange, Files, HOSTS, Theirs, UNDO, forbidden, meant, runs, undoing,
+};
+use crate::runbook::judge::{canary, config, packages};
+use crate::runbook::prelude::*;
+use crate::runbook::rotation::server::{amqp_port, member};
+use std::net::IpAddr;
+
+pub(in crate::runbook) static LB_DEPLOY: RunbookSpec = RunbookSpec {
+    name: "lb-deploy",
+    known_as: &["haproxy.cfg"],
+    group: Group::Front,
+    words: "write the brokers' proxy into haproxy.cfg",
+    details: "The rest of the file stays as it is. HAProxy checks the new file first and keeps \
+        serving; if anything fails, the old files are restored.",
+    args: &[
+        Arg {
+            help: "by default every load balancer",
+            ask: Some(balancers),
+            ..HOSTS
+        },
+        Arg {
+            key: "adopt",
+            takes: Takes::Text(|text| fault(HaproxyName::parse(text))),
+            value: "PROXY",
+            label: "adopt",
+            help: "take over this proxy, which somebody else wrote; its other lines stay",
+            ..OPTION
+        },
+        UNDO,
+    ],
+    tier: |_| Tier::Disrupt,
+    forbids: |asked| {
+        let none = || "the configuration names no load balancer".to_owned();
+        asked
+            .model
+            .inventory
+            .balancers()
+            .next()
+            .is_none()
+            .then(none)
+    },
+    asks: &[
+        Ask::Of(SourceKind::ConfigFiles),
+        Ask::Of(SourceKind::ConfigCheck),
+        Ask::Of(SourceKind::Canary),
+    ],
+    outside: Some(Outside {
+        programs: &[Program::Haproxy],
+        why: contained::FILES,
+        instead: "change haproxy.cfg where it is kept for the container, then reload it: \
+            service HOST haproxy reload; restart it if it copies its files only when it starts, as with Kolla",
+    }),
+    ..USUAL
+};
+
+fn balancers(asking: &Asking<'_>) -> Prompt {
+    let hosts = asking
+        .model
+        .inventory
+        .balancers()
+        .map(|(host, _)| &host.name);
+    let choices = hosts.map(|host| Choice::new(host.as_str(), host.as_str()));
+    Prompt::Marks(choices.collect(), Marked::All)
+}
+
+pub(in crate::runbook) fn plan(
+    asked: Asked<'_>,
+    hosts: &[HostName],
+    adopt: Option<&HaproxyName>,
+    undo: Option<&RunId>,
+) -> Result<Plan, Refusal> {
+    let all = asked.model.inventory.balancers().map(|(host, _)| host);
+    let hosts = meant(asked, all.collect(), hosts, Front::Haproxy)?;
+    let holds = |host: &&HostEntry| asked.model.holds_a_vip(&host.name, asked.now);
+    let (holder, mut hosts): (Vec<_>, Vec<_>) = hosts.into_iter().partition(holds);
+    hosts.extend(holder);
+    if let Some(run) = undo {
+        if let Some(host) = hosts.iter().find(|host| is_asked(asked, host)) {
+            let reason = format!(
+                "keepalived on {} checks HAProxy through the statistics page, which would be \
+                 removed",
+                host.name
+            );
+            return Checks::new(asked.action).refuse(reason, "undo vip-deploy first");
+        }
+        return undoing(asked, &hosts, Front::Haproxy, run);
+    }
+    let files = files(asked, &hosts, adopt, Theirs::Forbids, &[])?;
+    let mut checks = Checks::new(asked.action);
+    files.note(&mut checks);
+    let canaries = files
+        .wanted
+        .iter()
+        .filter_map(|it| first_canary(asked, &it.host.name));
+    let steps = files.steps(asked).into_iter().chain(canaries).collect();
+    checks.plan(asked, effects(asked, &files), steps)
+}
+
+/// Tries a load balancer that did not serve the canary before. A failure is reported and undoes nothing:
+/// it may have the same cause as before, such as a firewall in front of this machine.
+fn first_canary(asked: Asked<'_>, on: &HostName) -> Option<Step> {
+    canary::last(asked.model, on)?.failure()?;
+    let title = format!("try the canary through {on}");
+    let step = Step::new(
+        format!("canary {on}"),
+        title,
+        on.clone(),
+        Duration::from_secs(5),
+    );
+    Some(step.done_when([Question::canary_served(on)]).going_on())
+}
+
+/// Whether keepalived on a host would give up the VIP without the statistics page that we wrote there.
+fn is_asked(asked: Asked<'_>, host: &HostEntry) -> bool {
+    let has = |kind, text: &str| {
+        let file = config::file(asked.model, &host.name, kind, asked.now);
+        file.is_ok_and(|file| file.lines.iter().any(|line| line.contains(text)))
+    };
+    has(ConfigKind::Haproxy, "_statistics") && has(ConfigKind::Keepalived, "vrrp_script rmqtop_")
+}
+
+/// The file of each load balancer, with the proxy. `coming` are nodes that the run makes members first.
+pub(in crate::runbook) fn files<'a>(
+    asked: Asked<'a>,
+    hosts: &[&'a HostEntry],
+    adopt: Option<&HaproxyName>,
+    theirs: Theirs,
+    coming: &[&NodeName],
+) -> Result<Files<'a>, Refusal> {
+    let mut files = Files::default();
+    for host in hosts {
+        let file = crate::runbook::deploy::file(asked, host, ConfigKind::Haproxy)?;
+        let mut proxy = proxy(asked, host, coming)?;
+        // A new file has the socket in its own `global` section.
+        let socket = proxy.socket.take_if(|_| !file.is_there);
+        let placed = edit(&file.lines, &proxy, adopt.map(HaproxyName::as_str));
+        let mut placed = match placed {
+            Ok(placed) => placed,
+            Err(why @ Obstacle::Serves(_)) if theirs == Theirs::Stays => {
+                files.leave(host, &why);
+                continue;
+            }
+            Err(why) => return Err(forbidden(asked, obstacle(host, &why))),
+        };
+        if let Some(edit) = placed.edit.as_mut().filter(|_| !file.is_there) {
+            edit.text.splice(0..0, global(socket.as_deref()));
+        }
+        let own = ports(asked, host);
+        let mut new = placed.edit.iter().flat_map(|edit| &edit.text);
+        let taken = new.find_map(|line| {
+            let place = line.trim().strip_prefix("bind :")?;
+            let place = place.trim_start_matches(':');
+            let port: u16 = place.split(' ').next()?.parse().ok()?;
+            own.contains(&port).then_some(port)
+        });
+        if let Some(port) = taken {
+            let words = format!("RabbitMQ on {} listens on {port} already", host.name);
+            let instead = "give clients another port: `amqp_port` in the configuration";
+            return Err(forbidden(asked, no(words).instead(instead)));
+        }
+        files.add(FileChange {
+            host,
+            program: Front::Haproxy,
+            file,
+            edit: placed.edit,
+            runs: runs(asked, host, Front::Haproxy),
+            served: serves(asked, host, file, &placed.name, coming),
+        });
+    }
+    // With the packaged example configuration, HAProxy runs but listens on no port.
+    let listens = |line: &String| line.split_whitespace().next() == Some("bind");
+    let serves = |it: &FileChange<'_>| it.runs && it.file.lines.iter().any(listens);
+    files.at_once = !files.wanted.iter().any(serves);
+    Ok(files)
+}
+
+/// Where the broker of a host listens, with TLS or without.
+fn ports(asked: Asked<'_>, host: &HostEntry) -> Vec<u16> {
+    let Some(node) = &host.node else {
+        return Vec::new();
+    };
+    let listed = asked.model.listeners.get(node).into_iter().flatten();
+    let plain = amqp_port(asked, node).unwrap_or(5672);
+    listed.map(|it| it.port).chain([plain]).collect()
+}
+
+fn obstacle(host: &HostEntry, why: &Obstacle) -> Answer {
+    let instead = match why {
+        Obstacle::Serves(proxy) => {
+            format!("let rmqtop write it from now on: lb-deploy --adopt {proxy}")
+        }
+        Obstacle::Managed(_) => "leave out --adopt".to_owned(),
+        Obstacle::Taken(..) => "remove one of the two `bind` lines".to_owned(),
+        Obstacle::Missing(_) => "see its proxies: rmqtop status".to_owned(),
+        Obstacle::NoPort => "add `amqp_port` to the configuration of the cluster".to_owned(),
+        Obstacle::Open(_) => "correct that line first".to_owned(),
+    };
+    no(format!("haproxy.cfg of {}: {why}", host.name)).instead(instead)
+}
+
+/// The proxy as it should be on this load balancer.
+fn proxy(asked: Asked<'_>, on: &HostEntry, coming: &[&NodeName]) -> Result<Proxy, Refusal> {
+    let (model, now) = (asked.model, asked.now);
+    let inventory = &model.inventory;
+    let installed = || {
+        let releases = inventory.nodes().map(|(host, _)| {
+            let comes = || {
+                let packages = packages::report(model, &host.name, now)?;
+                packages
+                    .candidates
+                    .get(&Package::RabbitmqServer)
+                    .map(release)
+            };
+            let files = model.files_of(&host.name, now);
+            files.and_then(|it| it.release.clone()).or_else(comes)
+        });
+        releases.min().flatten()
+    };
+    let version = model.capability(now).version.or_else(installed);
+    let tells = version.is_some_and(|version| version.numbers >= (4, 1, 1));
+    let has_one_port = inventory.nodes().all(|(host, _)| host.port.is_none());
+    let check = if tells && inventory.api.scheme == "http" && has_one_port {
+        Check::Api {
+            port: inventory.api.port,
+            path: format!("{}/api/", inventory.api.path_prefix),
+        }
+    } else {
+        Check::Amqp
+    };
+    let members = inventory.nodes().map(|(host, node)| {
+        let member = member(asked, on, host, node)?;
+        let is_out = member.is_out && !coming.contains(&node);
+        Ok(Member { is_out, ..member })
+    });
+    let balancer = on.balancer.as_ref();
+    let name = balancer.and_then(|it| it.backend.as_deref());
+    let name = name.filter(|name| HaproxyName::parse(name).is_ok());
+    Ok(Proxy {
+        cluster: inventory.cluster.clone(),
+        name: name.unwrap_or("rabbitmq").to_owned(),
+        port: inventory.amqp_port,
+        has_ipv6: inventory
+            .vips
+            .iter()
+            .chain(&on.addresses)
+            .any(IpAddr::is_ipv6),
+        certificate: inventory.blueprint.certificate.clone(),
+        check,
+        members: members.collect::<Result<_, _>>()?,
+        page: page(on),
+        socket: balancer
+            .and_then(|it| it.socket.clone())
+            .filter(|path| SocketPath::parse(path).is_ok()),
+    })
+}
+
+/// Where the configuration expects the statistics, if they can be there without TLS.
+pub(in crate::runbook) fn page(on: &HostEntry) -> Option<Page> {
+    let balancer = on.balancer.as_ref()?;
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-@".contains(c);
+    let mut user = balancer.login.iter().flat_map(|user| user.chars());
+    if !user.all(is_plain) {
+        return None;
+    }
+    let (place, path) = balancer
+        .stats_url
+        .as_deref()?
+        .strip_prefix("http://")?
+        .split_once('/')?;
+    let (host, port) = place.rsplit_once(':')?;
+    let address = host.trim_start_matches('[').trim_end_matches(']');
+    let is_address = address.parse::<IpAddr>().is_ok();
+    Some(Page {
+        host: if is_address {
+            address.to_owned()
+        } else {
+            String::new()
+        },
+        port: port.parse().ok()?,
+        path: format!("/{path}"),
+        login: balancer
+            .login
+            .as_ref()
+            .map(|user| format!("{user}:{PASSWORD}")),
+    })
+}
+
+/// How keepalived checks HAProxy on its host.
+pub(in crate::runbook) fn check(entry: &HostEntry) -> Option<keepalived::Check> {
+    let balancer = entry.balancer.as_ref()?;
+    let page = balancer.stats_url.as_deref();
+    let page = page.and_then(|url| url.strip_prefix("http://")?.split('/').next());
+    let place = page.and_then(|place| {
+        let (host, port) = place.rsplit_once(':')?;
+        let host = host.trim_start_matches('[').trim_end_matches(']');
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || ".:-".contains(c);
+        let port = port.parse().ok()?;
+        // A name would have to be resolved every two seconds, and without DNS every host would give
+        // the VIP up.
+        let is_name = host.parse::<IpAddr>().is_err();
+        let own = entry.addresses.first().filter(|_| is_name);
+        let host = own.map_or_else(|| host.to_owned(), IpAddr::to_string);
+        host.chars()
+            .all(is_plain)
+            .then_some(keepalived::Check::Answers { host, port })
+    });
+    Some(place.unwrap_or(keepalived::Check::Exists))
+}
+
+/// Every running member must get clients there, unless its server already got none before.
+fn serves(
+    asked: Asked<'_>,
+    host: &HostEntry,
+    file: &Content,
+    proxy: &str,
+    coming: &[&NodeName],
+) -> Vec<Question> {
+    let (model, now, on) = (asked.model, asked.now, &host.name);
+    // If HAProxy restores the states of its servers after a reload, their age proves nothing.
+    let keeps = |line: &String| line.contains("load-server-state-from-file");
+    let since = (!file.lines.iter().any(keeps)).then_some(now.wall);
+    let known = model.known_servers(on);
+    let was_idle = |node: &NodeName| {
+        let mut own = known.iter().filter(|known| {
+            let found = model.member_behind(known.on, known.server);
+            known.backend.name.raw() == proxy && found.is_some_and(|(found, _)| found == node)
+        });
+        own.next().is_some_and(|first| {
+            !first.server.takes_clients() && !own.any(|other| other.server.takes_clients())
+        })
+    };
+    let nodes = model.nodes(now).into_iter();
+    let served = nodes.filter(|view| {
+        let serves = view.state == NodeState::Running && view.draining != Some(true);
+        let is_member = model.is_member(&view.name, now) != Some(false);
+        coming.contains(&&view.name) || (serves && is_member && !was_idle(&view.name))
+    });
+    let question =
+        |view: NodeView<'_>| Question::proxy_serves(view.name, on, proxy.to_owned(), since);
+    let canary = canary::as_before(model, on);
+    served.map(question).chain(canary).collect()
+}
+
+/// What clients notice, in sentences.
+fn effects(asked: Asked<'_>, files: &Files<'_>) -> Vec<String> {
+    let running = files.wanted.iter().filter(|it| it.runs);
+    let words = running.flat_map(|it| {
+        let on = &it.host.name;
+        let limit = it
+            .file
+            .lines
+            .iter()
+            .find_map(|line| line.trim().strip_prefix("hard-stop-after "));
+        let limit = limit.map_or_else(String::new, |limit| {
+            format!(", but for no more than {limit}")
+        });
+        let goes_on = format!(
+            "sessions through {on} continue in the old process until their clients leave{limit}"
+        );
+        std::iter::once(goes_on).chain(returning(asked, on))
+    });
+    words.collect()
+}

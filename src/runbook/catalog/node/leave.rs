@@ -1,0 +1,207 @@
+//! Owns `leave` and `forget`: a member leaves by itself, or another member removes it.
+
+use crate::runbook::catalog::queue::replicas::shrink_off;
+use crate::runbook::prelude::*;
+use crate::runbook::rotation::{Servers, file};
+use crate::runbook::spec::is_no_member;
+
+pub(in crate::runbook) static LEAVE: RunbookSpec = RunbookSpec {
+    name: "leave",
+    known_as: &["reset"],
+    group: Group::Membership,
+    words: "turn a member into a blank standalone node",
+    details: "HAProxy, if it accepts commands, sends it no clients until it has joined again.",
+    begins: &[NodeState::Running, NodeState::AppStopped],
+    forbids: is_no_member,
+    takes_down: Down::Current,
+    asks: &[
+        Ask::Queues,
+        Ask::ClosedApi,
+        Ask::Of(SourceKind::ConfigFiles),
+    ],
+    takes_out: true,
+    ..USUAL
+};
+
+pub(in crate::runbook) static FORGET: RunbookSpec = RunbookSpec {
+    name: "forget",
+    known_as: &["forget_cluster_node"],
+    group: Group::Membership,
+    words: "remove a member, through another member",
+    details: "A reachable member is stopped first; an unreachable one must be confirmed down. \
+        HAProxy, if it accepts commands, sends it no clients until it has joined again.",
+    args: &[
+        NODE,
+        Arg {
+            key: "via",
+            label: "through",
+            help: "the member to run the command on; by default any running one",
+            ..OPTION
+        },
+    ],
+    forbids: is_no_member,
+    takes_down: Down::Current,
+    asks: &[
+        Ask::Queues,
+        Ask::ClosedApi,
+        Ask::Of(SourceKind::ConfigFiles),
+    ],
+    takes_out: true,
+    ..USUAL
+};
+
+const RESET_DEADLINE: Duration = Duration::from_secs(120);
+const FORGET_DEADLINE: Duration = Duration::from_secs(180);
+
+pub(in crate::runbook) fn leave(target: Target<'_>) -> Result<Plan, Refusal> {
+    let node = target.node;
+    let mut checks = Checks::new(target.action);
+    may_leave(target, &mut checks)?;
+    let title = format!("reset {node}: it leaves the cluster, and its data is deleted");
+    let reset = target
+        .step("reset", title, RESET_DEADLINE)
+        .ctl(node, CtlVerb::Reset)
+        .only_if([
+            target.seen(NodeState::AppStopped),
+            target.others_unchanged(),
+        ])
+        .proved_by([target.not_member()]);
+    let alone = Question::alone(node);
+    let mut steps = vec![reset, target.start_app().proved_by([alone])];
+    if target.is_listed() {
+        let stop = target.is_running().then(|| target.stop_app());
+        steps.splice(0..0, shrink(target).into_iter().chain(stop));
+    }
+    let fate = format!(
+        "{node} becomes a blank cluster of its own: its users, virtual hosts, policies and queues \
+        are lost"
+    );
+    going(target, checks, &fate, steps)
+}
+
+/// The plan for a member that leaves permanently; its servers are taken out of the load balancers
+/// first.
+fn going(
+    target: Target<'_>,
+    mut checks: Checks<'_>,
+    fate: &str,
+    steps: Vec<Step>,
+) -> Result<Plan, Refusal> {
+    let servers = Servers::of(target);
+    let (files, risks) = file::out(target.into(), std::slice::from_ref(target.node));
+    let (mut before, mut blast) = (vec![target.others_unchanged()], Vec::new());
+    if target.is_listed() {
+        blast = [
+            blast::of_removal(target, fate),
+            servers.words(target.node),
+            risks,
+        ]
+        .concat();
+        if target.is_running() {
+            before = target.may_go();
+        }
+    }
+    let steps = [servers.take_out(target, &before), steps, files].concat();
+    let plan = checks.plan(target, blast, steps)?;
+    Ok(plan.copying(target.kept()))
+}
+
+fn may_leave(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
+    let (node, via) = (target.node, target.through());
+    if target.is_listed() {
+        checks.of_removal(target);
+        checks.make(&REPLICAS, target);
+        let streams = target.model.removal_impact(node, target.now).streams;
+        if !streams.is_empty() {
+            let streams = some(&streams);
+            return checks.refuse(
+                format!("wiping {node} would destroy replicas that streams depend on: {streams}"),
+                format!("forget {node}, which removes them, and rejoin it afterwards"),
+            );
+        }
+    } else if target.is_forgotten() {
+        return checks.refuse(
+            format!(
+                "{via} has forgotten {node}, but {node} does not know that: reset would not find \
+                its cluster"
+            ),
+            format!("rejoin {node}, or wipe {node} to make it a blank standalone node"),
+        );
+    } else {
+        checks.of_nothing(target, "it is not a member any more");
+    }
+    if !target.is_up() {
+        return checks.refuse(
+            target.state_reason("and only a node whose Erlang VM is up can leave"),
+            format!("start-node {node}, or, if it is gone for good, forget {node}"),
+        );
+    }
+    // Replicas are removed before a member is reset, because afterwards they would stay for good;
+    // and later releases refuse to remove those of a member whose app is not running
+    // (`node_not_running`, seen on 4.3.6).
+    let version = target.model.capability(target.now).version;
+    let refuses = version.is_none_or(|version| version.series() >= (4, 2));
+    if refuses && target.is_listed() && !target.is_running() && shrink(target).is_some() {
+        return checks.refuse(
+            format!(
+                "{node} has replicas of quorum queues, which cannot be removed while its app is \
+                stopped"
+            ),
+            format!("forget {node}, which removes them; or start-app {node}, then leave"),
+        );
+    }
+    Ok(())
+}
+
+pub(in crate::runbook) fn forget(target: Target<'_>) -> Result<Plan, Refusal> {
+    let mut checks = Checks::new(target.action);
+    let steps = if target.is_listed() {
+        checks.of_removal(target);
+        checks.make_all([&DEATH, &REPLICAS], target);
+        removing(target)
+    } else {
+        checks.of_nothing(target, "it is not a member any more");
+        vec![forget_step(target)]
+    };
+    let fate = format!(
+        "{} will no longer be a member, but will not know it: its app cannot start until you rejoin or \
+        reset it",
+        target.node
+    );
+    going(target, checks, &fate, steps)
+}
+
+fn forget_step(target: Target<'_>) -> Step {
+    let (node, via) = (target.node, target.through());
+    // A running member is stopped by the previous step.
+    let away = if target.is_up() {
+        NodeState::AppStopped
+    } else {
+        target.state
+    };
+    let title = format!("remove {node} from the cluster, through {via}");
+    Step::new("forget", title, target.through_host(), FORGET_DEADLINE)
+        .ctl(via, CtlVerb::ForgetClusterNode { gone: node.clone() })
+        .only_if([target.seen(away), target.others_unchanged()])
+        .proved_by([target.not_member()])
+}
+
+/// The steps that remove a member from the outside. A stopped one is forgotten before its replicas
+/// are removed: 4.3 refuses to shrink it (`node_not_running`, seen on 4.3.6), and removes them
+/// together with the member.
+pub(in crate::runbook) fn removing(target: Target<'_>) -> Vec<Step> {
+    let (shrink, forget) = (shrink(target), forget_step(target));
+    if target.is_running() {
+        let stop = target.stop_app();
+        shrink.into_iter().chain([stop, forget]).collect()
+    } else {
+        std::iter::once(forget).chain(shrink).collect()
+    }
+}
+
+/// Shrink quorum queues first: until 4.2.5 a forgotten member's replicas stay in their clusters for
+/// a while, and a reset member's stay forever.
+fn shrink(target: Target<'_>) -> Option<Step> {
+    let impact = target.model.removal_impact(target.node, target.now);
+    (!impact.quorum.is_empty()).then(|| shrink_off(target, target.node))
+}

@@ -1,0 +1,12 @@
+//! The runbooks for queues and their messages, replicas, policies and connections.
+
+pub(super) mod amqp_access;
+pub(super) mod connection_close;
+pub(super) mod mirror;
+pub(super) mod move_steps;
+pub(super) mod policy;
+pub(super) mod purge_delete;
+pub(super) mod queue_look;
+pub(super) mod queue_move;
+pub(super) mod queue_replay;
+pub(super) mod replicas;

@@ -1,0 +1,133 @@
+//! Owns what message runbooks share: where they connect, and how many messages they can take.
+
+use crate::invocation::messages::{AmqpAddress, MessageCall, Taking};
+use crate::model::fate::Outcome;
+use crate::model::fate::settings::Kind;
+use crate::model::fate::topology::{Queue, Topology};
+use crate::runbook::judge::fate::known;
+use crate::runbook::loss;
+use crate::runbook::prelude::*;
+
+/// An operator policy may set the limits of a queue.
+pub(in crate::runbook) const ASKS: &[Ask] = &[Ask::Of(SourceKind::OperatorPolicies)];
+
+/// A queue from which messages are to be fetched.
+///
+/// # Errors
+///
+/// If its settings are not known, or its single active consumer gets all messages.
+pub(in crate::runbook) fn source<'t>(
+    topology: &'t Topology,
+    target: Target<'_>,
+    (vhost, name): (&VhostName, &QueueName),
+    checks: &mut Checks<'_>,
+) -> Result<&'t Queue, Refusal> {
+    let found = known(topology, target.model, vhost, name, target.now);
+    let queue = found.map_err(|gap| checks.refused(gap.words()))?;
+    if queue.settings.kind == Kind::Quorum && queue.settings.has_single_active_consumer {
+        let answer = if queue.has_consumers() {
+            no(format!("{name} is a quorum queue with a single active consumer, which gets all its messages"))
+                .instead("stop its consumers first")
+        } else {
+            yes(format!("{name} has no active consumer"))
+        };
+        checks.found(&QUEUE_FETCHABLE, answer);
+        checks.verdict()?;
+    }
+    Ok(queue)
+}
+
+/// How `queue` treats the messages that are fetched from it.
+pub(in crate::runbook) fn taking(queue: &Queue) -> Taking {
+    Taking {
+        delivery_limit: queue.settings.requeue_limit(),
+        is_quorum: queue.settings.kind == Kind::Quorum,
+    }
+}
+
+/// Whether all messages of `queue` survive being put back, by the `outcome` of that.
+pub(in crate::runbook) fn takes_copies(queue: &QueueName, outcome: &Outcome) -> Answer {
+    let instead = "raise that limit, or move the messages to a classic queue and look there";
+    let answer = loss::answer(
+        outcome.losses(),
+        format!("{queue} has room for copies"),
+        instead,
+    );
+    Answer {
+        may_pass: false,
+        ..answer
+    }
+}
+
+/// The step that handles messages through the target, and is done when `proof` holds.
+///
+/// # Errors
+///
+/// If the target accepts AMQP connections only with TLS, and the configuration says nothing about that.
+pub(in crate::runbook) fn step(
+    target: Target<'_>,
+    checks: &mut Checks<'_>,
+    id: &str,
+    title: String,
+    deadline: Duration,
+    call: MessageCall,
+    proof: Question,
+) -> Result<Step, Refusal> {
+    let at = address(target, checks)?;
+    let step = target.step(id, title, deadline);
+    Ok(step
+        .sends(Change::Messages { call, at })
+        .only_if([target.seen(NodeState::Running)])
+        .done_when([proof]))
+}
+
+/// The address where the target accepts AMQP connections.
+pub(in crate::runbook) fn address(
+    target: Target<'_>,
+    checks: &mut Checks<'_>,
+) -> Result<AmqpAddress, Refusal> {
+    let Some((port, with_tls)) = target.model.message_port(target.node) else {
+        return checks.refuse(
+            format!("{} takes AMQP connections only with TLS", target.node),
+            "add an `amqp` table to the configuration of the cluster, so that rmqtop uses TLS",
+        );
+    };
+    let inventory = &target.model.inventory;
+    let user = inventory.amqp.user.as_ref();
+    Ok(AmqpAddress {
+        host: target.host.address.clone(),
+        port,
+        user: user.unwrap_or(&inventory.api.user).clone(),
+        with_tls,
+    })
+}
+
+/// How many messages of a queue are taken: those that are ready, at most `limit`; 0 for all.
+///
+/// # Errors
+///
+/// If no message is ready, or the broker has not counted them yet.
+pub(in crate::runbook) fn taken(
+    row: &QueueRow,
+    limit: u64,
+    checks: &mut Checks<'_>,
+) -> Result<u64, Refusal> {
+    let queue = &row.name;
+    match row.figures().ready {
+        None => checks.refuse(
+            format!("how many messages are ready in {queue} is not known"),
+            "try again when the broker has counted them",
+        ),
+        Some(0) => {
+            // The broker counts newly published messages within seconds.
+            let refusal = checks.refused(format!("no message is ready in {queue}"));
+            let may_pass = true;
+            Err(Refusal {
+                may_pass,
+                ..refusal
+            })
+        }
+        Some(ready) if limit == 0 => Ok(ready),
+        Some(ready) => Ok(ready.min(limit)),
+    }
+}

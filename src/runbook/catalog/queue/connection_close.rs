@@ -1,0 +1,213 @@
+//! Owns `connection-close`: brokers close client connections. The clients then reconnect (to a load
+//! balancer after an outage, or with new rights) or stay away.
+
+use super::policy;
+use crate::invocation::api::ApiCall;
+use crate::model::client::ConnectionRow;
+use crate::model::policy::given_name;
+use crate::runbook::arg::Answers;
+use crate::runbook::prelude::*;
+
+pub(in crate::runbook) static CLOSE: RunbookSpec = RunbookSpec {
+    name: "connection-close",
+    known_as: &["close_connection", "close_all_connections"],
+    group: Group::Clients,
+    words: "close client connections; clients may reconnect",
+    details: "Name the connections, or name a user to close all of that user's connections.",
+    args: &[
+        Arg {
+            key: "connections",
+            place: Place::Words,
+            takes: Takes::Text(|text| fault(given_name(text, "a connection"))),
+            value: "CONNECTION",
+            help: "their names as `rabbitmqctl list_connections name` shows them",
+            ask: Some(marked_or_selected),
+            ..OPTION
+        },
+        Arg {
+            key: "user",
+            takes: Takes::Text(|text| fault(given_name(text, "a user"))),
+            value: "USER",
+            help: "closes every connection of this user",
+            ask: Some(|asking| {
+                // Only marked or selected connections can be chosen.
+                if asking.connections.is_empty() {
+                    Prompt::Text(String::new())
+                } else {
+                    Prompt::Settled
+                }
+            }),
+            ..OPTION
+        },
+        Arg {
+            key: "reason",
+            takes: Takes::Text(|text| fault(reason(text))),
+            value: "TEXT",
+            help: "the reason given to clients and in the broker's log",
+            default: Some("closed by an operator"),
+            ..OPTION
+        },
+    ],
+    make: Some(|given| {
+        let (connections, user) = named(given)?;
+        let reason = given.read("reason", reason)?;
+        Ok(Action::ConnectionClose {
+            connections,
+            user,
+            reason,
+        })
+    }),
+    tier: |action| {
+        let is_one =
+            matches!(action, Action::ConnectionClose { connections, .. } if connections.len() == 1);
+        if is_one { Tier::Change } else { Tier::Disrupt }
+    },
+    forbids: no_member_runs,
+    asks: &[Ask::Of(SourceKind::Connections)],
+    ..USUAL
+};
+
+/// The maximum number of named connections in one run; each gets its own step.
+const MOST: usize = 50;
+/// How many of a user's connections are tracked, to verify that they close.
+const REMEMBERED: usize = 200;
+const DEADLINE: Duration = Duration::from_secs(30);
+
+fn marked_or_selected(asking: &Asking<'_>) -> Prompt {
+    let choice = |row: &ConnectionRow| {
+        let user = row.user.as_ref().map(|user| format!("user {user}"));
+        let name = &row.name;
+        Choice::new(name.raw(), name.as_str()).noted(&user.unwrap_or_default())
+    };
+    let mut choices: Vec<Choice> = asking.connections.iter().map(choice).collect();
+    match asking.connections.as_slice() {
+        [] => Prompt::Settled,
+        [one] => {
+            let all = one.user.as_ref().map(|user| {
+                let words = format!("every connection of the user {user}");
+                Choice::new("", &words).with("user", user.raw())
+            });
+            choices.extend(all);
+            Prompt::pick(choices)
+        }
+        _ => Prompt::Marks(choices, Marked::Each),
+    }
+}
+
+fn named(given: &Answers) -> Result<(Vec<Shown>, Option<Shown>), Fault> {
+    let names = given.all("connections");
+    let connections: Vec<Shown> = names.iter().map(|name| Shown::new(name)).collect();
+    let user = given.has("user").then(|| given.shown("user"));
+    match (connections.len(), &user) {
+        (0, None) => Err(Fault::whole(
+            "name a connection, or a user: --user USER".to_owned(),
+        )),
+        (1.., Some(_)) => Err(Fault::new("user", "name connections or a user, not both")),
+        (all, _) if all > MOST => {
+            let words = format!("{} are too many for one run: at most {MOST}", names.len());
+            Err(Fault::new("connections", &words))
+        }
+        _ => Ok((connections, user)),
+    }
+}
+
+/// The target is the member whose management API gets the requests.
+pub(in crate::runbook) fn plan(
+    target: Target<'_>,
+    connections: &[Shown],
+    user: Option<&Shown>,
+    reason: &Shown,
+) -> Result<Plan, Refusal> {
+    let names = connections.iter().chain(user).map(Shown::raw);
+    let mut checks = policy::changing(target, names)?;
+    let (answer, rows) = meant(target, connections, user);
+    checks.found(&CONNECTION_THERE, answer);
+    checks.verdict()?;
+    let close = |id: &str, what: String, call, names: Vec<Shown>| {
+        policy::asks(target, id, what, DEADLINE, call)
+            .done_when([Question::connections_closed(names)])
+    };
+    let steps = if let Some(user) = user {
+        let closed = rows.iter().take(REMEMBERED).map(|row| row.name.clone());
+        let request = ApiCall::CloseUser {
+            user: user.clone(),
+            reason: reason.clone(),
+        };
+        let what = format!("close {} of user {user}", count(rows.len(), "connection"));
+        vec![close("close", what, request, closed.collect())]
+    } else {
+        let one = |(place, name): (usize, &Shown)| {
+            let request = ApiCall::CloseConnection {
+                name: name.clone(),
+                reason: reason.clone(),
+            };
+            let id = match connections.len() {
+                1 => "close".to_owned(),
+                _ => format!("close-{}", place + 1),
+            };
+            close(&id, format!("close {name}"), request, vec![name.clone()])
+        };
+        connections.iter().enumerate().map(one).collect()
+    };
+    checks.plan(target, effects(&rows), steps)
+}
+
+/// The connections to close, if they are known.
+fn meant<'a>(
+    target: Target<'a>,
+    connections: &[Shown],
+    user: Option<&Shown>,
+) -> (Answer, Vec<&'a ConnectionRow>) {
+    let fresh = freshness_limit(SourceKind::Connections);
+    let Some(page) = target.model.connections.current(target.now, fresh) else {
+        let why = target.model.connections.absence(target.now);
+        return (
+            unknown(format!("the connections are not known: {why}")),
+            Vec::new(),
+        );
+    };
+    let is_meant = |row: &&ConnectionRow| match user {
+        Some(user) => row.user.as_ref() == Some(user),
+        None => connections.contains(&row.name),
+    };
+    let rows: Vec<&ConnectionRow> = page.rows.iter().filter(is_meant).collect();
+    let answer = match (rows.len(), user) {
+        (0, Some(user)) => no(format!("user {user} has no connection")),
+        (found, None) if found < connections.len() => {
+            let is_gone = |name: &&Shown| !rows.iter().any(|row| row.name == **name);
+            let gone = connections.iter().filter(is_gone);
+            no(format!("closed already: {}", some(gone)))
+        }
+        (found, _) => yes(format!("{} found", count(found, "connection"))),
+    };
+    (answer, rows)
+}
+
+/// What clients notice, in sentences.
+fn effects(rows: &[&ConnectionRow]) -> Vec<String> {
+    let mut applications: Vec<String> = rows
+        .iter()
+        .filter_map(|row| row.given_name.as_ref().or(row.user.as_ref()))
+        .map(ToString::to_string)
+        .collect();
+    applications.sort();
+    applications.dedup();
+    vec![
+        format!(
+            "{} of {} will be closed; most clients reconnect within seconds, perhaps to another \
+             node",
+            count(rows.len(), "connection"),
+            some(applications)
+        ),
+        "their unacknowledged messages are redelivered, and their exclusive queues are deleted"
+            .to_owned(),
+    ]
+}
+
+/// A reason travels in an HTTP header.
+fn reason(text: &str) -> Result<Shown, String> {
+    match text.chars().find(|c| !c.is_ascii()) {
+        Some(c) => Err(format!("clients would not get {c:?}: use ASCII only")),
+        None => given_name(text, "a reason").map_err(|fault| fault.to_string()),
+    }
+}

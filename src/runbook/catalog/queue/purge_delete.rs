@@ -1,0 +1,463 @@
+//! Owns `queue-purge` and `queue-delete`. What they remove is gone for good: the plan says how much, and
+//! a queue that it calls empty or unused must still be empty or unused right before the change.
+
+use super::{amqp_access, policy};
+use crate::invocation::api::ApiCall;
+use crate::invocation::messages::{CheckedDelete, MessageCall};
+use crate::model::broker::QueueFigures;
+use crate::model::fate::settings::Series;
+use crate::model::fate::topology::Contents;
+use crate::model::list::Tally;
+use crate::model::policy::given_name;
+use crate::model::queue::Condition;
+use crate::runbook::arg::{Answers, one_at_a_time};
+use crate::runbook::judge::joining::copied;
+use crate::runbook::judge::queue::{free, has_no_consumer, holds_none, not_asked, served, there};
+use crate::runbook::prelude::*;
+
+pub(in crate::runbook) static PURGE: RunbookSpec = RunbookSpec {
+    name: "queue-purge",
+    known_as: &["purge_queue"],
+    group: Group::Queues,
+    words: "delete all ready messages from queues",
+    details: "A quorum queue also loses its delayed messages and the dead letters that it still holds. \
+        Unacknowledged messages stay. Purged messages are not dead-lettered.",
+    args: &[WHOLE_QUEUES, policy::VHOST_OF_CHOICE],
+    make: Some(|given| {
+        let (vhost, queues) = named(given)?;
+        Ok(Action::QueuePurge { vhost, queues })
+    }),
+    tier: |_| Tier::Destroy,
+    forbids: |asked| no_member_runs(asked).or_else(|| is_stream(asked)),
+    looks_into: looked_up,
+    ..USUAL
+};
+
+pub(in crate::runbook) static DELETE: RunbookSpec = RunbookSpec {
+    name: "queue-delete",
+    known_as: &["delete_queue"],
+    group: Group::Queues,
+    words: "delete queues with their messages and bindings",
+    details: "A copy of the definitions is saved first: it has their arguments and bindings. With a \
+        condition, a quorum queue is counted and deleted over AMQP.",
+    args: &[
+        WHOLE_QUEUES,
+        policy::VHOST_OF_CHOICE,
+        Arg {
+            key: "if-empty",
+            takes: Takes::Flag {
+                field: "only",
+                off: "with their messages",
+                on: "only those without messages",
+            },
+            label: "messages",
+            help: "only if they have no messages",
+            ..OPTION
+        },
+        Arg {
+            key: "if-unused",
+            takes: Takes::Flag {
+                field: "only",
+                off: "with their consumers",
+                on: "only those without consumers",
+            },
+            label: "consumers",
+            help: "only if they have no consumers",
+            ..OPTION
+        },
+    ],
+    make: Some(|given| {
+        let asked = [
+            ("if-empty", Condition::IfEmpty),
+            ("if-unused", Condition::IfUnused),
+        ];
+        let asked = asked.into_iter().filter(|(key, _)| given.has(key));
+        let (vhost, queues) = named(given)?;
+        Ok(Action::QueueDelete {
+            vhost,
+            queues,
+            only: asked.map(|(_, condition)| condition).collect(),
+        })
+    }),
+    tier: |_| Tier::Destroy,
+    forbids: no_member_runs,
+    looks_into: looked_up,
+    ..USUAL
+};
+
+/// The queues that an action names.
+pub(in crate::runbook) fn looked_up(action: &Action) -> Vec<Subject> {
+    let (vhost, queues) = if let Action::QueueMove {
+        vhost, queues, to, ..
+    } = action
+    {
+        (vhost, queues.iter().chain([to]).collect())
+    } else if let Action::QueueLook { vhost, queue, .. } = action {
+        (vhost, vec![queue])
+    } else if let Action::QueuePurge { vhost, queues }
+    | Action::QueueDelete { vhost, queues, .. }
+    | Action::QueueReplay { vhost, queues, .. } = action
+    {
+        (vhost, queues.iter().collect())
+    } else {
+        return Vec::new();
+    };
+    let queue = |name| Subject::queue(vhost, name);
+    queues.into_iter().map(queue).collect()
+}
+
+/// The queues that are acted on: those that are marked.
+pub(in crate::runbook) const QUEUES: Arg = Arg {
+    key: "queues",
+    place: Place::Several,
+    help: "their names as `rabbitmqctl list_queues` shows them",
+    ask: Some(marked),
+    ..QUEUE
+};
+
+/// The same, for an action that cannot spare any of their messages.
+const WHOLE_QUEUES: Arg = Arg {
+    ask: Some(|asking| {
+        if asking.looked.is_some() && !asking.marks.is_empty() {
+            Prompt::Unanswerable("it is for a whole queue, not for marked messages".to_owned())
+        } else {
+            marked(asking)
+        }
+    }),
+    ..QUEUES
+};
+
+fn marked(asking: &Asking<'_>) -> Prompt {
+    match asking.queues.as_slice() {
+        [] | [_] => selected_first(asking),
+        marked => Prompt::Marks(marked.iter().copied().map(choice).collect(), Marked::Each),
+    }
+}
+
+/// The queue that is acted on.
+pub(in crate::runbook) const QUEUE: Arg = Arg {
+    key: "queue",
+    place: Place::Word,
+    takes: Takes::Text(|text| fault(given_name(text, "a queue"))),
+    value: "QUEUE",
+    help: "its name as `rabbitmqctl list_queues` shows it",
+    ask: Some(selected_first),
+    ..OPTION
+};
+
+/// The maximum number of queues in one run; each gets its own step.
+const MOST: usize = 50;
+/// Queues that a form lists; others are selected in their pane, or named on the command line.
+const LISTED: usize = 200;
+/// The broker answers when it is done; its statistics follow within seconds.
+const DEADLINE: Duration = Duration::from_secs(60);
+
+/// The vhost and the names of the queues that are acted on.
+pub(in crate::runbook) fn named(given: &Answers) -> Result<(VhostName, Vec<QueueName>), Fault> {
+    let names = given.all("queues");
+    if names.len() > MOST {
+        let words = format!(
+            "{} queues are too many for one run: at most {MOST}",
+            names.len()
+        );
+        return Err(Fault::new("queues", &words));
+    }
+    let vhost = given.text("vhost");
+    if given.all("vhost").iter().any(|other| other != vhost) {
+        let words = "these queues are in several vhosts: choose queues from one vhost";
+        return Err(Fault::new("queues", words));
+    }
+    let mut queues: Vec<QueueName> = names.iter().map(|name| QueueName::new(name)).collect();
+    queues.sort();
+    queues.dedup();
+    Ok((VhostName(given.shown("vhost")), queues))
+}
+
+fn choice(row: &QueueRow) -> Choice {
+    let messages = row.figures().messages;
+    let messages = messages.map_or_else(String::new, |all| format!(", {}", count(all, "message")));
+    Choice::new(row.name.0.raw(), row.name.0.as_str())
+        .noted(&format!("vhost {}{messages}", row.vhost))
+        .with("vhost", row.vhost.0.raw())
+}
+
+/// The queue that is selected, or else the first ones.
+fn selected_first(asking: &Asking<'_>) -> Prompt {
+    match asking.queues.as_slice() {
+        [] => {}
+        [row] => return Prompt::pick(vec![choice(row)]),
+        marked => return Prompt::Unanswerable(one_at_a_time("queue", marked.len())),
+    }
+    if let Some(looked) = asking.looked {
+        return Prompt::Unanswerable(format!("{} is no longer listed", looked.queue));
+    }
+    let page = asking.model.queues.last();
+    let rows = page.iter().flat_map(|page| &page.rows);
+    let choices: Vec<Choice> = rows.take(LISTED).map(choice).collect();
+    if choices.is_empty() {
+        let none = match asking.model.all_queues(asking.now) {
+            Ok(_) => "there is no queue".to_owned(),
+            Err(gap) => format!("no queue is known: {gap}"),
+        };
+        return Prompt::Unanswerable(none);
+    }
+    Prompt::pick(choices)
+}
+
+/// Why a stream is not purged, as far as the last list shows.
+fn is_stream(asked: Asked<'_>) -> Option<String> {
+    let Action::QueuePurge { vhost, queues } = asked.action else {
+        return None;
+    };
+    let rows = queues
+        .iter()
+        .map(|queue| there(asked.model, vhost, queue, asked.now).1);
+    let answer = Answer::gravest(rows.flatten().map(|row| purgeable(&row)));
+    (!answer.holds()).then(|| answer.words())
+}
+
+/// Whether the queue can be purged.
+pub(in crate::runbook) fn purgeable(row: &QueueRow) -> Answer {
+    let name = &row.name;
+    if row.queue_type == Some(QueueType::Stream) {
+        no(format!(
+            "{name} is a stream, which cannot be purged: its retention settings drop the oldest \
+             messages"
+        ))
+        .instead("set max-age or max-length-bytes for it: policy-set NAME")
+    } else {
+        yes(format!("{name} can be purged"))
+    }
+}
+
+/// The conditions on which a queue can be deleted.
+type Judged = (&'static Check, Condition, fn(&QueueRow) -> Answer);
+const CONDITIONS: [Judged; 2] = [
+    (&QUEUE_EMPTY, Condition::IfEmpty, holds_none),
+    (&QUEUE_UNUSED, Condition::IfUnused, has_no_consumer),
+];
+
+/// The id of a step for one of several queues.
+pub(in crate::runbook) fn id(verb: &str, queues: usize, place: usize) -> String {
+    if queues == 1 {
+        verb.to_owned()
+    } else {
+        format!("{verb}-{}", place + 1)
+    }
+}
+
+/// Each queue with its share of a sum, where there are several.
+fn shares(rows: &[QueueRow], share: impl Fn(&QueueFigures) -> Option<u64>) -> Option<String> {
+    let share = |row: &QueueRow| {
+        let share = share(&row.figures());
+        let share = share.map_or_else(|| "unknown".to_owned(), |share| share.to_string());
+        format!("{} ({share})", row.name)
+    };
+    (rows.len() > 1).then(|| format!("these are {}", and(rows.iter().map(share))))
+}
+
+/// The only queue, or how many there are.
+fn these(rows: &[QueueRow]) -> String {
+    match rows {
+        [one] => one.name.to_string(),
+        several => count(several.len(), "queue"),
+    }
+}
+
+/// The target is the member whose management API gets the requests.
+pub(in crate::runbook) fn purge(
+    target: Target<'_>,
+    vhost: &VhostName,
+    queues: &[QueueName],
+) -> Result<Plan, Refusal> {
+    let (mut checks, rows) = of_queues(target, vhost, queues)?;
+    let answers = rows.iter().map(purgeable);
+    checks.found(&QUEUE_PURGEABLE, Answer::gravest(answers));
+    let series = target.model.series(target.now);
+    let blast = purge_effects(vhost, &rows, series);
+    let step = |(place, row): (usize, &QueueRow)| {
+        let queue = &row.name;
+        let call = ApiCall::PurgeQueue {
+            vhost: vhost.clone(),
+            queue: queue.clone(),
+        };
+        let title = format!("purge {queue} in vhost {vhost}");
+        let from = Contents(row.figures()).purgeable(series).unwrap_or(0);
+        let id = id("purge", rows.len(), place);
+        policy::asks(target, &id, title, DEADLINE, call)
+            .done_when([Question::queue_purged(vhost, queue, from)])
+    };
+    let steps = rows.iter().enumerate().map(step).collect();
+    checks.plan(target, blast, steps)
+}
+
+/// What a purge deletes, and what it leaves.
+fn purge_effects(vhost: &VhostName, rows: &[QueueRow], series: Series) -> Vec<String> {
+    let purgeable = |figures: &QueueFigures| Contents(*figures).purgeable(series);
+    let sum = |of: fn(QueueFigures) -> Option<u64>| -> u64 {
+        rows.iter().filter_map(|row| of(row.figures())).sum()
+    };
+    let purged: Tally = rows.iter().map(|row| purgeable(&row.figures())).collect();
+    let are_ready = rows
+        .iter()
+        .all(|row| purgeable(&row.figures()) == row.figures().ready);
+    let mut lines = vec![format!(
+        "{} in {} of vhost {vhost}, as last counted, will be deleted for good: no copy is kept, and \
+         no dead-letter exchange gets them",
+        purged.of(if are_ready {
+            "ready message"
+        } else {
+            "message"
+        }),
+        these(rows)
+    )];
+    lines.extend(match sum(|figures| Contents(figures).withheld()) {
+        0 => None,
+        some if are_ready => Some(format!(
+            "{} waiting to be dead-lettered will stay",
+            count(some, "message")
+        )),
+        some => Some(format!(
+            "{some} of them are not ready: they wait to be dead-lettered, or for a retry"
+        )),
+    });
+    lines.extend(shares(rows, purgeable));
+    let held = sum(|figures| figures.unacknowledged);
+    if held > 0 {
+        lines.push(format!(
+            "{} held by consumers will stay, and will be requeued unless acknowledged",
+            count(held, "message")
+        ));
+    }
+    lines
+}
+
+/// The target is the member whose management API gets the requests.
+pub(in crate::runbook) fn delete(
+    target: Target<'_>,
+    vhost: &VhostName,
+    queues: &[QueueName],
+    only: &[Condition],
+) -> Result<Plan, Refusal> {
+    let (mut checks, rows) = of_queues(target, vhost, queues)?;
+    for (check, condition, judge) in CONDITIONS {
+        let answer = if only.contains(&condition) {
+            Answer::gravest(rows.iter().map(judge))
+        } else {
+            not_asked()
+        };
+        checks.found(check, answer);
+    }
+    let is_quorum = |row: &QueueRow| row.queue_type == Some(QueueType::Quorum);
+    let needs_amqp = !only.is_empty() && rows.iter().any(is_quorum);
+    let amqp = needs_amqp
+        .then(|| amqp_access::address(target, &mut checks))
+        .transpose()?;
+    let step = |(place, row): (usize, &QueueRow)| {
+        // A queue shown as empty or unused must still be empty or unused.
+        let kept = CONDITIONS.iter().filter(|(_, _, judge)| judge(row).holds());
+        let kept: Vec<Condition> = kept.map(|(_, condition, _)| *condition).collect();
+        let queue = &row.name;
+        let still = kept.iter().map(|condition| match condition {
+            Condition::IfEmpty => Question::queue_empty(vhost, queue),
+            Condition::IfUnused => Question::queue_unused(vhost, queue),
+        });
+        let before = std::iter::once(target.seen(NodeState::Running)).chain(still);
+        let before: Vec<Question> = before.collect();
+        let title = format!("delete {queue} in vhost {vhost}");
+        let id = id("delete", rows.len(), place);
+        let gone = Question::queue_gone(vhost, queue);
+        let (vhost, queue) = (vhost.clone(), queue.clone());
+        let step = if let Some(at) = amqp.clone().filter(|_| is_quorum(row)) {
+            let call = MessageCall::Delete(CheckedDelete {
+                vhost,
+                queue,
+                only: kept,
+            });
+            target
+                .step(&id, title, DEADLINE)
+                .sends(Change::Messages { call, at })
+        } else {
+            let only = if checks_conditions(row) {
+                kept
+            } else {
+                Vec::new()
+            };
+            policy::asks(
+                target,
+                &id,
+                title,
+                DEADLINE,
+                ApiCall::DeleteQueue { vhost, queue, only },
+            )
+        };
+        step.only_if(before).proved_by([gone])
+    };
+    let steps = rows.iter().enumerate().map(step).collect();
+    let mut blast = loss(vhost, &rows);
+    blast.extend(unenforced(&rows));
+    let plan = checks.plan(target, blast, steps)?;
+    Ok(plan.copying(vec![target.node.clone()]))
+}
+
+/// Quorum queues reject the conditions of a delete, and streams ignore them (seen on 4.3.6).
+fn checks_conditions(row: &QueueRow) -> bool {
+    matches!(row.queue_type, Some(QueueType::Classic) | None)
+}
+
+/// Names the queues that look empty, and for which the broker does not check that.
+fn unenforced(rows: &[QueueRow]) -> Option<String> {
+    let rows = rows
+        .iter()
+        .filter(|row| holds_none(row).holds() && !checks_conditions(row));
+    let names: Vec<_> = rows.map(|row| &row.name).collect();
+    (!names.is_empty()).then(|| format!(
+        "the broker deletes {} even if not empty: a message of the last few seconds may be lost",
+        some(names)
+    ))
+}
+
+/// The checks before a change to queues, and their rows.
+pub(in crate::runbook) fn of_queues<'a>(
+    target: Target<'a>,
+    vhost: &VhostName,
+    queues: &[QueueName],
+) -> Result<(Checks<'a>, Vec<QueueRow>), Refusal> {
+    let names = queues.iter().map(|queue| queue.0.raw());
+    let mut checks = policy::changing(target, names.chain([vhost.0.raw()]))?;
+    let found = queues.iter();
+    let found = found.map(|queue| there(target.model, vhost, queue, target.now));
+    let (answers, rows): (Vec<Answer>, Vec<Option<QueueRow>>) = found.unzip();
+    checks.found(&QUEUE_THERE, Answer::gravest(answers));
+    checks.verdict()?;
+    let rows: Vec<QueueRow> = rows.into_iter().flatten().collect();
+    checks.found(&QUEUE_FREE, Answer::gravest(rows.iter().map(free)));
+    checks.found(&QUEUE_SERVED, Answer::gravest(rows.iter().map(served)));
+    Ok((checks, rows))
+}
+
+/// What is lost with the queues, in sentences.
+fn loss(vhost: &VhostName, rows: &[QueueRow]) -> Vec<String> {
+    let messages: Tally = rows.iter().map(|row| row.figures().messages).collect();
+    let consumers: Tally = rows.iter().map(|row| row.figures().consumers).collect();
+    let consumers = match consumers.whole() {
+        Some(0) => "no consumer is connected".to_owned(),
+        _ => format!("{} will be cancelled", consumers.of("consumer")),
+    };
+    let whole = format!(
+        "{} of vhost {vhost} will be deleted for good with {}, as last counted",
+        these(rows),
+        messages.of("message")
+    );
+    let bindings =
+        "bindings are deleted too: messages that they would have routed are dropped or returned";
+    let shares = shares(rows, |figures| figures.messages);
+    std::iter::once(whole)
+        .chain(shares)
+        .chain([
+            consumers,
+            bindings.to_owned(),
+            copied(" of all definitions"),
+        ])
+        .collect()
+}

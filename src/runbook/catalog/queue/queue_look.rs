@@ -1,0 +1,125 @@
+//! Owns `queue-look`: shows messages and leaves them in their queue. It still counts as a change,
+//! because brokers mark and count what was delivered.
+
+use super::amqp_access;
+use super::policy::VHOST_OF_CHOICE;
+use super::purge_delete::{QUEUE, of_queues};
+use crate::invocation::messages::{MessageCall, MessageLook};
+use crate::model::fate::settings::Kind;
+use crate::model::fate::topology::Queue;
+use crate::model::message::Start;
+use crate::runbook::judge::queue::unblocked;
+use crate::runbook::loss::{self, ACCEPT_LOSS, Consent};
+use crate::runbook::prelude::*;
+
+pub(in crate::runbook) static LOOK: RunbookSpec = RunbookSpec {
+    name: "queue-look",
+    known_as: &["get_messages"],
+    group: Group::Queues,
+    words: "show a queue's next messages without removing them",
+    details: "The messages are fetched and requeued; a stream is only read. Their contents are \
+        shown and not saved.",
+    args: &[
+        QUEUE,
+        VHOST_OF_CHOICE,
+        Arg {
+            key: "limit",
+            takes: Takes::Number(1, 100),
+            value: "N",
+            label: "at most",
+            help: "how many; at most 100",
+            default: Some("10"),
+            ..OPTION
+        },
+        Arg {
+            key: "from",
+            takes: Takes::Text(|text| fault(Start::parse(text))),
+            value: "START",
+            ask: Some(|asking| match asking.queues.as_slice() {
+                [row] if row.queue_type != Some(QueueType::Stream) => Prompt::Settled,
+                _ => Prompt::Text("last".to_owned()),
+            }),
+            help: "where to start in a stream: first, last, or an offset; other queues ignore it",
+            default: Some("last"),
+            ..OPTION
+        },
+        Arg {
+            // Only a quorum queue counts deliveries.
+            ask: Some(|asking| match asking.queues.as_slice() {
+                [row] if row.queue_type != Some(QueueType::Quorum) => Prompt::Settled,
+                _ => ACCEPT_LOSS.question(asking),
+            }),
+            ..ACCEPT_LOSS
+        },
+    ],
+    tier: |_| Tier::Change,
+    forbids: no_member_runs,
+    asks: amqp_access::ASKS,
+    looks_into: super::purge_delete::looked_up,
+    ..USUAL
+};
+
+const DEADLINE: Duration = Duration::from_secs(60);
+
+/// The target is the member through which the messages are read.
+pub(in crate::runbook) fn plan(
+    target: Target<'_>,
+    vhost: &VhostName,
+    name: &QueueName,
+    limit: u64,
+    from: Start,
+    consent: Consent,
+) -> Result<Plan, Refusal> {
+    let (mut checks, _) = of_queues(target, vhost, std::slice::from_ref(name))?;
+    checks.verdict()?;
+    let topology = target.model.topology(vhost, [name], target.now);
+    let queue = amqp_access::source(&topology, target, (vhost, name), &mut checks)?;
+    let is_stream = queue.settings.kind == Kind::Stream;
+    if !is_stream {
+        amqp_access::taken(&queue.row, limit, &mut checks)?;
+    }
+    let outcome = queue.requeue(limit);
+    if queue.settings.requeue_limit().is_some() || consent == Consent::Given {
+        loss::weigh(
+            &mut checks,
+            &QUEUE_TAKES_COPIES,
+            amqp_access::takes_copies(name, &outcome),
+            consent,
+        );
+        checks.found(&PUBLISHING, unblocked(target.model, target.now));
+    }
+    let call = MessageCall::Look(MessageLook {
+        vhost: vhost.clone(),
+        queue: name.clone(),
+        count: limit,
+        stream: is_stream.then_some(from),
+        taking: amqp_access::taking(queue),
+    });
+    let title = format!("show up to {} of {name}", count(limit, "message"));
+    let served = Question::queue_served(vhost, name);
+    let step = amqp_access::step(target, &mut checks, "look", title, DEADLINE, call, served)?;
+    let effects = [effects(queue), loss::effects(&outcome)].concat();
+    checks.plan(target, effects, vec![step])
+}
+
+/// What clients notice.
+fn effects(queue: &Queue) -> Vec<String> {
+    let name = queue.name();
+    if queue.settings.kind == Kind::Stream {
+        return vec![format!("{name} is a stream: reading it changes nothing")];
+    }
+    let when = queue
+        .settings
+        .retry_delay
+        .map_or(" within a second", |_| "");
+    let mut effects = vec![format!(
+        "the messages are put back into {name}{when}, marked as redelivered"
+    )];
+    if queue.has_consumers() {
+        effects.push("its consumers get them slightly later, perhaps out of order".to_owned());
+    }
+    if queue.settings.kind == Kind::Quorum {
+        effects.push("they may change places with messages that were put back before".to_owned());
+    }
+    effects
+}

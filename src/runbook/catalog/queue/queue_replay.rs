@@ -1,0 +1,208 @@
+//! Owns `queue-replay`: dead letters go back to where they came from, over AMQP. Each is confirmed there
+//! before it is acknowledged here.
+
+use super::move_steps::{Batch, LIMIT, ONLY, selection};
+use super::policy::VHOST_OF_CHOICE;
+use super::purge_delete::{QUEUES, named};
+use crate::action::{ReplayInto, Selection};
+use crate::invocation::messages::Destination;
+use crate::model::fate::replay::Audience;
+use crate::model::fate::topology::{Load, Queue, Topology};
+use crate::model::fate::{Fate, Outcome};
+use crate::runbook::loss::{self, ACCEPT_LOSS, Consent};
+use crate::runbook::prelude::*;
+
+pub(in crate::runbook) static REPLAY: RunbookSpec = RunbookSpec {
+    name: "queue-replay",
+    group: Group::Queues,
+    words: "republish dead letters to where they came from",
+    details: "A letter leaves only if the queue in which it died gets it, and no queue overflows. \
+              Other messages stay.",
+    args: &[
+        QUEUES,
+        VHOST_OF_CHOICE,
+        Arg {
+            key: "into",
+            takes: Takes::OneOf(&[
+                (
+                    "exchange",
+                    "the exchange where each was first published, with its routing key",
+                ),
+                ("queue", "only the queue in which each first died"),
+            ]),
+            value: "PLACE",
+            help: "the exchange where each was first published, or only the queue in which it first died",
+            default: Some("exchange"),
+            ..OPTION
+        },
+        LIMIT,
+        ONLY,
+        ACCEPT_LOSS,
+    ],
+    make: Some(|given| {
+        let (vhost, queues) = named(given)?;
+        let into = given.read("into", |text| serde_json::from_value(text.into()))?;
+        Ok(Action::QueueReplay {
+            vhost,
+            queues,
+            into,
+            which: selection(given)?,
+        })
+    }),
+    tier: |_| Tier::Disrupt,
+    forbids: no_member_runs,
+    asks: super::amqp_access::ASKS,
+    looks_into: super::purge_delete::looked_up,
+    ..USUAL
+};
+
+/// How many of the queues that dead-letter into the source are judged; the run watches them all.
+const JUDGED: usize = 200;
+
+/// The target is the member through which the messages go.
+pub(in crate::runbook) fn plan(
+    target: Target<'_>,
+    vhost: &VhostName,
+    queues: &[QueueName],
+    into: ReplayInto,
+    which: &Selection,
+    consent: Consent,
+) -> Result<Plan, Refusal> {
+    let topology = target.model.topology(vhost, queues, target.now);
+    let (mut checks, batch) = Batch::of(target, &topology, (vhost, queues), which, consent)?;
+    if !topology.is_whole() {
+        // Without the bindings no letter is certain to reach its queue, so consent would not help.
+        checks.found(&QUEUE_ROOM, unknown(target.model.vhost_gap(vhost)));
+        checks.verdict()?;
+    }
+    let (to, audience) = match into {
+        ReplayInto::Exchange => (Destination::Exchange, Audience::Bound),
+        ReplayInto::Queue => (Destination::OwnQueue, Audience::Own),
+    };
+    let mut origins = topology.origins(queues);
+    origins.truncate(JUDGED);
+    let replay = Replay {
+        topology: &topology,
+        origins,
+        audience,
+    };
+    let outcomes = replay.outcomes(batch.load(), audience);
+    loss::weigh(
+        &mut checks,
+        &QUEUE_ROOM,
+        replay.room(&batch, &outcomes),
+        consent,
+    );
+    // Without consent the run stops short of every loss, so the plan names none.
+    let mut outcome = Outcome(outcomes.into_iter().flat_map(|it| it.0).collect());
+    let accepted = match consent {
+        // A queue that rejects a letter is still watched: other queues, or its dead-letter exchange,
+        // would get a copy of a letter that stays.
+        Consent::Given => {
+            let rejecting = outcome.misfits().filter(|it| it.fate == Fate::Rejected);
+            let (rejecting, mut queues) =
+                (loss::queues(rejecting), loss::queues(outcome.misfits()));
+            queues.retain(|name| !rejecting.contains(name));
+            queues
+        }
+        Consent::Withheld => {
+            let misfits = loss::queues(outcome.misfits());
+            outcome
+                .0
+                .retain(|it| it.key.is_none() && !misfits.contains(&it.queue));
+            Vec::new()
+        }
+    };
+    let watched = (&Subject::Vhost(vhost.clone()), &accepted);
+    let steps = batch.steps(&mut checks, "replay", &to, watched, |call| {
+        let (queue, messages) = (&call.from, count(call.count, "message"));
+        let title = format!("republish the dead letters among {messages} of {queue}");
+        (
+            title,
+            Question::queue_left(vhost, queue, call.count, call.had),
+        )
+    })?;
+    let effects = [
+        effects(&batch, vhost, into),
+        loss::effects(&outcome),
+        batch.caveats(),
+    ];
+    checks.plan(target, effects.concat(), steps)
+}
+
+/// The queues in which the letters may have died. Only their headers say in which, and a plan may not
+/// fetch them.
+struct Replay<'t> {
+    topology: &'t Topology,
+    origins: Vec<&'t Queue>,
+    audience: Audience,
+}
+
+impl Replay<'_> {
+    /// For each origin, what happens if all letters died there.
+    fn outcomes(&self, load: Load, audience: Audience) -> Vec<Outcome> {
+        let each = self.origins.iter();
+        each.map(|origin| self.topology.replay(origin, load, audience))
+            .collect()
+    }
+
+    /// Refuses if the letters do not fit wherever they died; warns if that depends on where they did.
+    fn room(&self, batch: &Batch<'_>, outcomes: &[Outcome]) -> Answer {
+        let fits = |outcome: &Outcome| outcome.misfits().next().is_none();
+        let misfits = || outcomes.iter().flat_map(Outcome::misfits);
+        let names = some(self.origins.iter().map(|it| it.name()));
+        if outcomes.is_empty() {
+            return warning(
+                "no queue is known to dead-letter into it; a letter for which there is no room stays",
+            );
+        } else if outcomes.iter().all(fits) {
+            return yes(format!(
+                "there is room for them all, if they died in {names}"
+            ));
+        } else if outcomes.iter().any(fits) {
+            let full = some(loss::queues(misfits()));
+            return warning(format!(
+                "they may have died in {names}, and {full} cannot take them all; a letter for which \
+                 there is no room stays"
+            ));
+        }
+        let all_fit = |load, audience| self.outcomes(load, audience).iter().all(fits);
+        let own = (self.audience == Audience::Bound && all_fit(batch.load(), Audience::Own))
+            .then(|| "send each only to the queue in which it died, with --into queue".to_owned());
+        let fewer = || batch.fewer(|load| all_fit(load, self.audience));
+        let raise = || format!("raise the limits of {}", some(loss::queues(misfits())));
+        loss::answer(
+            misfits(),
+            String::new(),
+            own.or_else(fewer).unwrap_or_else(raise),
+        )
+    }
+}
+
+/// What clients notice, in sentences.
+fn effects(batch: &Batch<'_>, vhost: &VhostName, into: ReplayInto) -> Vec<String> {
+    let where_to = match into {
+        ReplayInto::Exchange => {
+            "to the exchange where it was first published, with its original routing key: every \
+             queue bound with that key gets it, even if it had it already (--into queue avoids it)"
+        }
+        ReplayInto::Queue => {
+            "to the queue in which it first died, and to no other one. It keeps its routing key, \
+             unless a queue has that name: the key then becomes the name of its own queue, which a \
+             dead-letter exchange may not route"
+        }
+    };
+    vec![
+        format!(
+            "{} of {}, vhost {vhost}: each goes {where_to}",
+            count(batch.count(), "ready message"),
+            batch.sources()
+        ),
+        "they are published as new: without the x-death headers that consumers use to count \
+         attempts"
+            .to_owned(),
+        "a letter that had a TTL of its own gets it back, unless that is under a second or its end \
+         would drop the letter"
+            .to_owned(),
+    ]
+}

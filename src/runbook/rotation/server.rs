@@ -1,0 +1,76 @@
+//! A member as a `server` line of HAProxy: its name, address and port.
+
+use crate::blueprint::haproxy::Member;
+use crate::model::path::KnownServer;
+use crate::model::source::settings::SettingsReport;
+use crate::runbook::deploy::forbidden;
+use crate::runbook::prelude::*;
+use std::net::IpAddr;
+
+/// A node, as a server of the load balancer on `on`.
+pub(in crate::runbook) fn member(
+    asked: Asked<'_>,
+    on: &HostEntry,
+    host: &HostEntry,
+    node: &NodeName,
+) -> Result<Member, Refusal> {
+    let model = asked.model;
+    let port = amqp_port(asked, node);
+    if port.is_none() && model.listeners.get(node).is_some_and(|it| !it.is_empty()) {
+        let answer = no(format!("{node} accepts AMQP only over TLS"));
+        return Err(forbidden(asked, answer.instead("write that proxy by hand")));
+    }
+    let port = port.unwrap_or(5672);
+    let is_own = |known: &&KnownServer<'_>| {
+        let address = known.server.address.as_ref();
+        let fits = address.is_none_or(|it| it.raw().ends_with(&format!(":{port}")));
+        let found = model.member_behind(known.on, known.server);
+        fits && found.is_some_and(|(found, _)| found == node)
+    };
+    let known = model.known_servers(&on.name);
+    let known = known.iter().filter(is_own);
+    let names = [host.name.as_str(), node.host_part(), &host.address];
+    let addresses = host.addresses.iter().map(ToString::to_string);
+    let hosts = names.map(str::to_owned).into_iter().chain(addresses);
+    let is_far = |name: &String| !is_loopback(name);
+    let address = Some(&host.address).filter(|it| is_far(it));
+    Ok(Member {
+        name: host.name.to_string(),
+        // Other hosts cannot use `localhost` or a loopback address.
+        address: address.map_or_else(|| node.host_part().to_owned(), Clone::clone),
+        port,
+        is_out: model.is_member(node, asked.now) == Some(false),
+        hosts: hosts.filter(is_far).collect(),
+        known_as: known
+            .map(|known| known.server.name.raw().to_owned())
+            .collect(),
+    })
+}
+
+/// Where a node accepts AMQP without TLS, if the configuration, the node or its settings say so.
+pub(in crate::runbook) fn amqp_port(asked: Asked<'_>, node: &NodeName) -> Option<u16> {
+    let mut listeners = asked.model.listeners.get(node).into_iter().flatten();
+    if let Some(port) = asked.model.inventory.blueprint.broker_port {
+        // A broker in a container may report a different port from the one that others connect to.
+        let is_encrypted = listeners.any(|it| it.port == port && it.protocol.raw() == "amqp/ssl");
+        return (!is_encrypted).then_some(port);
+    }
+    if listeners.clone().next().is_none() {
+        return settings(asked, node)?.amqp_port;
+    }
+    let plain = listeners.find(|it| it.protocol.raw() == "amqp");
+    plain.map(|listener| listener.port)
+}
+
+pub(in crate::runbook) fn is_loopback(name: &str) -> bool {
+    name == "localhost" || name.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
+}
+
+/// The settings of a node. Only they tell its ports while no API lists it.
+pub(in crate::runbook) fn settings<'a>(
+    asked: Asked<'a>,
+    node: &NodeName,
+) -> Option<&'a SettingsReport> {
+    let (host, _) = asked.model.inventory.nodes().find(|(_, it)| *it == node)?;
+    asked.model.settings.get(&host.name)?.last()
+}

@@ -1,0 +1,96 @@
+# shellcheck shell=bash disable=SC2154
+# The scripts that run on hosts: those that read change nothing, and all arrive under any login shell.
+
+SCRIPTS=$(readlink -f -- "$E2E_DIR/../../src/scripts")
+
+# Runs a script on rabbit-node1 under strace, and prints each system call that changed a file, and each
+# systemctl that did more than show. Its input stays open for a second, for those that stream.
+changes_of_script() { # script argument...
+    local calls='open|openat|creat|unlink.*|rename.*|mkdir.*|rmdir|.*chmod.*|.*chown.*|(sym)?link(at)?|truncate|utime.*|mount'
+    sleep 1 | strace -f -z -qq --seccomp-bpf -e "trace=/^($calls|execve)\$" -e signal=none -o "$CASE_DIR/calls" \
+        nsenter --target "$(host_init rabbit-node1)" --all -- env -i -C /root/scripts PATH=/usr/sbin:/usr/bin sh "$@" \
+        > "$CASE_DIR/answer" 2> "$CASE_DIR/complaint" || echo "it ended with $?: $(< "$CASE_DIR/complaint")"
+    awk '/ execve\(/ { if (/\["systemctl", / && !/"show"/) print; next }
+        / open(at)?\(/ && (!/O_WRONLY|O_RDWR|O_CREAT|O_TRUNC/ || /"\/dev\/(null|tty)"|"\/proc\/self\//) { next }
+        /\(/' "$CASE_DIR/calls"
+}
+
+state_of_node1() {
+    inside rabbit-node1 sh -c 'pgrep -o beam; pgrep -x haproxy; pgrep -o keepalived; ip -br address; nft list ruleset'
+}
+
+case_no_read_script_changes_anything() {
+    local file name before words copy
+    copy=$(host_root rabbit-node1)/root/scripts
+    cp -rT "$SCRIPTS" "$copy"
+    echo ': > /root/scripts/written' > "$copy/planted.sh"
+    expect "a planted change is seen" grep -q written <<< "$(changes_of_script planted.sh)"
+    before=$(state_of_node1)
+    for file in "$SCRIPTS"/read/*.sh; do
+        name=$(basename "$file" .sh)
+        case $name in
+            cookie_sealed) words=("$(openssl genrsa 2048 | openssl pkey -pubout -outform DER | base64 -w 0)") ;;
+            command_unit | data_settings | unit_states) words=(rabbitmq-server haproxy) ;;
+            data_directory) words=(/var/lib/rabbitmq/mnesia) ;;
+            journals) words=('') ;;
+            keepalived_files) words=(--with-includes) ;;
+            keepalived_state) words=(keepalived) ;;
+            peers) words=(rabbit rabbit-node2 "${LAB_ADDRESS[rabbit-node2]}" 5672 15672) ;;
+            rights) words=(sh) ;;
+            *) words=("$(node_of rabbit-node1)" rabbitmq-server salt haproxy keepalived) ;;
+        esac
+        expect_same "what read/$name.sh changes" '' "$(changes_of_script "read/$name.sh" "${words[@]}")"
+        # These have nothing to say about a quiet, healthy host.
+        [[ $name == watch_* || $name == start_log ]] || expect "an answer of read/$name.sh" test -s "$CASE_DIR/answer"
+    done
+    expect_same "processes, addresses and firewall" "$before" "$(state_of_node1)"
+    rm -r "$copy"
+}
+
+# Gives a host a shell of this machine, with its libraries, and with a profile that prints and sets a locale.
+lend_shell() { # host shell
+    local folder program
+    folder=$(host_root "$1")/opt/$2
+    program=$(command -v "$2") || skip "this machine has no $2"
+    mkdir -p "$folder"
+    ldd "$program" | grep -o '/[^ ]*' | xargs cp -L -t "$folder" "$program"
+    cat > "$folder/login" << END
+#!/bin/sh
+printf 'end\nheld\nWelcome'
+echo 'mesg: ttyname failed' >&2
+LC_ALL=de_DE.UTF-8 /opt/$2/ld-*.so* --library-path /opt/$2 /opt/$2/$2 "\$@"
+code=\$?
+echo Goodbye
+exit \$code
+END
+    chmod -R a+rx "$folder"
+    inside "$1" usermod --shell "/opt/$2/login" "$OPERATOR"
+}
+
+# What rmqtop knows from the hosts, without ages.
+knowledge() {
+    rmqtop lint --format json
+    jq -c 'del(.observed_at)' "$out"
+    rmqtop status --format json
+    jq -c '[.nodes[].state], [.vips[] | .verdict, .holders, .expected], [.sources[] | .source, .error], [.findings[].id]' "$out"
+}
+
+case_scripts_arrive_under_fish_and_tcsh_with_a_noisy_profile() {
+    local host as_root
+    eventually 30 "check ends with 0" check_ends_with 0
+    as_root=$(knowledge)
+    expect "root knows keepalived.conf" grep -q L15 <<< "$as_root"
+    for host in "${LAB_HOSTS[@]}"; do admit_operator "$host" "$OPERATOR ALL=(root) NOPASSWD: ALL"; done
+    lend_shell rabbit-node1 fish
+    lend_shell rabbit-node2 tcsh
+    lend_shell rabbit-node3 bash
+    as_that_operator
+    expect_same "what it knows" "$as_root" "$(knowledge)"
+    rmqtop run lb-server mq-node3 drain --execute --confirm mq-node3
+    expect_code 0
+    expect "drained on both load balancers" is_on_both mq-node3 DRAIN
+    inside rabbit-node2 usermod --shell /usr/sbin/nologin "$OPERATOR"
+    rmqtop status
+    expect "a login that runs nothing is an error" says 'the login did not run the command'
+    each dismiss_operator -- "${LAB_HOSTS[@]}"
+}
