@@ -73,7 +73,7 @@ impl Engine {
             if !self.cluster.sudo.contains(&step.host) {
                 continue;
             }
-            let command = link.line(change);
+            let command = link.line(change).brief();
             match (link.refusal(change).await, change) {
                 (Some(words), _) => probed
                     .refused

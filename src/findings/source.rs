@@ -64,20 +64,6 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         if is_outdated {
             continue;
         }
-        // An upgrade of rmqtop outdates the probes of all hosts at once.
-        if failure.kind == FailureKind::Probe {
-            let cause = Cause {
-                system: System::Host,
-                host: None,
-                kind: failure.kind,
-                root: None,
-            };
-            by_cause
-                .entry(cause)
-                .or_default()
-                .push((source.kind, failure.message.as_str()));
-            continue;
-        }
         let root = match reason(model, source, system, failure.kind, now) {
             Reason::Known => continue,
             Reason::Finding(root) => Some(root),
@@ -86,9 +72,11 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         // A wrong password or a missing tag is a single fault, however many nodes and sources
         // report it.
         let shared = system == System::Api && failure.kind.is_of_login() && root.is_none();
+        // So is an upgrade of rmqtop, which outdates the probes of all hosts at once.
+        let is_probe = failure.kind == FailureKind::Probe;
         let cause = Cause {
-            system,
-            host: (!shared).then_some(&source.host),
+            system: if is_probe { System::Host } else { system },
+            host: (!shared && !is_probe).then_some(&source.host),
             kind: failure.kind,
             root,
         };
@@ -145,12 +133,7 @@ fn drained(model: &Model, cause: &Cause<'_>, now: Moment) -> Option<&'static str
 /// Names the system and, if known, how it fails.
 fn title(cause: &Cause<'_>, met: &[(SourceKind, &str)]) -> String {
     let system = match (cause.system, cause.host) {
-        (System::Host, None) if met.iter().all(|(_, said)| said.contains("is outdated")) => {
-            return "the probe is outdated, so hosts cannot be read".to_owned();
-        }
-        (System::Host, None) => {
-            return "the probe does not run, so hosts cannot be read".to_owned();
-        }
+        (System::Host, None) => return probe_title(met),
         (System::Api, None) => "the management API".to_owned(),
         (System::Api, Some(host)) => format!("the management API of {host}"),
         (System::Haproxy, host) => {
@@ -208,6 +191,16 @@ fn title(cause: &Cause<'_>, met: &[(SourceKind, &str)]) -> String {
     }
 }
 
+fn probe_title(met: &[(SourceKind, &str)]) -> String {
+    let is_outdated = met.iter().all(|(_, said)| said.contains("is outdated"));
+    let fault = if is_outdated {
+        "is outdated"
+    } else {
+        "does not run"
+    };
+    format!("the probe {fault}, so its host cannot be read")
+}
+
 /// Lists the sources that cannot be read.
 fn names(met: &[(SourceKind, &str)]) -> String {
     let names: BTreeSet<String> = met.iter().map(|(kind, _)| kind.words()).collect();
@@ -231,6 +224,9 @@ fn reason(
     kind: FailureKind,
     now: Moment,
 ) -> Reason {
+    if kind == FailureKind::Probe {
+        return Reason::Nothing;
+    }
     let host = &source.host;
     let entry = model.inventory.host(host);
     let is_barred = kind == FailureKind::NotConfigured

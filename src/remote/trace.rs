@@ -52,10 +52,10 @@ impl Trace {
         match outcome {
             CommandOutcome::Ended(output) => self.end_read(Ok(output)),
             CommandOutcome::NotSent(error) | CommandOutcome::Lost(error) => {
-                self.end_read(Err(error))
+                self.end_read(Err(error));
             }
             CommandOutcome::Answered(_) | CommandOutcome::Looked(_) => {
-                self.end(Ok::<_, &str>("answered"))
+                self.end(Ok::<_, &str>("answered"));
             }
             CommandOutcome::TimedOut => self.end(Err::<&str, _>("timed out")),
         }

@@ -63,7 +63,6 @@ fn failed(kind: FailureKind) -> Result<Sudoer, RemoteError> {
 /// The result of `ask`, given these answers.
 fn said<T>(
     model: &Model,
-    probes: &BTreeMap::new(),
     logins: &Logins,
     doors: &[(Opening, Knocked)],
     ask: impl Fn(&Known<'_>) -> T,

@@ -128,6 +128,7 @@ knock() {
             exec 3>&-
         fi
         [[ $byte == $'"'"'\001'"'"' ]] && echo served || echo refused
+        sleep 0.02
     done 2> /dev/null' "$LAB_VIP"
 }
 

@@ -11,7 +11,7 @@ changes_of_script() { # script argument...
         nsenter --target "$(host_init rabbit-node1)" --all -- env -i -C /root/scripts PATH=/usr/sbin:/usr/bin sh "$@" \
         > "$CASE_DIR/answer" 2> "$CASE_DIR/complaint" || echo "it ended with $?: $(< "$CASE_DIR/complaint")"
     awk '/ execve\(/ { if (/\["systemctl", / && !/"show"/) print; next }
-        / open(at)?\(/ && (!/O_WRONLY|O_RDWR|O_CREAT|O_TRUNC/ || /"\/dev\/(null|tty)"|"\/proc\/self\//) { next }
+        / open(at)?\(/ && (!/O_WRONLY|O_RDWR|O_CREAT|O_TRUNC/ || /O_TMPFILE|"\/dev\/(null|tty)"|"\/proc\/self\//) { next }
         /\(/' "$CASE_DIR/calls"
 }
 

@@ -213,6 +213,30 @@ fn a_run_is_not_resumed_with_commands_that_its_plan_does_not_show() {
     );
 }
 
+/// Its steps hold the text of the script that called the container's engine then.
+#[test]
+fn an_old_run_in_a_container_resumes_with_todays_scripts() {
+    let plan = plan_of(&text_of("fe559819/journals/restart-app.jsonl"));
+    let step = plan.steps.iter().find(|it| it.contained.is_some()).unwrap();
+    let old = step.argv().unwrap();
+    assert!(old.brief().starts_with("docker exec "), "{old}");
+    let mut model = cluster().model(clock());
+    let is_rerouted = |model: &_| {
+        foreign(&plan, model, clock())
+            .concat()
+            .contains("would run")
+    };
+    assert!(is_rerouted(&model));
+    let host = model
+        .inventory
+        .hosts
+        .iter_mut()
+        .find(|it| it.name == step.host)
+        .unwrap();
+    host.services.containers.broker = ServiceName::parse(&old.args[3]).ok();
+    assert!(!is_rerouted(&model));
+}
+
 /// fe559819 takes `socket` beside `via` for a duplicate, and reads the copies on the hosts too.
 #[tokio::test(start_paused = true)]
 async fn a_new_journal_names_a_socket_once() {
