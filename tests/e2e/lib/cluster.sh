@@ -4,7 +4,7 @@
 
 LAB_DIR=$(readlink -f -- "$E2E_DIR/../lab")
 LAB=$LAB_DIR/lab
-for part in common roots network hosts cluster config; do
+for part in common releases roots network hosts cluster config; do
     # shellcheck source=/dev/null
     . "$LAB_DIR/lib/$part.sh"
 done

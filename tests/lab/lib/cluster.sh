@@ -20,8 +20,9 @@ make_user() {
         --data-binary '{"configure":".*","write":".*","read":".*"}'
 }
 
-leave_alone() { # host: stopped and reset, ready to join
-    inside "$1" rabbitmqctl -q stop_app && inside "$1" rabbitmqctl -q reset
+# A new node needs no reset; after one, 4.2.5 would come back blank from its next restart.
+leave_alone() { # host: ready to join
+    inside "$1" rabbitmqctl -q stop_app
 }
 
 join() { # host
@@ -122,13 +123,14 @@ form_cluster() {
     wait_until 30 "rabbit-node1 holds $LAB_VIP" holds_vip rabbit-node1
 }
 
-write_disks() { # lower blank?
+write_disks() { # lower blank? release
     local host cookie
     cookie=$(random_word 20)
     ssh-keygen -q -t ed25519 -N '' -C operator -f "$LAB_STATE/id"
     for host in "${LAB_HOSTS[@]}"; do
         mount_disk "$host" "$1"
         write_common "$host"
+        ! is_from_conda "$3" || install_from_conda "$host" "$3"
         [[ $2 == blank ]] && continue
         write_broker "$host" "$cookie"
         is_balancer "$host" && write_balancer "$host"
@@ -152,7 +154,7 @@ bring_up() { # release blank? names
     printf 'user = "guest:guest"\n' > "$LAB_STATE/guest.curl"
     umask 022
     make_operator_ns
-    write_disks "$root" "$blank"
+    write_disks "$root" "$blank" "$release"
     write_operator_files
     for host in "${LAB_HOSTS[@]}"; do power_on "$host"; done
     each wait_booted -- "${LAB_HOSTS[@]}"
@@ -174,7 +176,7 @@ give_up() { # exit-code pid-of-body
 
 lab_up() { # release [--blank] [--long-names]
     local release=${1:-} blank=cluster names=short option body=
-    codename_of "$release" > /dev/null || usage_error "up: which release? (3.10, 4.0, 4.3)"
+    codename_of "$release" > /dev/null || usage_error "up: which release? (${LAB_RELEASES[*]})"
     for option in "${@:2}"; do
         case $option in
             --blank) blank=blank ;;

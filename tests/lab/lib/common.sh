@@ -90,17 +90,8 @@ need_host() {
 }
 
 need_up() {
-    [[ -s $LAB_STATE/release ]] || die "instance '$LAB_NAME' is not up (lab up 3.10|4.0|4.3)"
+    [[ -s $LAB_STATE/release ]] || die "instance '$LAB_NAME' is not up (lab up RELEASE)"
     find_cgroup
-}
-
-codename_of() {
-    case $1 in
-        3.10) echo bookworm ;;
-        4.0) echo trixie ;;
-        4.3) echo forky ;;
-        *) return 1 ;;
-    esac
 }
 
 check_name() {

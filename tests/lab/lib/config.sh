@@ -81,6 +81,12 @@ lab_ssh() { # host [command...]
 }
 
 package_version() { # package
+    local release
+    release=$(< "$LAB_STATE/release")
+    if is_from_conda "$release" && [[ $1 == rabbitmq-server || $1 == erlang-base ]]; then
+        jq -j .version "$(conda_prefix "$release")/conda-meta/${1%-base}"-[0-9]*.json
+        return
+    fi
     dpkg-query --admindir="$(host_root rabbit-node1)/var/lib/dpkg" -W -f '${Version}' "$1"
 }
 

@@ -146,7 +146,7 @@ boot_system() { # host; in place of this process
     exec systemd-nspawn --quiet --boot --register=no --keep-unit \
         --directory="$LAB_STATE/hosts/$host/root" --machine="rmqtop-lab-$LAB_NAME-$host" \
         --hostname="$host" --capability=CAP_NET_ADMIN,CAP_NET_RAW --resolv-conf=off --timezone=off \
-        --link-journal=no --console=read-only \
+        --link-journal=no --console=read-only --bind-ro="$LAB_CACHE/conda" \
         --bind="$LAB_STATE/disks/$host/containers:/var/lib/containers" \
         --network-namespace-path="/run/netns/$(host_ns "$host")"
 }

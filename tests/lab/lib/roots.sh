@@ -157,6 +157,7 @@ drop_old_builds() {
 # Builds in a cgroup of their own, so that an interrupted one leaves nothing.
 prepare_roots() { # release...
     local cgroup=${LAB_CGROUP%/*}/.prepare.$$ release pids=() pid failed=0
+    for release; do ! lacks_conda "$release" || unavailable "RabbitMQ $release needs micromamba"; done
     install_needs
     drop_old_builds
     mkdir -p "$cgroup"
@@ -168,6 +169,7 @@ prepare_roots() { # release...
             trap - INT TERM HUP
             echo "$BASHPID" > "$cgroup/cgroup.procs"
             prepare_root "$(codename_of "$release")"
+            prepare_conda "$release"
         ) < /dev/null &
         pids+=($!)
     done
@@ -191,7 +193,7 @@ prepare() { # release...
     local release
     (($#)) || set -- 3.10 4.0 4.3
     for release in "$@"; do
-        codename_of "$release" > /dev/null || usage_error "no such release: '$release' (3.10, 4.0, 4.3)"
+        codename_of "$release" > /dev/null || usage_error "no such release: '$release' (${LAB_RELEASES[*]})"
     done
     check_machine
     prepare_roots "$@"

@@ -1,0 +1,48 @@
+# shellcheck shell=bash
+# The releases of RabbitMQ that the lab runs. Debian has four of them. The others come from conda-forge, and
+# take the place of the package's files on Debian 12.
+
+# shellcheck disable=SC2034 # for the files that include this one
+LAB_RELEASES=(3.8 3.8.19 3.9 3.10 3.12 3.13 4.0 4.1 4.2 4.3)
+declare -A DEBIAN_OF=([3.8]=bullseye [3.10]=bookworm [4.0]=trixie [4.3]=forky)
+declare -A CONDA_OF=([3.8.19]=3.8.19 [3.9]=3.9.9 [3.12]=3.12.13 [3.13]=3.13.7 [4.1]=4.1.3 [4.2]=4.2.5)
+
+is_from_conda() { [[ -n ${CONDA_OF[${1:-none}]:-} ]]; } # release
+
+codename_of() { # release
+    if is_from_conda "$1"; then echo bookworm; else echo "${DEBIAN_OF[${1:-none}]:-}" | grep .; fi
+}
+
+conda_prefix() { printf '%s/conda/%s' "$LAB_CACHE" "${CONDA_OF[$1]}"; } # release
+
+lacks_conda() { # release
+    is_from_conda "$1" && [[ ! -e $(conda_prefix "$1")/complete ]] && ! command -v micromamba > /dev/null
+}
+
+prepare_conda() ( # release
+    mkdir -p "$LAB_CACHE/conda"
+    is_from_conda "$1" || return 0
+    prefix=$(conda_prefix "$1")
+    exec 6> "$LAB_CACHE/conda.lock"
+    flock 6
+    [[ ! -e $prefix/complete ]] || return 0
+    rm -rf --one-file-system "$prefix"
+    micromamba create -q -y -p "$prefix" --override-channels -c conda-forge "rabbitmq-server=${CONDA_OF[$1]}" \
+        > "$LAB_CACHE/conda.log" 2>&1 || die "micromamba could not install $1 (log: $LAB_CACHE/conda.log)"
+    touch "$prefix/complete"
+)
+
+# On the disk of a host whose broker is stopped.
+install_from_conda() { # host release
+    local prefix lib home file
+    prefix=$(conda_prefix "$2")
+    lib=$(host_root "$1")/usr/lib/rabbitmq
+    home=lib/rabbitmq_server-${CONDA_OF[$2]}
+    rm -rf "$lib"/lib/rabbitmq_server-*
+    mkdir "$lib/$home"
+    cp -r "$prefix/lib/rabbitmq/sbin" "$lib/$home/"
+    rm -f "$lib/$home/sbin/rabbitmq-script-wrapper"
+    ln -s "$prefix"/lib/rabbitmq/{plugins,escript} "$lib/$home/"
+    sed -i "s|^SYS_PREFIX=.*|SYS_PREFIX=\nexport PATH=$prefix/lib/erlang/bin:\$PATH|" "$lib/$home/sbin/rabbitmq-defaults"
+    for file in "$lib/$home"/sbin/*; do ln -sfn "../$home/sbin/${file##*/}" "$lib/bin/"; done
+}
