@@ -37,7 +37,7 @@ fn assemble_scripts() -> io::Result<()> {
         fs::create_dir_all(out.join(folder))?;
         for entry in fs::read_dir(Path::new(SCRIPTS).join(folder))? {
             let path = entry?.path();
-            if path.extension().is_none_or(|it| it != "sh") {
+            if path.extension().is_none_or(|it| it != "sh" && it != "erl") {
                 continue;
             }
             let name = format!(
@@ -46,6 +46,7 @@ fn assemble_scripts() -> io::Result<()> {
             );
             let text = match lines_of(&name, &mut Vec::new())?.as_slice() {
                 [only] => only.clone(),
+                lines if path.extension().is_some_and(|it| it == "erl") => one_line(lines),
                 lines => format!("# {name}\n{}\n", lines.join("\n")),
             };
             fs::write(out.join(name), text)?;
@@ -54,11 +55,24 @@ fn assemble_scripts() -> io::Result<()> {
     Ok(())
 }
 
+/// An Erlang expression for `rabbitmqctl eval`, without its comments.
+fn one_line(lines: &[String]) -> String {
+    let code = lines
+        .iter()
+        .map(|it| it.trim())
+        .filter(|it| !it.starts_with('%'));
+    code.collect::<Vec<_>>().join(" ")
+}
+
 /// A script without its opening comment, and with each `. lib/NAME.sh` replaced by that file, once.
 fn lines_of(name: &str, included: &mut Vec<String>) -> io::Result<Vec<String>> {
     let text = fs::read_to_string(Path::new(SCRIPTS).join(name))?;
     let mut lines = Vec::new();
-    for line in text.lines().skip_while(|it| it.starts_with('#')).skip(1) {
+    for line in text
+        .lines()
+        .skip_while(|it| it.starts_with(['#', '%']))
+        .skip(1)
+    {
         match line.strip_prefix(". ") {
             None => lines.push(line.to_owned()),
             Some(library) if included.iter().any(|it| it == library) => {}

@@ -202,6 +202,7 @@ impl Engine {
             model.socket_faults.clone_from(&sockets.faults);
             plan = runbook::plan_with(action, consent, &model, crate::clock::now())?;
         }
+        self.check_programs(&mut plan).await?;
         self.check_rights(&mut plan).await?;
         self.check_clients(&mut plan).await?;
         sockets.note(&mut plan);

@@ -14,6 +14,7 @@ mod impact;
 pub mod needs;
 mod queue;
 mod remedy;
+mod replicas;
 pub mod seen;
 mod source;
 mod threshold;
@@ -165,7 +166,7 @@ impl Check {
     }
 }
 
-/// All checks. Add new ones here.
+/// The checks of the first release; `explanations` covers the later ones too.
 pub static CHECKS: [Check; 19] = [
     broker::member::CHECK,
     broker::release::CHECK,
@@ -188,9 +189,16 @@ pub static CHECKS: [Check; 19] = [
     source::CHECK,
 ];
 
+/// Further checks; add new ones here. The length of `CHECKS` is part of its released type.
+static MORE_CHECKS: &[Check] = &[replicas::CHECK];
+
+fn checks() -> impl Iterator<Item = &'static Check> {
+    CHECKS.iter().chain(MORE_CHECKS)
+}
+
 /// The explanations of all possible findings, in check order.
 pub fn explanations() -> impl Iterator<Item = &'static Explanation> {
-    CHECKS.iter().flat_map(|check| check.finds)
+    checks().flat_map(|check| check.finds)
 }
 
 /// The explanation of the finding with this id.
@@ -202,7 +210,7 @@ pub fn explanation(id: &str) -> Option<&'static Explanation> {
 /// below.
 pub fn all(model: &Model, now: Moment) -> Vec<Finding> {
     model.remembering(|| {
-        let found = CHECKS.iter().flat_map(|check| check.findings(model, now));
+        let found = checks().flat_map(|check| check.findings(model, now));
         let mut findings = fold::fold(model, found.collect(), now);
         impact::add(model, &mut findings, now);
         expected::mark(model, &mut findings, now);

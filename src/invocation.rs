@@ -36,13 +36,15 @@ use crate::model::name::{DataPath, NodeName, RunId, ServiceName};
 use crate::model::source::adverts;
 use crate::model::source::files::START_LOG;
 use crate::scripts::lib::REPEAT;
-use crate::scripts::read::{WATCH_ADDRESSES, WATCH_ADVERTS};
+use crate::scripts::read::{
+    BROKER_FACTS, CONTENTS, HEALTH, PROGRAMS, STREAMS, WATCH_ADDRESSES, WATCH_ADVERTS,
+};
 pub use argv::{Argv, brief, quoted};
 use argv::{bounded, script};
 use call::ScriptCall;
 pub use change::Change;
 use cookie::PublicKey;
-pub use ctl::{CtlVerb, QueuesVerb, UpgradeVerb};
+pub use ctl::{CtlVerb, Growth, QueuesVerb, UpgradeVerb};
 use keepalived::FilePattern;
 pub use service::{KILL_AFTER, ServiceVerb};
 use std::time::Duration;
@@ -170,6 +172,30 @@ pub enum Read {
         /// Limits the answer to this run.
         of: Option<RunId>,
     },
+    /// Alarms, queues at their minimum quorum and stopped virtual hosts, as JSON.
+    Health {
+        /// The node asked.
+        node: NodeName,
+    },
+    /// The replicas of all streams and the members of their coordinator, as JSON.
+    Streams {
+        /// The node asked.
+        node: NodeName,
+    },
+    /// Which of these programs the host lacks.
+    Programs {
+        /// The programs.
+        of: Vec<String>,
+    },
+}
+
+fn eval(node: &NodeName, expression: &str) -> Argv {
+    bounded(
+        "rabbitmqctl",
+        node,
+        Duration::from_secs(10),
+        &["eval", expression],
+    )
 }
 
 impl Read {
@@ -192,10 +218,7 @@ impl Read {
                 let words = ["--formatter", "json", "cluster_status"];
                 bounded("rabbitmqctl", node, Duration::from_secs(10), &words)
             }
-            Self::Contents { node } => {
-                let words = ["eval", find::CONTENTS];
-                bounded("rabbitmqctl", node, Duration::from_secs(10), &words)
-            }
+            Self::Contents { node } => eval(node, CONTENTS),
             Self::Definitions { node } => {
                 let words = ["export_definitions", "-"];
                 bounded("rabbitmqctl", node, Duration::from_secs(60), &words)
@@ -217,10 +240,10 @@ impl Read {
                 let words = ["--formatter", "json", "list_users"];
                 bounded("rabbitmqctl", node, Duration::from_secs(10), &words)
             }
-            Self::BrokerFacts { node } => {
-                let words = ["eval", find::BROKER_FACTS];
-                bounded("rabbitmqctl", node, Duration::from_secs(10), &words)
-            }
+            Self::BrokerFacts { node } => eval(node, BROKER_FACTS),
+            Self::Health { node } => eval(node, HEALTH),
+            Self::Streams { node } => eval(node, STREAMS),
+            Self::Programs { of } => script(PROGRAMS, [&of.join(" ")]),
             Self::Nothing => Argv::new("true", []),
             Self::Names { of } => {
                 let mut argv = Argv::new("getent", ["hosts"]);
@@ -260,6 +283,9 @@ impl Read {
                 | Self::Users { .. }
                 | Self::BrokerFacts { .. }
                 | Self::Journals { .. }
+                | Self::Health { .. }
+                | Self::Streams { .. }
+                | Self::Programs { .. }
         )
     }
 

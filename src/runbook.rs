@@ -38,7 +38,7 @@ use crate::model::observation::SourceKind;
 use catalog::planner;
 use loss::Consent;
 use plan::{Plan, Refusal};
-use spec::{Ask, RunbookSpec};
+use spec::{Ask, Group, RunbookSpec};
 use target::Asked;
 
 impl Action {
@@ -136,11 +136,30 @@ pub fn also_asks(action: &Action, known: &Model, now: Moment) -> Vec<SourceKind>
         Ask::Maintenance => (!api_tells).then_some(SourceKind::NodeStatus),
         Ask::ClosedApi => {
             let is_open_question = !api_tells && has_closed_api() == Some(true);
-            is_open_question.then_some(SourceKind::NodeStatus)
+            let may_be_blank = action
+                .node()
+                .is_some_and(|it| known.node(it, now).known.may_be_blank());
+            (is_open_question || may_be_blank).then_some(SourceKind::NodeStatus)
         }
         Ask::Mirrors => (capability.has_mirroring() != Some(false)).then_some(SourceKind::User),
     };
-    action.spec().asks.iter().filter_map(source).collect()
+    // haproxy.cfg shows whether `lb-deploy` has added a socket.
+    let steers = !matches!(
+        action.spec().group,
+        Group::Queues | Group::Policies | Group::Replicas
+    );
+    let lacks_socket = known
+        .inventory
+        .balancers()
+        .any(|(_, it)| it.socket.is_none());
+    let files = (steers && lacks_socket).then_some(SourceKind::ConfigFiles);
+    action
+        .spec()
+        .asks
+        .iter()
+        .filter_map(source)
+        .chain(files)
+        .collect()
 }
 
 #[cfg(test)]

@@ -1,6 +1,8 @@
-//! The table of all shell code that runs on hosts. `scripts/read/` only reads, `scripts/change/` is only
+//! The table of all code that runs on hosts. `scripts/read/` only reads, `scripts/change/` is only
 //! sent with a permit, and `scripts/lib/` has what they share. Each file opens with its arguments, output
 //! and exit codes; `build.rs` leaves that comment out, and puts each `. lib/NAME.sh` in its place.
+//! The `.erl` files are expressions for `rabbitmqctl eval`. Debian's wrapper passes them through a shell, so
+//! they have no dollar, backquote or backslash.
 
 /// A script with its origin.
 #[derive(Debug)]
@@ -41,15 +43,18 @@ macro_rules! table {
 table! {
     read {
         ADVERTS = "read/adverts.sh",
+        BROKER_FACTS = "read/broker_facts.erl",
         COMMAND_UNIT = "read/command_unit.sh",
         CONFIG_CHECK = "read/config_check.sh",
         CONFIG_FILES = "read/config_files.sh",
+        CONTENTS = "read/contents.erl",
         COOKIE = "read/cookie.sh",
         COOKIE_SEALED = "read/cookie_sealed.sh",
         DATA_DIRECTORY = "read/data_directory.sh",
         DATA_SETTINGS = "read/data_settings.sh",
         FIREWALL = "read/firewall.sh",
         HAPROXY_OUTLINE = "read/haproxy_outline.sh",
+        HEALTH = "read/health.erl",
         JOURNALS = "read/journals.sh",
         KEEPALIVED_FILES = "read/keepalived_files.sh",
         KEEPALIVED_STATE = "read/keepalived_state.sh",
@@ -58,9 +63,11 @@ table! {
         NODE_FILES = "read/node_files.sh",
         PACKAGES = "read/packages.sh",
         PEERS = "read/peers.sh",
+        PROGRAMS = "read/programs.sh",
         RIGHTS = "read/rights.sh",
         SETTINGS = "read/settings.sh",
         START_LOG = "read/start_log.sh",
+        STREAMS = "read/streams.erl",
         SURROUNDINGS = "read/surroundings.sh",
         UNIT_STATES = "read/unit_states.sh",
         WATCH_ADDRESSES = "read/watch_addresses.sh",
@@ -68,6 +75,8 @@ table! {
     }
     change {
         CLEAR_COMMAND_UNIT = "change/clear_command_unit.sh",
+        CLOSE_CONNECTIONS = "change/close_connections.erl",
+        COMMAND_OUTPUT = "change/command_output.sh",
         CONTAINER_ENABLE = "change/container_enable.sh",
         CONTAINER_STOP = "change/container_stop.sh",
         COOKIE_INSTALL = "change/cookie_install.sh",
@@ -83,6 +92,7 @@ table! {
         OPEN_FIREWALLD = "change/open_firewalld.sh",
         OPEN_NFTABLES = "change/open_nftables.sh",
         OPEN_UFW = "change/open_ufw.sh",
+        RELOAD_HAPROXY = "change/reload_haproxy.sh",
         RESTART_BY_FORCE = "change/restart_by_force.sh",
         RESTORE_FILE = "change/restore_file.sh",
         SERVER_DOWN = "change/server_down.sh",
@@ -92,6 +102,8 @@ table! {
         SET_ASIDE = "change/set_aside.sh",
         START_ANEW = "change/start_anew.sh",
         STOP_OR_KILL = "change/stop_or_kill.sh",
+        STREAMS_GROW = "change/streams_grow.erl",
+        STREAMS_SHRINK = "change/streams_shrink.erl",
     }
     // The other files of `lib/` are only included by scripts.
     lib {
@@ -100,6 +112,7 @@ table! {
         CONTAINER_ROOT = "lib/container_root.sh",
         DELIVER = "lib/deliver.sh",
         ENGINE_COMMAND = "lib/engine_command.sh",
+        INSTALLATION = "lib/installation.sh",
         PROBE = "lib/probe.sh",
         REPEAT = "lib/repeat.sh",
     }
@@ -130,11 +143,64 @@ mod tests {
                 "{name}"
             );
             let (header, _) = text.split_once("\n\n").unwrap();
-            assert!(header.lines().all(|it| it.starts_with('#')), "{name}");
-            for part in ["# Arguments: ", "# Output: ", "# Exit codes: "] {
+            assert!(
+                header.lines().all(|it| it.starts_with(['#', '%'])),
+                "{name}"
+            );
+            for part in [" Arguments: ", " Output: ", " Exit codes: "] {
                 assert!(header.contains(part), "{name} lacks {part}");
             }
         }
+    }
+
+    #[test]
+    fn scripts_suit_systemd_219_and_expressions_the_debian_wrapper() {
+        for file in ALL {
+            assert!(!file.text.contains("--value"), "{}", file.name);
+            let is_erlang = file.source.starts_with('%');
+            assert!(
+                !(is_erlang && file.text.contains(['$', '`', '\\'])),
+                "{}",
+                file.name
+            );
+        }
+    }
+
+    #[test]
+    fn the_cause_of_a_failed_boot_is_quoted_whole() {
+        let log = tempfile::NamedTempFile::new().unwrap();
+        let lines = [
+            "BOOT FAILED",
+            "Error during startup: {error,",
+            "    {failed_to_deny_deprecated_features,",
+            "        [classic_queue_mirroring]}}",
+            "other",
+        ];
+        fs::write(
+            &log,
+            lines
+                .map(|it| format!("2026-12-29 03:00:00.1+00:00 [error] <0.2.0> {it}\n"))
+                .concat(),
+        )
+        .unwrap();
+        let host = format!(
+            "id() {{ echo 0; }}; systemctl() {{ echo Environment=RABBITMQ_LOGS={}; }}\n",
+            log.path().display()
+        );
+        let words = [
+            "-c",
+            &(host + super::read::START_LOG),
+            "rmqtop",
+            "a@b",
+            "mq",
+        ];
+        let said = std::process::Command::new("sh")
+            .args(words)
+            .output()
+            .unwrap()
+            .stdout;
+        let whole = "{error, {failed_to_deny_deprecated_features, [classic_queue_mirroring]}}\n";
+        assert!(said.ends_with(whole.as_bytes()), "{}", said.escape_ascii());
     }
 
     /// A quick guard. The proof is the end-to-end case that runs each of them under strace.

@@ -114,7 +114,8 @@ async fn poll(engine: &Engine) -> Model {
             || kind == SourceKind::VirtualHosts
     };
     let mut model = engine.survey(asked).await;
-    let suspects = model.suspects(crate::clock::now());
+    let surveyed = crate::clock::now();
+    let suspects = model.suspects(surveyed);
     for observation in engine.fleet.ask_nodes(&suspects).await {
         model.apply(observation);
     }
@@ -128,6 +129,16 @@ async fn poll(engine: &Engine) -> Model {
             || (kind == SourceKind::Adverts && is_split)
     };
     for observation in engine.observe(also).await {
+        model.apply(observation);
+    }
+    // The brokers' tools take seconds on a busy host, and must not leave the first answers stale.
+    let waited = crate::clock::now().since(surveyed);
+    let is_old =
+        |kind: SourceKind| kind.spec().demand == Demand::Always && waited > kind.spec().fresh / 2;
+    for observation in engine
+        .observe(|kind| is_old(kind) && !kind.is_listing())
+        .await
+    {
         model.apply(observation);
     }
     let members = model.members();

@@ -397,6 +397,12 @@ fn with_programs(facts: &HostFacts, broker: &BrokerFacts, address: String) -> Fo
         keepalived: instances.count() > 0,
         services: facts.who.odd_units(),
         containers: facts.who.named_containers(),
+        install: facts
+            .who
+            .installation()
+            .filter(|_| !facts.brokers.is_empty())
+            .map(|it| it.keys())
+            .unwrap_or_default(),
         ..FoundHost::default()
     }
 }

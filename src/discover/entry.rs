@@ -234,6 +234,7 @@ fn host_lines(host: &FoundHost) -> Vec<String> {
     let named = [
         ("services", &host.services),
         ("container", &host.containers),
+        ("install", &host.install),
     ];
     let named = named.into_iter().filter(|(_, names)| !names.is_empty());
     let named = named.map(|(key, names)| inline(key, names_of(names)));

@@ -83,6 +83,8 @@ pub struct FoundHost {
     pub services: Vec<(&'static str, String)>,
     /// Programs that run in Docker or Podman containers.
     pub containers: Vec<(&'static str, String)>,
+    /// The keys of `install`, for a broker outside a package.
+    pub install: Vec<(&'static str, String)>,
 }
 
 /// An HAProxy in front of the members.

@@ -1,6 +1,7 @@
 //! Owns the first facts discovered about a host: our user, its names, and which programs run in
 //! which units or containers.
 
+use crate::model::installation::Installation;
 use crate::model::inventory::Containers;
 use crate::model::name::ServiceName;
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,6 +42,8 @@ pub(super) struct Surroundings {
     pub(super) containers: BTreeMap<String, String>,
     /// Programs that run in several units or containers, so the right one is ambiguous.
     pub(super) several: BTreeSet<String>,
+    /// The keys of `install`, with the values of all brokers outside packages.
+    pub(super) install: BTreeMap<String, Vec<String>>,
 }
 
 impl Surroundings {
@@ -59,7 +62,9 @@ impl Surroundings {
                     .clone_into(&mut found.name),
                 ["fqdn", name] if name.contains('.') => found.fqdn = Some((*name).to_owned()),
                 ["inside", name] => found.inside = Some((*name).to_owned()),
-                ["runtime", name] => found.runtimes.push((*name).to_owned()),
+                ["runtime", name] if !found.runtimes.iter().any(|it| it == name) => {
+                    found.runtimes.push((*name).to_owned());
+                }
                 ["node", name] => {
                     let host = name.split_once('@').map(|(_, host)| host.to_owned());
                     found.aliases.extend(host);
@@ -70,6 +75,11 @@ impl Surroundings {
                         .brokers
                         .extend(pid.parse().ok().map(|pid| (pid, unit)));
                 }
+                ["install", key, value @ ..] => found
+                    .install
+                    .entry((*key).to_owned())
+                    .or_default()
+                    .push(value.join(" ")),
                 ["process", program] => {
                     found.loose.insert((*program).to_owned());
                 }
@@ -155,7 +165,20 @@ impl Surroundings {
             broker: self.container(BROKER),
             haproxy: self.container(HAPROXY),
             keepalived: self.container(KEEPALIVED),
+            installation: self.installation(),
         }
+    }
+
+    /// What all brokers outside packages have in common.
+    pub(super) fn installation(&self) -> Option<Installation> {
+        let keys = self
+            .install
+            .iter()
+            .filter_map(|(key, values)| match values.as_slice() {
+                [one] if !one.is_empty() => Some((key.clone(), one.clone())),
+                _ => None,
+            });
+        keys.collect::<BTreeMap<_, _>>().try_into().ok()
     }
 
     /// The units with non-default names, by configuration key.

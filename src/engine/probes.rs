@@ -7,11 +7,14 @@ use crate::action::Action;
 use crate::invocation::haproxy::{AdminChannel, SetServer, ShutSessions};
 use crate::invocation::{Change, Read};
 use crate::model::name::HostName;
+use crate::model::text::Shown;
 use crate::model::vip::takeover::Failing;
 use crate::remote::knock::Answered;
 use crate::remote::outcome::Output;
-use crate::runbook::checks::{CLIENTS_ARRIVE, Check, RIGHTS, SOCKETS};
+use crate::runbook::checks::{CLIENTS_ARRIVE, Check, PROGRAMS, RIGHTS, SOCKETS};
 use crate::runbook::plan::{Plan, Refusal, Verdict};
+use crate::runbook::rights::programs_of;
+use futures_util::future::join_all;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::time::timeout;
@@ -59,6 +62,43 @@ impl Probed {
 }
 
 impl Engine {
+    /// Refuses a plan if a host lacks a program that it runs. A host that does not answer refuses nothing:
+    /// other checks report that.
+    pub(super) async fn check_programs(&self, plan: &mut Plan) -> Result<(), Refusal> {
+        let asked = self.links.iter().map(|(name, link)| {
+            let of = self
+                .cluster
+                .inventory
+                .host(name)
+                .map(|host| programs_of(plan, host));
+            async move {
+                let read = Read::Programs {
+                    of: of.filter(|it| !it.is_empty())?.into_iter().collect(),
+                };
+                let output = link.read(&read, SOCKET_LIMIT).await.ok()?;
+                let absent: Vec<&str> = output
+                    .stdout
+                    .lines()
+                    .filter_map(|it| it.strip_prefix("absent "))
+                    .collect();
+                (!absent.is_empty()).then(|| {
+                    format!(
+                        "{name} has no {} on its PATH",
+                        Shown::new(&absent.join(" or "))
+                    )
+                })
+            }
+        });
+        let refused = join_all(asked).await.into_iter().flatten().collect();
+        let instead = "if RabbitMQ is installed outside a package, run `rmqtop init` again, which writes \
+                       `install` for the host";
+        Probed {
+            refused,
+            ..Probed::default()
+        }
+        .note(plan, &PROGRAMS, instead)
+    }
+
     /// Adds the check that every host would let us run the plan's commands, if `sudo` is used.
     ///
     /// # Errors

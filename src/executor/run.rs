@@ -7,6 +7,7 @@ mod aftermath;
 mod command;
 mod copies;
 mod moving;
+mod output;
 mod step;
 mod undo;
 mod witness;
@@ -261,6 +262,7 @@ impl Run<'_> {
                 step: index,
                 outcome: outcome.clone(),
             });
+            let outcome = Box::pin(self.return_servers(index, outcome)).await;
             if let Some(end) = self.end_after(index, step, &outcome) {
                 self.not_run_from(index + 1, &format!("{} was not completed", step.id));
                 return self.take_back(end, index).await;

@@ -33,8 +33,8 @@ pub(super) fn fold(model: &Model, mut findings: Vec<Finding>, now: Moment) -> Ve
         let named = finding.consequence_of.take();
         let member = about.map(Subject::Node).filter(|_| is_of_server(finding));
         let member = member.or_else(|| named.as_ref().map(|root| root.subject.clone()));
-        let by_member =
-            member.map(|subject| ["N1", "N2", "N4"].map(|id| Root::new(id, subject.clone())));
+        let by_member = member
+            .map(|subject| ["N1", "N2", "N4", "N10"].map(|id| Root::new(id, subject.clone())));
         let mut causes = by_partition
             .into_iter()
             .chain(by_member.into_iter().flatten())

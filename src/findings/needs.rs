@@ -20,6 +20,11 @@ pub fn due(model: &Model, now: Moment) -> Vec<SourceKind> {
     if model.inventory.thresholds.disk_free_percent.is_some() && is_due(SourceKind::Machine) {
         kinds.push(SourceKind::Machine);
     }
+    // The tool would wait for a member that hangs.
+    let all_answer = || model.views(now).count() == model.inventory.nodes().count();
+    if is_due(SourceKind::Streams) && all_answer() && model.has_streams() {
+        kinds.push(SourceKind::Streams);
+    }
     kinds
 }
 

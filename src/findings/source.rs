@@ -246,6 +246,9 @@ fn reason(
         if source.kind == SourceKind::NodeStatus && view.known.own_runs {
             return Reason::Known;
         }
+        if matches!(system, System::Api | System::Broker) && model.is_blank_member(node, now) {
+            return Reason::Finding(Root::member(node));
+        }
         let silent = model.liveness(host, now) == Liveness::Silent;
         let is_api = system == System::Api && !(kind.is_of_login() && view.member != Some(false));
         let is_its_own = is_api || matches!(system, System::Node | System::Broker);

@@ -2,6 +2,7 @@
 
 use crate::model::name::NodeName;
 use crate::scripts::ScriptFile;
+use crate::scripts::change::COMMAND_OUTPUT;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::time::Duration;
@@ -42,8 +43,10 @@ impl Argv {
 
     /// Whether both work on the same things. The text of a script may differ between releases.
     pub(crate) fn means(&self, other: &Self) -> bool {
-        let values = if self.program == "sh" { 2 } else { 0 };
-        self.program == other.program && self.args.get(values..) == other.args.get(values..)
+        let pairs = || self.words().zip(other.words());
+        let before = std::iter::once("").chain(self.words());
+        let is_same = |(before, (ours, theirs))| ours == theirs || matches!(before, "-c" | "eval");
+        self.args.len() == other.args.len() && before.zip(pairs()).all(is_same)
     }
 
     /// The command for the diagnostic log. It ends with the name of its script, if it has one: the
@@ -53,7 +56,9 @@ impl Argv {
         for word in self.words() {
             // systemd-run gets its dollars doubled.
             match ScriptFile::of(word).or_else(|| ScriptFile::of(&word.replace("$$", "$"))) {
-                Some(file) if file.name.starts_with("lib/") => words.push(file.name),
+                Some(file) if file.name.starts_with("lib/") || file.text == COMMAND_OUTPUT => {
+                    words.push(file.name);
+                }
                 Some(file) => return format!("{} {}", words.join(" "), file.name),
                 None => words.push(if word.len() > SHORT { "…" } else { word }),
             }
@@ -82,8 +87,20 @@ pub fn brief(command: &str) -> String {
     {
         return format!("{before} --only …");
     }
+    // The values of an expression come before its first `{`.
+    if let Some((before, expression)) = command.split_once(" eval '")
+        && expression.len() > SHORT
+        && !expression.contains('\n')
+        && let Some((values, _)) = expression.split_once('{')
+    {
+        return brief(&format!("{before} eval '{values}…'"));
+    }
     let script = command.split_once(BEGIN).and_then(|(before, rest)| {
         let (script, words) = rest.split_once(END)?;
+        if script.starts_with("# lib/installation.sh") {
+            // The command follows the six values of the installation.
+            return Some(format!("{before}{}", brief(words.splitn(7, ' ').last()?)));
+        }
         if ENGINE_CALLS.iter().any(|call| script.ends_with(call)) {
             let (_container, order) = words.split_once(' ')?;
             return Some(format!("{before}docker {order}"));
@@ -174,7 +191,7 @@ mod tests {
             .start(argv)
             .logged();
         assert!(
-            logged.ends_with(" -- sh -c change/cookie_install.sh"),
+            logged.ends_with(" sh -c change/cookie_install.sh"),
             "{logged}"
         );
     }
@@ -194,7 +211,7 @@ mod tests {
             assert_eq!(tool.ends_with(" --longnames ping"), is_long, "{tool}");
             let argv = script(
                 concat!(
-                    include_str!("../scripts/lib/broker_tool.sh"),
+                    include_str!(concat!(env!("OUT_DIR"), "/scripts/lib/broker_tool.sh")),
                     r#"broker_tool echo "$1" 1 ping"#
                 ),
                 [name],

@@ -11,7 +11,9 @@ use crate::model::log::Program;
 use crate::model::name::ServiceName;
 use crate::model::source::SourceKind;
 use crate::scripts::change::{CONTAINER_ENABLE, CONTAINER_STOP};
-use crate::scripts::lib::{CONTAINER, CONTAINER_INSIDE, CONTAINER_ROOT, ENGINE_COMMAND};
+use crate::scripts::lib::{
+    CONTAINER, CONTAINER_INSIDE, CONTAINER_ROOT, ENGINE_COMMAND, INSTALLATION,
+};
 use std::time::Duration;
 
 /// How long a container may take to stop before its engine kills it, as systemd does with a service.
@@ -33,7 +35,7 @@ enum Seat {
 impl Containers {
     /// The command of `read` on a host with these containers.
     pub fn read(&self, read: &Read) -> Argv {
-        self.seated(read.argv(), seat_of(read))
+        reseated(self, read, read.argv())
     }
 
     /// The command of `change` on a host with these containers.
@@ -69,7 +71,30 @@ impl Containers {
             | Change::Firewall { .. }
             | Change::SetAside { .. } => Seat::Host,
         };
-        self.seated(change.argv(), seat)
+        let is_of_broker = seat == Seat::Inside(Program::Broker)
+            || matches!(
+                change,
+                Change::ForceStandalone { .. }
+                    | Change::Cookie { .. }
+                    | Change::MakeUser { .. }
+                    | Change::SetAside { .. }
+            );
+        let argv = self.seated(change.argv(), seat);
+        if is_of_broker {
+            self.installed(argv)
+        } else {
+            argv
+        }
+    }
+
+    /// Gives a command the programs and folders of a broker outside a package.
+    fn installed(&self, argv: Argv) -> Argv {
+        let Some(installation) = &self.installation else {
+            return argv;
+        };
+        let mut outer = script(INSTALLATION, installation.values());
+        outer.args.extend(argv.words().map(str::to_owned));
+        outer
     }
 
     /// Whether `read` asks an engine, which only root may do.
@@ -124,7 +149,16 @@ impl Containers {
 
 /// Runs `argv` where `read` runs.
 pub(super) fn reseated(containers: &Containers, read: &Read, argv: Argv) -> Argv {
-    containers.seated(argv, seat_of(read))
+    let seat = seat_of(read);
+    let is_of_broker = matches!(seat, Seat::Below | Seat::Inside(Program::Broker))
+        && read.wants_root()
+        || matches!(read, Read::Runtimes | Read::Programs { .. });
+    let argv = containers.seated(argv, seat);
+    if is_of_broker {
+        containers.installed(argv)
+    } else {
+        argv
+    }
 }
 
 /// The text of `sh -c TEXT`.
@@ -150,7 +184,7 @@ fn order(container: &ServiceName, verb: ServiceVerb, limit: Duration) -> Argv {
         ServiceVerb::Start | ServiceVerb::StartAnew | ServiceVerb::StartNoBlock => {
             "start".to_owned()
         }
-        ServiceVerb::Reload => "kill --signal=HUP".to_owned(),
+        ServiceVerb::Reload | ServiceVerb::ReloadProcess => "kill --signal=HUP".to_owned(),
         ServiceVerb::Enable => "update --restart=always".to_owned(),
         // Container engines have no start counter to reset.
         ServiceVerb::ResetFailed => return Argv::new("true", []),
@@ -164,7 +198,8 @@ fn order(container: &ServiceName, verb: ServiceVerb, limit: Duration) -> Argv {
         | ServiceVerb::ResetFailed
         | ServiceVerb::Restart
         | ServiceVerb::RestartByForce
-        | ServiceVerb::Reload => ENGINE_COMMAND,
+        | ServiceVerb::Reload
+        | ServiceVerb::ReloadProcess => ENGINE_COMMAND,
     };
     let mut argv = script(text, [container.as_str()]);
     let words = words.split(' ').chain([container.as_str()]);
@@ -188,6 +223,7 @@ fn seat_of(read: &Read) -> Seat {
         | Read::Nothing
         | Read::Rights { .. }
         | Read::Journals { .. }
+        | Read::Programs { .. }
         | Read::Surroundings => Seat::Host,
         Read::HaproxyFiles => Seat::Inside(Program::Haproxy),
         Read::UnitStates { .. }
@@ -199,6 +235,8 @@ fn seat_of(read: &Read) -> Seat {
         Read::KeepalivedFiles { .. } => Seat::Inside(Program::Keepalived),
         Read::ClusterStatus { .. }
         | Read::Contents { .. }
+        | Read::Health { .. }
+        | Read::Streams { .. }
         | Read::Definitions { .. }
         | Read::Ping { .. }
         | Read::Users { .. }

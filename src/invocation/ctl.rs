@@ -3,17 +3,10 @@
 use super::Argv;
 use crate::model::broker::NodeType;
 use crate::model::name::{ClusterName, NodeName};
-use crate::scripts::change::FORCE_STANDALONE;
+use crate::scripts::change::{CLOSE_CONNECTIONS, FORCE_STANDALONE, STREAMS_GROW, STREAMS_SHRINK};
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::time::Duration;
-
-/// Closes connections 20 ms apart, like `close_all_connections`. That command is unsuitable: its
-/// `--limit` counts the connections of all nodes, and its `--global`, which is for one node, has no
-/// limit.
-const CLOSE_SOME: &str = "Some = lists:sublist(rabbit_connection_tracking:list_on_node(node()), COUNT), \
-    rabbit_connection_tracking_handler:close_connections(Some, \"clients are spread over the cluster\", 20), \
-    length(Some).";
 
 /// Lets a member continue alone (`rabbitmqctl`, from 3.13).
 pub(super) fn force_standalone(node: &NodeName, limit: Duration) -> Argv {
@@ -77,14 +70,53 @@ pub enum CtlVerb {
         /// In bytes.
         bytes: u64,
     },
+    /// Gives a member its place in the stream coordinator, and replicas of streams.
+    GrowStreams {
+        /// The member.
+        onto: NodeName,
+        /// Of which streams.
+        which: Growth,
+    },
+    /// Takes the replicas of streams off a node, except the only one of a stream.
+    ShrinkStreams {
+        /// The node.
+        off: NodeName,
+    },
+}
+
+/// Which queues or streams get a replica on a member.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, strum::Display)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub enum Growth {
+    /// All.
+    All,
+    /// Those with an even number of replicas, as the loss of a member leaves them.
+    Even,
+}
+
+impl Growth {
+    /// Whether something with these replicas still lacks one on `node`.
+    pub(crate) fn lacks(self, replicas: &[NodeName], node: &NodeName) -> bool {
+        let is_meant = self == Self::All || replicas.len().is_multiple_of(2);
+        is_meant && !replicas.contains(node)
+    }
 }
 
 impl CtlVerb {
     pub(super) fn words(&self) -> Vec<Cow<'_, str>> {
+        let eval = |text: String| vec!["eval".into(), text.into()];
         let words = match self {
             Self::CloseConnections { count } => {
-                let text = CLOSE_SOME.replace("COUNT", &count.to_string());
-                return vec!["eval".into(), text.into()];
+                return eval(format!("Count = {count}, {CLOSE_CONNECTIONS}"));
+            }
+            Self::GrowStreams { onto, which } => {
+                return eval(format!(
+                    "Node = list_to_atom(\"{onto}\"), Which = {which}, {STREAMS_GROW}"
+                ));
+            }
+            Self::ShrinkStreams { off } => {
+                return eval(format!("Node = list_to_atom(\"{off}\"), {STREAMS_SHRINK}"));
             }
             Self::SetMemoryWatermark { percent } => {
                 let share = format!("{}.{:02}", percent / 100, percent % 100);
@@ -141,6 +173,13 @@ pub enum QueuesVerb {
     },
     /// Rebalances the leaders of all replicated queues.
     Rebalance,
+    /// Like `Grow`, for the queues with an even number of replicas.
+    GrowEven {
+        /// The member.
+        onto: NodeName,
+    },
+    /// Rebalances the leaders of quorum queues only.
+    RebalanceQuorum,
 }
 
 /// A subcommand of `rabbitmq-upgrade`.
@@ -157,6 +196,8 @@ impl QueuesVerb {
     pub(super) fn words(&self) -> Vec<&str> {
         match self {
             Self::Grow { onto } => vec!["grow", onto.as_str(), "all"],
+            Self::GrowEven { onto } => vec!["grow", onto.as_str(), "even"],
+            Self::RebalanceQuorum => vec!["rebalance", "quorum", "--formatter", "json"],
             Self::Shrink { off } => vec!["shrink", off.as_str()],
             // Its usual table is drawn with escape sequences, even into a pipe.
             Self::Rebalance => vec!["rebalance", "all", "--formatter", "json"],

@@ -13,39 +13,6 @@ pub(super) fn haproxy() -> Argv {
     Argv::new("sh", ["-c", HAPROXY_OUTLINE])
 }
 
-/// Prints JSON, and then `ok`. 3.10 has neither `rabbit_khepri` nor `list_members`. The listeners
-/// are the node's own.
-pub(super) const BROKER_FACTS: &str = "io:format(\"~ts~n\", [rabbit_json:encode(#{\
-    name => rabbit_nodes:cluster_name(), \
-    version => unicode:characters_to_binary(rabbit_misc:version()), \
-    prefix => unicode:characters_to_binary(application:get_env(rabbitmq_management, path_prefix, \"\")), \
-    pid => list_to_integer(os:getpid()), \
-    khepri => true =:= (catch rabbit_khepri:is_enabled()), \
-    vhosts => rabbit_vhost:list_names(), \
-    members => case erlang:function_exported(rabbit_nodes, list_members, 0) of \
-        true -> rabbit_nodes:list_members(); false -> rabbit_nodes:all() end, \
-    listeners => [#{protocol => element(3, L), port => element(6, L)} \
-        || L <- rabbit_networking:node_listeners(node())]})]).";
-
-/// Prints JSON, and then `ok`: the members that a node knows, and counts of its objects.
-pub(super) const CONTENTS: &str = "io:format(\"~ts~n\", [rabbit_json:encode(#{\
-    cluster_name => rabbit_nodes:cluster_name(), \
-    version => unicode:characters_to_binary(rabbit_misc:version()), \
-    members => case erlang:function_exported(rabbit_nodes, list_members, 0) of \
-        true -> rabbit_nodes:list_members(); false -> rabbit_nodes:all() end, \
-    running => case erlang:function_exported(rabbit_nodes, list_running, 0) of \
-        true -> rabbit_nodes:list_running(); false -> rabbit_nodes:all_running() end, \
-    queues => length(rabbit_amqqueue:list()), \
-    vhosts => length(rabbit_vhost:list_names()), \
-    users => length(rabbit_auth_backend_internal:list_users()), \
-    others => length(rabbit_binding:list_explicit()) + length(rabbit_policy:list()) \
-        + length(rabbit_runtime_parameters:list()) \
-        + length([U || U <- rabbit_auth_backend_internal:list_users(), \
-            proplists:get_value(user, U) =/= <<\"guest\">>]) \
-        + length([X || V <- rabbit_vhost:list_names(), X <- rabbit_exchange:list(V), \
-            case element(4, element(2, X)) of <<>> -> false; <<\"amq.\", _/binary>> -> false; \
-                _ -> true end])})]).";
-
 #[cfg(test)]
 mod tests {
     use super::{HAPROXY_OUTLINE, SURROUNDINGS};

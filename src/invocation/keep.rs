@@ -4,7 +4,7 @@
 
 use super::{Argv, Read, script};
 use crate::model::inventory::Containers;
-use crate::scripts::change::{CLEAR_COMMAND_UNIT, LOCK};
+use crate::scripts::change::{CLEAR_COMMAND_UNIT, COMMAND_OUTPUT, LOCK};
 use crate::scripts::read::COMMAND_UNIT;
 
 /// The lock of a host.
@@ -49,25 +49,26 @@ impl UnitName {
 
     /// Runs a change in the unit and waits for its end. The unit survives the loss of its caller,
     /// and remains after it exits: `oneshot` makes the start wait for the command, and
-    /// `RemainAfterExit` keeps the result.
+    /// `RemainAfterExit` keeps the result. systemd 219 has all these options.
     pub fn start(&self, inner: Argv) -> Argv {
         let mut argv = Argv::new(
             "systemd-run",
             [
                 "--quiet",
-                "--no-ask-password",
                 &format!("--unit={}", self.0),
                 "--uid=root",
-                "--property=Type=oneshot",
-                "--property=RemainAfterExit=yes",
-                &format!("--property=StandardOutput=file:/run/rmqtop/{}.out", self.0),
+                "--service-type=oneshot",
+                "--remain-after-exit",
                 "--",
-                &inner.program,
+                "/bin/sh",
             ],
         );
         // systemd expands variables in the commands of a unit, and `$$` means one dollar
         // (systemd.service(5), "Command Lines").
-        let words = inner.args.into_iter();
+        let words = script(COMMAND_OUTPUT, [&self.0, &inner.program])
+            .args
+            .into_iter()
+            .chain(inner.args);
         argv.args.extend(words.map(|word| word.replace('$', "$$")));
         argv
     }
@@ -151,7 +152,11 @@ mod tests {
         let unit = UnitName::new("20261122-140231-7f3a", 0, 2);
         assert_eq!(unit.as_str(), "rmqtop-20261122-140231-7f3a-1-2");
         let argv = unit.start(stop().argv());
-        let at = argv.args.iter().position(|arg| arg == "--").unwrap();
+        let at = argv
+            .args
+            .iter()
+            .position(|arg| arg == unit.as_str())
+            .unwrap();
         assert_eq!(argv.args[at + 1], "rabbitmqctl");
         assert_eq!(argv.args[at + 2..], stop().argv().args);
         let script = script("echo \"${1%/*}\"", ["a/b"]);

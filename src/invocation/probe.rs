@@ -134,6 +134,8 @@ fn name_of(read: &Read) -> Option<String> {
         Read::KeepalivedState { .. } => "keepalived_state",
         Read::ClusterStatus { .. } => "cluster_status",
         Read::Contents { .. } => "contents",
+        Read::Health { .. } => "health",
+        Read::Streams { .. } => "streams",
         Read::StartLog { .. } => "start_log",
         Read::Peers { .. } => "peers",
         Read::Journals { of: None } => "journals",
@@ -144,6 +146,7 @@ fn name_of(read: &Read) -> Option<String> {
         | Read::WatchAdverts(_)
         | Read::Definitions { .. }
         | Read::Rights { .. }
+        | Read::Programs { .. }
         | Read::Surroundings
         | Read::HaproxyFiles
         | Read::Users { .. }
@@ -180,6 +183,8 @@ fn reads(inventory: &Inventory, host: &HostEntry) -> Vec<Read> {
         reads.extend([
             Read::ClusterStatus { node: node.clone() },
             Read::Contents { node: node.clone() },
+            Read::Health { node: node.clone() },
+            Read::Streams { node: node.clone() },
             Read::StartLog {
                 node: node.clone(),
                 service: services.broker.clone(),

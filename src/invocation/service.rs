@@ -3,7 +3,7 @@
 use super::Argv;
 use crate::model::inventory::ServiceNames;
 use crate::model::name::ServiceName;
-use crate::scripts::change::{RESTART_BY_FORCE, START_ANEW, STOP_OR_KILL};
+use crate::scripts::change::{RELOAD_HAPROXY, RESTART_BY_FORCE, START_ANEW, STOP_OR_KILL};
 use crate::scripts::read::UNIT_STATES;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -35,6 +35,8 @@ pub enum ServiceVerb {
     Reload,
     /// Makes it start at boot.
     Enable,
+    /// Reloads a HAProxy that runs outside this service.
+    ReloadProcess,
 }
 
 /// How long a hanging service has to stop before it is killed.
@@ -56,6 +58,7 @@ impl ServiceVerb {
             Self::Restart => Argv::new("systemctl", ["restart", name]),
             Self::RestartByForce => Argv::new("sh", ["-c", RESTART_BY_FORCE, "rmqtop", name]),
             Self::Reload => Argv::new("systemctl", ["reload", name]),
+            Self::ReloadProcess => super::script(RELOAD_HAPROXY, [name]),
             Self::Enable => Argv::new("systemctl", ["enable", name]),
         }
     }

@@ -25,7 +25,11 @@ fn on(model: &Model, host: &HostEntry, sources: &[Source]) -> Vec<Defect> {
     let cookie = settings.cookie.as_ref().filter(|_| host.node.is_some());
     defects.extend(cookie.and_then(|cookie| of_cookie(name, cookie)));
     if host.balancer.is_some() {
-        let selinux = settings.selinux.as_ref();
+        // If HAProxy gets through while SELinux enforces, a local policy allows that.
+        let selinux = settings
+            .selinux
+            .as_ref()
+            .filter(|it| !it.is_enforcing || !model.reaches_a_broker(&host.name));
         defects.extend(selinux.and_then(|selinux| of_selinux(name, selinux)));
         let proxy = sources.iter().filter(|it| it.host() == Some(name));
         let proxy = proxy.filter(|it| it.kind() == Kind::Haproxy);
@@ -78,10 +82,12 @@ fn of_cookie(host: &str, cookie: &CookieFile) -> Option<Defect> {
 }
 
 fn of_selinux(host: &str, selinux: &Selinux) -> Option<Defect> {
-    let is_news = !selinux.is_enforcing && selinux.will_enforce == Some(true);
+    let is_news = selinux.is_enforcing || selinux.will_enforce == Some(true);
     (is_news && selinux.lets_haproxy_connect == Some(false)).then(|| {
-        let words = "SELinux is off only until the host restarts; then it blocks HAProxy's \
-                     connections to the brokers, because haproxy_connect_any is off";
+        let words = if selinux.is_enforcing {
+"SELinux blocks HAProxy's connections to the brokers unless a local policy allows them, \
+             because haproxy_connect_any is off" } else { "SELinux is off only until the host restarts; then it blocks HAProxy's \
+                     connections to the brokers, because haproxy_connect_any is off" };
         Defect::without_file(&SELINUX, host, words)
     })
 }

@@ -137,7 +137,8 @@ rules! {
         from "RabbitMQ documentation, Deprecated Features.";
     FLAGS "L23" Warning "feature flags that are not enabled"
         => "A later release requires them: its nodes do not start until the whole cluster has them. Enable them before and \
-            after each upgrade: `rabbitmqctl enable_feature_flag all`."
+            after each upgrade, by name: `rabbitmqctl enable_feature_flag NAME`. khepri_db migrates the metadata \
+            to Khepri, with no way back; only 4.3 requires it."
         from "RabbitMQ documentation, Feature Flags.";
     TOO_MANY_RIGHTS "L24" Info "a user with more rights than it needs"
         => "With `read_only = true` rmqtop changes nothing, and its user needs only the tag `monitoring`. Whoever finds the \
@@ -264,8 +265,8 @@ rules! {
         => "It needs a `group` block with two or more instances. keepalived ignores the checks \
             of its members that have a weight."
         from "keepalived.conf(5): vrrp_sync_group.";
-    SELINUX "LN34" Warning "the next reboot will block HAProxy from the brokers"
-        => "`setenforce 0` lasts until then. Allow the connections permanently: `setsebool -P \
+    SELINUX "LN34" Warning "HAProxy is blocked from the brokers, now or after a reboot"
+        => "`setenforce 0` lasts until a reboot. Allow the connections permanently: `setsebool -P \
             haproxy_connect_any 1`."
         from "setenforce(8); haproxy_selinux(8).";
     NOT_AT_BOOT "LN35" Warning "a service that does not start with its host"

@@ -7,5 +7,6 @@ pub mod data_directory;
 pub mod node;
 pub mod partition;
 pub mod refused_logins;
+pub(crate) mod releases;
 pub mod shutdown;
 pub mod upgrade_paths;

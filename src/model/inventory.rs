@@ -4,6 +4,7 @@
 use super::front::Front;
 use super::log::Program;
 use super::name::{HostName, NodeName, ServiceName};
+pub(crate) use crate::model::installation::Installation;
 use jiff::civil::Date;
 use serde::Deserialize;
 use std::net::{IpAddr, Ipv6Addr};
@@ -155,6 +156,8 @@ pub struct Containers {
     pub haproxy: Option<ServiceName>,
     /// keepalived's container.
     pub keepalived: Option<ServiceName>,
+    /// Where the broker is, if it comes from neither a container nor a package.
+    pub installation: Option<Installation>,
 }
 
 impl Containers {

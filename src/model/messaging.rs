@@ -6,4 +6,5 @@ pub(crate) mod message_loss;
 pub mod policy;
 pub mod queue;
 pub mod resource;
+pub(crate) mod streams;
 pub(crate) mod vhost;

@@ -36,6 +36,7 @@ use super::queue::report::QueueReport;
 use super::refusals::Refused;
 use super::resource::ResourcePage;
 use super::shutdown::NodeFiles;
+use super::streams::StreamReport;
 use super::sudo::Sudoer;
 use super::text::Shown;
 use super::vhost::VhostReport;
@@ -164,6 +165,8 @@ pub enum Payload {
     Logs(LogPage),
     /// The queues, exchanges and bindings of one virtual host.
     Vhost(VhostReport),
+    /// The replicas of streams and the members of their coordinator, by `rabbitmqctl` over SSH.
+    Streams(StreamReport),
 }
 
 /// Every source; add new ones here.
@@ -393,5 +396,10 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         kind: SourceKind::Vhost, scope: Scope::Thing,
         keep: |known, seen| seen.keep(&mut known.vhost, Payload::try_as_vhost),
         ..CLIENTS
+    },
+    SourceSpec {
+        kind: SourceKind::Streams, demand: Demand::Looking, interval: secs(120), limit: secs(15), fresh: secs(240), silence: None,
+        keep: |known, seen| seen.keep(&mut known.streams, Payload::try_as_streams),
+        ..SSH
     },
 ];

@@ -277,7 +277,9 @@ fn read(answer: &Output) -> Result<UnitSeen, String> {
             ));
         }
     }
-    if matches!(value("ActiveState"), Some("activating" | "reloading")) {
+    // systemd-run of 219 returns while the start is still queued.
+    let is_queued = value("ActiveState") == Some("inactive") && value("ExecMainCode") == Some("0");
+    if is_queued || matches!(value("ActiveState"), Some("activating" | "reloading")) {
         return Ok(UnitSeen::Running(printed.to_owned()));
     }
     // `CLD_EXITED` of waitid(2); anything else is a signal.

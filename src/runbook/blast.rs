@@ -138,7 +138,7 @@ pub(super) fn of_wipe(target: Target<'_>, aside: Option<&str>) -> Vec<String> {
 /// What a node that joins does not get automatically.
 pub(super) fn without_replicas(node: &NodeName) -> String {
     format!(
-        "quorum queues do not add replicas on {node} automatically: `quorum-grow {node}` adds them"
+        "some quorum queues or streams get no replica on {node}: `quorum-grow {node}` adds them"
     )
 }
 

@@ -4,6 +4,7 @@
 //! A check has an id and a severity, and is judged once, for a target. A `Question` is data in plans and
 //! journals, and is asked again during a run. Where both state one fact, they share its judge.
 
+mod hosts;
 mod made;
 
 pub use made::Checks;
@@ -202,6 +203,8 @@ checks! {
     MANAGED "P90" Forbids "HAProxy and keepalived run as their services" => by_runbook;
     /// Tested, because no observation shows it.
     CLIENTS_ARRIVE "P82" Forbids "this machine can reach a broker through the VIP" => by_runbook;
+    PROGRAMS "P96" Forbids "the hosts have the programs that the plan runs" => by_runbook;
+    SELINUX "P97" Forbids "SELinux allows what the new configuration does" => by_runbook;
     /// Otherwise the host comes back without them.
     STARTS_AGAIN "P83" Forbids "the host's services start again after a reboot" => by_runbook;
     FILE_PLACE "P72" Forbids "rmqtop can add its section to every file" => by_runbook;

@@ -223,7 +223,7 @@ fn load(host: &HostEntry, program: Front, verb: ServiceVerb) -> Step {
         ServiceVerb::Reload if program == Front::Haproxy => {
             format!("reload HAProxy on {on}, without closing a session")
         }
-        ServiceVerb::Reload => format!("reload {program} on {on}"),
+        ServiceVerb::Reload | ServiceVerb::ReloadProcess => format!("reload {program} on {on}"),
         ServiceVerb::Stop => format!("stop {program} on {on}"),
         ServiceVerb::Start
         | ServiceVerb::StartAnew

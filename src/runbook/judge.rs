@@ -23,3 +23,4 @@ pub(super) mod power;
 pub(super) mod queue;
 pub(super) mod queues;
 pub(super) mod rule;
+pub(super) mod streams;

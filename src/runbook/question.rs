@@ -15,8 +15,9 @@ use super::checks::{ALARMS, BALANCERS, COOKIE, PUBLISHING, QUORUM};
 use super::judge::balancers::Admission;
 use super::judge::{
     alarms, balancers, boot, canary, clients, cluster, config, disk, fate, front, members, network,
-    packages, policy, power, queue, queues,
+    packages, policy, power, queue, queues, streams,
 };
+use crate::invocation::Growth;
 use crate::invocation::haproxy::{ServerState, SetServer};
 use crate::model::Model;
 use crate::model::alarm::Resource;
@@ -128,6 +129,10 @@ questions! { model, now;
         ("`rabbitmqctl cluster_status` of {node} lists it as running and as the only member")
         from [Subject::Node(node.clone())]
         about [node], needs STATUS, members::alone(model, node, now);
+    /// Like `Alone`, with one command instead of four.
+    Standalone as standalone { node: NodeName }
+        ("{node} runs, and knows no other member") from [Subject::Node(node.clone())]
+        about [node], needs &[SourceKind::Contents], members::standalone(model, node, now);
     Blank as blank { node: NodeName }
         ("{node} runs alone and is blank") from [Subject::Node(node.clone())]
         about [node], needs &[SourceKind::Contents], members::blank(model, node, now);
@@ -241,6 +246,19 @@ questions! { model, now;
     AllReplicas as all_replicas { node: NodeName }
         ("every quorum queue has an online replica on {node}")
         about [node], needs QUEUES, queues::all_replicas(model.all_queues(now)?, node);
+    ReplicasRestored as replicas_restored { node: NodeName }
+        ("no quorum queue with an even number of replicas lacks one on {node}")
+        about [node], needs QUEUES, queues::restored(model.all_queues(now)?, node);
+    StreamsGrown as streams_grown { node: NodeName, which: Growth, by: NodeName }
+        ("{by} reports {node} in the stream coordinator, with its replicas") from [Subject::Node(by.clone())]
+        about [node], needs &[SourceKind::Streams], streams::grown(model.streams_of(by, now)?, node, *which);
+    StreamsShrunk as streams_shrunk { node: NodeName, by: NodeName }
+        ("{by} reports no replicated stream on {node}") from [Subject::Node(by.clone())]
+        about [node], needs &[SourceKind::Streams], streams::shrunk(model.streams_of(by, now)?, node);
+    QuorumLeadersSpread
+        ("no running member leads more than its share of quorum queues")
+        about [], needs &[SourceKind::Queues, SourceKind::Management],
+        queues::spread(model, queues::quorum(model.all_queues(now)?), now);
     ReplicasOnline as replicas_online { node: NodeName }
         ("every replica of a quorum queue on {node} is online, and mirrors are back") or [SourceKind::Queues]
         about [node], needs QUORUMS, queues::replicas_online(model, node, now);
@@ -250,7 +268,7 @@ questions! { model, now;
     LeadersSpread
         ("no running member leads more than its share of replicated queues")
         about [], needs &[SourceKind::Queues, SourceKind::Management],
-        queues::spread(model, model.all_queues(now)?, now);
+        queues::spread(model, &model.all_queues(now)?.rows, now);
     QueuesUp
         ("no queue that can be listed is down or in minority")
         about [], needs QUEUES, queues::up(model.listed_queues(now)?.0);

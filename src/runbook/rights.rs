@@ -1,5 +1,6 @@
 //! Owns the rights that each family of runbooks needs, and why a runbook is out of reach for this login.
 
+use super::plan::Plan;
 use super::spec::{Group, RunbookSpec};
 use crate::action::{Action, Runbook};
 use crate::invocation::api::{ADMINISTRATORS, POLICYMAKERS};
@@ -77,8 +78,11 @@ pub fn tags(group: Group) -> &'static [(&'static [Runbook], &'static [&'static s
         // Mirrors synchronise before the next member stops.
         Group::Cluster => &[(&[Runbook::RollingRestart], ADMINISTRATORS)],
         Group::Clients => &[(&[Runbook::ConnectionClose], ADMINISTRATORS)],
+        Group::Membership => &[(
+            &[Runbook::Join, Runbook::Rejoin, Runbook::NodeType],
+            ADMINISTRATORS,
+        )],
         Group::Application
-        | Group::Membership
         | Group::Service
         | Group::Replicas
         | Group::Queues
@@ -92,6 +96,29 @@ pub fn for_family(group: Group, host: &HostEntry) -> Programs {
     let changes = changes(group, host);
     let programs = changes.iter().flat_map(|change| for_change(change, host));
     programs.chain(for_every_run()).collect()
+}
+
+/// The programs that a plan needs on a host itself, up to a step that installs packages there.
+pub(crate) fn programs_of(plan: &Plan, host: &HostEntry) -> Programs {
+    let containers = &host.services.containers;
+    let changes = plan.steps.iter().filter(|step| step.host == host.name);
+    let changes = changes.filter_map(|step| step.change.as_ref());
+    let before = changes.take_while(|change| !matches!(change, Change::Install { .. }));
+    let program = |change: &Change| {
+        let is_tool = matches!(
+            change,
+            Change::MakeUser { .. } | Change::ForceStandalone { .. }
+        );
+        let program = if is_tool {
+            "rabbitmqctl".to_owned()
+        } else {
+            change.argv().program
+        };
+        let is_contained = containers.broker.is_some() && program.starts_with("rabbitmq")
+            || matches!(change, Change::Service { name, .. } if containers.has(name));
+        (change.is_command() && program != "sh" && !is_contained).then_some(program)
+    };
+    before.filter_map(program).collect()
 }
 
 /// Every run locks every host, and keeps a copy of its journal there.
@@ -158,7 +185,7 @@ fn changes(group: Group, host: &HostEntry) -> Vec<Change> {
         Group::Membership => vec![ctl(), service(), queues()],
         Group::Front => vec![ctl(), service()],
         Group::Service => vec![service(), upgrade()],
-        Group::Replicas => vec![queues()],
+        Group::Replicas => vec![ctl(), queues()],
         Group::Queues | Group::Policies | Group::Clients => Vec::new(),
         Group::Cluster => {
             let plugins = Change::EnableApi {

@@ -14,6 +14,7 @@ use crate::model::balancer::{ServerRow, ServerStatus, Usage};
 use crate::model::inventory::BalancerEntry;
 use crate::model::name::{HaproxyName, SocketPath};
 use crate::model::path::Placed;
+use crate::model::source::config_files::ConfigKind;
 
 /// The time limit from a command on HAProxy's socket until the statistics show its effect.
 pub(super) const SOCKET_DEADLINE: Duration = Duration::from_secs(20);
@@ -21,6 +22,8 @@ pub(super) const SOCKET_DEADLINE: Duration = Duration::from_secs(20);
 pub(super) const BALANCER_DEADLINE: Duration = Duration::from_secs(60);
 /// How long short sessions get to finish. AMQP clients stay for days, so a longer wait would end no more.
 const GRACE: Duration = Duration::from_secs(5);
+/// The socket that `lb-deploy` adds if the configuration names none. Its folder exists after every boot.
+pub(super) const OWN_SOCKET: &str = "/run/haproxy-rmqtop.sock";
 const NO_SOCKET: &str = "your configuration has no `socket` for it";
 
 /// One load balancer, and the command for the server of a node there.
@@ -85,7 +88,15 @@ pub(super) fn channel(
     if host.access == Access::None {
         return Err("your configuration has no `ssh` for its host".to_owned());
     }
-    let Some(socket) = &entry.socket else {
+    let own = || {
+        let file = model
+            .config_files
+            .get(&host.name)?
+            .last()?
+            .get(&ConfigKind::Haproxy)?;
+        file.text()?.contains(OWN_SOCKET).then_some(OWN_SOCKET)
+    };
+    let Some(socket) = entry.socket.as_deref().or_else(own) else {
         let has_form = model.stats_admin.get(&host.name).and_then(|it| it.last());
         return match (entry.stats_url.clone(), has_form) {
             (Some(url), Some(true)) => Ok(AdminChannel::Page(url)),

@@ -9,6 +9,7 @@ use super::rotation::{BALANCER_DEADLINE, BalancerCommand};
 use crate::action::Runbook;
 use crate::invocation::UpgradeVerb;
 use crate::model::balancer::ServerRow;
+use crate::model::releases::Feature;
 use crate::model::start::StartFault;
 
 const STOP_DEADLINE: Duration = Duration::from_secs(120);
@@ -160,6 +161,11 @@ impl<'a> Target<'a> {
         model.is_forgotten_by(through, self.node, self.now)
     }
 
+    /// Whether the target is listed as a member, but runs as a cluster of its own.
+    pub(super) fn is_blank(self) -> bool {
+        self.model.is_blank_member(self.node, self.now)
+    }
+
     /// Neither the other member nor its cluster knows the target.
     pub(super) fn not_member(self) -> Question {
         Question::not_member(self.node, self.through())
@@ -227,6 +233,12 @@ impl<'a> Target<'a> {
     /// The condition that the member is in maintenance mode.
     fn drained(self) -> Question {
         Question::drained(self.node, self.maintenance_word())
+    }
+
+    /// Whether the release has no maintenance mode, or one that loses messages.
+    pub(super) fn lacks_safe_drain(self) -> bool {
+        let version = self.model.capability(self.now).version;
+        version.is_some_and(|it| !it.has(Feature::SafeDrain))
     }
 
     /// Puts the member into maintenance mode.

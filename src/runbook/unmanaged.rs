@@ -1,6 +1,7 @@
 //! Owns the refusal of commands for a service that does not control its program: HAProxy or keepalived
 //! was started by hand, or has no service. `systemctl stop` would do nothing, `restart` would start a
-//! second process, and `reload` would fail after a file has been changed.
+//! second process, and `reload` would fail after a file has been changed. Only HAProxy can be reloaded
+//! without its service.
 
 use super::prelude::*;
 use crate::invocation::drill::{DrillFault, DrillVerb};
@@ -20,6 +21,23 @@ enum Unmanaged {
     ByHand,
     /// The host has no such service.
     NoService,
+}
+
+/// Sends each reload of a HAProxy that was started by hand to the process itself.
+pub(super) fn reload_by_hand(model: &Model, steps: &mut [Step], now: Moment) {
+    for step in steps {
+        if let Some(Change::Service {
+            name,
+            verb: verb @ ServiceVerb::Reload,
+        }) = &mut step.change
+            && let Some(host) = model.inventory.host(&step.host)
+            && *name == host.services.haproxy
+            && host.services.containers.haproxy.is_none()
+            && state(model, &host.name, Front::Haproxy, now) == Some(Unmanaged::ByHand)
+        {
+            *verb = ServiceVerb::ReloadProcess;
+        }
+    }
 }
 
 /// The answer that forbids `steps`, if one of them commands such a service.
@@ -46,8 +64,8 @@ pub(super) fn of(model: &Model, host: &HostEntry, program: Front, now: Moment) -
 
 /// The services to which a change sends commands.
 fn commanded(change: &Change) -> Vec<&ServiceName> {
-    if let Change::Service { name, .. } = change {
-        return vec![name];
+    if let Change::Service { name, verb } = change {
+        return Vec::from_iter((*verb != ServiceVerb::ReloadProcess).then_some(name));
     }
     let Change::Drill {
         verb: DrillVerb::Begin {
@@ -102,9 +120,13 @@ impl Unmanaged {
     fn answer(self, host: &HostEntry, program: Front) -> Answer {
         let (on, service) = (&host.name, host.services.of(program));
         let noun = host.services.noun_of(service);
+        let orders = match program {
+            Front::Haproxy => "start or stop",
+            Front::Keepalived => "start, stop or reload",
+        };
         match self {
             Self::ByHand => no(format!(
-                "{program} runs on {on} outside its {noun}, so rmqtop cannot start, stop or reload it"
+                "{program} runs on {on} outside its {noun}, so rmqtop cannot {orders} it"
             ))
             .instead(format!(
                 "do it by hand, or end the process and let the {noun} `{service}` run it; \

@@ -2,6 +2,7 @@
 //! that put it back. Text only; it sends nothing.
 
 use super::prelude::*;
+use super::rotation;
 use crate::invocation::UpgradeVerb;
 use crate::invocation::haproxy::ServerState;
 
@@ -90,4 +91,34 @@ fn undo(step: &Step) -> Undo {
         | Change::Reboot => return Undo::Never,
     }
     Undo::With(change.argv().to_string())
+}
+
+/// The steps right before `failed` that took a serving member's servers out, each with the step that
+/// reverses it if the member still serves.
+pub(crate) fn returns(plan: &Plan, failed: usize) -> Vec<(usize, Step)> {
+    let earlier = plan.steps.iter().enumerate().take(failed).rev();
+    let reversed = earlier
+        .filter(|(_, step)| step.change.is_some())
+        .map_while(|(at, step)| {
+            let (Some(Change::Haproxy(set)), [Question::ServerSpared { node, .. }]) =
+                (&step.change, step.after.as_slice())
+            else {
+                return None;
+            };
+            let serves = [
+                Question::peers_see(node, NodeState::Running),
+                Question::self_reports(node),
+            ];
+            let back = rotation::steer(
+                "lb-ready ",
+                node,
+                &rotation::ready(&(step.host.clone(), set.clone())),
+                &[],
+            );
+            serves
+                .iter()
+                .any(|it| step.before.contains(it))
+                .then(|| (at, back.only_if(serves)))
+        });
+    reversed.collect()
 }

@@ -51,7 +51,12 @@ pub(super) fn answer(world: &World, at: usize, read: &Read) -> Said {
         Read::Script(call) => Reply::says(script(world, at, call)),
         Read::StartLog { .. } => Reply::says(disc::log(world, at)),
         Read::Ping { node } => broker::ping(world, at, node),
-        Read::Nothing => Reply::done(),
+        Read::Nothing | Read::Programs { .. } => Reply::done(),
+        // The simulated releases have no streams, and answer health checks in their API.
+        Read::Streams { .. } => {
+            Reply::says(r#"{"coordinating":[],"absent":[],"listed":[],"streams":[]}"#)
+        }
+        Read::Health { .. } => return Said::Nothing,
         Read::Rights { .. } => Reply::says("login 0 root\nend\n"),
         // A simulated cluster is declared, so discovery is never needed.
         Read::Surroundings | Read::HaproxyFiles | Read::Users { .. } | Read::BrokerFacts { .. } => {

@@ -85,9 +85,13 @@ fn place(text: &str) -> Result<(DataPath, Shown), String> {
     }
     match found {
         Some(found) => Ok(found),
-        None => DataPath::parse(DEFAULT_BASE)
-            .map(|dir| (dir, Shown::new("the default")))
-            .map_err(|fault| fault.to_string()),
+        None => DataPath::parse(
+            text.lines()
+                .find_map(|it| it.strip_prefix("Base="))
+                .unwrap_or(DEFAULT_BASE),
+        )
+        .map(|dir| (dir, Shown::new("the default")))
+        .map_err(|fault| fault.to_string()),
     }
 }
 

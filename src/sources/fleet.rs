@@ -21,7 +21,7 @@ use super::management::{
 use super::names::NamesOnHost;
 use super::poller;
 use super::script::{Capture, Scripted};
-use super::status::{ContentsOfNode, StatusOfNode};
+use super::status::{ContentsOfNode, StatusOfNode, StreamsOfNode};
 use super::sudo::Sudo;
 use super::vip::Addresses;
 use super::{HostAccess, QueueExport, Source};
@@ -148,6 +148,7 @@ impl Site<'_> {
                 others,
             }),
             SourceKind::Contents => Arc::new(ContentsOfNode { reach, node }),
+            SourceKind::Streams => Arc::new(StreamsOfNode { reach, node }),
             SourceKind::Data => Arc::new(DataOnHost { reach, service }),
             _ => return None,
         })
@@ -245,7 +246,7 @@ impl Fleet {
         let all = self.sources.iter();
         let sources: Vec<_> = all.filter(|source| wanted(&source.id())).collect();
         let begun = Instant::now();
-        let asked = join_all(sources.iter().copied().map(ask_until_sure)).await;
+        let asked = join_all(sources.iter().map(|it| ask_until_sure(it, &self.api))).await;
         let over = Instant::now();
         let made_it_busy = sources.iter().zip(&asked).any(|(source, asked)| {
             let is_late = asked.at.duration_since(begun) > SURVEY_LIMIT;
@@ -256,7 +257,7 @@ impl Fleet {
             let is_older = over.duration_since(asked.at) > STILL_NEW;
             let is_meant = (is_older && asked.is_answered())
                 || (made_it_busy && kind.is_of_cluster() && asked.is_silent());
-            is_meant && !kind.is_costly() && !kind.is_listing()
+            is_meant && !self.api.uses_tool(kind) && !kind.is_costly() && !kind.is_listing()
         });
         let again = join_all(again.map(|(source, _)| ask(source, usual(source)))).await;
         let asked = asked.into_iter().flat_map(|asked| asked.seen);
@@ -369,9 +370,17 @@ impl Surveyed {
 
 /// Polls one source; if it accepts the request but does not respond, retries until the hang is
 /// confirmed.
-async fn ask_until_sure(source: &Arc<dyn Source>) -> Surveyed {
+async fn ask_until_sure(source: &Arc<dyn Source>, api: &Api) -> Surveyed {
     let begun = Instant::now();
-    let mut seen = vec![ask(source, usual(source)).await];
+    let is_slow = || api.uses_tool(source.id().kind);
+    let mut seen = Vec::new();
+    if !is_slow() {
+        seen.push(ask(source, usual(source)).await);
+    }
+    // That may have just turned out.
+    if is_slow() && seen.iter().all(|it| it.outcome.is_err()) {
+        seen = vec![ask(source, Duration::MAX).await];
+    }
     // These answers come from the process itself, whereas a cluster-wide answer may be waiting for
     // other nodes.
     let speaks = matches!(

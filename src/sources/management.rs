@@ -9,6 +9,7 @@ mod export;
 #[cfg(test)]
 mod fixtures;
 mod gaps;
+mod health_tool;
 mod inside;
 mod lists;
 mod logins;

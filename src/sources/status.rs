@@ -9,6 +9,7 @@ use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceId, S
 use crate::model::text::Shown;
 use crate::remote::outcome::Output;
 use futures_util::future::join_all;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::time::Duration;
 
@@ -44,7 +45,7 @@ impl AskOne for StatusOfNode {
                 self.node,
                 complaint(&output)
             );
-            SourceFailure::new(FailureKind::Server, text)
+            SourceFailure::new(kind_of(&output), text)
         })?;
         let is_alone = status.members().count() == 1;
         let sees_nobody = status.running.iter().all(|node| *node == self.node);
@@ -108,7 +109,7 @@ impl ContentsOfNode {
         let output = self.reach.link()?.read(&read, limit).await?;
         contents(&output.stdout).ok_or_else(|| {
             let text = format!("rabbitmqctl eval of {}: {}", self.node, complaint(&output));
-            SourceFailure::new(FailureKind::Server, text)
+            SourceFailure::new(kind_of(&output), text)
         })
     }
 }
@@ -120,6 +121,49 @@ impl AskOne for ContentsOfNode {
 
     async fn ask(&self) -> Result<Payload, SourceFailure> {
         self.read(ALONE).await.map(Payload::Contents)
+    }
+}
+
+/// Why the output of a tool cannot be used: if it succeeded, asking again will not help.
+fn kind_of(output: &Output) -> FailureKind {
+    if output.code == Some(0) {
+        FailureKind::Malformed
+    } else {
+        FailureKind::Server
+    }
+}
+
+/// The JSON that an expression of `rabbitmqctl eval` has printed.
+pub(super) fn evaluated<T: DeserializeOwned>(
+    output: &Output,
+    node: &NodeName,
+) -> Result<T, SourceFailure> {
+    let json = output.stdout.lines().find(|line| line.starts_with('{'));
+    json.and_then(|it| serde_json::from_str(it).ok())
+        .ok_or_else(|| {
+            let text = format!("rabbitmqctl eval of {node}: {}", complaint(output));
+            SourceFailure::new(kind_of(output), text)
+        })
+}
+
+/// The streams and their coordinator, as one node sees them.
+#[derive(Debug)]
+pub(crate) struct StreamsOfNode {
+    pub(crate) reach: HostAccess,
+    pub(crate) node: NodeName,
+}
+
+impl AskOne for StreamsOfNode {
+    fn source(&self) -> SourceId {
+        self.reach.source(SourceKind::Streams)
+    }
+
+    async fn ask(&self) -> Result<Payload, SourceFailure> {
+        let read = Read::Streams {
+            node: self.node.clone(),
+        };
+        let output = self.reach.read(SourceKind::Streams, &read).await?;
+        evaluated(&output, &self.node).map(Payload::Streams)
     }
 }
 
@@ -173,15 +217,23 @@ fn parse(text: &str, node: &NodeName) -> Option<NodeStatus> {
             .get("rabbitmq_version")?
             .as_str()
     });
+    let (disc, ram) = (
+        names(status.get("disk_nodes")),
+        names(status.get("ram_nodes")),
+    );
+    let running = running(
+        status.get("running_nodes"),
+        &[disc.as_slice(), &ram].concat(),
+    )?;
     let read = NodeStatus {
         cluster_name: status
             .get("cluster_name")
             .and_then(Value::as_str)
             .map(Shown::new),
         version: version.map(Version::parse),
-        disc: names(status.get("disk_nodes")),
-        ram: names(status.get("ram_nodes")),
-        running: names(status.get("running_nodes")),
+        disc,
+        ram,
+        running,
         maintenance: maintenance.collect(),
         holdings: None,
         reached: Vec::new(),
@@ -201,8 +253,24 @@ fn under_maintenance(words: &str) -> Option<bool> {
     }
 }
 
-/// Parses a list of names. Some 4.1 releases send one string with all names joined together
-/// (rabbitmq-server#14398), which is not a valid name and is ignored.
+/// Some 4.1 releases join the names into one string (rabbitmq-server#14398). `None` for any other shape.
+fn running(value: Option<&Value>, members: &[NodeName]) -> Option<Vec<NodeName>> {
+    let Some(Value::String(joined)) = value else {
+        return value.is_none_or(Value::is_array).then(|| names(value));
+    };
+    let (mut rest, mut found) = (joined.as_str(), Vec::new());
+    while !rest.is_empty() {
+        let fitting = members
+            .iter()
+            .filter_map(|it| Some((it, rest.strip_prefix(it.as_str())?)));
+        let (member, after) = fitting.min_by_key(|(_, after)| after.len())?;
+        found.push(member.clone());
+        rest = after;
+    }
+    Some(found)
+}
+
+/// Parses a list of names.
 fn names(value: Option<&Value>) -> Vec<NodeName> {
     let list = value.and_then(Value::as_array);
     list.into_iter()

@@ -165,3 +165,17 @@ fn the_clocks_of_the_hosts_are_compared_with_each_other(
     let titles: Vec<String> = found(&cluster).into_iter().map(|it| it.title).collect();
     assert_eq!(titles, Vec::from_iter(title));
 }
+
+#[test]
+fn an_untested_release_gets_one_notice() {
+    for (release, notices) in [("3.7.28", 1), ("3.8.0", 0), ("4.3.9", 0), ("4.4.0", 1)] {
+        let mut cluster = healthy();
+        for number in 0..3 {
+            cluster.sees(number, Payload::Management(view(number, release, &[])));
+        }
+        let found = found(&cluster);
+        let untested = found.iter().filter(|it| it.id == "N11");
+        let severities: Vec<_> = untested.map(|it| it.severity).collect();
+        assert_eq!(severities, vec![Severity::Info; notices], "{release}");
+    }
+}

@@ -14,7 +14,7 @@ pub(crate) use drive::{
 };
 pub(crate) use ends::{Ran, Resumed};
 pub(crate) use outline::Outlines;
-pub(crate) use trial::{commands, faulted, overtaken, twice};
+pub(crate) use trial::{commands, faulted, overtaken, returned_servers, twice};
 pub(crate) use world::{Act, Happening, Reply, World};
 
 use rmqtop::model::moment::Moment;

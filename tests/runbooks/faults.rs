@@ -136,6 +136,21 @@ async fn an_effect_that_cannot_be_observed_is_unknown(
     assert_eq!(ran.marks(), marks, "{}", ran.story());
 }
 
+#[tokio::test(start_paused = true)]
+async fn an_answer_of_an_unexpected_shape_ends_the_wait() {
+    let mut world = World::healthy([Act::works()]);
+    (world.blind_after, world.is_malformed) = (Some(1), true);
+    let begun = tokio::time::Instant::now();
+    let ran = restart(world).await;
+    assert_eq!(ran.marks(), "?--");
+    assert!(
+        ran.story().contains("expected a sequence"),
+        "{}",
+        ran.story()
+    );
+    assert!(begun.elapsed() < Duration::from_secs(15));
+}
+
 /// An inconclusive check before a command is not final: it is retried for a while.
 #[rstest]
 #[case::for_a_moment(Some(4), 2)]

@@ -43,8 +43,6 @@ fn plans_that_skip_the_queue_list_do_not_depend_on_it() {
         (Action::Revive { node: of() }, drained),
         (Action::CookieAlign { nodes: vec![of()] }, is(Life::Down)),
         (Action::RenameCluster { name }, queues()),
-        (Action::QuorumGrow { node: of() }, queues()),
-        (Action::Rebalance, queues()),
         (Action::StartCluster, is(Life::Down)),
         (Action::StartCluster, all_down.clone()),
         (

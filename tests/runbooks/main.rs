@@ -49,6 +49,8 @@ mod members;
 #[cfg(test)]
 mod membership;
 #[cfg(test)]
+mod older_hosts;
+#[cfg(test)]
 mod plans;
 #[cfg(test)]
 mod policy;

@@ -238,8 +238,8 @@ fn actions_that_would_lose_data_are_refused() {
     only_disc.ram = vec![0, 1];
     refused("the only disc member becomes RAM", "node-type", &only_disc);
     refused("the only disc member leaves", "leave", &only_disc);
-    let replicas = before("node-type").with_queue("orders", QueueType::Quorum, &[0, 1, 2]);
-    refused("with a replica", "node-type", &replicas);
+    let replicas = before("node-type").with_queue("orders", QueueType::Quorum, &[2]);
+    refused("with the only replica", "node-type", &replicas);
     let mut alone = Cluster::healthy();
     alone.lives = vec![Life::Down, Life::Down, Life::Running];
     refused("the last one leaves", "leave", &alone);

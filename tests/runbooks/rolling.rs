@@ -2,7 +2,7 @@
 //! which was killed anywhere is resumed without doing anything twice.
 
 use crate::cluster::{Cluster, Life, host, node};
-use crate::doubles::{Act, Outlines, Ran, Reply, World, act, clock, resume};
+use crate::doubles::{Act, Outlines, Ran, Reply, World, act, clock, resume, returned_servers};
 use crate::effects::take_effect;
 use rmqtop::action::{Action, RestartManner};
 use rmqtop::executor::event::{RunEvent, RunEventKind, RunOutcome};
@@ -286,13 +286,15 @@ async fn handles_a_fault_at_every_step(
         assert_eq!(ran.journal(), ran.events);
         assert_eq!(ran.cluster.lives[..2], [Life::Running; 2]);
         let done = ran.outcome == RunOutcome::Done;
+        let returned = returned_servers(&ran, if done { 7 } else { at + 1 });
+        let serves_untouched = mark == 'X' && at <= 2;
         assert_eq!(
-            ran.sent.len(),
-            if done { 7 } else { at + 1 },
+            returned,
+            if serves_untouched { at } else { 0 },
             "{}",
             ran.story()
         );
-        let marks = ran.marks();
+        let marks = ran.marks().replacen('-', "", returned);
         let ended = marks.trim_start_matches(['+', '=']).trim_end_matches('-');
         let expected = if mark == '+' { "" } else { &mark.to_string() };
         assert_eq!(ended, expected, "{}", ran.story());
@@ -356,7 +358,8 @@ async fn losing_another_member_fails_the_run() {
         assert!(matches!(ran.outcome, RunOutcome::Failed { .. }), "{story}");
         assert!(ran.sent.len() <= 7);
         if after <= 3 {
-            assert_eq!(ran.sent.len(), after, "{story}");
+            let returned = if after < 3 { after } else { 0 };
+            assert_eq!(returned_servers(&ran, after), returned, "{story}");
             assert_eq!(ran.cluster.lives[2], Life::Running, "{story}");
         }
     }
@@ -420,8 +423,8 @@ async fn a_reloaded_load_balancer_gets_the_command_again(
     #[case] reloaded: &[usize],
     #[case] acts: usize,
 ) {
-    let fails = Act::new(None, Reply::Exit(69));
-    let world = World::new(cluster("4.0.5"), [Act::works(), Act::works(), fails]);
+    let lost = Act::new(None, Reply::Lost);
+    let world = World::new(cluster("4.0.5"), [Act::works(), Act::works(), lost]).with_long_waits();
     let ran = act(world, &rolling(&[2])).await;
     let mut cluster = ran.cluster.clone();
     assert_eq!(cluster.spared, [(0, 2), (1, 2)], "{}", ran.story());

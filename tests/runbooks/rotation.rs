@@ -351,7 +351,9 @@ fn a_haproxy_that_accepts_no_commands_gets_none(#[case] action: Action, #[case] 
 /// A run that ends before it changed the membership says how to put the member back into service.
 #[tokio::test(start_paused = true)]
 async fn a_run_that_fails_early_says_how_to_undo_it() {
-    let acts = [Act::works(), Act::works(), Act::new(None, Reply::Exit(69))];
+    // Returning its servers fails too.
+    let fails = Act::new(None, Reply::Exit(69));
+    let acts = [Act::works(), Act::works(), fails, fails, fails];
     let ran = act(World::new(Cluster::healthy(), acts), &leave()).await;
     let RunOutcome::Failed { reason } = &ran.outcome else {
         panic!("{}", ran.story());

@@ -54,7 +54,10 @@ fn a_program_started_by_hand_gets_no_order(
         ServiceOrder::Reload,
         ServiceOrder::Enable,
     ] {
-        assert_refused(&service(0, program, order), &model, &words);
+        // `older_hosts` has the reload of HAProxy.
+        if (program, order) != (Front::Haproxy, ServiceOrder::Reload) {
+            assert_refused(&service(0, program, order), &model, &words);
+        }
     }
     runbook::plan(&service(1, program, ServiceOrder::Start), &model, NOW).unwrap();
 }

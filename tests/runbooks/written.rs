@@ -21,7 +21,7 @@ use rmqtop::runbook::plan::Refusal;
 use rstest::rstest;
 use std::time::Duration;
 
-const PROXY: Action = Action::LbDeploy {
+pub(crate) const PROXY: Action = Action::LbDeploy {
     hosts: Vec::new(),
     adopt: None,
     undo: None,
@@ -51,7 +51,7 @@ fn content(path: &str, text: &str) -> ConfigFile {
 }
 
 /// The healthy cluster, with an empty haproxy.cfg on each load balancer.
-fn model(blueprint: BlueprintEntry) -> Model {
+pub(crate) fn model(blueprint: BlueprintEntry) -> Model {
     let mut model = Cluster::healthy().model(Moment::ORIGIN);
     model.inventory.blueprint = blueprint;
     for index in 0..2 {
@@ -73,7 +73,7 @@ fn model(blueprint: BlueprintEntry) -> Model {
 }
 
 /// The lines that `action` writes, without their indentation.
-fn written(action: &Action, model: &Model) -> Result<Vec<String>, Refusal> {
+pub(crate) fn written(action: &Action, model: &Model) -> Result<Vec<String>, Refusal> {
     let lines = edits(action, model)?.into_iter().flatten();
     Ok(lines.map(|line| line.trim().to_owned()).collect())
 }

@@ -5,7 +5,7 @@ use super::blueprint::PageDefaults;
 use super::haproxy::{self, RawHaproxy};
 use super::machines::{Place, RawContainers, RawServices, check_port};
 use crate::config::Page;
-use crate::model::inventory::{Access, HostEntry, Keepalived, ServiceNames};
+use crate::model::inventory::{Access, HostEntry, Installation, Keepalived, ServiceNames};
 use crate::model::name::{HostName, NodeName};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,6 +30,7 @@ pub(super) struct RawHost {
     services: Option<Spanned<RawServices>>,
     #[serde(default)]
     container: RawContainers,
+    install: Option<Spanned<Installation>>,
 }
 
 impl RawHost {
@@ -149,6 +150,15 @@ impl RawHost {
             services: ServiceNames::default(),
         };
         entry.services = services.joined(self.container, &entry)?;
+        if let Some(install) = self.install {
+            if entry.node.is_none() || entry.services.containers.broker.is_some() {
+                return Err(Fault::new(
+                    install.span().start,
+                    "install is for a host whose `node` runs outside a container",
+                ));
+            }
+            entry.services.containers.installation = Some(install.into_inner());
+        }
         Ok(entry)
     }
 }

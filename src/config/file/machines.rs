@@ -42,6 +42,7 @@ impl RawServices {
                 lacks("haproxy", host.balancer.is_some()),
             )?,
             keepalived: container(containers.keepalived, lacks("keepalived", has_vrrp))?,
+            installation: None,
         };
         let [broker, haproxy, keepalived] = [
             (self.broker, &containers.broker, usual.broker),

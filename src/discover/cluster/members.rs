@@ -109,6 +109,7 @@ fn twin(host: FoundHost, first: &FoundHost, unit: &str) -> Option<FoundHost> {
         keepalived: false,
         services: vec![("broker", unit.to_owned())],
         containers: Vec::new(),
+        install: Vec::new(),
         ..host
     })
 }

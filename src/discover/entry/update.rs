@@ -199,6 +199,7 @@ fn update_host(table: &mut Table, host: &FoundHost, changes: &mut Vec<String>) {
     for (key, names) in [
         ("services", &host.services),
         ("container", &host.containers),
+        ("install", &host.install),
     ] {
         if !names.is_empty() {
             update_inline(table, key, names_of(names), name, changes);

@@ -48,7 +48,10 @@ fn is_repeatable(change: &Change) -> bool {
             call: MessageCall::Look(_),
             ..
         } | Change::Service {
-            verb: ServiceVerb::Reload | ServiceVerb::Restart | ServiceVerb::RestartByForce,
+            verb: ServiceVerb::Reload
+                | ServiceVerb::ReloadProcess
+                | ServiceVerb::Restart
+                | ServiceVerb::RestartByForce,
             ..
         } | Change::Haproxy(SetServer { is_down: true, .. })
     )

@@ -114,7 +114,11 @@ fn why_nothing(change: &Change, output: &Output) -> String {
 fn hidden(change: &Change) -> Option<(&'static str, String)> {
     if let Change::Service {
         name,
-        verb: ServiceVerb::Reload | ServiceVerb::Restart | ServiceVerb::RestartByForce,
+        verb:
+            ServiceVerb::Reload
+            | ServiceVerb::ReloadProcess
+            | ServiceVerb::Restart
+            | ServiceVerb::RestartByForce,
     } = change
     {
         let unknown = format!("{name} runs, but it is unknown whether the command took effect");

@@ -14,8 +14,7 @@ use crate::invocation::Change;
 use crate::invocation::keep::UnitName;
 use crate::model::Model;
 use crate::model::moment::Moment;
-use crate::model::observation::SourceKind;
-use crate::model::text::{Shown, shown_lines};
+use crate::model::observation::{FailureKind, SourceKind};
 use crate::remote::Operate;
 use crate::remote::outcome::CommandOutcome;
 use crate::runbook::fingerprint;
@@ -41,12 +40,14 @@ const LISTING_SHARE: u32 = 20;
 const LONGEST_REST: Duration = Duration::from_secs(60);
 /// How long a precheck is retried while it has too little data.
 const UNSEEN_FOR: Duration = Duration::from_secs(20);
-/// How many lines of a command's output are kept.
-const OUTPUT_LINES: usize = 200;
+/// How long answers may have an unexpected shape, as they do for a moment while a node starts.
+const MISSHAPEN_FOR: Duration = Duration::from_secs(5);
 /// How long a command that has ended may take to show its effect.
 fn time_left(step: &Step, begun: Instant) -> Duration {
     match step.change {
         Some(Change::Messages { .. }) => command::COUNTED,
+        // The run goes on either way, and nothing more follows from a command that has ended.
+        Some(Change::Queues { .. }) if step.goes_on => Duration::ZERO,
         Some(_) | None => step.deadline.saturating_sub(begun.elapsed()),
     }
 }
@@ -335,7 +336,7 @@ impl Run<'_> {
         limit: Duration,
     ) -> StepOutcome {
         let begun = Instant::now();
-        let (mut last_words, mut holds_since) = (String::new(), None);
+        let (mut last_words, mut holds_since, mut readable_at) = (String::new(), None, begun);
         loop {
             let look_begun = Instant::now();
             let Some(Seen { model, rest }) = self.look(step.after.iter(), &BTreeSet::new()).await
@@ -345,6 +346,13 @@ impl Run<'_> {
             let pause = look_begun.elapsed().clamp(PAUSE.0, PAUSE.1).max(rest);
             let answer = self.felt(ask(&step.after, &model, (self.setting.clock)()));
             let remaining = limit.saturating_sub(begun.elapsed());
+            match misshapen(&answer, step, &model) {
+                None => readable_at = Instant::now(),
+                Some(words) if look_begun >= readable_at + MISSHAPEN_FOR => {
+                    return given_up(step, &Answer::CannotTell(words), command, begun.elapsed());
+                }
+                Some(_) => {}
+            }
             let words = match &answer {
                 Answer::Holds(proof) => {
                     let since = *holds_since.get_or_insert(look_begun);
@@ -444,35 +452,20 @@ impl Run<'_> {
         }
         Some(Seen { model, rest })
     }
+}
 
-    /// Reports the output that was not reported while the command ran.
-    fn report_output(&mut self, step: usize, outcome: &CommandOutcome) {
-        let CommandOutcome::Ended(output) = outcome else {
-            return;
-        };
-        let mut lines = shown_lines(&output.stdout);
-        lines.extend(shown_lines(&output.stderr));
-        let more = lines.len().saturating_sub(OUTPUT_LINES);
-        self.report_lines(step, lines);
-        if more > 0 {
-            let line = Shown::new(&format!("({more} more lines)"));
-            self.emit(RunEventKind::Output { step, line });
-        }
-    }
-
-    /// Reports the complete lines that a command has printed so far.
-    pub(super) fn report_printed(&mut self, step: usize, text: &str) {
-        let whole = text.rsplit_once('\n').map_or("", |(whole, _)| whole);
-        self.report_lines(step, shown_lines(whole));
-    }
-
-    /// Reports those lines of a command that were not reported yet.
-    fn report_lines(&mut self, step: usize, lines: Vec<Shown>) {
-        for line in lines.into_iter().take(OUTPUT_LINES).skip(self.printed) {
-            self.printed += 1;
-            self.emit(RunEventKind::Output { step, line });
-        }
-    }
+/// The failure that leaves a step's goal unknown, if waiting cannot end it: an endpoint or a program is
+/// missing, or its answer has a shape that rmqtop does not know.
+fn misshapen(answer: &Answer, step: &Step, model: &Model) -> Option<String> {
+    let Answer::CannotTell(words) = answer else {
+        return None;
+    };
+    model.sources.values().find_map(|status| {
+        let failure = status.failure.as_ref()?;
+        let is_lasting = matches!(failure.kind, FailureKind::Malformed | FailureKind::Absent);
+        let is_needed = status.source.host == step.host || words.contains(failure.message.as_str());
+        (is_lasting && is_needed).then(|| failure.to_string())
+    })
 }
 
 /// All probes must hold. A definite "no" outweighs an unknown.

@@ -2,7 +2,11 @@
 //! back if this run took it out: anybody else who did so had a reason.
 
 use super::Run;
+use crate::executor::control::Stop;
 use crate::executor::event::{RunEventKind, RunOutcome, StepOutcome};
+use crate::runbook::question::Question;
+use crate::runbook::way_back::returns;
+use std::collections::BTreeSet;
 
 impl Run<'_> {
     /// The outcome of a step that would undo what this run never did; `None` if it must be run.
@@ -69,6 +73,58 @@ impl Run<'_> {
             format!("{reason}; everything was undone")
         };
         RunOutcome::Failed { reason }
+    }
+
+    /// Returns a member's servers to service if the step at `index` has failed and left the member as it
+    /// was. Each step that took one out then counts as not run, so that a resumed run repeats it.
+    pub(super) async fn return_servers(
+        &mut self,
+        index: usize,
+        mut outcome: StepOutcome,
+    ) -> StepOutcome {
+        let (StepOutcome::Failed { reason } | StepOutcome::NotRun { reason }) = &mut outcome else {
+            return outcome;
+        };
+        if self.setting.control.requested() != Stop::No || self.journal_error.is_some() {
+            return outcome;
+        }
+        for (at, back) in returns(self.plan, index) {
+            let Some(change) = back.change.as_ref().filter(|_| self.was_sent(at)) else {
+                continue;
+            };
+            if !self.holds_now(&back.before).await {
+                break;
+            }
+            self.emit(RunEventKind::StepStarted { step: at });
+            let ended = match self.act(at, &back, change, None).await {
+                StepOutcome::Done { .. } => {
+                    self.acted.remove(&at);
+                    self.earlier.remove(&at);
+                    *reason = format!("{reason}; its server on {} is back in service", back.host);
+                    StepOutcome::NotRun {
+                        reason: "undone, because the member still serves".to_owned(),
+                    }
+                }
+                other @ (StepOutcome::AlreadySo { .. }
+                | StepOutcome::Failed { .. }
+                | StepOutcome::Stopped { .. }
+                | StepOutcome::Unknown { .. }
+                | StepOutcome::NotRun { .. }) => StepOutcome::Unknown {
+                    reason: format!("undoing it: {other}"),
+                },
+            };
+            self.emit(RunEventKind::StepEnded {
+                step: at,
+                outcome: ended,
+            });
+        }
+        outcome
+    }
+
+    async fn holds_now(&mut self, questions: &[Question]) -> bool {
+        let seen = self.look(questions.iter(), &BTreeSet::new()).await;
+        let now = (self.setting.clock)();
+        seen.is_some_and(|seen| questions.iter().all(|it| it.ask(&seen.model, now).holds()))
     }
 
     /// Whether this run, in this or an earlier process, sent the command of a step.

@@ -58,6 +58,15 @@ pub(in crate::findings) const CHECK: Check = Check {
             origin: "RabbitMQ documentation, Clustering: resetting and removing nodes.",
         },
         Explanation {
+            id: "N10",
+            title: "a member came back blank",
+            means: "It runs alone, without the cluster's queues and users, although the others list it. \
+                Its clients are refused, or publish where nobody consumes.",
+            needs: "SSH to its host, unless its management API accepts the login.",
+            next: "rejoin NODE moves its data aside, and makes it a member again.",
+            origin: "Seen on RabbitMQ 4.2.5 (rabbitmq-server#14748), and after a lost disk.",
+        },
+        Explanation {
             id: "N5",
             title: "too few members are running to form a majority",
             means: "Quorum queues and streams stop if most of their replicas are down. With Khepri \
@@ -90,6 +99,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
 
 fn judge(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> {
     match node.state {
+        _ if model.is_blank_member(&node.name, now) => Some(blank(model, node, now)),
         NodeState::Running if node.member == Some(false) => stranger(model, node, now),
         NodeState::Running => maintenance(model, node, now),
         NodeState::AppStopped
@@ -101,6 +111,26 @@ fn judge(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> {
         | NodeState::Hung
         | NodeState::Unknown => Some(words::stopped(model, node, now)),
     }
+}
+
+/// N10.
+fn blank(model: &Model, node: &NodeView<'_>, now: Moment) -> Finding {
+    let title = format!(
+        "{} came back blank, and runs as a cluster of its own",
+        node.name
+    );
+    let used = &node.known.served_by;
+    let finding = Finding::new("N10", Severity::Critical, node.subject(), title)
+        .evidence(["the other members list it, but it lists only itself".to_owned()])
+        .evidence((!used.is_empty()).then(|| format!("it gets clients from {}", and(used))))
+        .causes(["it lost its data, or joined right after a `reset` on 4.2"]);
+    words::answered(
+        model,
+        node,
+        now,
+        finding,
+        Remedy::for_subject(Runbook::Rejoin),
+    )
 }
 
 /// Maintenance is intended, but it still costs redundancy and is easily forgotten.

@@ -1,5 +1,5 @@
 //! Owns what should be the same everywhere: N6 (the members run different releases) and N9 (the
-//! hosts' clocks differ).
+//! hosts' clocks differ). Also N11: rmqtop is not tested with this release.
 
 use crate::findings::{Check, Explanation, Finding, Severity};
 use crate::model::Model;
@@ -7,6 +7,7 @@ use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::node::NodeState;
 use crate::model::observation::SourceKind;
+use crate::model::releases::Feature;
 use crate::model::source::machine::CLOCK_SLACK;
 use crate::model::words::and;
 use std::collections::BTreeMap;
@@ -34,11 +35,23 @@ pub(in crate::findings) const CHECK: Check = Check {
             next: "Look at `timedatectl` on the hosts, and set up NTP.",
             origin: "An operating rule: logs and expiry times need agreeing clocks.",
         },
+        Explanation {
+            id: "N11",
+            title: "rmqtop is not tested with this release",
+            means: "It shows what the brokers answer. Findings may be missing, and plans may be wrong.",
+            needs: "The management API of a member.",
+            next: "Read each plan with care, and try it on another cluster first.",
+            origin: "The tests of rmqtop run RabbitMQ 3.8 to 4.3.",
+        },
     ],
 };
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
-    let found = [releases(model, now), clocks(model, now)];
+    let found = [
+        releases(model, now),
+        clocks(model, now),
+        untested(model, now),
+    ];
     found.into_iter().flatten().collect()
 }
 
@@ -91,6 +104,16 @@ fn releases(model: &Model, now: Moment) -> Option<Finding> {
     Some(finding.causes([
         "an upgrade is under way, or was not finished: new features stay off until all run the \
          same",
-        "next: upgrade the others, then `rabbitmqctl enable_feature_flag all`",
+        "next: upgrade the others, then enable the feature flags that `rmqtop lint` names",
     ]))
+}
+
+/// N11.
+fn untested(model: &Model, now: Moment) -> Option<Finding> {
+    let mut versions = model
+        .views(now)
+        .filter_map(|(_, report)| report.version.as_ref());
+    let version = versions.find(|it| it.is_release() && !it.has(Feature::Tested))?;
+    let title = format!("rmqtop is not tested with RabbitMQ {version}");
+    Some(Finding::new("N11", Severity::Info, model.subject(), title))
 }

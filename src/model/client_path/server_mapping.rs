@@ -62,6 +62,13 @@ impl KnownServer<'_> {
 }
 
 impl Model {
+    /// Whether HAProxy on this host was last seen with a server that takes clients.
+    pub(crate) fn reaches_a_broker(&self, on: &HostName) -> bool {
+        self.known_servers(on)
+            .iter()
+            .any(|it| it.server.takes_clients())
+    }
+
     /// The last known servers of a load balancer's broker backends, whatever their age.
     pub fn known_servers(&self, host: &HostName) -> Vec<KnownServer<'_>> {
         let report = self.balancers.get(host).and_then(|reading| reading.last());

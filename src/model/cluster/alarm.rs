@@ -8,6 +8,7 @@ use crate::model::freshness_limit;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
 use crate::model::observation::SourceKind;
+use crate::model::releases::Feature;
 use crate::model::text::Shown;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -240,7 +241,11 @@ impl Model {
     /// be guessed.
     pub fn relief(&self, alarm: &Alarm, now: Moment) -> Option<AlarmLimit> {
         let version = self.capability(now).version?;
-        let percent = if version.series() >= (4, 0) { 80 } else { 60 };
+        let percent = if version.has(Feature::HigherWatermark) {
+            80
+        } else {
+            60
+        };
         (alarm.resource == Resource::Memory).then_some(AlarmLimit::Memory(percent))
     }
 

@@ -27,11 +27,13 @@ pub enum StartFault {
     Leader,
     /// Something else.
     Other,
+    /// The cluster uses a feature that its release denies.
+    Deprecated,
 }
 
 /// Messages of each kind, in lower case. The most serious come first: a node with a wrong cookie
 /// also waits for its peers.
-const SIGNS: [(&str, StartFault); 24] = [
+const SIGNS: [(&str, StartFault); 25] = [
     ("inconsistent_cluster", StartFault::Forgotten),
     ("thinks it's clustered with", StartFault::Forgotten),
     ("invalid challenge", StartFault::Cookie),
@@ -46,6 +48,7 @@ const SIGNS: [(&str, StartFault); 24] = [
     ("dist_port_already_used", StartFault::PortTaken),
     ("address already in use", StartFault::PortTaken),
     ("incompatible_feature_flags", StartFault::Release),
+    ("deprecated_features", StartFault::Deprecated),
     ("schema_integrity_check_failed", StartFault::Release),
     ("feature flags", StartFault::Release),
     ("failed_to_prepare_configuration", StartFault::Config),
@@ -97,6 +100,9 @@ impl StartFault {
             Self::Config => "its configuration is invalid",
             Self::Tables => "it waits for members that stopped after it",
             Self::Leader => "it waits for a majority of the members to elect a leader",
+            Self::Deprecated => {
+                "the cluster uses a feature that its release denies, such as mirrored queues"
+            }
             Self::Other => "its log has an error",
         }
     }
@@ -116,6 +122,9 @@ impl StartFault {
             Self::Config => "fix rabbitmq.conf on its host",
             Self::Tables | Self::Leader => {
                 "start the other members; it continues once they are running"
+            }
+            Self::Deprecated => {
+                "stop using the feature that its log names; clear policies with `ha-mode`"
             }
             Self::Other => "read the end of its log",
         }

@@ -6,6 +6,7 @@ use crate::model::broker::{MetadataStore, Version};
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
 use crate::model::reading::Reading;
+use crate::model::releases::Feature;
 
 /// The capabilities of the whole cluster: its lowest version and its metadata store.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -23,8 +24,8 @@ impl Capability {
     pub fn new(version: Option<Version>, khepri_enabled: Option<Option<bool>>) -> Self {
         let version = version.filter(Version::is_release);
         let store = match version.as_ref().map(Version::series) {
-            Some(series) if series < (3, 13) => Some(MetadataStore::Mnesia),
-            Some(series) if series >= (4, 3) => Some(MetadataStore::Khepri),
+            Some(series) if !Feature::Khepri.is_in(series) => Some(MetadataStore::Mnesia),
+            Some(series) if !Feature::Mnesia.is_in(series) => Some(MetadataStore::Khepri),
             series => match khepri_enabled {
                 Some(Some(true)) => Some(MetadataStore::Khepri),
                 Some(Some(false)) => Some(MetadataStore::Mnesia),
@@ -44,24 +45,21 @@ impl Capability {
     pub fn has_mirroring(&self) -> Option<bool> {
         self.version
             .as_ref()
-            .map(|version| version.series() < (4, 0))
+            .map(|version| version.has(Feature::Mirroring))
     }
 
     /// Whether the management API reports which members are in maintenance mode (3.11.19, 3.12.1).
     pub fn reports_draining(&self) -> Option<bool> {
-        self.version.as_ref().map(|version| match version.series() {
-            series if series < (3, 11) => false,
-            (3, 11) => version.numbers.2 >= 19,
-            (3, 12) => version.numbers.2 >= 1,
-            _ => true,
-        })
+        self.version
+            .as_ref()
+            .map(|it| it.has(Feature::DrainInApi) || it.has(Feature::DrainInApiBackport))
     }
 
     /// Why there can be no RAM members, with version and store; `None` if there can.
     pub fn lacks_ram(&self) -> Option<String> {
         let words = self.words();
         match (self.version.as_ref(), self.needs_majority()) {
-            (Some(version), _) if version.series() >= (4, 3) => Some(format!(
+            (Some(version), _) if !version.has(Feature::Mnesia) => Some(format!(
                 "RAM nodes were removed in RabbitMQ 4.3; this is {words}"
             )),
             (_, Some(true)) => Some(format!("Khepri has no RAM nodes; this is {words}")),
@@ -114,7 +112,7 @@ impl Model {
                 || self
                     .capability(now)
                     .version
-                    .is_some_and(|v| v.series() < (3, 13) || v.series() >= (4, 3)))
+                    .is_some_and(|v| !v.has(Feature::Khepri) || !v.has(Feature::Mnesia)))
     }
 }
 

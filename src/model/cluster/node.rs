@@ -7,6 +7,7 @@ mod rules;
 mod service;
 
 use crate::model::Model;
+use crate::model::broker::ViewScope;
 use crate::model::broker::{BrokerReport, NodeRow, NodeStats, NodeStatus, NodeType, Version};
 use crate::model::inventory::HostEntry;
 use crate::model::moment::Moment;
@@ -250,9 +251,7 @@ impl Model {
         let own = self.inventory.host_of(name).map(|host| &host.name);
         let others = self.views(now).filter(|(host, report)| {
             let is_alone = report.nodes.len() + report.skipped_rows <= 1;
-            Some(*host) != own
-                && report.scope == crate::model::broker::ViewScope::Cluster
-                && !is_alone
+            Some(*host) != own && report.scope == ViewScope::Cluster && !is_alone
         });
         // One that lists it outweighs one that cannot say, and that one outweighs a denial.
         let weight = |says: &Option<bool>| says.map_or(1, |lists| 2 * u8::from(lists));
@@ -416,7 +415,7 @@ impl Model {
 
     /// Hosts whose node accepts no clients and may be in maintenance mode, but whose API does not
     /// report it (none does up to 3.11.18). Only the node itself can say so, and it must be asked
-    /// repeatedly, because its answer ages.
+    /// repeatedly, because its answer ages. Also the hosts of members that may be blank.
     pub fn suspects(&self, now: Moment) -> Vec<HostName> {
         let nodes = self.nodes(now).into_iter();
         let suspects = nodes.filter(|node| {
@@ -428,11 +427,26 @@ impl Model {
                 && seen.by_host(Service::has_runtime);
             let row = self.current_row(&node.name, now);
             let is_reported = row.is_some_and(|row| row.being_drained.is_some());
-            takes_nobody && may_run && !is_reported
+            takes_nobody && may_run && !is_reported || seen.may_be_blank()
         });
         suspects
             .filter_map(|node| Some(node.host?.name.clone()))
             .collect()
+    }
+
+    /// Whether the others list the node, while it runs as a cluster of its own.
+    pub(crate) fn is_blank_member(&self, name: &NodeName, now: Moment) -> bool {
+        let node = self.node(name, now);
+        let Some(host) = node.host.filter(|_| node.member == Some(true)) else {
+            return false;
+        };
+        // Its API answers if our user is the default one, or comes from elsewhere.
+        if let Some(own) = self.broker(&host.name, now) {
+            let is_whole = own.scope == ViewScope::Cluster && own.skipped_rows == 0;
+            return is_whole && own.nodes.len() == 1 && own.node(name).is_some();
+        }
+        let status = Self::current(&self.statuses, &host.name, SourceKind::NodeStatus, now);
+        node.known.may_be_blank() && status.is_some_and(|it| it.members().eq([name]))
     }
 
     /// Whether nothing listens on the port of the node's management API.

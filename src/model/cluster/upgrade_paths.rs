@@ -27,6 +27,22 @@ pub struct Upgrade {
     pub first: &'static str,
 }
 
+/// The upgrades up to 3.10.
+static EARLIER: [Upgrade; 2] = [
+    Upgrade {
+        to: Series(3, 9),
+        from: &[(Series(3, 8), 0)],
+        erlang: "24",
+        first: "",
+    },
+    Upgrade {
+        to: Series(3, 10),
+        from: &[(Series(3, 9), 0)],
+        erlang: "24 or 25",
+        first: "",
+    },
+];
+
 /// Every upgrade from 3.10 on.
 pub static UPGRADES: [Upgrade; 7] = [
     Upgrade {
@@ -87,7 +103,10 @@ pub fn way(from: Series, to: Series) -> Option<Vec<&'static Upgrade>> {
     if from == to {
         return Some(Vec::new());
     }
-    let last = UPGRADES.iter().find(|upgrade| upgrade.to == to)?;
+    let last = EARLIER
+        .iter()
+        .chain(&UPGRADES)
+        .find(|upgrade| upgrade.to == to)?;
     let ways = last
         .from
         .iter()
@@ -147,7 +166,8 @@ mod tests {
     #[case("3.13", "4.1", Some("4.1"))]
     #[case("4.3", "4.3", Some(""))]
     #[case("4.3", "4.2", None)]
-    #[case("3.8", "3.11", None)]
+    #[case("3.8", "3.11", Some("3.9 3.10 3.11"))]
+    #[case("3.7", "3.11", None)]
     fn finds_the_shortest_upgrade_path(
         #[case] from: &str,
         #[case] to: &str,

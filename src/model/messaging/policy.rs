@@ -11,6 +11,7 @@ pub use support::Support;
 
 use crate::model::broker::{Policy, QueueType, Version};
 use crate::model::name::VhostName;
+use crate::model::releases::Feature;
 use crate::model::text::Shown;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -149,7 +150,9 @@ impl ApplyTo {
     pub fn exists_in(self, version: &Version) -> bool {
         match self {
             Self::All | Self::Exchanges | Self::Queues => true,
-            Self::ClassicQueues | Self::QuorumQueues | Self::Streams => version.series() >= (3, 12),
+            Self::ClassicQueues | Self::QuorumQueues | Self::Streams => {
+                version.has(Feature::TypedPolicies)
+            }
         }
     }
 

@@ -22,6 +22,9 @@ struct Checked {
     program: Front,
     code: i32,
     said: Vec<Shown>,
+    /// Whether `SELinux` lets it connect to any port.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    may_connect: Option<bool>,
 }
 
 /// Whether a program would start with its files.
@@ -33,9 +36,19 @@ pub enum Fit {
     Refused(String),
     /// The check gave no result.
     Unknown(String),
+    /// This release of the program cannot check its files.
+    Unchecked,
 }
 
 impl ConfigCheck {
+    /// Whether `SELinux` lets keepalived's scripts connect to any port.
+    pub(crate) fn lets_keepalived_connect(&self) -> Option<bool> {
+        self.0
+            .iter()
+            .find(|it| it.program == Front::Keepalived)?
+            .may_connect
+    }
+
     /// Whether `program` would start with its files. keepalived also starts after it has corrected
     /// something, which it reports with 5 or 6 (2.2.7, `scheduler.h`). If a script has a user other
     /// than root, 2.2.7 ends its check with SIGTERM after all the output (seen on Debian 12).
@@ -48,6 +61,7 @@ impl ConfigCheck {
         match (program, checked.code) {
             (_, 0) | (Front::Keepalived, 5 | 6 | 143) => Fit::Fits,
             (Front::Haproxy, 1) | (Front::Keepalived, 2 | 4) => Fit::Refused(said),
+            (_, -1) => Fit::Unchecked,
             (_, code) => Fit::Unknown(format!("its check ended with {code}: {said}")),
         }
     }
@@ -65,7 +79,13 @@ fn read(text: &str) -> Option<ConfigCheck> {
                 program,
                 code: code.parse().ok()?,
                 said: Vec::new(),
+                may_connect: None,
             }),
+            ("connects", Some(Ok(program)), Some(is_on)) => {
+                if let Some(checked) = all.iter_mut().find(|it| it.program == program) {
+                    checked.may_connect = Some(is_on == "1");
+                }
+            }
             ("said", Some(Ok(_)), Some(said)) => all.last_mut()?.said.push(Shown::new(said)),
             _ => return None,
         }
@@ -117,6 +137,8 @@ mod tests {
 
     /// keepalived 2.0 and 2.1 exit with a code that is one lower than in later releases.
     #[rstest]
+    #[case::has_no_check("v1.3.5", 0, -1)]
+    #[case("v2.0.3", 0, -1)]
     #[case("v2.1.5", 4, 5)]
     #[case("v2.2.7", 5, 5)]
     #[case("v2.0.19", 3, 4)]

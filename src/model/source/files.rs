@@ -5,6 +5,7 @@ use super::{Payload, Script};
 use crate::model::broker::{MetadataStore, Version};
 use crate::model::host::UnitState;
 use crate::model::name::NodeName;
+use crate::model::releases::Feature;
 use crate::model::shutdown::{DataDirectory, NodeFiles, Patience};
 use crate::model::text::Shown;
 use crate::scripts::read::NODE_FILES;
@@ -55,7 +56,7 @@ fn parse(text: &str) -> Option<NodeFiles> {
     let only_khepri = files
         .release
         .as_ref()
-        .is_some_and(|release| release.series() >= (4, 3));
+        .is_some_and(|release| !release.has(Feature::Mnesia));
     let has_data = files.data == DataDirectory::Present;
     files.store = if has_data && (khepri || only_khepri) {
         Some(MetadataStore::Khepri)

@@ -29,6 +29,7 @@ use crate::model::reading::{ByHost, OfFew, Reading};
 use crate::model::refusals::Refused;
 use crate::model::resource::ResourcePage;
 use crate::model::shutdown::NodeFiles;
+use crate::model::streams::StreamReport;
 use crate::model::sudo::Sudoer;
 use crate::model::text::Shown;
 use crate::model::vhost::VhostReport;
@@ -99,6 +100,8 @@ pub struct Readings {
     pub statuses: ByHost<NodeStatus>,
     /// The members that a node itself knows, and what it holds.
     pub contents: ByHost<NodeStatus>,
+    /// The streams and their coordinator, as each node sees them.
+    pub streams: ByHost<StreamReport>,
     /// What a node left on its host's disk.
     pub files: ByHost<NodeFiles>,
     /// HAProxy.

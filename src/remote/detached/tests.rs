@@ -23,6 +23,7 @@ static NO_CONTAINERS: Containers = Containers {
     broker: None,
     haproxy: None,
     keepalived: None,
+    installation: None,
 };
 
 fn ended(code: i32, stdout: &str) -> CommandOutcome {

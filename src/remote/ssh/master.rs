@@ -26,8 +26,9 @@ const CONNECT_LIMIT: Duration = Duration::from_secs(6);
 
 /// Options no configuration file can override. A dead host is detected after three seconds without
 /// a reply. If rmqtop is killed, the master exits by itself: its commands see the end of their
-/// input, and it stops after thirty idle seconds.
-const OPTIONS: [&str; 15] = [
+/// input, and it stops after thirty idle seconds. OpenSSH 7.4 knows them all; a `RemoteCommand` needs
+/// no option against it, because `-N` opens no session.
+const OPTIONS: [&str; 14] = [
     "BatchMode=yes",
     "StrictHostKeyChecking=yes",
     "UpdateHostKeys=no",
@@ -40,7 +41,6 @@ const OPTIONS: [&str; 15] = [
     "ForwardX11=no",
     "ClearAllForwardings=yes",
     "PermitLocalCommand=no",
-    "RemoteCommand=none",
     "ControlPersist=30",
     // At this level it logs why a connection failed, or a port could not be reached.
     "LogLevel=INFO",

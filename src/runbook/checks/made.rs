@@ -1,6 +1,7 @@
 //! Owns the checks that one plan has run: their results, in order, and the plan or the refusal that
 //! follows from them.
 
+use super::hosts;
 use super::{
     BACKUP, CAPABILITY, COMPANY, Check, DISC, DRAINABLE, FRESH, LOSSES, MAJORITY, MANAGED,
     PARTITION, STOPPING, Severity,
@@ -212,9 +213,20 @@ impl<'a> Checks<'a> {
         &mut self,
         asked: impl Into<Asked<'t>>,
         blast_radius: Vec<String>,
-        steps: Vec<Step>,
+        mut steps: Vec<Step>,
     ) -> Result<Plan, Refusal> {
         let Asked { model, now, .. } = asked.into();
+        unmanaged::reload_by_hand(model, &mut steps, now);
+        self.made
+            .extend(hosts::selinux(model, &steps).map(|it| (SELINUX, it)));
+        let unchecked = hosts::unchecked_files(model, &mut steps, now);
+        if self
+            .made
+            .iter()
+            .all(|(check, _)| check.id != CONFIG_FITS.id)
+        {
+            self.made.extend(unchecked.map(|it| (CONFIG_FITS, it)));
+        }
         // First, because following the advice of another check would not help.
         if let Some(answer) = unmanaged::forbids(model, &steps, now) {
             self.made.insert(0, (MANAGED, answer));
@@ -249,6 +261,18 @@ impl<'a> Checks<'a> {
             return Ok(());
         }
         self.refuse(target.state_reason(otherwise), target.first())
+    }
+
+    /// Refuses a member that came back blank.
+    pub(in crate::runbook) fn refuse_blank(&mut self, target: Target<'_>) -> Result<(), Refusal> {
+        if !target.is_blank() {
+            return Ok(());
+        }
+        let node = target.node;
+        self.refuse(
+            format!("{node} is listed as a member, but runs blank and alone"),
+            format!("rejoin {node}, or forget {node}"),
+        )
     }
 
     /// Refuses for a reason that no check covers, and says what to do instead.

@@ -136,6 +136,8 @@ fn management(
     let listed = via.and_then(|via| model.lists(via, node, now));
     let why = if listed.or_else(|| model.is_member(node, now)) == Some(false) {
         "not a member of the cluster now"
+    } else if model.is_blank_member(node, now) {
+        "blank"
     } else if view.state.is_away() {
         view.state.words()
     } else if view.state == NodeState::Running && view.draining == Some(true) {

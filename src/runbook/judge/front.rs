@@ -55,6 +55,11 @@ pub(crate) fn accepts(model: &Model, host: &HostName, program: Front, now: Momen
                 "correct the configuration of {program} on {host} first"
             ));
         }
+        Ok(Fit::Unchecked) => {
+            return warning(format!(
+                "whether {program} on {host} accepts its configuration is not known: this release cannot check it"
+            ));
+        }
         Ok(Fit::Unknown(why)) => why.clone(),
         Err(why) => why,
     };

@@ -276,6 +276,9 @@ pub(crate) fn reached<'a>(
 
 pub(crate) fn curable(target: Target<'_>) -> Answer {
     let Target { model, now, .. } = target;
+    if target.is_blank() {
+        return moot("it is up, and blank");
+    }
     if matches!(target.state, NodeState::Running | NodeState::AppStopped) {
         return moot("it is up, and was forgotten");
     }
@@ -303,6 +306,7 @@ pub(crate) fn curable(target: Target<'_>) -> Answer {
         | StartFault::NameTaken
         | StartFault::PortTaken
         | StartFault::Release
+        | StartFault::Deprecated
         | StartFault::Config => no(words).instead(fault.advice()),
     }
 }

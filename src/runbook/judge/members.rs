@@ -217,6 +217,13 @@ fn solitude(node: &NodeName, status: Result<&NodeStatus, String>) -> Answer {
     }
 }
 
+pub(crate) fn standalone(model: &Model, node: &NodeName, now: Moment) -> Answer {
+    solitude(
+        node,
+        own_word(model, node, &model.contents, SourceKind::Contents, now),
+    )
+}
+
 /// A fresh node has one virtual host, one user, and nothing else to lose.
 pub(crate) fn blank(model: &Model, node: &NodeName, now: Moment) -> Answer {
     let status = own_word(model, node, &model.contents, SourceKind::Contents, now);

@@ -1,9 +1,11 @@
 //! Owns where replicas, mirrors and leaders are, from the list of queues. Only a complete list
 //! proves that there are no others: queues that could not be listed never count as absent.
 
+use crate::invocation::Growth;
 use crate::model::broker::QueuePage;
 use crate::model::impact::QuorumVerdict;
 use crate::model::queue::{self, Trouble};
+use crate::model::releases::Feature;
 use crate::runbook::prelude::*;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -12,13 +14,13 @@ use std::collections::BTreeMap;
 /// a majority.
 const WHOLE_IF_SAFE: usize = 4;
 /// Up to this many queues are synchronised one after the other; for more, their policy must do it.
-const MOST_BY_HAND: usize = 10;
+pub(crate) const MOST_BY_HAND: usize = 10;
 
 pub(crate) fn is_classic(row: &QueueRow) -> bool {
     matches!(row.queue_type, Some(QueueType::Classic) | None)
 }
 
-fn quorum(page: &QueuePage) -> impl Iterator<Item = &QueueRow> {
+pub(crate) fn quorum(page: &QueuePage) -> impl Iterator<Item = &QueueRow> {
     let rows = page.rows.iter();
     rows.filter(|row| row.queue_type == Some(QueueType::Quorum))
 }
@@ -51,6 +53,28 @@ pub(crate) fn all_replicas(page: &QueuePage, node: &NodeName) -> Answer {
             "all {count} quorum queues have a replica on {node}, online"
         ))
     }
+}
+
+/// Like `all_replicas`, after `rabbitmq-queues grow NODE even`.
+pub(crate) fn restored(page: &QueuePage, node: &NodeName) -> Answer {
+    let here = || quorum(page).filter(|row| row.members.contains(node));
+    if let Some(lacking) = names(quorum(page).filter(|row| Growth::Even.lacks(&row.members, node)))
+    {
+        no(format!("{node} has no replica of {lacking}"))
+    } else if let Some(offline) = names(here().filter(|row| !row.online.contains(node))) {
+        no(format!(
+            "the replicas on {node} of {offline} are not online"
+        ))
+    } else {
+        yes(format!(
+            "{node} has online replicas of {}",
+            count(here().count(), "quorum queue")
+        ))
+    }
+}
+
+pub(crate) fn is_mirrored(row: &QueueRow) -> bool {
+    is_classic(row) && row.members.len() > 1
 }
 
 /// Judges by the list of queues, and by what the members themselves report about every queue in
@@ -263,10 +287,7 @@ pub(crate) fn synchronised_by_hand(model: &Model, now: Moment) -> Option<Vec<&Qu
         return Some(Vec::new());
     }
     let (page, _) = model.listed_queues(now).ok()?;
-    let mirrored = page
-        .rows
-        .iter()
-        .filter(|row| is_classic(row) && row.members.len() > 1);
+    let mirrored = page.rows.iter().filter(|row| is_mirrored(row));
     Some(mirrored.filter(|row| !is_automatic(model, row)).collect())
 }
 
@@ -284,15 +305,20 @@ fn is_automatic(model: &Model, row: &QueueRow) -> bool {
 /// Queues that another member could lead, counted by leader. The broker moves leaders until none
 /// has more than an equal share, rounded up, as far as the replicas of its queues allow that
 /// (`rabbit_amqqueue:rebalance`); it moves streams only since 3.12.
-pub(crate) fn spread(model: &Model, page: &QueuePage, now: Moment) -> Answer {
+pub(crate) fn spread<'a>(
+    model: &Model,
+    rows: impl IntoIterator<Item = &'a QueueRow>,
+    now: Moment,
+) -> Answer {
     let version = model.capability(now).version;
-    let moves_streams = version.is_none_or(|version| version.series() >= (3, 12));
+    let moves_streams = version.is_none_or(|version| version.has(Feature::StreamRebalance));
     let is_movable = |row: &&QueueRow| match row.queue_type {
         Some(QueueType::Stream) => moves_streams && row.online.len() > 1,
         Some(QueueType::Other(_)) => false,
         Some(QueueType::Classic | QueueType::Quorum) | None => row.online.len() > 1,
     };
-    let movable = || page.rows.iter().filter(is_movable);
+    let rows: Vec<&QueueRow> = rows.into_iter().filter(is_movable).collect();
+    let movable = || rows.iter().copied();
     let mut led: BTreeMap<&NodeName, usize> = BTreeMap::new();
     for leader in movable().filter_map(|row| row.leader.as_ref()) {
         *led.entry(leader).or_default() += 1;

@@ -6,6 +6,7 @@ use crate::model::policy::effect::Conflict;
 use crate::model::policy::effect::{Policies, Ready};
 use crate::model::policy::pattern::{Pattern, lone_dots};
 use crate::model::policy::{PolicyRule, Support};
+use crate::model::releases::Feature;
 use crate::runbook::prelude::*;
 use serde_json::Value;
 
@@ -58,7 +59,7 @@ fn release(target: Target<'_>, rule: &PolicyRule) -> Answer {
     };
     let words = capability.words();
     let mirroring = rule.definition.mirroring();
-    if !mirroring.is_empty() && version.series() >= (4, 0) {
+    if !mirroring.is_empty() && !version.has(Feature::Mirroring) {
         return no(format!(
             "{} are not recognised policy settings: mirrored classic queues were removed in RabbitMQ 4.0, and this is {words}",
             mirroring.join(", ")
@@ -72,7 +73,7 @@ fn release(target: Target<'_>, rule: &PolicyRule) -> Answer {
         ))
         .instead("use --apply-to queues, and a pattern that picks the queues");
     }
-    if !mirroring.is_empty() && version.series() == (3, 13) {
+    if !mirroring.is_empty() && version.has(Feature::MirroringDeprecated) {
         return warning(format!(
             "mirrored classic queues are deprecated in {words}, and gone in 4.0: quorum queues take their place"
         ));

@@ -67,6 +67,7 @@ impl<'a> Target<'a> {
     pub(crate) fn still_outside(self) -> Vec<Question> {
         let outside = match self.model.lists(self.through(), self.node, self.now) {
             Some(false) => Some(self.not_member()),
+            Some(true) if self.is_blank() => Some(Question::standalone(self.node)),
             Some(true) | None => (self.state != NodeState::Running).then(|| self.does_not_run()),
         };
         let others = std::iter::once(self.others_unchanged());

@@ -15,7 +15,7 @@ umask 077
 new=$cookie.rmqtop
 if [ -z "${3:-}" ]; then
     need_stopped "$2"
-elif [ "$(pgrep -c -u rabbitmq -f 'beam.* -s rabbit ')" -gt 1 ]; then
+elif [ "$(pgrep -c -u "${RMQTOP_USER:-rabbitmq}" -f 'beam.* -s rabbit ')" -gt 1 ]; then
     refuse 'another node on this host has the same cookie'
 fi
 [ ! -L "$cookie" ] || refuse 'the cookie is a symbolic link'
@@ -23,7 +23,7 @@ printf %s "$1" | base64 -d |
     openssl pkeyutl -decrypt -inkey /run/rmqtop/cookie.key -pkeyopt rsa_padding_mode:oaep -out "$new"
 rm -f /run/rmqtop/cookie.key
 [ -s "$new" ]
-chown rabbitmq:rabbitmq "$new"
+chown "${RMQTOP_USER:-rabbitmq}:" "$new"
 chmod 400 "$new"
 sync "$new"
 if [ -n "${3:-}" ]; then

@@ -16,7 +16,7 @@ trap 'exit 1' HUP INT TERM
 mkdir -p -- "$(dirname -- "$4")"
 [ -s "$4" ] || (umask 077; od -An -N16 -tx1 /dev/urandom | tr -d ' ' > "$4")
 awk -v mark="$5" 'NR == FNR { word = $0; next } { sub(mark, word); print }' "$4" - > "$definitions"
-chown rabbitmq "$definitions"
+chown "${RMQTOP_USER:-rabbitmq}" "$definitions"
 broker_tool rabbitmqctl "$1" "$2" import_definitions "$definitions" > /dev/null
 # 67 means that it is already gone.
 [ "$3" = guest ] || broker_tool rabbitmqctl "$1" "$2" delete_user guest || [ $? = 67 ]

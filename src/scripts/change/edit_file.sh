@@ -14,6 +14,8 @@
 
 . lib/base.sh
 . lib/file_digest.sh
+. lib/unit.sh
+. lib/keepalived_check.sh
 
 set -eu
 path=$1 digest=$2 text=$5 backup=$6 kind=$7
@@ -28,8 +30,10 @@ esac
 # Prints the program's messages about the file $1, and fails if it rejects the file.
 check() {
     case $kind in
-        haproxy) timeout 20 haproxy -c -f "$1" 2>&1 ;;
+        haproxy) timeout 20 "$(set +e; program_of haproxy '')" -c -f "$1" 2>&1 ;;
         keepalived)
+            # The plan has said so.
+            ! has_no_check keepalived || return 0
             # It starts despite errors that it can correct, but would not run a check that it complains about.
             code=0
             said=$(timeout 20 keepalived -t -f "$1" 2>&1) || code=$?

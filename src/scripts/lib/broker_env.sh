@@ -1,28 +1,42 @@
 # Finds the broker's settings: `set_to NAME` prints a variable of its environment, `configured KEY` a key of
 # rabbitmq.conf. Sets `$service`, the folder `$logs`, and `$log`, which is empty if the node logs to no file.
 # `$box_root` is where the host sees the files of a container.
+# `$etc` is the folder of its configuration, and `data_base` prints that of its data.
 #
 # Arguments:  those of the script: NODE BROKER_UNIT
 # Output:     none
 # Exit codes: does not exit
 
 . lib/base.sh
+. lib/property.sh
+. lib/broker_prefix.sh
 
 box_root=${box_root:-}
 service=$2
+# Outside a package, the program of the unit shows where the rest is.
+broker_root=${RMQTOP_ROOT:-}
+if [ -z "$broker_root" ]; then
+    program=$(property "${box_broker:-$service}" ExecStart | sed -n 's/.*path=\([^ ;]*\) ;.*/\1/p')
+    broker_root=$(readlink -f "$program" 2> /dev/null | sed -n 's|/sbin/rabbitmq-server$||p')
+fi
+prefix=$(prefix_of "$broker_root")
+etc=${RMQTOP_CONFIG:-$prefix/etc/rabbitmq}
+environment=$(systemctl show "${box_broker:-$service}" --property=Environment
+    property "${box_broker:-$service}" EnvironmentFiles | sed -n 's/ (.*//p' | xargs -r grep -hs '^RABBITMQ_')
+data_base() { set_to MNESIA_BASE | grep . || echo "${RMQTOP_DATA:-$prefix/var/lib/rabbitmq/mnesia}"; }
 set_to() {
-    systemctl show "${box_broker:-$service}" --property=Environment | tr ' ' '\n' | tr -d '"' |
+    printf '%s\n' "$environment" | tr ' ' '\n' | tr -d '"' |
         sed -n "s/^\(Environment=\)\{0,1\}RABBITMQ_$1=//p" | tail -n 1 | grep . && return
     sed -n "s/^[[:space:]]*\(export[[:space:]]\{1,\}\)\{0,1\}\(RABBITMQ_\)\{0,1\}$1=//p" \
-        "$box_root/etc/default/rabbitmq-server" "$box_root/etc/rabbitmq/rabbitmq-env.conf" 2>/dev/null | tail -n 1 | tr -d "\"'"
+        "$box_root/etc/default/rabbitmq-server" "$box_root$etc/rabbitmq-env.conf" 2>/dev/null | tail -n 1 | tr -d "\"'"
 }
 configured() {
     sed -n "s/^[[:space:]]*$1[[:space:]]*=[[:space:]]*//p" \
-        "$box_root/etc/rabbitmq/rabbitmq.conf" "$box_root"/etc/rabbitmq/conf.d/*.conf 2>/dev/null | tail -n 1
+        "$box_root$etc/rabbitmq.conf" "$box_root$etc"/conf.d/*.conf 2>/dev/null | tail -n 1
 }
 logs=$(configured 'log\.dir')
 logs=${logs:-$(set_to LOG_BASE)}
-logs=${logs:-/var/log/rabbitmq}
+logs=${logs:-$prefix/var/log/rabbitmq}
 log=$(set_to LOGS)
 log=${log:-$(configured 'log\.file')}
 case ${log:=$1.log} in

@@ -7,7 +7,7 @@
 . lib/refuse.sh
 
 need_stopped() {
-    if systemctl is-active --quiet "$1" || pgrep -u rabbitmq beam > /dev/null; then
-        refuse "$1 or another Erlang VM of the user rabbitmq runs"
+    if systemctl is-active --quiet "$1" || pgrep -u "${RMQTOP_USER:-rabbitmq}" beam > /dev/null; then
+        refuse "$1 or another Erlang VM of the user ${RMQTOP_USER:-rabbitmq} runs"
     fi
 }

@@ -5,9 +5,11 @@
 # Output:     none
 # Exit codes: does not exit
 
+. lib/broker_user.sh
+
 broker_tool() (
     program=$1 node=$2 seconds=$3
     shift 3
     case $node in *@*.*) set -- --longnames "$@" ;; esac
-    "$program" -n "$node" -t "$seconds" --silent "$@" < /dev/null
+    as_broker "$program" -n "$node" -t "$seconds" --silent "$@" < /dev/null
 )

@@ -14,7 +14,17 @@ fi
 start_log() {
     [ -f "$log" ] || return 0
     tail -c 262144 "$log" | awk '
-        / Starting RabbitMQ [0-9]/ { n = 0; waits = 0 }
+        / Starting RabbitMQ [0-9]/ { n = waits = open = 0 }
+        # The cause of a failed start is on the lines after its first one, until the braces are closed.
+        open > 0 && ++more < 12 {
+            sub(/^[0-9-]+ [^>]*> /, "")
+            sub(/^[ \t]+/, "")
+            open += gsub(/[{]/, "{") - gsub(/[}]/, "}")
+            line[n - 1] = line[n - 1] " " $0
+            next
+        }
+        { open = more = 0 }
+        /Error during startup/ { open = gsub(/[{]/, "{") - gsub(/[}]/, "}") }
         / retries left/ && ++waits < 2 { next }
         /Error while waiting for|retries left|BOOT FAILED|waiting for .*leader|timeout_waiting_for|inconsistent_cluster|[Ii]nvalid challenge|enospc|[Nn]o space left|duplicate_node_name|already running on|seems to be in use|eaddrinuse|dist_port_already_used|failed_to_prepare_configuration|schema_integrity|Error during startup|incompatible_feature_flags|cannot_connect|failed_to_cluster/ {
             sub(/^[^>]*> /, "")

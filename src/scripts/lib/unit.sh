@@ -24,7 +24,7 @@ started_by_hand() {
     for process in $(processes_of "$1"); do
         [ -z "$2" ] || [ -z "$(unit_of "$process" "$1")" ] || continue
         awk -v process="$process" '$3 != "Z" { print $22, process }' "$process/stat" 2> /dev/null
-    done | sort -n | tail -n 1 | cut -d ' ' -f 2 | grep .
+    done | sort -k 1n -k 2.8n | tail -n 1 | cut -d ' ' -f 2 | grep .
 }
 # Where the process $1 was started; a daemon has left that folder since.
 start_folder() { tr '\0' '\n' < "$1/environ" | sed -n 's/^PWD=//p'; } 2> /dev/null

@@ -1,5 +1,7 @@
 # Lets HAProxy and keepalived check their own files, with the program, files and variables of a real start. A
 # quoted line of a file may hold a secret, and is left out.
+# The code is -1 for a release that has no such check. `connects keepalived 0|1` says whether SELinux lets its
+# scripts connect to any port.
 #
 # Arguments:  NODE BROKER_UNIT SALT HAPROXY_UNIT KEEPALIVED_UNIT
 # Output:     `checked PROGRAM CODE` and `said PROGRAM TEXT` for each program that is installed; `end` proves
@@ -8,6 +10,7 @@
 
 . lib/base.sh
 . lib/unit.sh
+. lib/keepalived_check.sh
 
 haproxy=${box_haproxy:-$4}
 keepalived=${box_keepalived:-$5}
@@ -18,6 +21,10 @@ check() {
     shift 3
     program=$(program_of "$name" "$unit")
     command -v "$program" > /dev/null || return
+    if [ "$name" = keepalived ] && has_no_check "$program"; then
+        echo "checked $name -1"
+        return
+    fi
     for file in $(files_of "$name" "$unit"); do
         usual=
         set -- "$@" -f "$file"
@@ -45,4 +52,5 @@ lines='/^\[ALERT\]/p'
 check haproxy "$haproxy" /etc/haproxy/haproxy.cfg -c
 lines='/[^ ]/p'
 check keepalived "$keepalived" '' -t
+sed 's/^\(.\).*/connects keepalived \1/' /sys/fs/selinux/booleans/keepalived_connect_any 2> /dev/null | grep .
 echo end

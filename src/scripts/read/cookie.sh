@@ -1,4 +1,5 @@
 # Describes the Erlang cookie, so that those of two hosts can be compared. It never prints the cookie.
+# The broker's user appears as `rabbitmq`.
 #
 # Arguments:  NODE BROKER_UNIT SALT
 # Output:     `openssl` if that is installed; `overridden` if a setting replaces the file; then `none`, or
@@ -14,5 +15,5 @@ sets_cookie && echo overridden
 if [ -d "${cookie%/*}" ] && [ ! -x "${cookie%/*}" ]; then exit 77; fi
 [ -s "$cookie" ] || { echo none; exit 0; }
 [ -r "$cookie" ] || exit 77
-stat -c 'file %U %a %F' "$cookie"
+stat -c 'file %U %a %F' "$cookie" | sed "s/^file ${RMQTOP_USER:-rabbitmq} /file rabbitmq /"
 echo "digest $(tr -d '[:space:]' < "$cookie" | digest "$3")"

@@ -15,4 +15,4 @@ else echo other; fi
 # shellcheck disable=SC2012 # the names are only shown
 ls -A -- "$1" 2> /dev/null | head -n 200 | sed 's/^/holds /'
 for old in "$1".bak-*; do [ ! -e "$old" ] || printf 'aside %s\n' "$old"; done
-printf 'runtimes %s\n' "$(pgrep -c -u rabbitmq beam)"
+printf 'runtimes %s\n' "$(pgrep -c -u "${RMQTOP_USER:-rabbitmq}" beam)"

@@ -6,7 +6,7 @@
 # Exit codes: 0
 
 . lib/base.sh
-. lib/property.sh
+. lib/unit.sh
 
 echo "clock $(date +%s)"
 echo "boot $(cat /proc/sys/kernel/random/boot_id)"
@@ -17,6 +17,6 @@ df -Pk / /var/lib/rabbitmq /var/log 2> /dev/null | awk 'NR > 1 && !seen[$6]++ { 
 for unit in "$2" "$4" "$5"; do echo "start $unit $(property "$unit" UnitFileState)"; done
 # shellcheck source=/dev/null
 (. /etc/os-release && echo "version system $PRETTY_NAME")
-haproxy -v 2> /dev/null | awk 'NR == 1 { print "version haproxy", $3 }'
+{ haproxy -v || "$(program_of haproxy "$4")" -v; } 2> /dev/null | awk 'NR == 1 { print "version haproxy", $3 }'
 keepalived --version 2>&1 | awk 'NR == 1 && $1 == "Keepalived" { print "version keepalived", $2 }'
 echo end

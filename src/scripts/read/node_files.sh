@@ -9,13 +9,15 @@
 
 systemctl show "$service" --property=ActiveState --property=InactiveEnterTimestampMonotonic
 read -r uptime _ < /proc/uptime && echo "uptime=$uptime"
-for place in /usr/lib/rabbitmq/lib/rabbitmq_server-*; do
-    if [ -d "$place" ]; then echo "release=${place##*/rabbitmq_server-}"; fi
+releases=/usr/lib/rabbitmq/lib/rabbitmq_server-
+[ -z "$prefix${RMQTOP_ROOT:-}" ] || releases=$broker_root/plugins/rabbit_common-
+for place in "$releases"*; do
+    release=${place#"$releases"}
+    if [ -e "$place" ]; then echo "release=${release%.ez}"; fi
 done
 if [ -n "$RABBITMQ_VERSION" ]; then echo "release=$RABBITMQ_VERSION"; fi
-base=$(set_to MNESIA_BASE)
 data=$(set_to MNESIA_DIR)
-data=${data:-${base:-/var/lib/rabbitmq/mnesia}/$1}
+data=${data:-$(data_base)/$1}
 if [ -d "$data" ]; then echo "data=$data"; fi
 for name in nodes_running_at_shutdown cluster_nodes.config; do
     if [ -f "$data/$name" ]; then

@@ -29,11 +29,11 @@ show() {
 }
 # The environment overrides the files for AMQP, and they override it for Erlang.
 set_in_files() {
-    cat "$box_root$new" "$box_root${others:-/etc/rabbitmq/conf.d}"/*.conf 2> /dev/null |
+    cat "$box_root$new" "$box_root${others:-$etc/conf.d}"/*.conf 2> /dev/null |
         sed -n "s/^[[:space:]]*$1[[:space:]]*=[[:space:]]*\([^#[:space:]]*\).*/\1/p" | tail -n 1 | sed 's/.*://' | grep .
 }
 main=$(set_to CONFIG_FILE)
-main=${main:-/etc/rabbitmq/rabbitmq}
+main=${main:-$etc/rabbitmq}
 # A node that finds the old format does not read the new one.
 case $main in *.conf) old= ;; *) old=${main%.config}.config ;; esac
 main=${main%.conf}
@@ -46,7 +46,7 @@ port=$(set_to NODE_PORT | grep -x '[1-9][0-9]*')
 echo "amqp ${port:-$(set_in_files 'listeners\.tcp\.[^=[:space:]]*')}"
 erlang=$(set_in_files 'distribution\.listener\.port_range\.min' || set_to DIST_PORT)
 echo "erlang ${erlang:-${port:+$((port + 20000))}}"
-for file in "$box_root$new" "$box_root${others:-/etc/rabbitmq/conf.d}"/*.conf; do
+for file in "$box_root$new" "$box_root${others:-$etc/conf.d}"/*.conf; do
     show "$file" '
     {
         sub(/\r$/, "")
@@ -68,7 +68,7 @@ for file in "$box_root$new" "$box_root${others:-/etc/rabbitmq/conf.d}"/*.conf; d
     }'
 done
 advanced=$(set_to ADVANCED_CONFIG_FILE)
-for file in "$box_root$old" "$box_root${advanced:-/etc/rabbitmq/advanced.config}"; do
+for file in "$box_root$old" "$box_root${advanced:-$etc/advanced.config}"; do
     show "$file" '
     BEGIN { known = "auth_backends|cluster_partition_handling|consumer_timeout|default_queue_type|default_user" \
         "|disk_free_limit|heartbeat|loopback_users|max_message_size|net_ticktime|proxy_protocol" \

@@ -6,10 +6,12 @@
 #             Erlang node; `unit PROGRAM UNIT runs|installed`; `process PROGRAM` if it has no unit of its own;
 #             `container PROGRAM NAME`; `node NAME` if a broker's name is set; `broker PID [UNIT]` outside
 #             containers; `end` proves that it is complete
+#             Before that, `install KEY VALUE` for a broker outside a package.
 # Exit codes: 0
 
 . lib/base.sh
 . lib/process_unit.sh
+. lib/broker_prefix.sh
 
 echo "uid $(id -u)"
 as=
@@ -42,6 +44,21 @@ box_of() {
     done
 }
 nodes() { tr '\0' '\n' | tr -d "\"'" | sed -n 's/^\(export \)\{0,1\}\(RABBITMQ_\)\{0,1\}NODENAME=\([^ ]*\).*/node \3/p'; }
+# Where the broker with the process $1 is installed, unless it comes from a package.
+installation() {
+    variables=$($as cat "$1/environ" 2> /dev/null | tr '\0' '\n')
+    variable() { printf '%s\n' "$variables" | sed -n "s/^$1=//p" | grep .; }
+    root=$(variable ERL_LIBS | sed 's/:.*//; s|/plugins$||')
+    [ -n "$root" ] && $as test -x "$root/sbin/rabbitmqctl" || return 0
+    prefix=$(prefix_of "$root")
+    [ -n "$prefix" ] || ! command -v rabbitmqctl > /dev/null || return 0
+    erts=$(variable BINDIR)
+    $as "$erts/epmd" -names 2> /dev/null | sed -n 's/^name \([^ ]*\) at port .*/runtime \1/p'
+    config=$(variable RABBITMQ_CONFIG_FILE || variable RABBITMQ_CONF_ENV_FILE || echo "$prefix/etc/rabbitmq/")
+    printf 'install %s %s\n' root "$root" erlang "${erts%/erts-*}/bin" home "$(variable HOME)" \
+        user "$(id -un "$(awk '$1 == "Uid:" { print $2 }' "$1/status")")" config "${config%/*}" \
+        data "$(variable RABBITMQ_MNESIA_BASE || echo "$prefix/var/lib/rabbitmq/mnesia")"
+}
 for process in /proc/[0-9]*; do
     { read -r name < "$process/comm"; } 2> /dev/null || continue
     case $name in
@@ -71,6 +88,7 @@ for process in /proc/[0-9]*; do
         echo "process $name"
     fi
     [ "$name" != beam.smp ] || echo "broker ${process#/proc/}${unit:+ $unit}"
+    [ "$name" != beam.smp ] || installation "$process"
 done | sort -u
 for unit in rabbitmq-server haproxy keepalived; do
     [ "$(property "$unit.service" LoadState)" = loaded ] || continue

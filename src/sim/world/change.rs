@@ -203,8 +203,10 @@ impl World {
         let members = self.seen_by(at);
         let place = |node: &NodeName| self.hosts.iter().position(|host| host.node == *node);
         let target = match verb {
-            QueuesVerb::Grow { onto: node } | QueuesVerb::Shrink { off: node } => place(node),
-            QueuesVerb::Rebalance => None,
+            QueuesVerb::Grow { onto: node }
+            | QueuesVerb::GrowEven { onto: node }
+            | QueuesVerb::Shrink { off: node } => place(node),
+            QueuesVerb::Rebalance | QueuesVerb::RebalanceQuorum => None,
         };
         let order: Vec<usize> = members.iter().collect();
         let quorum = self
@@ -213,20 +215,23 @@ impl World {
             .filter(|queue| queue.kind == Kind::Quorum);
         for (number, queue) in quorum.enumerate() {
             match (verb, target) {
-                (QueuesVerb::Grow { .. }, Some(onto)) if members.has(onto) => {
+                (QueuesVerb::GrowEven { .. }, _) if queue.replicas.len() % 2 == 1 => {}
+                (QueuesVerb::Grow { .. } | QueuesVerb::GrowEven { .. }, Some(onto))
+                    if members.has(onto) =>
+                {
                     queue.replicas.add(onto);
                 }
                 (QueuesVerb::Shrink { .. }, Some(off)) if queue.replicas.len() > 1 => {
                     queue.replicas.remove(off);
                     queue.lead(members.and(queue.replicas));
                 }
-                (QueuesVerb::Rebalance, _) => {
+                (QueuesVerb::Rebalance | QueuesVerb::RebalanceQuorum, _) => {
                     let next = order.get(number % order.len().max(1)).copied();
                     queue.leader = next
                         .filter(|at| queue.replicas.has(*at))
                         .unwrap_or(queue.leader);
                 }
-                (QueuesVerb::Grow { .. } | QueuesVerb::Shrink { .. }, _) => {}
+                (_, _) => {}
             }
             queue.synced = queue.replicas;
         }
@@ -250,13 +255,17 @@ impl World {
             | ServiceVerb::StartNoBlock
             | ServiceVerb::Restart
             | ServiceVerb::RestartByForce
-            | ServiceVerb::Reload => Unit::Active,
+            | ServiceVerb::Reload
+            | ServiceVerb::ReloadProcess => Unit::Active,
             // Every simulated service starts with its host.
             ServiceVerb::Enable => return self.takes(Reply::done()),
         };
         let is_renewed = matches!(
             verb,
-            ServiceVerb::Restart | ServiceVerb::RestartByForce | ServiceVerb::Reload
+            ServiceVerb::Restart
+                | ServiceVerb::RestartByForce
+                | ServiceVerb::Reload
+                | ServiceVerb::ReloadProcess
         );
         if *name == host.services.haproxy
             && let Some(balancer) = &mut host.balancer
@@ -349,6 +358,7 @@ impl World {
             ServiceVerb::Restart
             | ServiceVerb::RestartByForce
             | ServiceVerb::Reload
+            | ServiceVerb::ReloadProcess
             | ServiceVerb::Enable => Progress::Ended(Reply::done()),
             ServiceVerb::ResetFailed => {
                 self.forget_starts(on, verb);

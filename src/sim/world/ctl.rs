@@ -53,7 +53,9 @@ impl World {
             CtlVerb::SetMemoryWatermark { .. } | CtlVerb::SetDiskFreeLimit { .. } => {
                 self.limit(at, verb)
             }
-            CtlVerb::QuorumByDefault => self.takes(Reply::done()),
+            CtlVerb::QuorumByDefault
+            | CtlVerb::GrowStreams { .. }
+            | CtlVerb::ShrinkStreams { .. } => self.takes(Reply::done()),
             CtlVerb::Reset => self.reset(at),
             CtlVerb::JoinCluster { to, kind } => self.join(at, to, *kind),
             CtlVerb::ForgetClusterNode { gone } => self.forget(at, gone),

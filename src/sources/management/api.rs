@@ -1,5 +1,6 @@
 //! Owns the address of each node's management API, and which node answered last.
 
+use super::health_tool::HealthTool;
 use super::rows::KnownQueues;
 use crate::config::{Cluster, Management};
 use crate::model::broker::{ApiUser, BrokerReport};
@@ -48,6 +49,8 @@ pub(crate) struct Api {
     pub(super) hidden_queues: AtomicU64,
     /// How long a node may take before it gets a cheaper query.
     pub(super) patience: Duration,
+    /// For the health checks that the API of a release lacks.
+    tools: BTreeMap<HostName, HealthTool>,
 }
 
 impl Api {
@@ -72,6 +75,7 @@ impl Api {
             .nodes()
             .map(|(host, node)| (node.clone(), inventory.api.url(host)));
         api.homes = homes.collect();
+        api.tools = HealthTool::all(inventory, links);
         api
     }
 
@@ -108,6 +112,7 @@ impl Api {
             is_monitor: Mutex::default(),
             hidden_queues: AtomicU64::new(0),
             patience,
+            tools: BTreeMap::new(),
         }
     }
 
@@ -289,7 +294,16 @@ impl Api {
     }
 
     pub(super) async fn get(&self, host: &HostName, path: &str) -> Result<Answer, SourceFailure> {
-        self.client.get(&self.url(host, path)?).await
+        let answer = self.client.get(&self.url(host, path)?).await?;
+        match self.tools.get(host) {
+            Some(tool) => tool.instead_of(path, answer).await,
+            None => Ok(answer),
+        }
+    }
+
+    /// Whether `rabbitmqctl` answers for this kind of source.
+    pub(crate) fn uses_tool(&self, kind: SourceKind) -> bool {
+        self.tools.values().any(|tool| tool.answers(kind))
     }
 
     /// Like `get`, for slow queries; the body of a successful response is streamed to `into`.

@@ -16,6 +16,8 @@ use tokio::time::timeout;
 pub(super) const LIMIT: Duration = Duration::from_secs(3);
 /// How many streams are asked for their replicas, one request each.
 const STREAMS: usize = 200;
+/// How many streams with two replicas are asked for a third. In a cluster of two, that recurs with every list.
+const GROWING_STREAMS: usize = 10;
 
 /// What a list lacks. It does not grow with the list, so a list can be noted as it streams by.
 #[derive(Debug, Default)]
@@ -24,6 +26,7 @@ pub(super) struct Gaps {
     known: Supplement,
     lacks_definitions: bool,
     streams: Vec<QueueRow>,
+    growing: Vec<QueueRow>,
     needs_members: bool,
     /// The members whose replicas are not online, according to statistics.
     missing: BTreeSet<NodeName>,
@@ -48,6 +51,9 @@ impl Gaps {
             || (lacks_state(row) && row.lacks_definition());
         if self.known.is_short {
             self.missing.extend(replicas::missing(row).cloned());
+            if replicas::may_have_grown(row) && self.growing.len() < GROWING_STREAMS {
+                self.growing.push(row.clone());
+            }
         } else if is_unplaced_stream(row) && self.streams.len() < STREAMS {
             self.streams.push(row.clone());
         }
@@ -69,6 +75,7 @@ impl Gaps {
             let (online, stopped) = (&mut found.online, &found.stopped);
             online.ask_all(&self.missing, stopped, api, host).await;
             online.ask_each(&found.streams, stopped, api, host).await;
+            online.ask_each(&self.growing, stopped, api, host).await;
         };
         let _in_time = timeout(LIMIT, Box::pin(all)).await;
         found

@@ -40,7 +40,7 @@ impl Online {
         host: &HostName,
     ) {
         for row in rows {
-            if missing(row).any(|node| !stopped.contains(node)) {
+            if may_have_grown(row) || missing(row).any(|node| !stopped.contains(node)) {
                 self.learn(queue::again(row, CURRENT, api, host).await.as_slice());
             }
         }
@@ -55,11 +55,14 @@ impl Online {
 
     /// Adds the replicas that are back to `row`, and removes those of `stopped` members.
     pub(super) fn correct(&self, row: &mut QueueRow, stopped: &[NodeName]) {
-        if missing(row).next().is_some()
+        if (may_have_grown(row) || missing(row).next().is_some())
             && let Some(online) = self.0.get(&row.fingerprint())
             && online.len() > row.online.len()
         {
             row.facts_mut().online.clone_from(online);
+            if online.len() > row.members.len() {
+                row.facts_mut().members.clone_from(online);
+            }
         }
         if may_overstate(row) && !stopped.is_empty() {
             row.facts_mut().online.retain(|it| !stopped.contains(it));
@@ -74,6 +77,11 @@ pub(super) fn missing(row: &QueueRow) -> impl Iterator<Item = &NodeName> {
     let is_stream = row.queue_type == Some(QueueType::Stream);
     let members = row.members.iter();
     members.filter(move |node| is_stream && !row.online.contains(node))
+}
+
+/// The statistics of a former leader also lack a replica that was added since (seen on 4.1.3).
+pub(super) fn may_have_grown(row: &QueueRow) -> bool {
+    row.queue_type == Some(QueueType::Stream) && row.members.len() == 2 && row.online.len() == 2
 }
 
 /// Without a majority, the coordinator of streams cannot record that a replica has stopped: 3.10.8 lists

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154
-# HAProxy and keepalived that were started by hand: they are found and watched, and get no command.
+# HAProxy and keepalived that were started by hand: they are found and watched, and neither started nor stopped.
 
 front_processes() { inside rabbit-node1 pgrep -x 'haproxy|keepalived' | xargs; }
 fronts_have_ended() { [[ -z $(front_processes) ]]; }
@@ -40,7 +40,8 @@ case_programs_started_by_hand_are_watched_and_get_no_command() {
     expect_refused_as_by_hand keepalived service rabbit-node1 keepalived stop
     expect_refused_as_by_hand keepalived vip-move
     expect_refused_as_by_hand HAProxy vip-drill
-    expect_refused_as_by_hand HAProxy lb-deploy --adopt rabbitmq_cluster
+    rmqtop plan lb-deploy --adopt rabbitmq_cluster
+    expect_code 0
     expect_not "a change was sent" grep -E 'systemd-run|systemctl (start|stop|restart|reload)' <(recorded rabbit-node1)
     expect_same "the processes" "$before" "$(front_processes)"
 

@@ -67,6 +67,11 @@ messages() { # queue, as node1 reports them; empty if there is no such queue
 
 # The management API of 3.10 reports the former leader's list for up to two minutes.
 replicas() { # queue: the members with a replica, as reported by rabbitmqctl on node1
+    if [[ $RELEASE == 3.[89]* ]]; then # list_queues has no such column yet
+        ctl node1 eval "{ok, Q} = rabbit_amqqueue:lookup({resource, <<\"/\">>, queue, <<\"$1\">>}),
+            maps:get(nodes, amqqueue:get_type_state(Q))." | grep -o 'node[0-9]' | sort | xargs
+        return
+    fi
     inside rabbit-node1 rabbitmqctl --silent --formatter json list_queues name members |
         jq -r --arg queue "$1" '.[] | select(.name == $queue) | .members | map(sub("rabbit@rabbit-"; "")) | sort | join(" ")'
 }
@@ -112,13 +117,13 @@ case_a_member_is_kicked_out_and_rejoins() {
     # For a moment its row does not show who has a replica.
     declare_queue fresh stream
     rmqtop plan leave "$THIRD"
-    expect_code 2
-    expect "the stream that counts on node3" says 'that streams depend on: fresh'
+    expect_code 0
+    expect "the stream that counts on node3" says 'remove the replicas of streams'
     api rabbit-node1 queues/%2F/fresh -X DELETE
     fill
     rmqtop plan leave "$THIRD"
-    expect_code 2
-    expect "a stream counts on node3; what takes it off" says "forget $THIRD"
+    expect_code 0
+    expect "a stream counts on node3; what takes it off" says "remove the replicas of streams from $THIRD"
     rmqtop plan forget "$THIRD"
     expect_code 0
     expect "the queue that is lost, with its messages" grep -q '1 queue.*sessions; 3 messages lost' "$out"
@@ -127,9 +132,7 @@ case_a_member_is_kicked_out_and_rejoins() {
     expect "a private copy of what was defined" is_a_copy "$(sed -n 's/.* previous definitions are saved in //p' "$out")"
     expect_members "$TWO" node1 node2
     expect_same "replicas of orders" "node1 node2" "$(replicas orders)"
-    # 3.10.8 keeps listing the replica of a stream, also in its own rabbitmqctl; the reason is not
-    # known yet.
-    [[ $RELEASE == 3.10 ]] || eventually 30 "the stream has no replica on node3" replicas_are events "node1 node2"
+    eventually 30 "the stream has no replica on node3" replicas_are events "node1 node2"
     expect_kept
     expect_not "the app of node3 runs" app_runs rabbit-node3
     sends_nothing destroy forget "$THIRD"
@@ -139,6 +142,7 @@ case_a_member_is_kicked_out_and_rejoins() {
     expect_members "$THREE" node1 node2 node3
     expect "the app of node3 runs" app_runs rabbit-node3
     expect_kept
+    expect_same "replicas of events" "node1 node2 node3" "$(replicas events)"
     sends_nothing destroy rejoin "$THIRD"
     rmqtop run quorum-grow "$THIRD" --execute
     expect_code 0

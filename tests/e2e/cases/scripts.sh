@@ -36,6 +36,7 @@ case_no_read_script_changes_anything() {
             keepalived_files) words=(--with-includes) ;;
             keepalived_state) words=(keepalived) ;;
             peers) words=(rabbit rabbit-node2 "${LAB_ADDRESS[rabbit-node2]}" 5672 15672) ;;
+            programs) words=(no-such) ;;
             rights) words=(sh) ;;
             *) words=("$(node_of rabbit-node1)" rabbitmq-server salt haproxy keepalived) ;;
         esac

@@ -54,9 +54,11 @@ declare_queue() { # name type; the name is put into JSON and the address by jq
 }
 
 # An AMQP client that is not rmqtop.
-numbered() { # fill|await|count|list queue messages
-    in_operator /usr/bin/python3 "$LAB_DIR/lib/numbered.py" "${LAB_ADDRESS[rabbit-node1]}" "$@"
+numbered_on() { # host fill|confirm|await|count|list|first queue messages
+    in_operator /usr/bin/python3 "$LAB_DIR/lib/numbered.py" "${LAB_ADDRESS[$1]}" "${@:2}"
 }
+
+numbered() { numbered_on rabbit-node1 "$@"; }
 
 queue_on_three_nodes() { # name
     local path
@@ -140,7 +142,12 @@ mend_vip() {
 
 # A member that has just come back does not count for a quorum until it has caught up.
 no_quorum_at_stake() { # host
-    api "$1" health/checks/node-is-quorum-critical
+    # 3.8.9 has no such endpoint.
+    if [[ $RELEASE == 3.8 ]]; then
+        inside "$1" rabbitmq-queues -q check_if_node_is_quorum_critical
+    else
+        api "$1" health/checks/node-is-quorum-critical
+    fi
 }
 
 # Says that no repair can undo what the case does from here on. Whether it passes or fails, the next

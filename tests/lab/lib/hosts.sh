@@ -3,6 +3,8 @@
 # the disk before the first boot, power on, power cut, and running a command
 # inside it.
 
+NO_BUSY_WAIT='+sbwt none +sbwtdcpu none +sbwtdio none'
+
 host_root() { printf '%s/hosts/%s/root' "$LAB_STATE" "$1"; }
 
 mount_disk() { # host lower
@@ -44,6 +46,9 @@ write_common() { # host
     # A broker pins its busiest scheduler to the first core. Here, all hosts would compete for that one.
     mkdir -p "$root/etc/systemd/system.conf.d"
     printf '[Manager]\nDefaultEnvironment=RABBITMQ_SCHEDULER_BIND_TYPE=u\n' > "$root/etc/systemd/system.conf.d/lab.conf"
+    # The tools, and older brokers, spin while they wait, which takes the cores from the other hosts.
+    printf 'DefaultEnvironment="ERL_AFLAGS=%s"\n' "$NO_BUSY_WAIT" >> "$root/etc/systemd/system.conf.d/lab.conf"
+    printf 'ERL_AFLAGS="%s"\n' "$NO_BUSY_WAIT" >> "$root/etc/environment"
     # The article's roles: only the balancers run haproxy and keepalived.
     is_balancer "$host" || disable_unit "$host" haproxy keepalived
 }

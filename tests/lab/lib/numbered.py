@@ -1,12 +1,13 @@
 """An AMQP client for tests and measurements, independent of rmqtop: fills, watches and counts queues."""
 
+import signal
 import sys
 import time
 
 import pika
 from pika.adapters.blocking_connection import BlockingChannel
 
-USAGE = "usage: numbered.py ADDRESS fill|await|count|list QUEUE MESSAGES"
+USAGE = "usage: numbered.py ADDRESS fill|confirm|await|count|list|first QUEUE MESSAGES"
 SIZE = 1000
 PATIENCE_SECONDS = 1800
 
@@ -16,6 +17,26 @@ def fill(channel: BlockingChannel, queue: str, messages: int) -> None:
     for number in range(messages):
         channel.basic_publish("", queue, (b"%d" % number).ljust(SIZE), persistent)
     wait_for(channel, queue, messages)
+
+
+def confirm(channel: BlockingChannel, queue: str, messages: int) -> None:
+    """Publishes a few messages, and fails unless each is confirmed soon."""
+    signal.alarm(20)
+    channel.confirm_delivery()
+    for number in range(messages):
+        channel.basic_publish("", queue, b"%d" % number, pika.BasicProperties(delivery_mode=2), mandatory=True)
+
+
+def first(channel: BlockingChannel, queue: str, messages: int) -> None:
+    """Prints the first numbers of a queue or stream, whatever the broker's statistics say."""
+    signal.alarm(20)
+    channel.basic_qos(prefetch_count=messages)
+    try:
+        deliveries = channel.consume(queue, arguments={"x-stream-offset": "first"})
+        print(*(int(next(deliveries)[2]) for _ in range(messages)), sep="\n")
+    except pika.exceptions.ChannelClosedByBroker:
+        # Only a stream takes an offset.
+        show(channel.connection.channel(), queue, messages)
 
 
 def ready(channel: BlockingChannel, queue: str) -> int:
@@ -59,7 +80,7 @@ def show(channel: BlockingChannel, queue: str, most: int) -> None:
 
 
 def main() -> None:
-    verbs = {"fill": fill, "await": wait_for, "count": count, "list": show}
+    verbs = {"fill": fill, "await": wait_for, "count": count, "list": show, "confirm": confirm, "first": first}
     if len(sys.argv) != 5 or sys.argv[2] not in verbs:
         sys.exit(USAGE)
     address, verb, queue, messages = sys.argv[1:]

@@ -9,7 +9,7 @@ use rmqtop::invocation::cookie::CookieVerb;
 use rmqtop::invocation::journals::JournalPart;
 use rmqtop::invocation::keep::{HostLock, UnitName};
 use rmqtop::invocation::{Change, Read};
-use rmqtop::model::observation::{FailureKind, Observation};
+use rmqtop::model::observation::{FailureKind, Observation, SourceFailure};
 use rmqtop::model::text::Shown;
 use rmqtop::remote::hold::{Hold, HoldError};
 use rmqtop::remote::outcome::{CommandOutcome, Leftover, Output, RemoteError, Response};
@@ -45,7 +45,7 @@ impl Observer for Watcher {
             }
             world.catch_up();
             let blind = world.blind_after.is_some_and(|n| world.sent.len() >= n);
-            if blind {
+            if blind && !world.is_malformed {
                 Vec::new()
             } else {
                 let kinds: Vec<_> = needs.kinds.iter().copied().collect();
@@ -53,6 +53,12 @@ impl Observer for Watcher {
                 let things = needs.things.iter();
                 seen.extend(things.map(|thing| world.cluster.look_into(thing, clock())));
                 for observation in &mut seen {
+                    if blind {
+                        observation.outcome = Err(SourceFailure::new(
+                            FailureKind::Malformed,
+                            "expected a sequence",
+                        ));
+                    }
                     if observation.source.kind.is_listing() {
                         observation.took = takes;
                     }

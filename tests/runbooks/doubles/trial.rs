@@ -34,7 +34,7 @@ pub(crate) async fn twice(action: &Action, before: Cluster, count: usize) -> Ran
 
 /// Injects a fault at each of the `count` commands in turn; earlier commands work. The command
 /// exits with code `fails`, is lost before it takes effect, times out, or cannot be observed
-/// afterwards. The run must end there and send nothing more. If only the reply was lost, the run
+/// afterwards. The run must end there, and may only return its servers. If only the reply was lost, the run
 /// must continue.
 pub(crate) async fn faulted(action: &Action, before: &Cluster, count: usize, fails: i32) {
     let faults = [
@@ -61,8 +61,8 @@ pub(crate) async fn faulted(action: &Action, before: &Cluster, count: usize, fai
             assert!(marks.chars().all(|mark| "+=".contains(mark)), "{told}");
             continue;
         }
-        assert_eq!(ran.sent.len(), at + 1, "{told}");
-        let rest = marks.trim_start_matches(['+', '=']);
+        let returned = returned_servers(&ran, at + 1);
+        let rest = marks[returned..].trim_start_matches(['+', '=']);
         let ended = rest.trim_end_matches('-');
         // If the app of a node did not start, it is unknown whether the node is alone.
         let is_silent = ran.story().contains("does not say: the app is not running");
@@ -85,4 +85,16 @@ pub(crate) async fn overtaken(action: &Action, before: Cluster) {
     let is_refused = matches!(ran.outcome, RunOutcome::Refused { .. });
     assert!(is_refused, "{action}: {}", ran.story());
     assert!(ran.sent.is_empty());
+}
+
+/// How many commands follow the first `planned`. Each must return a server that the run took out.
+pub(crate) fn returned_servers(ran: &Ran, planned: usize) -> usize {
+    let (later, story) = (&ran.sent[planned..], ran.story());
+    assert!(later.iter().all(|line| line.ends_with(" ready")), "{story}");
+    assert_eq!(
+        story.matches("not run: undone").count(),
+        later.len(),
+        "{story}"
+    );
+    later.len()
 }

@@ -82,6 +82,8 @@ pub(crate) struct World {
     pub(crate) lose_after: Option<(usize, Happening)>,
     /// No source answers after the n-th command.
     pub(crate) blind_after: Option<usize>,
+    /// Instead of no answer, they give one of an unexpected shape.
+    pub(crate) is_malformed: bool,
     /// How long every observation from the n-th on takes, counted from 1.
     pub(crate) slow_from: Option<(usize, Duration)>,
     /// The results of units that an earlier process started.
@@ -132,6 +134,7 @@ impl World {
             meanwhile: BTreeMap::new(),
             lose_after: None,
             blind_after: None,
+            is_malformed: false,
             slow_from: None,
             left: BTreeMap::new(),
             at_work: 0,

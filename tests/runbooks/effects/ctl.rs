@@ -37,6 +37,9 @@ pub(super) fn take_effect(cluster: &mut Cluster, at: usize, verb: &CtlVerb) {
         CtlVerb::ChangeClusterNodeType { kind } => typed(cluster, at, *kind),
         CtlVerb::SetMemoryWatermark { .. } => cluster.alarms.retain(|alarmed| *alarmed != at),
         CtlVerb::CloseConnections { .. } => panic!("no client of this cluster is in the way"),
+        CtlVerb::GrowStreams { .. } | CtlVerb::ShrinkStreams { .. } => {
+            panic!("streams are tested on real clusters")
+        }
         CtlVerb::QuorumByDefault => panic!("no test of this cluster declares queues"),
         CtlVerb::SetDiskFreeLimit { .. } => panic!("no disk of this cluster is full"),
         CtlVerb::SetClusterName { name } => name.as_str().clone_into(&mut cluster.name),

@@ -30,6 +30,7 @@ pub(super) fn service(cluster: &mut Cluster, on: usize, verb: ServiceVerb) {
         ServiceVerb::Restart
         | ServiceVerb::RestartByForce
         | ServiceVerb::Reload
+        | ServiceVerb::ReloadProcess
         | ServiceVerb::Enable => {
             panic!("{verb:?} of a broker is no step of any runbook")
         }

@@ -14,7 +14,8 @@ pub(super) fn take_effect(cluster: &mut Cluster, verb: &QueuesVerb) {
         .filter(|queue| queue.kind == QueueType::Quorum);
     for (number, queue) in quorum.enumerate() {
         match verb {
-            QueuesVerb::Grow { onto } => {
+            QueuesVerb::GrowEven { .. } if queue.members.len() % 2 == 1 => {}
+            QueuesVerb::Grow { onto } | QueuesVerb::GrowEven { onto } => {
                 let onto = index(onto);
                 if !queue.members.contains(&onto) {
                     queue.members.push(onto);
@@ -24,7 +25,7 @@ pub(super) fn take_effect(cluster: &mut Cluster, verb: &QueuesVerb) {
                 let off = index(off);
                 queue.members.retain(|member| *member != off);
             }
-            QueuesVerb::Rebalance => {
+            QueuesVerb::Rebalance | QueuesVerb::RebalanceQuorum => {
                 let leader = members[number % members.len()];
                 queue.members.retain(|member| *member != leader);
                 queue.members.insert(0, leader);

@@ -115,6 +115,11 @@ impl Evidence {
         !self.down.is_empty() && self.up.is_empty()
     }
 
+    /// Whether it is a member that does not know the cluster's users.
+    pub(crate) fn may_be_blank(&self) -> bool {
+        self.listed == Some(true) && self.door == Response::OtherUsers
+    }
+
     /// Whether its host confirms this.
     pub fn by_host(&self, so: impl Fn(&Service) -> bool) -> bool {
         self.service.as_ref().is_some_and(so)

@@ -4,15 +4,13 @@
 
 use crate::model::broker::QueueType;
 use crate::model::queue::settings::{Keys, is_argument_first};
+use crate::model::releases::Feature;
 use serde_json::Value;
 use std::time::Duration;
 
 /// A release series; `None` if it is unknown.
 pub(crate) type Series = Option<(u16, u16)>;
 
-/// Since this release, a message that is put back has not used up a delivery (seen on 4.3.6; 4.0.5 and
-/// 3.10.8 count it).
-const UNCOUNTED: (u16, u16) = (4, 3);
 /// The default delivery limit of quorum queues, since 4.0.
 const USUAL_DELIVERY_LIMIT: u64 = 20;
 
@@ -144,7 +142,8 @@ impl Settings {
                     && text("dead-letter-strategy") == Some("at-least-once"),
             }),
             delivery_limit: delivery_limit(value("delivery-limit"), series).filter(|_| is_quorum),
-            counts_requeues: is_quorum && series.is_none_or(|series| series < UNCOUNTED),
+            counts_requeues: is_quorum
+                && series.is_none_or(|series| Feature::CountsRequeues.is_in(series)),
             retry_delay: millis("delayed-retry-min")
                 .filter(|delay| is_quorum && is_delayed && is_from((4, 3)) && !delay.is_zero()),
             has_single_active_consumer: arguments.get("x-single-active-consumer")
@@ -182,11 +181,11 @@ fn overflow(kind: Kind, mode: Option<&str>) -> Overflow {
 fn delivery_limit(set: Option<&Value>, series: Series) -> Option<u64> {
     match set {
         None => series
-            .is_none_or(|it| it >= (4, 0))
+            .is_none_or(|it| Feature::DefaultDeliveryLimit.is_in(it))
             .then_some(USUAL_DELIVERY_LIMIT),
-        Some(limit) => limit
-            .as_u64()
-            .or(series.is_none_or(|it| it < (4, 0)).then_some(0)),
+        Some(limit) => limit.as_u64().or(series
+            .is_none_or(|it| !Feature::DefaultDeliveryLimit.is_in(it))
+            .then_some(0)),
     }
 }
 

@@ -15,6 +15,7 @@ use crate::model::policy::{PolicyName, PolicyRule, Support};
 use crate::model::queue::report::QueueReport;
 use crate::model::queue::settings::Keys;
 use crate::model::reading::Reading;
+use crate::model::releases::Feature;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
 use crate::model::vhost::ExchangeRow;
@@ -83,7 +84,7 @@ impl Contents {
     pub(crate) fn purgeable(self, series: Series) -> Option<u64> {
         let withheld = self
             .withheld()
-            .filter(|_| series.is_none_or(|it| it >= (4, 3)));
+            .filter(|_| series.is_none_or(|it| Feature::PurgesDeadLetters.is_in(it)));
         Some(self.0.ready?.saturating_add(withheld.unwrap_or(0)))
     }
 }

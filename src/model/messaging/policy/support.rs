@@ -4,6 +4,7 @@
 use crate::model::Model;
 use crate::model::broker::{QueueType, Version};
 use crate::model::moment::Moment;
+use crate::model::releases::Feature;
 use QueueType::{Classic, Quorum, Stream};
 use Support::{Before3_12_7, Before4_0, Current, Early};
 
@@ -65,11 +66,11 @@ impl Support {
     }
 
     fn of_release(version: &Version) -> Self {
-        match version.numbers {
+        match version {
             _ if !version.is_release() => Current,
-            numbers if numbers < (3, 11, 0) => Early,
-            numbers if numbers < (3, 12, 7) => Before3_12_7,
-            numbers if numbers < (4, 0, 0) => Before4_0,
+            it if !it.has(Feature::TypedPolicyKeys) => Early,
+            it if !it.has(Feature::RevisedPolicyKeys) => Before3_12_7,
+            it if it.has(Feature::Mirroring) => Before4_0,
             _ => Current,
         }
     }

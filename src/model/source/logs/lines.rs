@@ -148,7 +148,8 @@ impl Reader {
                 .and_then(|rest| rest.split_once("> "));
             let text = process.map_or(rest, |(_, text)| text);
             let begins = line.strip_suffix(text)?;
-            Some((time.parse().ok()?, level.parse().ok()?, begins, text))
+            let at = time.parse().ok().or_else(|| self.local_time(time))?;
+            Some((at, level.parse().ok()?, begins, text))
         });
         let last = self.page.entries.last_mut();
         match (parts, last.filter(|last| last.program == Program::Broker)) {
@@ -173,6 +174,14 @@ impl Reader {
         let time = before.rsplit_once(' ').map_or(before, |(time, _host)| time);
         let at = time.parse().ok().or_else(|| self.short_time(time));
         self.haproxy(at, Level::Info, text);
+    }
+
+    /// A time without a zone, as 3.8 writes it.
+    fn local_time(&self, text: &str) -> Option<Timestamp> {
+        Offset::from_seconds(self.ahead)
+            .ok()?
+            .to_timestamp(text.parse().ok()?)
+            .ok()
     }
 
     /// A time without year and zone: the last one that is not in the future.

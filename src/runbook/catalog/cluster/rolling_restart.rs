@@ -83,13 +83,32 @@ pub(in crate::runbook) fn plan(
     let by_hand = by_hand.unwrap_or_default();
     let steps = targets.iter().enumerate();
     let steps = steps.flat_map(|(at, target)| member(*target, &by_hand, machines.get(at)));
+    let synchronised = mirror::sync_steps(first, "sync-first", &behind(&targets));
     let spread = model.all_queues(now).is_ok();
-    let spread = spread.then(|| replicas::rebalance_step(first));
+    let spread = spread.then(|| replicas::rebalance_step(first).going_on());
     checks.plan(
         first,
         blast_radius(&targets, &machines),
-        steps.chain(spread).collect(),
+        synchronised
+            .into_iter()
+            .chain(steps)
+            .chain(spread)
+            .collect(),
     )
+}
+
+/// The mirrored queues of these members that are not in sync now. Nothing else would synchronise them, and
+/// the first member's step would wait in vain.
+fn behind<'a>(targets: &[Target<'a>]) -> Vec<&'a QueueRow> {
+    let all = targets
+        .first()
+        .and_then(|it| synchronised_by_hand(it.model, it.now));
+    let mut rows = all.unwrap_or_default();
+    rows.retain(|row| {
+        row.online.len() < row.members.len()
+            && targets.iter().any(|it| row.members.contains(it.node))
+    });
+    rows
 }
 
 /// The requested members, or all; one whose host holds a VIP comes last, so that a problem first
@@ -142,7 +161,7 @@ fn check(
         checks.make_each(check, targets);
     }
     checks.make(&LISTED, first);
-    if targets.len() > 1 {
+    if targets.len() > 1 || !behind(targets).is_empty() {
         checks.make(&MIRRORS_FOLLOW, first);
         if synchronised_by_hand(model, now).is_some_and(|queues| !queues.is_empty()) {
             checks.make(&MAY_SYNCHRONISE, first);
@@ -189,7 +208,11 @@ fn blast_radius(targets: &[Target<'_>], machines: &[Machine<'_>]) -> Vec<String>
 /// is given, it is rebooted instead.
 fn member(target: Target<'_>, by_hand: &[&QueueRow], machine: Option<&Machine<'_>>) -> Vec<Step> {
     let (node, orders) = (target.node, rotation::drains(target));
-    let mut drain = target.drain();
+    let mut drain = if target.lacks_safe_drain() {
+        target.stop_app()
+    } else {
+        target.drain()
+    };
     let drained = [drain.after.clone(), vec![target.others_unchanged()]].concat();
     // This is awaited while all members still serve.
     let mut steps = vec![quorum(target)];
@@ -202,13 +225,7 @@ fn member(target: Target<'_>, by_hand: &[&QueueRow], machine: Option<&Machine<'_
         steps.extend([target.stop_node().only_if(drained), target.start_node()]);
     }
     steps.push(caught_up(target));
-    let sync = |row: &&QueueRow| {
-        let (vhost, queue) = (&row.vhost, &row.name);
-        let step = mirror::sync_step(target, vhost, queue);
-        let id = format!("sync {vhost} {queue}");
-        Step { id, ..step }
-    };
-    steps.extend(by_hand.iter().map(sync));
+    steps.extend(mirror::sync_steps(target, "sync", by_hand));
     steps.extend(rotation::used_again(target, &orders));
     for_member(node, steps)
 }

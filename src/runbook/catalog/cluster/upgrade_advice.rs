@@ -102,8 +102,9 @@ fn releases(model: &Model, now: Moment) -> Vec<(Series, Version)> {
 /// The manual steps, in order.
 fn advice(target: Target<'_>, version: &Version, steps: &[&Upgrade]) -> Vec<String> {
     let mut lines = vec![
-        "enable every feature flag first (`rabbitmqctl enable_feature_flag all`): a newer node \
-         does not start if a required flag is disabled"
+        "enable each stable feature flag by name first (`rabbitmqctl enable_feature_flag NAME`): a newer node \
+         does not start if a required flag is disabled. Leave out khepri_db, which `all` includes from 4.2 \
+         on: it migrates the metadata to Khepri, with no way back"
             .to_owned(),
     ];
     lines.extend(stages(version, steps));

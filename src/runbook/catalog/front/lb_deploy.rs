@@ -6,6 +6,7 @@ use crate::blueprint::haproxy::place::{Obstacle, edit};
 use crate::blueprint::haproxy::{Check, Member, Page, Proxy, global};
 use crate::blueprint::keepalived;
 use crate::model::name::{HaproxyName, RunId, SocketPath};
+use crate::model::releases::Feature;
 use crate::model::source::config_files::{ConfigKind, Content, PASSWORD};
 use crate::model::source::packages::{Package, release};
 use crate::runbook::contained;
@@ -14,6 +15,7 @@ use crate::runbook::deploy::{
 };
 use crate::runbook::judge::{canary, config, packages};
 use crate::runbook::prelude::*;
+use crate::runbook::rotation::OWN_SOCKET;
 use crate::runbook::rotation::server::{amqp_port, member};
 use std::net::IpAddr;
 
@@ -55,6 +57,8 @@ pub(in crate::runbook) static LB_DEPLOY: RunbookSpec = RunbookSpec {
         Ask::Of(SourceKind::ConfigFiles),
         Ask::Of(SourceKind::ConfigCheck),
         Ask::Of(SourceKind::Canary),
+        Ask::Of(SourceKind::Settings),
+        Ask::Of(SourceKind::Machine),
     ],
     outside: Some(Outside {
         programs: &[Program::Haproxy],
@@ -229,9 +233,13 @@ fn proxy(asked: Asked<'_>, on: &HostEntry, coming: &[&NodeName]) -> Result<Proxy
         releases.min().flatten()
     };
     let version = model.capability(now).version.or_else(installed);
-    let tells = version.is_some_and(|version| version.numbers >= (4, 1, 1));
+    let tells = version.is_some_and(|version| version.has(Feature::ReadinessCheck));
     let has_one_port = inventory.nodes().all(|(host, _)| host.port.is_none());
-    let check = if tells && inventory.api.scheme == "http" && has_one_port {
+    let check = if tells
+        && inventory.api.scheme == "http"
+        && has_one_port
+        && !lacks_http_check_send(asked, on)
+    {
         Check::Api {
             port: inventory.api.port,
             path: format!("{}/api/", inventory.api.path_prefix),
@@ -261,9 +269,28 @@ fn proxy(asked: Asked<'_>, on: &HostEntry, coming: &[&NodeName]) -> Result<Proxy
         members: members.collect::<Result<_, _>>()?,
         page: page(on),
         socket: balancer
-            .and_then(|it| it.socket.clone())
+            .map(|it| it.socket.clone().unwrap_or_else(|| OWN_SOCKET.to_owned()))
             .filter(|path| SocketPath::parse(path).is_ok()),
     })
+}
+
+/// Whether the HAProxy that the host has, or would install, is older than 2.2.
+fn lacks_http_check_send(Asked { model, now, .. }: Asked<'_>, on: &HostEntry) -> bool {
+    let mut versions = model
+        .machine(&on.name, now)
+        .into_iter()
+        .flat_map(|it| &it.versions);
+    let running = versions
+        .find(|(program, _)| program.raw() == "haproxy")
+        .map(|(_, it)| it);
+    let comes = || {
+        packages::report(model, &on.name, now)?
+            .candidates
+            .get(&Package::Haproxy)
+    };
+    running
+        .or_else(comes)
+        .is_some_and(|it| release(it).series() < (2, 2))
 }
 
 /// Where the configuration expects the statistics, if they can be there without TLS.

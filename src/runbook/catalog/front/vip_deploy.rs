@@ -55,6 +55,7 @@ pub(in crate::runbook) static VIP_DEPLOY: RunbookSpec = RunbookSpec {
         Ask::Of(SourceKind::ConfigFiles),
         Ask::Of(SourceKind::ConfigCheck),
         Ask::Of(SourceKind::Canary),
+        Ask::Of(SourceKind::Settings),
     ],
     outside: Some(Outside {
         programs: &[Program::Keepalived],

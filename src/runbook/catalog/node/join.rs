@@ -3,8 +3,10 @@
 //! from 4.1 on it stops the app itself.
 
 use super::leave::removing;
+use super::replication;
 use super::wipe;
 use crate::model::host::UnitState;
+use crate::model::releases::Feature;
 use crate::runbook::prelude::*;
 use crate::runbook::rotation::{BalancerCommand, Servers};
 use crate::runbook::spec::lacks_ram;
@@ -22,7 +24,8 @@ pub(in crate::runbook) static JOIN: RunbookSpec = RunbookSpec {
     known_as: &["join_cluster"],
     group: Group::Membership,
     words: "join a node to the cluster; its data is lost",
-    details: "HAProxy uses it again once it serves every virtual host.",
+    details: "HAProxy uses it again once it serves every virtual host. Quorum queues and streams \
+        with an even number of replicas then get one there, and its mirrors are synchronised.",
     args: &[
         NODE,
         TO,
@@ -53,6 +56,7 @@ pub(in crate::runbook) static JOIN: RunbookSpec = RunbookSpec {
         Ask::Of(SourceKind::Cookie),
         Ask::Of(SourceKind::ConfigFiles),
         Ask::TakenOut,
+        Ask::Mirrors,
     ],
     ..USUAL
 };
@@ -83,6 +87,7 @@ pub(in crate::runbook) static REJOIN: RunbookSpec = RunbookSpec {
         Ask::Of(SourceKind::Data),
         Ask::Of(SourceKind::ConfigFiles),
         Ask::TakenOut,
+        Ask::Mirrors,
     ],
     ..USUAL
 };
@@ -106,10 +111,12 @@ pub(in crate::runbook) fn join(target: Target<'_>, kind: NodeType) -> Result<Pla
             format!("rejoin {node}, which moves its data aside"),
         );
     }
+    checks.refuse_blank(target)?;
     startable(target, &mut checks)?;
-    let steps = entering(target, kind, Arrival::AsSeen(&[]));
+    let mut steps = entering(target, kind, Arrival::AsSeen(&[]));
     if !target.is_listed() {
-        let mut blast = vec![destroyed(target), blast::without_replicas(node)];
+        let mut blast = vec![destroyed(target)];
+        replication::restore(target, &mut steps, &mut blast);
         blast.extend(Servers::of(target).kept);
         let plan = checks.plan(target, blast, steps)?;
         return Ok(plan.copying(both(target)));
@@ -176,7 +183,7 @@ pub(in crate::runbook) fn rejoin(target: Target<'_>) -> Result<Plan, Refusal> {
     let mut definitions = Vec::new();
     if is_stale || !listed {
         definitions = both(target);
-        blast.push(blast::without_replicas(target.node));
+        replication::restore(target, &mut steps, &mut blast);
     }
     if !listed {
         blast.extend(servers.kept);
@@ -189,6 +196,7 @@ pub(in crate::runbook) fn rejoin(target: Target<'_>) -> Result<Plan, Refusal> {
 /// cluster that has forgotten it, still considers itself a member, or was given up.
 fn cannot_boot(target: Target<'_>) -> bool {
     match target.state {
+        _ if target.is_blank() => true,
         NodeState::Restarting => true,
         NodeState::Starting => !target.is_listed(),
         NodeState::Down => !target.is_listed() || target.unit() == Some(&UnitState::Failed),
@@ -266,9 +274,18 @@ fn entering(target: Target<'_>, kind: NodeType, arrival: Arrival<'_>) -> Vec<Ste
         Arrival::Blank(put_out) => (true, put_out),
     };
     let version = target.model.capability(target.now).version;
-    let stops_first = version.is_none_or(|version| version.series() < (4, 1))
+    let stops_first = version
+        .as_ref()
+        .is_none_or(|version| !version.has(Feature::JoinWhileRunning))
         && (is_blank || !target.is_listed());
-    let mut steps = Vec::new();
+    let (mut steps, mut put_out) = (Vec::new(), put_out.to_vec());
+    let may_be_reset = !is_blank && !target.is_listed() && target.state == NodeState::AppStopped;
+    if may_be_reset && version.is_some_and(|it| it.has(Feature::ResetSpoilsJoin)) {
+        let servers = Servers::of(target);
+        steps = servers.take_out(target, &target.still_outside());
+        steps.push(start_alone(target));
+        put_out = servers.used;
+    }
     let mut before = vec![target.others_unchanged(), target.not_member()];
     if stops_first {
         let stop = target.stop_app_outside();
@@ -300,7 +317,17 @@ fn entering(target: Target<'_>, kind: NodeType, arrival: Arrival<'_>) -> Vec<Ste
     let serves = Question::virtual_hosts_run(node);
     let wait = target.step("virtual-hosts", title, VHOSTS_DEADLINE);
     steps.push(wait.proved_by([serves]));
-    steps.extend(Servers::of(target).put_back(target, put_out));
-    steps.extend(target.balancers_but(put_out));
+    steps.extend(Servers::of(target).put_back(target, &put_out));
+    steps.extend(target.balancers_but(&put_out));
     steps
+}
+
+/// After a `reset`, only a start of its own gives a node a whole metadata store.
+fn start_alone(target: Target<'_>) -> Step {
+    Step {
+        id: "start-alone".to_owned(),
+        ..target
+            .start_app()
+            .proved_by([Question::standalone(target.node)])
+    }
 }

@@ -1,6 +1,8 @@
 //! Owns `leave` and `forget`: a member leaves by itself, or another member removes it.
 
-use crate::runbook::catalog::queue::replicas::shrink_off;
+use super::replication;
+use crate::model::releases::Feature;
+use crate::runbook::catalog::queue::replicas::{shrink_off, shrink_streams};
 use crate::runbook::prelude::*;
 use crate::runbook::rotation::{Servers, file};
 use crate::runbook::spec::is_no_member;
@@ -56,6 +58,7 @@ const FORGET_DEADLINE: Duration = Duration::from_secs(180);
 pub(in crate::runbook) fn leave(target: Target<'_>) -> Result<Plan, Refusal> {
     let node = target.node;
     let mut checks = Checks::new(target.action);
+    checks.refuse_blank(target)?;
     may_leave(target, &mut checks)?;
     let title = format!("reset {node}: it leaves the cluster, and its data is deleted");
     let reset = target
@@ -97,13 +100,17 @@ fn going(
             risks,
         ]
         .concat();
-        if target.is_running() {
+        if target.is_running() && !target.is_blank() {
             before = target.may_go();
         }
     }
     let steps = [servers.take_out(target, &before), steps, files].concat();
     let plan = checks.plan(target, blast, steps)?;
-    Ok(plan.copying(target.kept()))
+    let closing = replication::left_behind(target);
+    Ok(Plan {
+        closing,
+        ..plan.copying(target.kept())
+    })
 }
 
 fn may_leave(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
@@ -111,12 +118,15 @@ fn may_leave(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal>
     if target.is_listed() {
         checks.of_removal(target);
         checks.make(&REPLICAS, target);
-        let streams = target.model.removal_impact(node, target.now).streams;
-        if !streams.is_empty() {
-            let streams = some(&streams);
+        let mut impact = target.model.removal_impact(node, target.now);
+        impact.streams.retain(|it| impact.deleted.contains(it));
+        if !impact.streams.is_empty() {
             return checks.refuse(
-                format!("wiping {node} would destroy replicas that streams depend on: {streams}"),
-                format!("forget {node}, which removes them, and rejoin it afterwards"),
+                format!(
+                    "wiping {node} would destroy the only replica of these streams: {}",
+                    some(&impact.streams)
+                ),
+                format!("give them another one: quorum-grow {via}"),
             );
         }
     } else if target.is_forgotten() {
@@ -140,8 +150,15 @@ fn may_leave(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal>
     // and later releases refuse to remove those of a member whose app is not running
     // (`node_not_running`, seen on 4.3.6).
     let version = target.model.capability(target.now).version;
-    let refuses = version.is_none_or(|version| version.series() >= (4, 2));
-    if refuses && target.is_listed() && !target.is_running() && shrink(target).is_some() {
+    let refuses = version.is_none_or(|version| version.has(Feature::ShrinkNeedsRunning));
+    let has_replicas = || {
+        !target
+            .model
+            .removal_impact(node, target.now)
+            .quorum
+            .is_empty()
+    };
+    if refuses && target.is_listed() && !target.is_running() && has_replicas() {
         return checks.refuse(
             format!(
                 "{node} has replicas of quorum queues, which cannot be removed while its app is \
@@ -155,13 +172,23 @@ fn may_leave(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal>
 
 pub(in crate::runbook) fn forget(target: Target<'_>) -> Result<Plan, Refusal> {
     let mut checks = Checks::new(target.action);
-    let steps = if target.is_listed() {
+    let steps = if target.is_blank() {
+        // It takes no part in any quorum, but the others only forget a node that is down.
+        let stopped = Target {
+            state: NodeState::Down,
+            ..target
+        };
+        checks.of_removal(stopped);
+        checks.make(&REPLICAS, stopped);
+        [vec![target.stop_node_outside()], removing(stopped)].concat()
+    } else if target.is_listed() {
         checks.of_removal(target);
         checks.make_all([&DEATH, &REPLICAS], target);
         removing(target)
     } else {
         checks.of_nothing(target, "it is not a member any more");
-        vec![forget_step(target)]
+        // Whoever forgot it may have left its replicas listed.
+        [vec![forget_step(target)], shrink(target)].concat()
     };
     let fate = format!(
         "{} will no longer be a member, but will not know it: its app cannot start until you rejoin or \
@@ -200,8 +227,10 @@ pub(in crate::runbook) fn removing(target: Target<'_>) -> Vec<Step> {
 }
 
 /// Shrink quorum queues first: until 4.2.5 a forgotten member's replicas stay in their clusters for
-/// a while, and a reset member's stay forever.
-fn shrink(target: Target<'_>) -> Option<Step> {
+/// a while, and a reset member's stay forever. Before 3.13 those of streams always stay.
+pub(super) fn shrink(target: Target<'_>) -> Vec<Step> {
     let impact = target.model.removal_impact(target.node, target.now);
-    (!impact.quorum.is_empty()).then(|| shrink_off(target, target.node))
+    let queues = (!impact.quorum.is_empty()).then(|| shrink_off(target, target.node));
+    let streams = (!impact.streams.is_empty()).then(|| shrink_streams(target));
+    queues.into_iter().chain(streams).collect()
 }

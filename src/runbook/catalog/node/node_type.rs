@@ -1,6 +1,7 @@
 //! Owns `node-type`: a disc member becomes a RAM member, or the other way round. The broker resets
 //! the member and joins it again, so anything that only it had is lost. Mnesia only, until 4.2.
 
+use super::{leave, replication};
 use crate::runbook::prelude::*;
 use crate::runbook::rotation;
 use crate::runbook::spec::lacks_ram;
@@ -28,7 +29,7 @@ pub(in crate::runbook) static NODE_TYPE: RunbookSpec = RunbookSpec {
     begins: &[NodeState::Running, NodeState::AppStopped],
     forbids: lacks_ram,
     takes_down: Down::Current,
-    asks: &[Ask::Queues, Ask::ClosedApi],
+    asks: &[Ask::Queues, Ask::ClosedApi, Ask::Mirrors],
     takes_out: true,
     ..USUAL
 };
@@ -54,11 +55,17 @@ pub(in crate::runbook) fn plan(target: Target<'_>, kind: NodeType) -> Result<Pla
         return checks.refuse(reason, instead);
     }
     let is_so = target.model.node(node, target.now).node_type == Some(kind);
+    let shrink = shrink(target);
     if is_so {
         checks.of_nothing(target, "it already has that type");
     } else {
         checks.of_removal(target);
-        checks.make(&UNREPLICATED, target);
+        let replicas = if shrink.is_empty() {
+            &UNREPLICATED
+        } else {
+            &REPLICAS
+        };
+        checks.make(replicas, target);
         checks.of_balancers(target);
     }
     checks.require(target, Target::is_up, "and its Erlang VM must be running")?;
@@ -77,10 +84,24 @@ pub(in crate::runbook) fn plan(target: Target<'_>, kind: NodeType) -> Result<Pla
     if is_so {
         return checks.plan(target, Vec::new(), rotation::started(target, steps));
     }
-    let steps = rotation::restarted(target, target.stop_app(), steps);
+    let mut steps = [
+        shrink,
+        rotation::restarted(target, target.stop_app(), steps),
+    ]
+    .concat();
     let fate = format!("{node} is reset and joins again: data held only there is lost");
     let mut blast = blast::of_removal(target, &fate);
     blast.extend(blast::on_the_servers(target, "it serves again"));
+    replication::restore(target, &mut steps, &mut blast);
     let plan = checks.plan(target, blast, steps)?;
     Ok(plan.copying(target.kept()))
+}
+
+/// Takes the member's replicas away before the reset, if it runs and each has another copy.
+fn shrink(target: Target<'_>) -> Vec<Step> {
+    let mut queues = replication::raft_queues(target.model.queue_rows(target.now).0);
+    if !target.is_running() || queues.any(|row| row.members.iter().all(|it| it == target.node)) {
+        return Vec::new();
+    }
+    leave::shrink(target)
 }

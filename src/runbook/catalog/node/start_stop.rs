@@ -195,6 +195,10 @@ pub(in crate::runbook) fn drain(target: Target<'_>) -> Result<Plan, Refusal> {
     let mut blast = Vec::new();
     if target.draining() {
         checks.of_nothing(target, "it is already in maintenance mode");
+    } else if target.lacks_safe_drain() {
+        let reason =
+            "before RabbitMQ 3.8.12, maintenance mode is missing or can empty mirrored queues";
+        return checks.refuse(reason, format!("stop its app: stop-app {}", target.node));
     } else {
         checks.of_stop(target, NOT_RUNNING);
         blast = blast::of_drain(target);

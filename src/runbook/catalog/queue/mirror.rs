@@ -171,6 +171,19 @@ pub(in crate::runbook) fn sync(
     checks.plan(target, blast, vec![sync_step(target, vhost, queue)])
 }
 
+/// A step for each of these queues, with an id that begins with `id`.
+pub(in crate::runbook) fn sync_steps(
+    target: Target<'_>,
+    id: &str,
+    rows: &[&QueueRow],
+) -> Vec<Step> {
+    let step = |row: &&QueueRow| Step {
+        id: format!("{id} {} {}", row.vhost, row.name),
+        ..sync_step(target, &row.vhost, &row.name)
+    };
+    rows.iter().map(step).collect()
+}
+
 /// Synchronises the mirrors of a classic queue, through the target.
 pub(in crate::runbook) fn sync_step(
     target: Target<'_>,

@@ -1,14 +1,18 @@
 //! Owns `quorum-grow`, `quorum-shrink` and `rebalance`: the placement of the replicas and leaders
 //! of replicated queues.
 
-use crate::invocation::QueuesVerb;
+use crate::invocation::{Growth, QueuesVerb};
+use crate::model::releases::Feature;
+use crate::runbook::judge::queues::is_mirrored;
 use crate::runbook::prelude::*;
 
 pub(in crate::runbook) static GROW: RunbookSpec = RunbookSpec {
     name: "quorum-grow",
     known_as: &["rabbitmq-queues grow"],
     group: Group::Replicas,
-    words: "give every quorum queue a replica on a member",
+    words: "give every quorum queue and stream a replica on a member",
+    details: "It also restores the member's place in the stream coordinator.",
+    asks: &[Ask::Queues, Ask::Of(SourceKind::Streams)],
     tier: |_| Tier::Change,
     begins: &[NodeState::Running],
     ..USUAL
@@ -28,7 +32,9 @@ pub(in crate::runbook) static REBALANCE: RunbookSpec = RunbookSpec {
     name: "rebalance",
     known_as: &["rabbitmq-queues rebalance"],
     words: "spread the leaders of replicated queues",
+    details: "Where queues are mirrored, it moves only the leaders of quorum queues.",
     args: &[],
+    asks: &[Ask::Queues],
     tier: |_| Tier::Change,
     forbids: no_member_runs,
     ..USUAL
@@ -47,6 +53,12 @@ pub(in crate::runbook) fn grow(target: Target<'_>) -> Result<Plan, Refusal> {
         Target::is_running,
         "and only a running member can get replicas",
     )?;
+    if target.is_outside() {
+        return checks.refuse(
+            format!("{node} is not a member of the cluster"),
+            format!("join it first: join {node}"),
+        );
+    }
     let blast = vec![format!(
         "the leaders copy their queues to {node} while they serve; an even number of replicas is \
          no safer than one replica fewer"
@@ -56,7 +68,65 @@ pub(in crate::runbook) fn grow(target: Target<'_>) -> Result<Plan, Refusal> {
         .queues(target.through(), QueuesVerb::Grow { onto: node.clone() })
         .only_if([target.seen(NodeState::Running)])
         .proved_by([Question::all_replicas(node)]);
-    checks.plan(target, blast, vec![step])
+    let report = target.model.streams_of(target.through(), target.now);
+    let has_streams = match report {
+        Ok(report) => !report.streams.is_empty() || !report.coordinating.is_empty(),
+        Err(_unknown) => may_have_streams(target),
+    };
+    let streams = has_streams.then(|| grow_streams(target, Growth::All));
+    checks.plan(
+        target,
+        blast,
+        std::iter::once(step).chain(streams).collect(),
+    )
+}
+
+/// Whether the cluster has a stream, or may have one among the queues that are not listed.
+pub(in crate::runbook) fn may_have_streams(Target { model, now, .. }: Target<'_>) -> bool {
+    let version = model.capability(now).version;
+    model.has_streams()
+        || model.all_queues(now).is_err() && version.is_some_and(|it| it.has(Feature::Streams))
+}
+
+pub(in crate::runbook) fn grow_streams(target: Target<'_>, which: Growth) -> Step {
+    let (node, by) = (target.node, target.through());
+    let title = format!("give {node} its place in the stream coordinator, and replicas of streams");
+    Step::new("grow-streams", title, target.through_host(), GROW_DEADLINE)
+        .ctl(
+            by,
+            CtlVerb::GrowStreams {
+                onto: node.clone(),
+                which,
+            },
+        )
+        .only_if([Question::peers_see(node, NodeState::Running)])
+        .proved_by([Question::streams_grown(node, which, by)])
+}
+
+pub(in crate::runbook) fn grow_even(target: Target<'_>) -> Step {
+    let node = target.node;
+    let title = format!("give {node} the replicas that quorum queues are missing");
+    Step::new("grow", title, target.through_host(), GROW_DEADLINE)
+        .queues(
+            target.through(),
+            QueuesVerb::GrowEven { onto: node.clone() },
+        )
+        .only_if([Question::peers_see(node, NodeState::Running)])
+        .proved_by([Question::replicas_restored(node)])
+}
+
+pub(in crate::runbook) fn shrink_streams(target: Target<'_>) -> Step {
+    let (node, by) = (target.node, target.through());
+    let title = format!("remove the replicas of streams from {node}");
+    Step::new(
+        "shrink-streams",
+        title,
+        target.through_host(),
+        SHRINK_DEADLINE,
+    )
+    .ctl(by, CtlVerb::ShrinkStreams { off: node.clone() })
+    .only_if([target.others_unchanged()])
+    .proved_by([Question::streams_shrunk(node, by)])
 }
 
 pub(in crate::runbook) fn shrink(target: Target<'_>) -> Result<Plan, Refusal> {
@@ -84,14 +154,29 @@ pub(in crate::runbook) fn rebalance(target: Target<'_>) -> Result<Plan, Refusal>
     placing(target).plan(target, blast, vec![rebalance_step(target)])
 }
 
-/// Runs on the target.
+/// Runs on the target. To move the leader of a mirrored queue, the broker drops its mirrors, and the new
+/// ones are empty; so those leaders stay.
 pub(in crate::runbook) fn rebalance_step(target: Target<'_>) -> Step {
-    let title = "spread the leaders of replicated queues over the members".to_owned();
+    let Target { model, now, .. } = target;
+    let has_mirrors = model
+        .all_queues(now)
+        .map_or(true, |page| page.rows.iter().any(is_mirrored));
+    let (queues, verb, proof) =
+        if has_mirrors && model.capability(now).has_mirroring() != Some(false) {
+            (
+                "quorum",
+                QueuesVerb::RebalanceQuorum,
+                Question::QuorumLeadersSpread,
+            )
+        } else {
+            ("replicated", QueuesVerb::Rebalance, Question::LeadersSpread)
+        };
+    let title = format!("spread the leaders of {queues} queues over the members");
     target
         .step("rebalance", title, REBALANCE_DEADLINE)
-        .queues(target.node, QueuesVerb::Rebalance)
+        .queues(target.node, verb)
         .only_if([target.seen(NodeState::Running)])
-        .proved_by([Question::LeadersSpread])
+        .proved_by([proof])
 }
 
 fn placing(target: Target<'_>) -> Checks<'_> {

@@ -7,6 +7,7 @@ use crate::invocation::cookie::CookieVerb;
 use crate::model::broker::{NodeStatus, Version};
 use crate::model::name::ClusterName;
 use crate::model::reading::Reading;
+use crate::model::releases::Feature;
 use crate::runbook::prelude::*;
 
 const JOIN: Duration = Duration::from_secs(300);
@@ -129,7 +130,7 @@ impl Broker<'_> {
         let join = self
             .step("join", title, JOIN)
             .ctl(node, CtlVerb::JoinCluster { to, kind });
-        if self.release.series() >= (4, 1) {
+        if self.release.has(Feature::JoinWhileRunning) {
             return vec![self.wait(), join.only_if([blank]).proved_by([member, runs])];
         }
         let stopped = self.seen(NodeState::AppStopped);

@@ -5,6 +5,7 @@ use super::broker::Broker;
 use crate::invocation::api::{ApiAddress, ApiCall};
 use crate::model::inventory::QueueDefault;
 use crate::model::policy::DEFAULT_VHOST;
+use crate::model::releases::Feature;
 use crate::runbook::mirror_policy::majority_rule;
 use crate::runbook::prelude::*;
 
@@ -24,7 +25,7 @@ pub(super) fn step(
              be refused",
             first.node
         )),
-        Some(QueueDefault::Mirrored) if release.series() >= (4, 0) => Err(format!(
+        Some(QueueDefault::Mirrored) if !release.has(Feature::Mirroring) => Err(format!(
             "RabbitMQ {release} has no mirrors; set `queue_default = \"quorum\"` instead"
         )),
         Some(QueueDefault::Mirrored) if members < 2 => Err(
@@ -40,7 +41,7 @@ pub(super) fn step(
             Ok(Some(step.proved_by([Question::policy_is(rule)])))
         }
         // `update_vhost_metadata` came later than the setting itself.
-        Some(QueueDefault::Quorum) if release.series() < (3, 12) => Err(
+        Some(QueueDefault::Quorum) if !release.has(Feature::DefaultQueueType) => Err(
             "the default queue type can be changed from RabbitMQ 3.12 on; until then clients must \
              ask for quorum queues (x-queue-type)"
                 .to_owned(),

@@ -7,6 +7,7 @@ use crate::blueprint::rabbitmq::{self, Settings};
 use crate::blueprint::{Edit, changes};
 use crate::model::inventory::Keepalived;
 use crate::model::name::Stamp;
+use crate::model::releases::Feature;
 use crate::model::source::config_files::{ConfigKind, Content};
 use crate::runbook::deploy;
 use crate::runbook::judge::config;
@@ -38,7 +39,9 @@ pub(super) fn plan(asked: Asked<'_>, brokers: &[Broker<'_>], first: &Broker<'_>)
     // All members need the same partition handling; Khepri, the default since 4.2, has none.
     let pauses = if is_new {
         let is_set = |it| says(asked, it, "cluster_partition_handling") != Some(false);
-        first.release.series() < (4, 2) && brokers.len() > 2 && !brokers.iter().any(is_set)
+        !first.release.has(Feature::KhepriByDefault)
+            && brokers.len() > 2
+            && !brokers.iter().any(is_set)
     } else {
         let mut lines = lines(asked, first).into_iter().flatten();
         lines.any(|(_, line)| line.contains("pause_minority"))

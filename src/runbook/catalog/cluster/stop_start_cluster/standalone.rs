@@ -6,13 +6,12 @@
 use super::standing::Roster;
 use super::{balancers_use, id};
 use crate::model::broker::Version;
+use crate::model::releases::Feature;
 use crate::runbook::prelude::*;
 use crate::runbook::rotation;
 
 /// The time limit from the command until the member serves clients, including its boot.
 const DEADLINE: Duration = Duration::from_secs(300);
-/// The first release with Khepri.
-const SINCE: (u16, u16) = (3, 13);
 
 pub(super) fn plan(
     standing: &Roster<'_>,
@@ -22,7 +21,7 @@ pub(super) fn plan(
     let survivor = standing.running().next();
     let survivor = survivor.unwrap_or_else(|| latest(standing, first));
     let node = survivor.node;
-    let has_it = |version: &Version| version.series() >= SINCE;
+    let has_it = |version: &Version| version.has(Feature::Khepri);
     if !standing.version.as_ref().is_some_and(has_it) {
         return checks.refuse(
             "no majority of members can be started, and the release is not known to have \

@@ -1,0 +1,41 @@
+//! Reports what a step's command prints, each line once and up to a limit.
+
+use super::Run;
+use crate::executor::event::RunEventKind;
+use crate::model::text::Shown;
+use crate::model::text::shown_lines;
+use crate::remote::outcome::CommandOutcome;
+
+/// How many lines of a command's output are kept.
+const OUTPUT_LINES: usize = 200;
+
+impl Run<'_> {
+    /// Reports the output that was not reported while the command ran.
+    pub(super) fn report_output(&mut self, step: usize, outcome: &CommandOutcome) {
+        let CommandOutcome::Ended(output) = outcome else {
+            return;
+        };
+        let mut lines = shown_lines(&output.stdout);
+        lines.extend(shown_lines(&output.stderr));
+        let more = lines.len().saturating_sub(OUTPUT_LINES);
+        self.report_lines(step, lines);
+        if more > 0 {
+            let line = Shown::new(&format!("({more} more lines)"));
+            self.emit(RunEventKind::Output { step, line });
+        }
+    }
+
+    /// Reports the complete lines that a command has printed so far.
+    pub(super) fn report_printed(&mut self, step: usize, text: &str) {
+        let whole = text.rsplit_once('\n').map_or("", |(whole, _)| whole);
+        self.report_lines(step, shown_lines(whole));
+    }
+
+    /// Reports those lines of a command that were not reported yet.
+    fn report_lines(&mut self, step: usize, lines: Vec<Shown>) {
+        for line in lines.into_iter().take(OUTPUT_LINES).skip(self.printed) {
+            self.printed += 1;
+            self.emit(RunEventKind::Output { step, line });
+        }
+    }
+}

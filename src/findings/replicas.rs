@@ -1,0 +1,96 @@
+//! What a change of membership leaves behind: Q9 (queues or streams have two replicas, although a member
+//! could hold a third) and Q10 (the stream coordinator counts on a member that does not run it).
+
+use super::{Check, Explanation, Finding, Remedy, Severity};
+use crate::action::Runbook;
+use crate::model::Model;
+use crate::model::broker::{QueueRow, QueueType};
+use crate::model::moment::Moment;
+use crate::model::name::{NodeName, QueueName};
+use crate::model::node::NodeState;
+use crate::model::observation::SourceKind;
+use crate::model::subject::Subject;
+use crate::model::words::{count, some};
+use std::collections::BTreeMap;
+
+pub(super) const CHECK: Check = Check {
+    look: check,
+    reads: &[SourceKind::Queues, SourceKind::Management],
+    finds: &[
+        Explanation {
+            id: "Q9",
+            title: "quorum queues or streams have only two replicas",
+            means: "They work, but stop if either replica does: a majority of two is two.",
+            needs: "The list of queues.",
+            next: "quorum-grow NODE gives a member its replicas.",
+            origin: "RabbitMQ documentation, Quorum Queues: replica management.",
+        },
+        Explanation {
+            id: "Q10",
+            title: "the stream coordinator has lost a member",
+            means: "Streams look healthy, but survive one fault fewer: without a majority of their \
+                coordinator, none gets a new leader.",
+            needs: "SSH to the brokers. It is checked every two minutes while there are streams.",
+            next: "quorum-grow NODE gives the member its place back.",
+            origin: "Seen on RabbitMQ 3.12 to 4.1 after a member was reset and joined again.",
+        },
+    ],
+};
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let mut members = model.nodes(now);
+    members.retain(|it| {
+        let serves = it.state == NodeState::Running && it.draining != Some(true);
+        serves && it.member == Some(true) && !model.is_blank_member(&it.name, now)
+    });
+    let members: Vec<&NodeName> = members.iter().map(|it| &it.name).collect();
+    let lost = members.iter().filter(|node| {
+        model
+            .streams_of(node, now)
+            .is_ok_and(|report| report.has_lost(node))
+    });
+    let lost = lost.map(|node| {
+        finding(
+            "Q10",
+            node,
+            format!("the stream coordinator does not run on {node}"),
+        )
+    });
+    let thin = thin(model.queue_rows(now).0, &members)
+        .into_iter()
+        .map(|(node, names)| {
+            let title = format!(
+                "{} with only two replicas: none is on {node}",
+                count(names.len(), "queue")
+            );
+            finding("Q9", node, title).evidence([some(names)])
+        });
+    lost.chain(thin).collect()
+}
+
+/// The queues with two replicas, by the first member that has none of them.
+fn thin<'a>(
+    rows: &'a [QueueRow],
+    members: &[&'a NodeName],
+) -> BTreeMap<&'a NodeName, Vec<&'a QueueName>> {
+    let mut thin: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for row in rows
+        .iter()
+        .filter(|row| row.members.len() == 2 && row.online.len() == 2)
+    {
+        let is_raft = matches!(row.queue_type, Some(QueueType::Quorum | QueueType::Stream));
+        if let Some(free) = members
+            .iter()
+            .find(|it| is_raft && !row.members.contains(it))
+        {
+            thin.entry(*free).or_default().push(&row.name);
+        }
+    }
+    thin
+}
+
+fn finding(id: &'static str, node: &NodeName, title: String) -> Finding {
+    Finding::new(id, Severity::Warning, Subject::Node(node.clone()), title)
+        .causes(["a member that joins, or was reset, does not get its replicas by itself"])
+        .answered_by(Remedy::for_subject(Runbook::QuorumGrow))
+}

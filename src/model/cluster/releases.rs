@@ -1,0 +1,88 @@
+//! The one table of what differs between releases of RabbitMQ. Other code asks for a feature by its name, and
+//! compares no release numbers. Upgrades are in `upgrade_paths`.
+
+use crate::model::broker::Version;
+use std::ops::Range;
+
+type Release = (u16, u16, u16);
+
+const FIRST: Release = (0, 0, 0);
+const LATER: Release = (u16::MAX, 0, 0);
+
+macro_rules! features {
+    ($($(#[$doc:meta])* $name:ident $releases:expr;)*) => {
+        /// Something that only some releases have or do.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+        pub(crate) enum Feature { $($(#[$doc])* $name,)* }
+
+        impl Feature {
+            fn releases(self) -> Range<Release> {
+                match self { $(Self::$name => $releases,)* }
+            }
+        }
+    };
+}
+
+features! {
+    /// The releases that the lab runs.
+    Tested (3, 8, 0)..(4, 4, 0);
+    /// Maintenance mode exists, and leaves mirrored queues alone. From 3.8.8 to 3.8.11 it can hand one to an
+    /// empty mirror and drop the others (rabbitmq-server#2749).
+    SafeDrain (3, 8, 12)..LATER;
+    /// Streams and their coordinator.
+    Streams (3, 9, 0)..LATER;
+    /// The first change of the policy keys that each queue type accepts; see `policy::support`.
+    TypedPolicyKeys (3, 11, 0)..LATER;
+    /// The management API says which members are in maintenance mode.
+    DrainInApi (3, 12, 1)..LATER;
+    /// The same, in late releases of 3.11.
+    DrainInApiBackport (3, 11, 19)..(3, 12, 0);
+    /// A policy can apply to one type of queue.
+    TypedPolicies (3, 12, 0)..LATER;
+    /// `update_vhost_metadata` sets the default queue type.
+    DefaultQueueType (3, 12, 0)..LATER;
+    /// `rebalance` moves the leaders of streams.
+    StreamRebalance (3, 12, 0)..LATER;
+    /// The second change of the policy keys.
+    RevisedPolicyKeys (3, 12, 7)..LATER;
+    /// The metadata store Khepri, and `force_standalone_khepri_boot`.
+    Khepri (3, 13, 0)..LATER;
+    /// Classic queues can be mirrored.
+    Mirroring FIRST..(4, 0, 0);
+    /// Mirroring may be switched off, and Khepri has none.
+    MirroringDeprecated (3, 13, 0)..(4, 0, 0);
+    /// Quorum queues have a delivery limit unless it is negative.
+    DefaultDeliveryLimit (4, 0, 0)..LATER;
+    /// The memory alarm is at 60 percent, not 40.
+    HigherWatermark (4, 0, 0)..LATER;
+    /// `join_cluster` stops the app itself.
+    JoinWhileRunning (4, 1, 0)..LATER;
+    /// `ready-to-serve-clients` answers without a login.
+    ReadinessCheck (4, 1, 1)..LATER;
+    /// A new node uses Khepri.
+    KhepriByDefault (4, 2, 0)..LATER;
+    /// `shrink` refuses a member whose app is stopped.
+    ShrinkNeedsRunning (4, 2, 0)..LATER;
+    /// A node that joins right after a `reset` is blank after its next restart (rabbitmq-server#14748).
+    ResetSpoilsJoin (4, 2, 0)..(4, 3, 0);
+    /// The metadata store Mnesia, and RAM nodes.
+    Mnesia FIRST..(4, 3, 0);
+    /// A purge also takes the dead letters that a quorum queue holds.
+    PurgesDeadLetters (4, 3, 0)..LATER;
+    /// A message that is put back counts towards its delivery limit.
+    CountsRequeues FIRST..(4, 3, 0);
+}
+
+impl Feature {
+    /// Whether the first release of a series has it.
+    pub(crate) fn is_in(self, (major, minor): (u16, u16)) -> bool {
+        self.releases().contains(&(major, minor, 0))
+    }
+}
+
+impl Version {
+    /// Whether this release has the feature.
+    pub(crate) fn has(&self, feature: Feature) -> bool {
+        feature.releases().contains(&self.numbers)
+    }
+}
