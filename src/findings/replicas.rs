@@ -56,7 +56,18 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             format!("the stream coordinator does not run on {node}"),
         )
     });
-    let thin = thin(model.queue_rows(now).0, &members)
+    let report = members.iter().find_map(|it| model.streams_of(it, now).ok());
+    // The list can show a former leader's view of a stream for two minutes.
+    let has_grown = |row: &QueueRow| {
+        row.queue_type == Some(QueueType::Stream)
+            && report.is_some_and(|it| it.has_spare_replica(&row.name))
+    };
+    let pairs = model
+        .queue_rows(now)
+        .0
+        .iter()
+        .filter(|row| row.members.len() == 2 && row.online.len() == 2);
+    let thin = thin(pairs.filter(|row| !has_grown(row)), &members)
         .into_iter()
         .map(|(node, names)| {
             let title = format!(
@@ -70,14 +81,11 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
 
 /// The queues with two replicas, by the first member that has none of them.
 fn thin<'a>(
-    rows: &'a [QueueRow],
+    pairs: impl Iterator<Item = &'a QueueRow>,
     members: &[&'a NodeName],
 ) -> BTreeMap<&'a NodeName, Vec<&'a QueueName>> {
     let mut thin: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for row in rows
-        .iter()
-        .filter(|row| row.members.len() == 2 && row.online.len() == 2)
-    {
+    for row in pairs {
         let is_raft = matches!(row.queue_type, Some(QueueType::Quorum | QueueType::Stream));
         if let Some(free) = members
             .iter()

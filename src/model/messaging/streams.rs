@@ -27,6 +27,12 @@ pub(crate) struct Stream {
 }
 
 impl StreamReport {
+    /// Whether the streams of this name, in whichever virtual host, have at least three replicas.
+    pub(crate) fn has_spare_replica(&self, name: &QueueName) -> bool {
+        let named = self.streams.iter().filter(|it| it.name == *name);
+        named.map(|it| it.replicas.len()).min() >= Some(3)
+    }
+
     /// Whether the coordinator counts on a member that does not run it. It never repairs that itself.
     pub(crate) fn has_lost(&self, node: &NodeName) -> bool {
         self.absent.contains(node) && self.listed.as_ref().is_some_and(|it| it.contains(node))

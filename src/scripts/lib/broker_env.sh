@@ -15,8 +15,8 @@ box_root=${box_root:-}
 service=$2
 # Outside a package, the program of the unit shows where the rest is.
 broker_root=${RMQTOP_ROOT:-}
-if [ -z "$broker_root" ]; then
-    program=$(property "${box_broker:-$service}" ExecStart | sed -n 's/.*path=\([^ ;]*\) ;.*/\1/p')
+if [ -z "$broker_root${box_broker:-}" ]; then
+    program=$(property "$service" ExecStart | sed -n 's/.*path=\([^ ;]*\) ;.*/\1/p')
     broker_root=$(readlink -f "$program" 2> /dev/null | sed -n 's|/sbin/rabbitmq-server$||p')
 fi
 prefix=$(prefix_of "$broker_root")

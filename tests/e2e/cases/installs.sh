@@ -16,7 +16,7 @@ as_the_article() { # host
     # shellcheck disable=SC2016
     "$LAB" ssh "$1" 'set -e; home=/usr/local/haproxy-2.1.8
         systemctl --quiet disable --now haproxy
-        rm /lib/systemd/system/haproxy.service /etc/init.d/haproxy
+        rm -f /lib/systemd/system/haproxy.service /etc/init.d/haproxy
         systemctl daemon-reload
         mkdir -p $home/sbin
         mv /usr/sbin/haproxy $home/sbin/
