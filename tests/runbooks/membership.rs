@@ -226,7 +226,7 @@ fn refused(name: &str, cluster: &Cluster) -> String {
     format!("{}\ninstead: {instead}", refusal.reason)
 }
 
-/// The only disc member must stay one. A member with a replica must not become a RAM member. The
+/// The only disc member must stay one. A member that cannot shed its replicas keeps its type. The
 /// last member neither leaves nor is forgotten. Shrinking leaves no queue without a majority.
 #[test]
 fn actions_that_would_lose_data_are_refused() {
@@ -240,6 +240,10 @@ fn actions_that_would_lose_data_are_refused() {
     refused("the only disc member leaves", "leave", &only_disc);
     let replicas = before("node-type").with_queue("orders", QueueType::Quorum, &[2]);
     refused("with the only replica", "node-type", &replicas);
+    let stopped = before("node-type")
+        .with_queue("orders", QueueType::Quorum, &[0, 1, 2])
+        .with_life(2, Life::AppStopped);
+    refused("stopped, with a replica", "node-type", &stopped);
     let mut alone = Cluster::healthy();
     alone.lives = vec![Life::Down, Life::Down, Life::Running];
     refused("the last one leaves", "leave", &alone);

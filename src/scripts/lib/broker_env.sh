@@ -23,6 +23,7 @@ prefix=$(prefix_of "$broker_root")
 etc=${RMQTOP_CONFIG:-$prefix/etc/rabbitmq}
 environment=$(systemctl show "${box_broker:-$service}" --property=Environment
     property "${box_broker:-$service}" EnvironmentFiles | sed -n 's/ (.*//p' | xargs -r grep -hs '^RABBITMQ_')
+# shellcheck disable=SC2317 # not every script calls it
 data_base() { set_to MNESIA_BASE | grep . || echo "${RMQTOP_DATA:-$prefix/var/lib/rabbitmq/mnesia}"; }
 set_to() {
     printf '%s\n' "$environment" | tr ' ' '\n' | tr -d '"' |
