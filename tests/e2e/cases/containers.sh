@@ -94,6 +94,7 @@ case_containers_are_read_inside_and_their_commands_outlive_the_connection() {
     expect_done start-node "$second"
     inside rabbit-node2 podman exec mq rabbitmqctl -q add_vhost SIGTERM-is-over
     press / SIGTERM Enter
-    eventually 30 "the file is read again" on_screen 'rabbit-node2 .*SIGTERM-is-over'
+    # A host that answers slowly is asked only every 32 seconds.
+    eventually 60 "the file is read again" on_screen 'rabbit-node2 .*SIGTERM-is-over'
     expect_same "lines about a shutdown" 1 "$(grep -c 'SIGTERM received' "$out")"
 }
