@@ -62,7 +62,7 @@ pub(crate) async fn faulted(action: &Action, before: &Cluster, count: usize, fai
             continue;
         }
         let returned = returned_servers(&ran, at + 1);
-        let rest = marks[returned..].trim_start_matches(['+', '=']);
+        let rest = marks.split_at(returned).1.trim_start_matches(['+', '=']);
         let ended = rest.trim_end_matches('-');
         // If the app of a node did not start, it is unknown whether the node is alone.
         let is_silent = ran.story().contains("does not say: the app is not running");
