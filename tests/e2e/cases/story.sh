@@ -57,7 +57,8 @@ did() { # line
             ;;
         run)
             rmqtop "${words[@]}" --execute --confirm "rabbit@${words[2]}" --confirm lab --format jsonl
-            tell 'a_run | {did: $did} + .' -s --arg did "$1"
+            # A stream of an earlier case leaves its coordinator, which quorum-grow then looks at.
+            tell 'a_run | del(.steps[]? | select(. == "grow-streams already_so")) | {did: $did} + .' -s --arg did "$1"
             ;;
     esac
 }
