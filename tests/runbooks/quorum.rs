@@ -203,7 +203,10 @@ proptest! {
             lost.retain(|what| what.contains("disc"));
             prop_assert_eq!(lost, Vec::<String>::new(), "{}", action);
             let held = cluster.queues.iter().any(|queue| {
-                queue.kind != QueueType::Classic && queue.members.contains(&target)
+                let shrink = if queue.kind == QueueType::Stream { "shrink-streams" } else { "shrink" };
+                let mut before = plan.steps.iter().take_while(|step| step.id != "stop-app");
+                let is_removed = queue.members.len() > 1 && before.any(|step| step.id == shrink);
+                queue.kind != QueueType::Classic && queue.members.contains(&target) && !is_removed
             });
             prop_assert!(!held, "{} wipes a replica", action);
         }
