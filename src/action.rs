@@ -2,16 +2,19 @@
 //! `runbook` plans it, `guard` permits it, `executor` runs it.
 
 mod manner;
+mod target;
 
 pub use manner::{
     PackageManner, Patience, ReplayInto, RestartManner, Selection, ServerManner, ServiceOrder,
     StopManner,
 };
+pub use target::ActsOn;
 
 use crate::invocation::haproxy::ServerState;
 use crate::model::alarm::AlarmLimit;
 use crate::model::broker::NodeType;
 use crate::model::front::Front;
+use crate::model::limits::LimitOwner;
 use crate::model::message::Start;
 use crate::model::name::{
     ClusterName, HaproxyName, HostName, NodeName, QueueName, RunId, VhostName,
@@ -334,6 +337,33 @@ pub enum Action {
         /// The operation on the service.
         order: ServiceOrder,
     },
+    /// Starts a virtual host where it has stopped.
+    VhostStart {
+        /// The virtual host.
+        vhost: VhostName,
+        /// The member; by default each one on which it is stopped.
+        on: Option<NodeName>,
+    },
+    /// Restarts a shovel, or the links of a federation upstream.
+    LinkRestart {
+        /// The shovel or upstream.
+        name: Shown,
+        /// Its virtual host.
+        vhost: VhostName,
+    },
+    /// Limits the connections of a user or a virtual host.
+    ConnectionLimit {
+        /// A number, or `none`.
+        limit: Shown,
+        /// Whose connections.
+        #[serde(flatten)]
+        owner: LimitOwner,
+    },
+    /// Restores what a saved export has and the cluster lacks.
+    DefinitionsRestore {
+        /// A run that saved definitions, or a file.
+        from: Shown,
+    },
 }
 
 impl Runbook {
@@ -359,138 +389,4 @@ pub enum Tier {
     Disrupt,
     /// Destroys data: the node's and the cluster's names are typed.
     Destroy,
-}
-
-impl Action {
-    /// The runbook's name, on the command line and everywhere else.
-    pub fn runbook(&self) -> &'static str {
-        Runbook::from(self).into()
-    }
-
-    /// The target of the action.
-    pub fn acts_on(&self) -> ActsOn<'_> {
-        match self {
-            Self::StopApp { node }
-            | Self::StartApp { node }
-            | Self::RestartApp { node }
-            | Self::StopNode { node, .. }
-            | Self::StartNode { node }
-            | Self::RestartNode { node }
-            | Self::Drain { node }
-            | Self::Revive { node }
-            | Self::AlarmRelief { node, .. }
-            | Self::Join { node, .. }
-            | Self::Rejoin { node, .. }
-            | Self::Leave { node }
-            | Self::Forget { node, .. }
-            | Self::NodeType { node, .. }
-            | Self::QuorumGrow { node }
-            | Self::QuorumShrink { node }
-            | Self::ForgetOffline { node, .. }
-            | Self::Wipe { node } => ActsOn::Node(node),
-            Self::RollingRestart { only, .. } => match only.as_slice() {
-                [one, rest @ ..] if rest.iter().all(|node| node == one) => ActsOn::Node(one),
-                _ => ActsOn::Cluster,
-            },
-            Self::PolicySet { rule } => ActsOn::Policy(&rule.name),
-            Self::PolicyClear { name, .. } => ActsOn::Policy(name),
-            Self::MirrorSync { queue, .. } | Self::QueueLook { queue, .. } => ActsOn::Queue(queue),
-            Self::QueueReplay { queues, .. }
-            | Self::QueueMove { queues, .. }
-            | Self::QueuePurge { queues, .. }
-            | Self::QueueDelete { queues, .. } => match queues.as_slice() {
-                [one] => ActsOn::Queue(one),
-                _ => ActsOn::Cluster,
-            },
-            Self::ConnectionClose {
-                user: Some(user), ..
-            } => ActsOn::User(user),
-            Self::Service { host, .. } => ActsOn::Host(host),
-            Self::LbServer { server, .. } if server.raw().contains(',') => ActsOn::Cluster,
-            Self::LbServer { server, .. } => ActsOn::Server(server),
-            Self::ConnectionClose { .. }
-            | Self::LbDeploy { .. }
-            | Self::VipDeploy { .. }
-            | Self::VipMove { .. }
-            | Self::VipDrill { .. }
-            | Self::LogsSetup { .. }
-            | Self::ClientsRebalance { .. }
-            | Self::RenameCluster { .. }
-            | Self::Rebalance
-            | Self::StopCluster
-            | Self::StartCluster
-            | Self::RecoverLostNode
-            | Self::Bootstrap { .. }
-            | Self::RecoverPartition { .. }
-            | Self::UpgradeAdvice { .. }
-            | Self::CookieAlign { .. }
-            | Self::MirrorMajority { .. } => ActsOn::Cluster,
-        }
-    }
-
-    /// The earlier run whose files it puts back.
-    pub fn undoes(&self) -> Option<&RunId> {
-        let (Self::LbDeploy { undo, .. } | Self::VipDeploy { undo, .. }) = self else {
-            return None;
-        };
-        undo.as_ref()
-    }
-
-    /// Whether it reboots hosts.
-    pub fn reboots(&self) -> bool {
-        matches!(
-            self,
-            Self::RollingRestart {
-                manner: RestartManner::Reboot,
-                ..
-            }
-        )
-    }
-
-    /// The node acted on; `None` where it is something else.
-    pub fn node(&self) -> Option<&NodeName> {
-        match self.acts_on() {
-            ActsOn::Node(node) => Some(node),
-            ActsOn::Host(_)
-            | ActsOn::Server(_)
-            | ActsOn::Policy(_)
-            | ActsOn::Queue(_)
-            | ActsOn::User(_)
-            | ActsOn::Cluster => None,
-        }
-    }
-}
-
-/// The target of an action. The operator types its name to confirm.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ActsOn<'a> {
-    /// One node.
-    Node(&'a NodeName),
-    /// A host.
-    Host(&'a HostName),
-    /// A server of load balancers.
-    Server(&'a Shown),
-    /// A policy.
-    Policy(&'a PolicyName),
-    /// A queue.
-    Queue(&'a QueueName),
-    /// All connections of a user.
-    User(&'a Shown),
-    /// The cluster, or several of its parts.
-    Cluster,
-}
-
-impl<'a> ActsOn<'a> {
-    /// The kind of thing it is, and its name; `None` for the cluster.
-    pub fn named(self) -> Option<(&'static str, &'a str)> {
-        match self {
-            Self::Node(node) => Some(("node", node.as_str())),
-            Self::Host(host) => Some(("host", host.as_str())),
-            Self::Server(server) => Some(("server", server.as_str())),
-            Self::Policy(policy) => Some(("policy", policy.0.as_str())),
-            Self::Queue(queue) => Some(("queue", queue.0.as_str())),
-            Self::User(user) => Some(("user", user.as_str())),
-            Self::Cluster => None,
-        }
-    }
 }

@@ -56,6 +56,7 @@ pub struct Cli {
     reason = "each is a flag of the command line"
 )]
 #[expect(clippy::doc_markdown, reason = "the comments are the help text")]
+#[command(next_help_heading = "Global options")]
 pub struct Common {
     /// Configuration file [default: rmqtop/config.toml in your configuration folder]
     #[arg(long, global = true, value_name = "FILE")]

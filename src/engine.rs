@@ -8,6 +8,7 @@ pub mod prepare;
 mod probes;
 pub mod rights;
 pub mod run;
+mod saved_definitions;
 
 use crate::action::Action;
 use crate::config::Cluster;
@@ -195,6 +196,7 @@ impl Engine {
             self.sweep(action, &mut model).await;
         }
         self.recall(action, &mut model);
+        self.read_definitions(action, &mut model).await;
         let mut plan = runbook::plan_with(action, consent, &model, crate::clock::now())?;
         let sockets = self.try_sockets(&plan).await;
         if !sockets.faults.is_empty() {

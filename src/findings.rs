@@ -8,6 +8,7 @@ mod broker;
 mod cause;
 pub mod criticals;
 pub mod expected;
+mod flow;
 mod fold;
 mod front;
 mod impact;
@@ -190,7 +191,18 @@ pub static CHECKS: [Check; 19] = [
 ];
 
 /// Further checks; add new ones here. The length of `CHECKS` is part of its released type.
-static MORE_CHECKS: &[Check] = &[replicas::CHECK];
+static MORE_CHECKS: &[Check] = &[
+    replicas::CHECK,
+    flow::unroutable::CHECK,
+    flow::backlog::CHECK,
+    flow::links::CHECK,
+    flow::clients::CHECK,
+    flow::coverage::CHECK,
+    front::outage::CHECK,
+    front::strain::CHECK,
+    broker::restart::CHECK,
+    broker::renamed::CHECK,
+];
 
 fn checks() -> impl Iterator<Item = &'static Check> {
     CHECKS.iter().chain(MORE_CHECKS)
@@ -257,6 +269,11 @@ impl Finding {
     /// Whether it raises an alert: it is not a consequence, not caused by our run, and not accepted.
     pub const fn counts(&self) -> bool {
         !self.expected && self.accepted.is_none() && self.consequence_of.is_none()
+    }
+
+    /// Whether it only says what happened lately, or what rmqtop does not look at.
+    pub(crate) fn is_note(&self) -> bool {
+        self.severity == Severity::Info && matches!(self.id.as_str(), "N12" | "H4" | "S12")
     }
 
     fn evidence(mut self, lines: impl IntoIterator<Item = String>) -> Self {

@@ -61,14 +61,14 @@
 //! blueprint   syntax
 //! timeline    findings model
 //! lint        findings syntax model
-//! findings    action model
+//! findings    action invocation model
 //! action      invocation model
 //! invocation  model scripts
 //! config      model
 //! clock       model
-//! syntax
 //! system
-//! model       scripts
+//! model       syntax scripts
+//! syntax
 //! scripts
 //! ```
 //!

@@ -20,6 +20,7 @@ pub mod observation;
 pub mod reading;
 pub mod redundancy;
 pub mod source;
+mod source_status;
 pub mod subject;
 pub mod text;
 pub mod words;
@@ -33,6 +34,7 @@ pub use client_path::reachability as reach;
 pub use client_path::server_mapping as path;
 pub use client_path::vip;
 pub use client_path::vrrp;
+pub(crate) use client_path::{file_facts, haproxy_counters};
 pub use cluster::alarm;
 pub use cluster::boot_faults as start;
 pub use cluster::capability;
@@ -56,9 +58,11 @@ pub use messaging::queue;
 pub use messaging::resource;
 pub(crate) use messaging::streams;
 pub(crate) use messaging::vhost;
+pub(crate) use messaging::{definitions, limits, links};
 pub use metrics::history;
 pub use metrics::totals;
 pub use metrics::trend;
+pub(crate) use metrics::{flow, thresholds};
 
 use balancer::BalancerReport;
 use broker::{BrokerReport, Listener, PolicyView};
@@ -68,14 +72,13 @@ use inventory::Inventory;
 use moment::Moment;
 use name::{HaproxyName, HostName, NodeName};
 use node::{Disagreement, NodeState};
-use observation::{
-    FailureKind, Observation, Payload, SourceFailure, SourceId, SourceKey, SourceKind,
-};
+use observation::{Observation, Payload, SourceId, SourceKey, SourceKind};
 pub use reading::ByHost;
 use reading::{NOT_ASKED, Reading};
 use shutdown::{NodeFiles, StopRecord};
 use source::Readings;
 use source::config_files::Replaced;
+pub use source_status::SourceStatus;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::ops::{Deref, DerefMut};
@@ -124,6 +127,12 @@ pub struct Model {
     pub refusals: BTreeMap<HostName, refusals::Refusals>,
     /// While an alarm lasts: each load balancer's count of aborted connections when it began.
     pub aborted_before_alarm: BTreeMap<HostName, u64>,
+    /// What the configuration files mean for clients.
+    file_facts: file_facts::FileFacts,
+    /// How each load balancer's counters rose in the last minutes.
+    pub(crate) counter_history: BTreeMap<HostName, haproxy_counters::CounterHistory>,
+    /// The definitions that a plan restores, or why they cannot be read.
+    pub(crate) saved_definitions: Option<Result<definitions::SavedDefinitions, String>>,
 }
 
 impl Deref for Model {
@@ -140,77 +149,12 @@ impl DerefMut for Model {
     }
 }
 
-/// The state of one source.
-#[derive(Debug, Clone, PartialEq)]
-pub struct SourceStatus {
-    /// The query, and the host that answered or was asked last.
-    pub source: SourceId,
-    /// When the last attempt ended.
-    pub attempted_at: Moment,
-    /// The last good answer.
-    pub answered_at: Option<Moment>,
-    /// How long the last attempt took.
-    pub took: Duration,
-    /// Failures since the last good answer.
-    pub failures: u32,
-    /// The last failure, if there was no good answer since.
-    pub failure: Option<SourceFailure>,
-    /// The start of the current streak of attempts with no sign of life; `None` if the last attempt
-    /// showed one.
-    pub silent_since: Option<Moment>,
-    /// The start of the current streak of accepted but unanswered attempts; `None` if the last attempt
-    /// was not one.
-    pub mute_since: Option<Moment>,
-}
-
 /// A program that accepts connections but does not answer for this long is hanging.
 pub const HUNG: Duration = Duration::from_secs(10);
 
 /// How old a reading of this kind may be and still count as current.
 pub fn freshness_limit(kind: SourceKind) -> Duration {
     kind.spec().fresh
-}
-
-impl SourceStatus {
-    fn new(source: SourceId, at: Moment) -> Self {
-        Self {
-            source,
-            attempted_at: at,
-            answered_at: None,
-            took: Duration::ZERO,
-            failures: 0,
-            failure: None,
-            silent_since: None,
-            mute_since: None,
-        }
-    }
-
-    fn note(&mut self, observation: &Observation) {
-        let Observation {
-            source, at, took, ..
-        } = observation;
-        if self.source != *source {
-            // A different host was asked, so the previous host's silence does not apply.
-            (self.silent_since, self.mute_since) = (None, None);
-            self.source = source.clone();
-        }
-        (self.attempted_at, self.took) = (*at, *took);
-        self.failure = observation.outcome.as_ref().err().cloned();
-        let kind = self.failure.as_ref().map(|failure| failure.kind);
-        let begun = at.earlier(*took);
-        self.silent_since = kind
-            .filter(|kind| kind.suggests_host_dead())
-            .map(|_| self.silent_since.unwrap_or(begun));
-        self.mute_since = kind
-            .filter(|kind| *kind == FailureKind::Mute)
-            .map(|_| self.mute_since.unwrap_or(begun));
-        if kind.is_some() {
-            self.failures = self.failures.saturating_add(1);
-        } else {
-            self.failures = 0;
-            self.answered_at = Some(*at);
-        }
-    }
 }
 
 impl Model {
@@ -298,6 +242,10 @@ impl Model {
             self.note_aborted(host, at);
         } else if kind == SourceKind::Logins {
             self.note_refusals(host, at);
+        } else if kind == SourceKind::HaproxyCounters {
+            self.note_counters(host, at);
+        } else if matches!(kind, SourceKind::ConfigFiles | SourceKind::Settings) {
+            self.note_files(host);
         }
     }
 

@@ -24,6 +24,7 @@ pub mod rights;
 mod rotation;
 pub mod spec;
 mod steps;
+pub(crate) mod summary;
 pub(crate) mod survey;
 pub mod target;
 mod unmanaged;
@@ -146,7 +147,7 @@ pub fn also_asks(action: &Action, known: &Model, now: Moment) -> Vec<SourceKind>
     // haproxy.cfg shows whether `lb-deploy` has added a socket.
     let steers = !matches!(
         action.spec().group,
-        Group::Queues | Group::Policies | Group::Replicas
+        Group::Queues | Group::Policies | Group::Definitions | Group::Replicas
     );
     let lacks_socket = known
         .inventory

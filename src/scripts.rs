@@ -60,6 +60,7 @@ table! {
         KEEPALIVED_STATE = "read/keepalived_state.sh",
         LOGS = "read/logs.sh",
         MACHINE = "read/machine.sh",
+        RUNNING_NODES = "read/running_nodes.sh",
         NODE_FILES = "read/node_files.sh",
         PACKAGES = "read/packages.sh",
         PEERS = "read/peers.sh",

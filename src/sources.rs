@@ -57,6 +57,12 @@ pub(crate) trait Source: Debug + Send + Sync {
     /// Polls once. Safe to cancel at any time.
     fn observe(&self) -> BoxFuture<'_, Observation>;
 
+    /// Does what is needed on this machine first, such as running a password command. That time does not count
+    /// against the other side.
+    fn prepare(&self) -> BoxFuture<'_, Result<(), SourceFailure>> {
+        std::future::ready(Ok(())).boxed()
+    }
+
     /// Whether the peer accepts connections at all, if that can be tested. This distinguishes a
     /// slow response from a dead host.
     fn accepts(&self) -> BoxFuture<'_, bool> {
@@ -95,6 +101,11 @@ pub(crate) trait AskOne: Debug + Send + Sync {
     /// The kind of query, and the host.
     fn source(&self) -> SourceId;
 
+    /// See `Source::prepare`.
+    fn fetch_password(&self) -> impl Future<Output = Result<(), SourceFailure>> + Send {
+        std::future::ready(Ok(()))
+    }
+
     /// Polls once. Safe to cancel at any time.
     fn ask(&self) -> impl Future<Output = Result<Payload, SourceFailure>> + Send;
 
@@ -113,6 +124,10 @@ pub(crate) trait AskOne: Debug + Send + Sync {
 }
 
 impl<S: AskOne> Source for S {
+    fn prepare(&self) -> BoxFuture<'_, Result<(), SourceFailure>> {
+        self.fetch_password().boxed()
+    }
+
     fn id(&self) -> SourceId {
         self.source()
     }

@@ -4,3 +4,4 @@
 pub mod haproxy;
 pub mod keepalived;
 pub mod rabbitmq;
+pub(crate) mod shell;

@@ -67,6 +67,8 @@ mod sources;
 mod spread;
 #[path = "findings/stories.rs"]
 mod stories;
+#[path = "findings/strain.rs"]
+mod strain;
 #[path = "findings/takeover.rs"]
 mod takeover;
 #[path = "findings/unseen_vip.rs"]

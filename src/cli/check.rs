@@ -219,7 +219,10 @@ impl Checked {
     /// `CRITICAL lab: the app on x is stopped (and 2 more)`.
     fn headline(&self) -> String {
         let status = word(self.worst()).to_uppercase();
-        let found = self.findings.iter().filter(|it| it.counts());
+        let found = self
+            .findings
+            .iter()
+            .filter(|it| it.counts() && !it.is_note());
         let found = found.map(|it| (it.severity, it.title.clone()));
         let past = self
             .past

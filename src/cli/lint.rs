@@ -15,6 +15,7 @@ use crate::model::subject::Subject;
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 use std::io::Read;
 
@@ -43,6 +44,37 @@ pub enum Format {
 }
 
 impl Linted {
+    /// The defects, worst first, each with the places on other hosts that have the same.
+    fn grouped(&self) -> Vec<(&Defect, Vec<String>)> {
+        let (mut groups, mut firsts): (Vec<(&Defect, Vec<String>)>, _) =
+            (Vec::new(), BTreeMap::new());
+        let mut seen: BTreeMap<_, usize> = BTreeMap::new();
+        for defect in &self.defects {
+            let path = defect.file.split_once(":/").map_or(
+                if defect.line == 0 { "" } else { &defect.file },
+                |(_, path)| path,
+            );
+            let same = (
+                defect.rule.id,
+                path,
+                &defect.words,
+                defect.accepted.is_some(),
+            );
+            let nth = seen
+                .entry((same, &defect.file))
+                .and_modify(|it| *it += 1)
+                .or_default();
+            let first = *firsts.entry((same, *nth)).or_insert(groups.len());
+            match groups.get_mut(first) {
+                Some((_, others)) if defect.line == 0 => others.push(defect.file.clone()),
+                Some((_, others)) => others.push(format!("{}:{}", defect.file, defect.line)),
+                None => groups.push((defect, Vec::new())),
+            }
+        }
+        groups.sort_by_key(|(it, _)| (it.accepted.is_some(), std::cmp::Reverse(it.rule.severity)));
+        groups
+    }
+
     fn say_unread(&self) {
         for why in self.unread.iter().chain(&self.hints) {
             say(format_args!("rmqtop: {why}"));
@@ -205,8 +237,11 @@ fn headline(defect: &Defect, out: &Out) -> String {
 }
 
 fn text(linted: &Linted, out: &Out) -> anyhow::Result<()> {
-    for defect in &linted.defects {
+    for (defect, others) in linted.grouped() {
         out.line(&headline(defect, out))?;
+        if !others.is_empty() {
+            out.line(&out.dim(format!("        the same at {}", others.join(", "))))?;
+        }
         if defect.accepted.is_some() || defect.line == 0 {
             continue;
         }

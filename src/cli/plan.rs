@@ -7,7 +7,9 @@ use crate::config::Cluster;
 use crate::engine::Engine;
 use crate::runbook::export::{self, Ways};
 use crate::runbook::plan::{Plan, Refusal};
+use crate::runbook::summary;
 use clap::{Args, ValueEnum};
+use std::io::IsTerminal;
 
 /// Options of `plan`.
 #[derive(Debug, Args)]
@@ -18,6 +20,9 @@ pub struct PlanArgs {
     /// Output format
     #[arg(long, global = true, value_enum, default_value_t = Format::Text)]
     pub format: Format,
+    /// Show every check, command and condition, as in a pipe.
+    #[arg(long, global = true)]
+    pub verbose: bool,
 }
 
 /// How to print a plan.
@@ -40,7 +45,27 @@ pub async fn run(cluster: &Cluster, args: &PlanArgs, out: &Out) -> anyhow::Resul
     announce(cluster);
     let planned = engine.plan_with(&action, args.runbook.consent()).await;
     engine.close();
-    print(&planned, cluster, args.format, out)
+    print_for_reader(&planned, cluster, args.format, args.verbose, out)
+}
+
+/// Like `print`, but short on a terminal.
+pub(super) fn print_for_reader(
+    planned: &Result<Plan, Refusal>,
+    cluster: &Cluster,
+    format: Format,
+    is_verbose: bool,
+    out: &Out,
+) -> anyhow::Result<u8> {
+    if is_verbose || format != Format::Text || !std::io::stdout().is_terminal() {
+        return print(planned, cluster, format, out);
+    }
+    out.line(
+        planned
+            .as_ref()
+            .map_or_else(summary::refusal, summary::plan)
+            .trim_end(),
+    )?;
+    Ok(if planned.is_ok() { 0 } else { outcome::REFUSED })
 }
 
 /// How an operator connects to the hosts of `cluster`.

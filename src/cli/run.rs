@@ -42,6 +42,9 @@ pub struct RunArgs {
     /// Output format; json, markdown and sh are for a plan that is not run
     #[arg(long, global = true, value_enum, default_value_t = OutputFormat::Text)]
     pub format: OutputFormat,
+    /// Show every check, command and condition, as in a pipe.
+    #[arg(long, global = true)]
+    pub verbose: bool,
 }
 
 /// How to print a plan, or a run.
@@ -112,7 +115,7 @@ pub async fn run(cluster: &Cluster, mode: &Mode, args: &RunArgs, out: &Out) -> a
     let engine = Engine::open(cluster);
     announce(cluster);
     let planned = engine.plan_with(&action, args.runbook.consent()).await;
-    show(&planned, cluster, args.format, execute, out)?;
+    show(&planned, cluster, args, execute, out)?;
     let Ok(plan) = planned else {
         engine.close();
         return Ok(outcome::REFUSED);
@@ -147,12 +150,14 @@ pub(super) fn not_begun(denied: &Denied, what: &str) -> u8 {
 fn show(
     planned: &Result<Plan, Refusal>,
     cluster: &Cluster,
-    format: OutputFormat,
+    args: &RunArgs,
     execute: Execute,
     out: &Out,
 ) -> anyhow::Result<()> {
-    match (format.of_plan(), planned) {
-        (Some(format), planned) => plan::print(planned, cluster, format, out).map(drop)?,
+    match (args.format.of_plan(), planned) {
+        (Some(format), planned) => {
+            plan::print_for_reader(planned, cluster, format, args.verbose, out)?;
+        }
         (None, Err(refusal)) => {
             let line = serde_json::json!({ "event": "refused", "refusal": refusal });
             out.line(&line.to_string())?;

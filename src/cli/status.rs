@@ -11,9 +11,11 @@ use crate::findings::{self, Finding};
 use crate::model::Model;
 use crate::model::balancer::{Backend, ServerRow};
 use crate::model::format::{age, bytes};
+use crate::model::haproxy_counters::Counters;
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::node::NodeState;
+use crate::model::observation::Observation;
 use crate::model::observation::{SourceId, SourceKey, SourceKind};
 use crate::model::partition::PARTITIONED;
 use crate::model::source::Demand;
@@ -24,6 +26,13 @@ use std::time::Duration;
 
 /// Delay before polling again when members disagree about a node.
 const SECOND_LOOK: Duration = Duration::from_secs(2);
+/// What the console polls rarely, and a single look must ask for too.
+const FOR_FINDINGS: [SourceKind; 4] = [
+    SourceKind::VirtualHosts,
+    SourceKind::Flow,
+    SourceKind::Links,
+    SourceKind::HaproxyCounters,
+];
 
 /// Options of `status`.
 #[derive(Debug, Args)]
@@ -109,9 +118,7 @@ async fn poll(engine: &Engine) -> Model {
     let unasked = Model::new(engine.cluster.inventory.clone());
     let due = needs::due(&unasked, crate::clock::now());
     let asked = |kind: SourceKind| {
-        kind.spec().demand == Demand::Always
-            || due.contains(&kind)
-            || kind == SourceKind::VirtualHosts
+        kind.spec().demand == Demand::Always || due.contains(&kind) || FOR_FINDINGS.contains(&kind)
     };
     let mut model = engine.survey(asked).await;
     let surveyed = crate::clock::now();
@@ -128,7 +135,8 @@ async fn poll(engine: &Engine) -> Model {
             || (kind == SourceKind::Depths && is_uncounted)
             || (kind == SourceKind::Adverts && is_split)
     };
-    for observation in engine.observe(also).await {
+    let (more, closer) = tokio::join!(engine.observe(also), look_closer(engine, &model, now));
+    for observation in more.into_iter().chain(closer) {
         model.apply(observation);
     }
     // The brokers' tools take seconds on a busy host, and must not leave the first answers stale.
@@ -184,7 +192,7 @@ fn table(model: &Model, found: &[Finding], now: Moment, out: &Out) -> Vec<String
     let layers = model.redundancy(now).into_iter();
     lines.extend(layers.map(|it| format!("  {:14}  {}", it.layer.words(), it.words)));
     lines.push(String::new());
-    if found.is_empty() {
+    if found.iter().all(Finding::is_note) {
         lines.push("nothing is wrong".to_owned());
     }
     lines.extend(found.iter().flat_map(|finding| words(finding, out)));
@@ -373,4 +381,32 @@ pub fn words(finding: &Finding, out: &Out) -> Vec<String> {
         lines.push(format!("         answer: {plan}"));
     }
     lines
+}
+
+/// The files of the hosts that answer, and HAProxy's counters once more if their rates may matter.
+async fn look_closer(engine: &Engine, model: &Model, now: Moment) -> Vec<Observation> {
+    let may_rise = |host: &HostName| {
+        model
+            .counters
+            .get(host)
+            .and_then(|it| it.last())
+            .is_some_and(Counters::may_rise_fast)
+    };
+    if model.counters.keys().any(may_rise) {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+    let has_front = model.inventory.balancers().next().is_some();
+    engine
+        .fleet
+        .survey_of(|source| {
+            let host = model
+                .inventory
+                .host(&source.host)
+                .filter(|it| has_front && model.service(&it.name, now).is_some());
+            (source.kind == SourceKind::HaproxyCounters && may_rise(&source.host))
+                || (source.kind == SourceKind::Settings && host.is_some_and(|it| it.node.is_some()))
+                || (source.kind == SourceKind::ConfigFiles
+                    && host.is_some_and(|it| it.balancer.is_some()))
+        })
+        .await
 }

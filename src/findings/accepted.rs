@@ -5,6 +5,8 @@ use super::{Finding, Severity};
 use crate::model::Model;
 use crate::model::inventory::Accepted;
 use crate::model::moment::Moment;
+use crate::model::text::Shown;
+use crate::model::words::some;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
@@ -58,4 +60,28 @@ pub fn accepts(
         Some(until) if until < today => Err(format!("it was accepted until {until}: {reason}")),
         _ => Ok(Some(reason.clone())),
     }
+}
+
+/// Sums up the findings of one rule in one, if more than a few count. Accepted ones stay, so
+/// that the sum does not bring them back.
+pub(super) fn capped(model: &Model, found: Vec<Finding>) -> Vec<Finding> {
+    const NAMED: usize = 5;
+    let is_accepted = |it: &Finding| {
+        model.inventory.accepted.iter().any(|known| {
+            known.id.eq_ignore_ascii_case(&it.id) && known.subject == Some(it.subject.name())
+        })
+    };
+    let (mut all, mut counting): (Vec<_>, Vec<_>) = found.into_iter().partition(is_accepted);
+    if counting.len() > NAMED {
+        let names = some(counting.iter().map(|it| Shown::new(&it.subject.name())));
+        let others = counting.len() - 1;
+        counting.truncate(1);
+        for first in &mut counting {
+            first.title = format!("{}; likewise {others} others", first.title);
+            first.subject = model.subject();
+            first.evidence.push(names.clone());
+        }
+    }
+    all.extend(counting);
+    all
 }

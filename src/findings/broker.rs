@@ -6,5 +6,7 @@ pub(super) mod logins;
 pub(super) mod member;
 pub(super) mod partition;
 pub(super) mod release;
+pub(super) mod renamed;
+pub(super) mod restart;
 pub(super) mod statistics;
 pub(super) mod vhost;

@@ -1,5 +1,4 @@
-//! Owns the order of findings: the worst cause first, each followed by its consequences. The
-//! severity of a consequence does not count.
+//! Owns the order of findings: the worst cause first, each followed by its consequences.
 
 use super::{Finding, Root, Severity};
 use crate::findings::broker::partition;
@@ -33,15 +32,17 @@ pub(super) fn fold(model: &Model, mut findings: Vec<Finding>, now: Moment) -> Ve
         let named = finding.consequence_of.take();
         let member = about.map(Subject::Node).filter(|_| is_of_server(finding));
         let member = member.or_else(|| named.as_ref().map(|root| root.subject.clone()));
-        let by_member = member
-            .map(|subject| ["N1", "N2", "N4", "N10"].map(|id| Root::new(id, subject.clone())));
+        let by_member = member.map(|subject| {
+            ["N13", "N1", "N2", "N4", "N10"].map(|id| Root::new(id, subject.clone()))
+        });
         let mut causes = by_partition
             .into_iter()
+            .chain(misconfiguration(finding, &roots))
             .chain(by_member.into_iter().flatten())
             .chain(named);
-        // Findings about unusable queues or clients that cannot connect are never folded into a
-        // less severe finding. A partition takes on their severity instead.
-        let least = if is_of_queues(finding) || is_of_ways(finding) {
+        // Clients that cannot connect are never folded into a less severe finding, which may only
+        // be a guess. A partition takes on their severity instead.
+        let least = if is_of_ways(finding) {
             finding.severity
         } else {
             Severity::Info
@@ -54,6 +55,16 @@ pub(super) fn fold(model: &Model, mut findings: Vec<Finding>, now: Moment) -> Ve
     }
     settle(&mut findings, apart.as_ref());
     in_order(findings, apart.as_ref())
+}
+
+/// The fault on a host that explains a finding whose own check cannot see it.
+fn misconfiguration(finding: &Finding, roots: &BTreeMap<Root, Severity>) -> Option<Root> {
+    let explains = |root: &&Root| match (root.id.as_str(), finding.id.as_str()) {
+        ("H7", "D19" | "D20" | "D25") | ("N13", "S6") => true,
+        ("N13", "N1") => root.subject == finding.subject,
+        _ => false,
+    };
+    roots.keys().find(explains).cloned()
 }
 
 fn root_of(finding: &Finding) -> Root {
@@ -70,7 +81,7 @@ fn is_of_queues(finding: &Finding) -> bool {
 
 /// Whether it may say that clients cannot connect on their path.
 fn is_of_ways(finding: &Finding) -> bool {
-    matches!(finding.id.as_str(), "D19" | "D20" | "S9" | "V3")
+    matches!(finding.id.as_str(), "D19" | "D20" | "D25" | "S9" | "V3")
 }
 
 /// Whether a partition explains the finding. Anything that crosses the partition may fail, but the
@@ -129,7 +140,9 @@ fn settle(findings: &mut [Finding], apart: Option<&Root>) {
             let first = (BTreeSet::new(), Severity::Info);
             let (ids, worst) = below.entry(root.clone()).or_insert(first);
             ids.insert(finding.id.clone());
-            *worst = finding.severity.max(*worst);
+            if apart == Some(root) || is_of_queues(finding) {
+                *worst = finding.severity.max(*worst);
+            }
         }
     }
     for finding in findings {
@@ -137,10 +150,8 @@ fn settle(findings: &mut [Finding], apart: Option<&Root>) {
             continue;
         };
         finding.consequences = ids.into_iter().collect();
-        // A partition is as severe as its effect on clients.
-        if apart == Some(&root_of(finding)) {
-            finding.severity = finding.severity.max(worst);
-        }
+        // A cause is as severe as its effect on queues, and a partition as any of its effects.
+        finding.severity = finding.severity.max(worst);
     }
 }
 
@@ -149,6 +160,9 @@ fn rank(finding: &Finding, apart: Option<&Root>) -> u8 {
     match finding.id.as_str() {
         _ if apart == Some(&root_of(finding)) => 0,
         "N5" => 1,
+        // What stops messages comes after what stops members and clients.
+        "D23" | "D24" | "H4" | "H6" | "N12" | "Q11" | "Q12" | "Q13" | "Q14" | "Q15" | "Q16"
+        | "S12" => 3,
         _ => 2,
     }
 }

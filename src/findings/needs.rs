@@ -20,6 +20,19 @@ pub fn due(model: &Model, now: Moment) -> Vec<SourceKind> {
     if model.inventory.thresholds.disk_free_percent.is_some() && is_due(SourceKind::Machine) {
         kinds.push(SourceKind::Machine);
     }
+    if is_due(SourceKind::RunningNodes)
+        && model.brokers.values().any(|it| it.failure().is_some())
+        && model
+            .nodes(now)
+            .iter()
+            .any(super::broker::renamed::is_suspect)
+    {
+        kinds.push(SourceKind::RunningNodes);
+    }
+    let files = [SourceKind::ConfigFiles, SourceKind::Settings];
+    if !model.header_mismatches(now).is_empty() {
+        kinds.extend(files.into_iter().filter(|kind| is_due(*kind)));
+    }
     // The tool would wait for a member that hangs.
     let all_answer = || model.views(now).count() == model.inventory.nodes().count();
     if is_due(SourceKind::Streams) && all_answer() && model.has_streams() {

@@ -54,8 +54,7 @@ pub(super) const CHECK: Check = Check {
             title: "a queue has been growing since its last consumer left",
             means: "Messages wait until a consumer connects again. If they fill the memory or the \
                 disk of a member, publishers are blocked everywhere.",
-            needs: "A list of queues with their consumers, and an rmqtop that keeps watching: \
-                `check` sees only one moment. With very many queues, the list omits consumers.",
+            needs: "The management API with statistics. With very many queues, the list omits consumers.",
             next: "See why the consumer does not come back: its application, its host, its user. \
                 The connections pane shows who is connected.",
             origin: "RabbitMQ documentation, Consumers.",

@@ -1,5 +1,6 @@
 //! What a change of membership leaves behind: Q9 (queues or streams have two replicas, although a member
-//! could hold a third) and Q10 (the stream coordinator counts on a member that does not run it).
+//! could hold a third), Q16 (they have one) and
+//! Q10 (the stream coordinator counts on a member that does not run it).
 
 use super::{Check, Explanation, Finding, Remedy, Severity};
 use crate::action::Runbook;
@@ -34,6 +35,14 @@ pub(super) const CHECK: Check = Check {
             next: "quorum-grow NODE gives the member its place back.",
             origin: "Seen on RabbitMQ 3.12 to 4.1 after a member was reset and joined again.",
         },
+        Explanation {
+            id: "Q16",
+            title: "quorum queues or streams have only one replica",
+            means: "They stop with its member, and are lost with its disk.",
+            needs: "The list of queues, and at least three members.",
+            next: "quorum-grow NODE gives a member its replicas; run it for two members.",
+            origin: "RabbitMQ documentation, Quorum Queues: controlling the initial replication factor.",
+        },
     ],
 };
 
@@ -62,24 +71,29 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         row.queue_type == Some(QueueType::Stream)
             && report.is_some_and(|it| it.has_spare_replica(&row.name))
     };
-    let pairs = model
-        .queue_rows(now)
-        .0
-        .iter()
-        .filter(|row| row.members.len() == 2 && row.online.len() == 2);
-    let thin = thin(pairs.filter(|row| !has_grown(row)), &members)
-        .into_iter()
-        .map(|(node, names)| {
+    let mut found: Vec<Finding> = lost.collect();
+    for (id, replicas, words) in [("Q9", 2, "two replicas"), ("Q16", 1, "one replica")] {
+        let has_them = |row: &&QueueRow| {
+            row.members.len() == replicas && row.online.len() == replicas && members.len() > 2
+        };
+        let rows = model
+            .queue_rows(now)
+            .0
+            .iter()
+            .filter(has_them)
+            .filter(|row| !has_grown(row));
+        found.extend(thin(rows, &members).into_iter().map(|(node, names)| {
             let title = format!(
-                "{} with only two replicas: none is on {node}",
+                "{} with only {words}: none is on {node}",
                 count(names.len(), "queue")
             );
-            finding("Q9", node, title).evidence([some(names)])
-        });
-    lost.chain(thin).collect()
+            finding(id, node, title).evidence([some(names)])
+        }));
+    }
+    found
 }
 
-/// The queues with two replicas, by the first member that has none of them.
+/// The replicated queues, by the first member that has none of their replicas.
 fn thin<'a>(
     pairs: impl Iterator<Item = &'a QueueRow>,
     members: &[&'a NodeName],

@@ -246,7 +246,10 @@ fn reason(
         if source.kind == SourceKind::NodeStatus && view.known.own_runs {
             return Reason::Known;
         }
-        if matches!(system, System::Api | System::Broker) && model.is_blank_member(node, now) {
+        if matches!(system, System::Api | System::Broker)
+            && (model.is_blank_member(node, now)
+                || super::broker::renamed::impostor(model, &view, now).is_some())
+        {
             return Reason::Finding(Root::member(node));
         }
         let silent = model.liveness(host, now) == Liveness::Silent;

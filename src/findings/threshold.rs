@@ -1,5 +1,7 @@
 //! Owns T1: a value has crossed a threshold that the operator configured.
 
+mod named;
+
 use super::{Check, Explanation, Finding, Severity};
 use crate::model::Model;
 use crate::model::broker::QueueRow;
@@ -31,7 +33,7 @@ pub(super) const CHECK: Check = Check {
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let limits = &model.inventory.thresholds;
-    let mut found = Vec::new();
+    let mut found = named::check(model, now);
     found.extend(
         limits
             .queue_messages
@@ -69,6 +71,11 @@ fn queues(model: &Model, most: u64, now: Moment) -> Option<Finding> {
     let (rows, _) = model.queue_rows(now);
     let messages = |row: &QueueRow| row.figures().messages.unwrap_or(0);
     let mut deep: Vec<&QueueRow> = rows.iter().filter(|row| messages(row) > most).collect();
+    let own = &model.inventory.thresholds.queues;
+    deep.retain(|row| {
+        !own.iter()
+            .any(|it| it.messages.is_some() && it.applies_to(&row.vhost, &row.name))
+    });
     if deep.is_empty() {
         return None;
     }

@@ -2,7 +2,10 @@
 //! paste. They are built from names and policies alone, and never hold a password.
 
 use super::Argv;
+use crate::model::definitions::Defined;
 use crate::model::inventory::{ApiEntry, HostEntry};
+use crate::model::limits::LimitOwner;
+use crate::model::name::NodeName;
 use crate::model::name::{QueueName, VhostName};
 use crate::model::policy::{PolicyName, PolicyRule};
 use crate::model::queue::Condition;
@@ -95,6 +98,27 @@ pub enum ApiCall {
         /// Its name.
         queue: QueueName,
     },
+    /// Starts a virtual host on a member.
+    StartVhost { vhost: VhostName, node: NodeName },
+    /// Restarts a dynamic shovel.
+    RestartShovel { vhost: VhostName, name: Shown },
+    /// Restarts a federation link, by the id that its member gave it.
+    RestartLink {
+        vhost: VhostName,
+        id: Shown,
+        node: NodeName,
+    },
+    /// Sets or clears `max-connections`.
+    LimitConnections {
+        owner: LimitOwner,
+        limit: Option<u64>,
+    },
+    /// Imports some objects of an export. They are read when it is sent, so that no secret enters a plan.
+    Import {
+        file: String,
+        digest: String,
+        only: Vec<Defined>,
+    },
 }
 
 /// An HTTP method.
@@ -114,9 +138,14 @@ impl ApiCall {
     pub fn tags(&self) -> &'static [&'static str] {
         match self {
             Self::SetPolicy { .. } | Self::ClearPolicy { .. } => POLICYMAKERS,
-            Self::CloseConnection { .. } | Self::CloseUser { .. } | Self::SyncQueue { .. } => {
-                ADMINISTRATORS
-            }
+            Self::CloseConnection { .. }
+            | Self::CloseUser { .. }
+            | Self::SyncQueue { .. }
+            | Self::StartVhost { .. }
+            | Self::RestartShovel { .. }
+            | Self::RestartLink { .. }
+            | Self::LimitConnections { .. }
+            | Self::Import { .. } => ADMINISTRATORS,
             Self::PurgeQueue { .. } | Self::DeleteQueue { .. } => &[],
         }
     }
@@ -124,13 +153,16 @@ impl ApiCall {
     /// The method.
     pub fn method(&self) -> Method {
         match self {
-            Self::SetPolicy { .. } => Method::Put,
+            Self::SetPolicy { .. } | Self::LimitConnections { limit: Some(_), .. } => Method::Put,
             Self::ClearPolicy { .. }
             | Self::PurgeQueue { .. }
             | Self::DeleteQueue { .. }
             | Self::CloseConnection { .. }
-            | Self::CloseUser { .. } => Method::Delete,
-            Self::SyncQueue { .. } => Method::Post,
+            | Self::CloseUser { .. }
+            | Self::RestartShovel { .. }
+            | Self::RestartLink { .. }
+            | Self::LimitConnections { limit: None, .. } => Method::Delete,
+            Self::SyncQueue { .. } | Self::StartVhost { .. } | Self::Import { .. } => Method::Post,
         }
     }
 
@@ -140,6 +172,25 @@ impl ApiCall {
             |vhost: &VhostName, raw: &str| format!("{}/{}", encoded(vhost.0.raw()), encoded(raw));
         match self {
             Self::SetPolicy { rule } => format!("policies/{}", at(&rule.vhost, rule.name.raw())),
+            Self::StartVhost { vhost, node } => {
+                format!("vhosts/{}/start/{node}", encoded(vhost.0.raw()))
+            }
+            Self::RestartShovel { vhost, name } => {
+                format!("shovels/vhost/{}/restart", at(vhost, name.raw()))
+            }
+            Self::RestartLink { vhost, id, node } => format!(
+                "federation-links/vhost/{}/{node}/restart",
+                at(vhost, id.raw())
+            ),
+            Self::LimitConnections { owner, .. } => match owner {
+                LimitOwner::Vhost(vhost) => {
+                    format!("vhost-limits/{}", at(vhost, "max-connections"))
+                }
+                LimitOwner::User(user) => {
+                    format!("user-limits/{}/max-connections", encoded(user.raw()))
+                }
+            },
+            Self::Import { .. } => "definitions".to_owned(),
             Self::ClearPolicy { vhost, name } => format!("policies/{}", at(vhost, name.raw())),
             Self::CloseConnection { name, .. } => format!("connections/{}", encoded(name.raw())),
             Self::CloseUser { user, .. } => {
@@ -174,7 +225,12 @@ impl ApiCall {
             | Self::PurgeQueue { .. }
             | Self::DeleteQueue { .. }
             | Self::CloseConnection { .. }
-            | Self::CloseUser { .. } => return None,
+            | Self::CloseUser { .. }
+            | Self::RestartShovel { .. }
+            | Self::RestartLink { .. } => return None,
+            Self::Import { file, .. } => return Some(format!("@{file}")),
+            Self::StartVhost { .. } => json!({}),
+            Self::LimitConnections { limit, .. } => json!({ "value": (*limit)? }),
             Self::SyncQueue { .. } => json!({ "action": "sync" }),
         };
         Some(body.to_string())

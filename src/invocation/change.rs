@@ -232,6 +232,15 @@ impl Change {
         if let Self::Messages { call, .. } = self {
             return Some(call.by_hand());
         }
+        if let Self::Api {
+            call: ApiCall::Import { .. },
+            ..
+        } = self
+        {
+            return Some(
+                "rmqtop sends only what the plan names. By hand: remove the rest from a copy of the file",
+            );
+        }
         if matches!(self, Self::MakeUser { .. }) {
             return Some(
                 "rmqtop gives it the password of your configuration on standard input. By hand: \

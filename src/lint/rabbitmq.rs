@@ -8,6 +8,7 @@ use super::rules::{
 use super::{Defect, Known, Source};
 use crate::findings::Severity;
 use crate::model::broker::MetadataStore;
+use crate::syntax::haproxy::proxy::Proxy;
 use crate::syntax::haproxy::{Line, Section};
 use crate::syntax::rabbitmq::{HIDDEN, Setting, read};
 use std::collections::BTreeMap;
@@ -302,23 +303,17 @@ fn greeting(proxy: &Source, sections: &[Section], members: &[Member<'_>]) -> Opt
     if !members.iter().all(is_clear) {
         return None;
     }
-    let sends = |line: &Line| {
-        let mut words = line.words.iter();
-        words.any(|word| word.text.starts_with("send-proxy"))
-    };
-    // Skip the check if any `default-server` sends the header, whichever servers inherit it.
-    let mut usual = sections.iter().flat_map(|it| it.all("default-server"));
-    if usual.any(sends) {
-        return None;
-    }
+
     let is_amqp = |line: &&Line| {
         let address = line.word(2).unwrap_or_default();
         [":5672", ":5671"]
             .iter()
             .any(|port| address.ends_with(port))
     };
-    let mut servers = sections.iter().flat_map(|it| it.all("server"));
-    let server = servers.find(|line| is_amqp(line) && sends(line) != expected)?;
+    let server = Proxy::all(sections).iter().find_map(|it| {
+        it.servers()
+            .find(|line| is_amqp(line) && it.sends_proxy_header(line) != expected)
+    })?;
     let words = if expected {
         "the brokers expect the PROXY protocol, and refuse every client that comes through this server"
     } else {

@@ -2,6 +2,8 @@
 
 pub mod canary;
 pub mod certificate;
+pub(crate) mod file_facts;
+pub(crate) mod haproxy_counters;
 pub mod haproxy_state;
 pub mod haproxy_stats;
 pub mod reachability;

@@ -4,6 +4,7 @@
 use super::front::Front;
 use super::log::Program;
 use super::name::{HostName, NodeName, ServiceName};
+use super::thresholds::{ExchangeThresholds, QueueThresholds};
 pub(crate) use crate::model::installation::Installation;
 use jiff::civil::Date;
 use serde::Deserialize;
@@ -55,6 +56,12 @@ pub struct Thresholds {
     pub age_s: Option<u64>,
     /// The percentage by which a member may exceed an even share of the connections.
     pub skew: Option<u64>,
+    /// Thresholds for the queues that a pattern names.
+    #[serde(default)]
+    pub queues: Vec<QueueThresholds>,
+    /// Thresholds for the exchanges that a pattern names.
+    #[serde(default)]
+    pub exchanges: Vec<ExchangeThresholds>,
 }
 
 /// A finding that the operator knows and accepts.

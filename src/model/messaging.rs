@@ -1,6 +1,9 @@
 //! What the brokers hold: virtual hosts, queues, messages, policies and connections.
 
 pub mod connections;
+pub(crate) mod definitions;
+pub(crate) mod limits;
+pub(crate) mod links;
 pub mod message;
 pub(crate) mod message_loss;
 pub mod policy;

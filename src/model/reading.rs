@@ -142,6 +142,12 @@ impl<T> Reading<T> {
             .flatten()
     }
 
+    /// The current answer of this kind of source, or why there is none.
+    pub(crate) fn known(&self, kind: super::source::SourceKind, now: Moment) -> Result<&T, String> {
+        self.current(now, kind.spec().fresh)
+            .ok_or_else(|| self.absence(now))
+    }
+
     /// How far this reading can be trusted.
     pub fn freshness(&self, now: Moment, limit: Duration) -> Freshness {
         match (&self.value, self.failures) {

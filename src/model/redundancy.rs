@@ -10,6 +10,7 @@ use super::reach::{Reach, Without};
 use super::vip::VipVerdict;
 use super::vip::takeover::{Failing, Takeover};
 use super::words::count;
+use crate::model::file_facts::CheckScript;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -102,6 +103,9 @@ impl Model {
             .collect();
         let open = all.iter().filter(|it| matches!(it, Reach::Open(_))).count();
         let is_known = !all.iter().any(|it| matches!(it, Reach::Unknown(_)));
+        if let Some(why) = self.unclear_takeover(now).filter(|_| open > 1) {
+            return Some(Redundancy::new(Layer::LoadBalancers, None, 1, &why));
+        }
         let why = format!("{open} of {} can serve clients", all.len());
         let (open, why) = match self.stuck_vip(now).filter(|_| open > 1) {
             Some(stuck) => (1, stuck),
@@ -109,6 +113,20 @@ impl Model {
         };
         let layer = Redundancy::new(Layer::LoadBalancers, is_known.then_some(open), 1, &why);
         (!all.is_empty()).then_some(layer)
+    }
+
+    fn unclear_takeover(&self, now: Moment) -> Option<String> {
+        self.vips(now).into_iter().find_map(|vip| {
+            let holder = vip
+                .holders
+                .first()
+                .filter(|it| self.check_script(it) == Some(CheckScript::NotUnderstood))?;
+            let Takeover::Unknown(why) = self.takeover(holder, vip.address, Failing::Haproxy, now)
+            else {
+                return None;
+            };
+            Some(why)
+        })
     }
 
     /// A second load balancer is of no use if the VIP does not follow: says so, if that is the case.

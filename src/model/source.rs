@@ -11,6 +11,7 @@ pub mod logs;
 pub mod machine;
 pub mod packages;
 mod readings;
+mod running_nodes;
 pub mod settings;
 mod spec;
 mod usual;
@@ -41,6 +42,12 @@ use super::sudo::Sudoer;
 use super::text::Shown;
 use super::vhost::VhostReport;
 use super::vrrp::VrrpReport;
+use crate::model::definitions::Definitions;
+use crate::model::flow::FlowReport;
+use crate::model::haproxy_counters::Counters;
+use crate::model::limits::LimitReport;
+use crate::model::links::LinkReport;
+use crate::model::name::NodeName;
 use adverts::Advert;
 use config_check::ConfigCheck;
 use config_files::ConfigFiles;
@@ -167,6 +174,18 @@ pub enum Payload {
     Vhost(VhostReport),
     /// The replicas of streams and the members of their coordinator, by `rabbitmqctl` over SSH.
     Streams(StreamReport),
+    /// The brokers' samples of the last minutes: queues, rates, churn and disks.
+    Flow(Box<FlowReport>),
+    /// Shovels and federation links.
+    Links(LinkReport),
+    /// The connection limits of virtual hosts and users.
+    Limits(LimitReport),
+    /// The cluster's definitions, without their secrets.
+    Definitions(Definitions),
+    /// HAProxy's counts of errors and failed checks.
+    HaproxyCounters(Counters),
+    /// The names of the nodes that really run on a host, over SSH.
+    RunningNodes(Vec<NodeName>),
 }
 
 /// Every source; add new ones here.
@@ -400,6 +419,38 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
     SourceSpec {
         kind: SourceKind::Streams, demand: Demand::Looking, interval: secs(120), limit: secs(15), fresh: secs(240), silence: None,
         keep: |known, seen| seen.keep(&mut known.streams, Payload::try_as_streams),
+        ..SSH
+    },
+    SourceSpec {
+        kind: SourceKind::Flow, demand: Demand::Watchers, interval: secs(30), fresh: secs(180),
+        keep: |known, seen| seen.keep(&mut known.flow, Payload::try_as_flow),
+        ..CLIENTS
+    },
+    SourceSpec {
+        kind: SourceKind::Links, demand: Demand::Watchers, interval: secs(30), fresh: secs(90), silence: None,
+        keep: |known, seen| seen.keep(&mut known.links, Payload::try_as_links),
+        ..CLUSTER
+    },
+    SourceSpec {
+        kind: SourceKind::Limits, demand: Demand::Runbooks, silence: None,
+        keep: |known, seen| seen.keep(&mut known.limits, Payload::try_as_limits),
+        ..CLUSTER
+    },
+    SourceSpec {
+        kind: SourceKind::Definitions, demand: Demand::Runbooks,
+        keep: |known, seen| seen.keep(&mut known.definitions, Payload::try_as_definitions),
+        ..CLIENTS
+    },
+    SourceSpec {
+        kind: SourceKind::HaproxyCounters, scope: Scope::Balancer, demand: Demand::Watchers,
+        resting: Some(secs(30)), fresh: secs(75),
+        keep: |known, seen| seen.keep(&mut known.counters, Payload::try_as_haproxy_counters),
+        ..NODE
+    },
+    SourceSpec {
+        kind: SourceKind::RunningNodes, demand: Demand::Looking, cost: Cost::Little, silence: None,
+        script: Some(running_nodes::SCRIPT),
+        keep: |known, seen| seen.keep(&mut known.running_nodes, Payload::try_as_running_nodes),
         ..SSH
     },
 ];

@@ -10,6 +10,7 @@ use crate::config::Management;
 use crate::config::secret::SecretSource;
 use crate::guard::Permit;
 use crate::invocation::api::{ApiAddress, ApiCall, Method};
+use crate::model::definitions;
 use crate::model::observation::FailureKind;
 use crate::model::text::Shown;
 use reqwest::{Client, RequestBuilder};
@@ -91,7 +92,17 @@ impl Writer {
                 return CommandOutcome::NotSent(self.error(FailureKind::Secret, words));
             }
         };
-        let request = self.request(&client, &password, call);
+        let mut request = self.request(&client, &password, call);
+        if let ApiCall::Import { file, digest, only } = call {
+            match excerpt(file, digest, only) {
+                Ok(body) => request = request.body(body),
+                Err(why) => {
+                    return CommandOutcome::NotSent(
+                        self.error(FailureKind::Local, format!("{file}: {why}")),
+                    );
+                }
+            }
+        }
         match timeout_at(deadline, self.exchange(request, limit)).await {
             Ok(outcome) => outcome,
             Err(_elapsed) => CommandOutcome::TimedOut,
@@ -198,6 +209,15 @@ fn reason(body: &str) -> Option<Shown> {
     let line: Vec<&str> = words.split_whitespace().collect();
     let line: String = line.join(" ").chars().take(REASON_LIMIT).collect();
     Some(Shown::new(&line))
+}
+
+/// The planned part of a saved export.
+fn excerpt(file: &str, digest: &str, only: &[definitions::Defined]) -> Result<String, String> {
+    let text = std::fs::read_to_string(file).map_err(|error| error.to_string())?;
+    if definitions::digest(&text) != digest {
+        return Err("it has changed since the plan was made".to_owned());
+    }
+    definitions::excerpt(&text, only).map_err(|error| error.to_string())
 }
 
 #[cfg(test)]

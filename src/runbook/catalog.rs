@@ -1,10 +1,11 @@
-//! Every runbook, in four families, and the table that leads from an action to its planner. The rest of
+//! Every runbook, by family, and the table that leads from an action to its planner. The rest of
 //! `runbook` is the machinery that they share, and imports none of them.
 
 mod cluster;
 mod front;
 mod node;
 mod queue;
+mod vhost;
 
 use super::loss::Consent;
 use super::plan::{Plan, Refusal};
@@ -22,6 +23,7 @@ use node::{alarm_relief, cookie_align, join, leave, node_type, start_stop, wipe}
 use queue::{
     connection_close, mirror, policy, purge_delete, queue_look, queue_move, queue_replay, replicas,
 };
+use vhost::{connection_limit, definitions_restore, link_restart, vhost_start};
 
 /// Generates `Runbook::spec` and `planner` from lines of `Action { fields }: its row, its planner;`.
 macro_rules! runbooks {
@@ -105,4 +107,9 @@ runbooks! { asked, consent;
         upgrade_advice::plan(asked.anywhere()?, *to);
     CookieAlign { nodes }: cookie_align::COOKIE_ALIGN, cookie_align::plan(asked, nodes);
     Bootstrap { packages }: bootstrap::BOOTSTRAP, bootstrap::plan(asked, *packages);
+    VhostStart { vhost, on }: vhost_start::START, vhost_start::plan(asked.anywhere()?, vhost, on.as_ref());
+    LinkRestart { name, vhost }: link_restart::RESTART, link_restart::plan(asked.anywhere()?, vhost, name);
+    ConnectionLimit { limit, owner }: connection_limit::LIMIT, connection_limit::plan(asked.anywhere()?, owner, limit);
+    DefinitionsRestore { from }: definitions_restore::RESTORE,
+        definitions_restore::plan(asked.anywhere()?, from, consent);
 }

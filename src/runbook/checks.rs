@@ -223,6 +223,8 @@ checks! {
     FIREWALLS "P86" Forbids "the firewalls let the cluster's traffic in" => by_runbook;
     CLOCKS "P85" Warns "the hosts' clocks agree" => by_runbook;
     LIMIT_SAFE "P68" Forbids "the new limit clears the alarm and leaves a reserve" => by_runbook;
+    /// The broker reserves these requests for the tag `administrator`.
+    MAY_ADMINISTER "P98" Forbids "the user is an administrator" => |target| rule::rights(target, ADMINISTRATORS);
 }
 
 /// P1 if every member is changed.

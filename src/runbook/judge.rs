@@ -24,3 +24,4 @@ pub(super) mod queue;
 pub(super) mod queues;
 pub(super) mod rule;
 pub(super) mod streams;
+pub(super) mod vhost;

@@ -5,28 +5,33 @@
 //! A question that is also asked before a plan is offered has its row in `checks`, with the same
 //! judge and the same wording.
 
+mod arguments;
 mod needs;
 mod table;
 
+pub use arguments::{BalancerServer, MaintenanceWord};
 pub use needs::Needs;
 
 use super::answer::{Answer, unknown};
 use super::checks::{ALARMS, BALANCERS, COOKIE, PUBLISHING, QUORUM};
 use super::judge::balancers::Admission;
+use super::judge::vhost;
 use super::judge::{
     alarms, balancers, boot, canary, clients, cluster, config, disk, fate, front, members, network,
     packages, policy, power, queue, queues, streams,
 };
 use crate::invocation::Growth;
-use crate::invocation::haproxy::{ServerState, SetServer};
+use crate::invocation::haproxy::ServerState;
 use crate::model::Model;
 use crate::model::alarm::Resource;
 use crate::model::broker::NodeType;
+use crate::model::definitions::Defined;
 use crate::model::firewall::Opening;
 use crate::model::front::Front;
+use crate::model::limits::LimitOwner;
 use crate::model::moment::Moment;
 use crate::model::name::{
-    ClusterName, DataPath, Digest, HaproxyName, HostName, NodeName, QueueName, Stamp, VhostName,
+    ClusterName, DataPath, Digest, HostName, NodeName, QueueName, Stamp, VhostName,
 };
 use crate::model::node::NodeState;
 use crate::model::observation::SourceKind;
@@ -377,6 +382,18 @@ questions! { model, now;
         ("{} exists, and nothing is at {dir}", dir.aside(stamp))
         about [node], needs &[SourceKind::Data],
         disk::data_aside(disk::data(model, node, now)?, node, dir, stamp);
+    VhostRuns as vhost_runs { vhost: VhostName, node: NodeName }
+        ("{node} reports that the vhost {vhost} runs there")
+        about [], needs &[SourceKind::VirtualHosts], vhost::runs(model, vhost, node, now)?;
+    LinkRuns as link_runs { vhost: VhostName, name: Shown, serves: Option<Shown>, before: Option<Shown> }
+        ("{name} of vhost {vhost} has started anew, and runs")
+        about [], needs &[SourceKind::Links], vhost::link_runs(&model.links_named(vhost, name, now)?, serves.as_ref(), before.as_ref());
+    LimitIs as limit_is { owner: LimitOwner, limit: Option<u64> }
+        ("{}", vhost::limit_words(owner, *limit))
+        about [], needs &[SourceKind::Limits], vhost::limit_is(model, owner, *limit, now)?;
+    AllDefined as all_defined { objects: Vec<Defined> }
+        ("the cluster exports {} as saved", count(objects.len(), "definition"))
+        about [], needs &[SourceKind::Definitions], vhost::defined(model, objects, now)?;
 }
 
 impl Question {
@@ -409,59 +426,5 @@ fn still_running(members: &[NodeName]) -> String {
         "no other member was running".to_owned()
     } else {
         format!("still running: {}", and(members))
-    }
-}
-
-/// A server on one load balancer, by its names there.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct BalancerServer {
-    /// On which host.
-    pub on: HostName,
-    /// The proxy it belongs to.
-    pub backend: HaproxyName,
-    /// Its name.
-    pub server: HaproxyName,
-}
-
-impl BalancerServer {
-    /// The server that a command changes.
-    pub(super) fn of(on: &HostName, set: &SetServer) -> Self {
-        Self {
-            on: on.clone(),
-            backend: set.backend.clone(),
-            server: set.server.clone(),
-        }
-    }
-}
-
-impl fmt::Display for BalancerServer {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.backend.as_str(), self.server.as_str())
-    }
-}
-
-/// Which interface reports maintenance mode.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum MaintenanceWord {
-    /// The management API of any member (from 3.11.19 and 3.12.1 on).
-    Api,
-    /// `rabbitmqctl cluster_status`, on another member if one answers.
-    Status,
-}
-
-impl MaintenanceWord {
-    fn who(self) -> &'static str {
-        match self {
-            Self::Api => "the management API",
-            Self::Status => "`rabbitmqctl cluster_status`",
-        }
-    }
-
-    fn needs(self) -> &'static [SourceKind] {
-        match self {
-            Self::Api => MANAGEMENT,
-            Self::Status => &[SourceKind::Management, SourceKind::NodeStatus],
-        }
     }
 }

@@ -38,7 +38,7 @@ fn lacks_tag(action: &Action, model: &Model) -> Option<String> {
     // The other families need their tags only for some steps.
     let mut needs = tags(spec.group)
         .iter()
-        .filter(|_| spec.group == Group::Policies);
+        .filter(|_| matches!(spec.group, Group::Policies | Group::Definitions));
     let (_, tags) = needs.find(|(of, _)| of.iter().any(|it| it.spec() == spec))?;
     let lacks = || format!("the user {} lacks the tag {}", user.name, tags.join(" or "));
     (!user.has_any(tags)).then(lacks)
@@ -77,6 +77,18 @@ pub fn tags(group: Group) -> &'static [(&'static [Runbook], &'static [&'static s
         ],
         // Mirrors synchronise before the next member stops.
         Group::Cluster => &[(&[Runbook::RollingRestart], ADMINISTRATORS)],
+        Group::Definitions => &[
+            (
+                &[
+                    Runbook::VhostStart,
+                    Runbook::LinkRestart,
+                    Runbook::ConnectionLimit,
+                    Runbook::DefinitionsRestore,
+                ],
+                ADMINISTRATORS,
+            ),
+            (&[Runbook::DefinitionsRestore], POLICYMAKERS),
+        ],
         Group::Clients => &[(&[Runbook::ConnectionClose], ADMINISTRATORS)],
         Group::Membership => &[(
             &[Runbook::Join, Runbook::Rejoin, Runbook::NodeType],
@@ -159,6 +171,7 @@ fn changes(group: Group, host: &HostEntry) -> Vec<Change> {
             | Group::Replicas
             | Group::Queues
             | Group::Policies
+            | Group::Definitions
             | Group::Clients
             | Group::Alarms => Vec::new(),
         };
@@ -186,7 +199,7 @@ fn changes(group: Group, host: &HostEntry) -> Vec<Change> {
         Group::Front => vec![ctl(), service()],
         Group::Service => vec![service(), upgrade()],
         Group::Replicas => vec![ctl(), queues()],
-        Group::Queues | Group::Policies | Group::Clients => Vec::new(),
+        Group::Queues | Group::Policies | Group::Definitions | Group::Clients => Vec::new(),
         Group::Cluster => {
             let plugins = Change::EnableApi {
                 node: node(),

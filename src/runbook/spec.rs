@@ -115,6 +115,8 @@ pub enum Group {
     Alarms,
     /// The load balancers and VIPs in front of the brokers.
     Front,
+    /// Virtual hosts, links, limits and definitions.
+    Definitions,
 }
 
 impl Group {
@@ -129,6 +131,7 @@ impl Group {
             Self::Policies => "Policies and mirrors",
             Self::Clients => "Clients",
             Self::Alarms => "Alarms",
+            Self::Definitions => "Virtual hosts, links and definitions",
             Self::Front => "Load balancers and VIP",
             Self::Cluster => "The whole cluster",
         }

@@ -3,10 +3,12 @@
 //! body. `queues` builds the queue rows, `clients` the connection and channel rows, and `json` the
 //! rest.
 
+mod admin;
 mod clients;
 mod json;
 mod listed;
 pub(super) mod queues;
+mod samples;
 
 use super::world::{Refused, World};
 use crate::model::name::VhostName;
@@ -119,6 +121,9 @@ pub(super) fn answer(world: &mut World, at: usize, request: Request<'_>) -> Answ
     }
     let path: Vec<String> = request.path.split('/').map(decoded).collect();
     let path: Vec<&str> = path.iter().map(String::as_str).collect();
+    if let Some(answer) = admin::answer(world, request.method, &path, request.body) {
+        return answer;
+    }
     match (request.method, path.as_slice()) {
         ("GET", path) => get(world, at, path, request.query),
         ("PUT", ["policies", vhost, name]) => put_policy(world, vhost, name, request.body),
@@ -175,6 +180,9 @@ fn get(world: &World, at: usize, path: &[&str], query: &str) -> Answer {
         ["whoami"] => Answer::of(&json::whoami()),
         ["version"] if release.has_version_alone() => Answer::of(&json!(release.version())),
         ["cluster-name"] => Answer::of(&json!({ "name": world.name() })),
+        ["overview"] if query.contains("lengths_age=") => {
+            Answer::of(&samples::added(json::overview(world, at, Stats::On), query))
+        }
         ["overview"] => Answer::of(&asked.only(json::overview(world, at, asked.stats))),
         ["nodes"] => Answer::of(
             &json::nodes(world, at)
@@ -214,7 +222,7 @@ fn get(world: &World, at: usize, path: &[&str], query: &str) -> Answer {
         ["permissions"] => Answer::of(&listed::permissions().into()),
         ["consumers"] => listed::consumers(world, |_| true),
         ["definitions"] => Answer::of(&listed::definitions(world)),
-        ["vhost-limits" | "operator-policies"] => Answer::of(&json!([])),
+        ["operator-policies"] => Answer::of(&json!([])),
         ["connections"] => Answer::of(&asked.page(match asked.stats {
             Stats::On => clients::connections(world),
             Stats::Off => clients::tracked(world),

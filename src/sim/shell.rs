@@ -75,7 +75,7 @@ pub(super) fn answer(world: &World, at: usize, read: &Read) -> Said {
 type Script = fn(&World, usize, &ScriptCall) -> String;
 
 /// The SSH script sources that the demo supports.
-const SCRIPTS: [(SourceKind, Script); 8] = [
+const SCRIPTS: [(SourceKind, Script); 9] = [
     (SourceKind::Firewall, |_, _, _| "end\n".to_owned()),
     (SourceKind::NodeFiles, |world, at, _| disc::files(world, at)),
     (SourceKind::Cookie, |world, at, call| {
@@ -89,6 +89,7 @@ const SCRIPTS: [(SourceKind, Script); 8] = [
         front::config_files(world, at)
     }),
     // Simulated brokers and kernels use their default settings.
+    (SourceKind::RunningNodes, |_, _, _| "end\n".to_owned()),
     (SourceKind::Settings, |_, _, _| "end\n".to_owned()),
     (SourceKind::Logs, |world, at, call| {
         logs::since(world, at, &call.place)

@@ -14,6 +14,7 @@ mod front;
 mod letters;
 mod log;
 mod look;
+mod population;
 mod queue;
 mod release;
 mod removal;
@@ -40,7 +41,6 @@ use crate::model::policy::PolicyRule;
 use chance::Chance;
 use jiff::Timestamp;
 use log::LogBook;
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Duration;
@@ -148,6 +148,10 @@ pub struct World {
     book: LogBook,
     /// The hosts' wall-clock time at the start of the simulation.
     clock: Timestamp,
+    /// `max-connections` by kind (`vhost` or `user`) and name.
+    pub(super) limits: BTreeMap<(String, String), u64>,
+    /// How often the federation link was restarted.
+    pub(super) link_restarts: u64,
 }
 
 impl World {
@@ -184,6 +188,8 @@ impl World {
             unserved: Duration::ZERO,
             book: LogBook::default(),
             clock: CLOCK,
+            limits: BTreeMap::new(),
+            link_restarts: 0,
         };
         world.policies = look::first_policies(release);
         world.declare(size.queues);
@@ -206,76 +212,6 @@ impl World {
         begun
             .and_then(|boot| boot.checked_add(since_boot))
             .unwrap_or(self.clock)
-    }
-
-    /// Declares queues until there are this many, with synchronised mirrors.
-    pub fn declare(&mut self, count: usize) {
-        let known = self.queues.len();
-        self.queues.reserve_exact(count.saturating_sub(known));
-        for n in known..count {
-            let queue = self.first_queue(self.gone + n);
-            self.queues.push(queue);
-        }
-        look::judge(
-            self.queues.iter_mut().skip(known),
-            &self.policies,
-            self.release,
-        );
-        self.mirror_queues();
-        for queue in self.queues.iter_mut().skip(known) {
-            queue.synced = queue.replicas;
-        }
-        self.stir();
-    }
-
-    /// The `n`-th initial queue: mostly quorum queues, some with a single copy.
-    fn first_queue(&mut self, n: usize) -> Queue {
-        const TOPICS: [&str; 8] = [
-            "orders.new",
-            "orders.paid",
-            "mail",
-            "stock",
-            "invoices",
-            "audit",
-            "mail.dead",
-            "carts",
-        ];
-        let members = self.hosts.len();
-        let topic = TOPICS.get(n % TOPICS.len()).copied().unwrap_or("q");
-        let name = match n / TOPICS.len() {
-            0 => Cow::Borrowed(topic),
-            more => Cow::Owned(format!("{topic}.{more}")),
-        };
-        let leader = n % members;
-        let kind = if n % 4 == 1 {
-            Kind::Classic
-        } else {
-            Kind::Quorum
-        };
-        let replicas = match kind {
-            Kind::Quorum => Seats::first(members),
-            Kind::Classic => Seats::only(leader),
-        };
-        let mut queue = Queue::new(&name, kind, leader, replicas);
-        // Without clients there are no messages.
-        if !self.clients.is_empty() {
-            queue.messages = self.chance.below(900);
-        }
-        queue.unacknowledged = queue.messages.min(self.chance.below(20));
-        if name.contains(DEAD) {
-            // Dead-letter queues have no consumers.
-            (queue.messages, queue.unacknowledged, queue.consumers) = (12, 0, 0);
-        }
-        queue
-    }
-
-    /// Deletes this many of the oldest queues, and declares as many new ones.
-    pub fn turn_over(&mut self, count: usize) {
-        let all = self.queues.len();
-        let gone = count.min(all);
-        self.queues.drain(..gone);
-        self.gone += gone;
-        self.declare(all);
     }
 
     /// Schedules events.

@@ -76,9 +76,16 @@ pub(crate) struct Handshake {
     settings: Canary,
     /// `None` if no message may be sent.
     trips: Option<Arc<Trips>>,
+    /// The password for the next handshake.
+    fetched: tokio::sync::Mutex<Option<secrecy::SecretString>>,
 }
 
 impl Handshake {
+    async fn password(&self) -> Result<secrecy::SecretString, SourceFailure> {
+        let password = password(self.settings.password.clone()).await;
+        password.map_err(|fault| SourceFailure::new(fault.kind, format!("canary: {}", fault.words)))
+    }
+
     /// All handshakes: at each VIP, with each load balancer, and with each broker.
     pub(super) fn all(
         cluster: &Cluster,
@@ -106,6 +113,7 @@ impl Handshake {
             },
             settings: settings.clone(),
             trips: trips.clone(),
+            fetched: None.into(),
         };
         let mut all = Vec::new();
         if let Some(port) = inventory.amqp_port {
@@ -124,6 +132,7 @@ impl Handshake {
                     is_encrypted: settings.tls_name.is_some(),
                     settings: settings.clone(),
                     trips: trips.clone(),
+                    fetched: None.into(),
                 })
             };
             all.extend(inventory.vips.iter().filter_map(at_vip));
@@ -174,15 +183,22 @@ impl Trips {
 }
 
 impl AskOne for Handshake {
+    async fn fetch_password(&self) -> Result<(), SourceFailure> {
+        *self.fetched.lock().await = Some(self.password().await?);
+        Ok(())
+    }
+
     fn source(&self) -> SourceId {
         SourceId::new(self.kind, self.target.clone())
     }
 
     async fn ask(&self) -> Result<Payload, SourceFailure> {
         let begun = Instant::now();
-        let password = password(self.settings.password.clone()).await;
-        let password = password
-            .map_err(|fault| SourceFailure::new(fault.kind, format!("canary: {}", fault.words)))?;
+        let fetched = self.fetched.lock().await.take();
+        let password = match fetched {
+            Some(password) => password,
+            None => self.password().await?,
+        };
         let name = format!("rmqtop canary {}", self.target);
         let login = Login {
             user: &self.settings.username,
@@ -381,6 +397,7 @@ mod tests {
                 round_trip: false,
             },
             trips: None,
+            fetched: None.into(),
         }
     }
 

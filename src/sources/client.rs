@@ -159,6 +159,18 @@ impl Client {
         self.proofs.doubt();
     }
 
+    /// Runs the password command, if one is due.
+    pub(crate) async fn prepare(&self) -> Result<(), SourceFailure> {
+        if self
+            .login
+            .as_ref()
+            .is_some_and(|it| it.password.command().is_some())
+        {
+            self.ready().await?;
+        }
+        Ok(())
+    }
+
     /// Sends a request; any status except 401 counts as a response. A server that has not accepted
     /// the password yet first gets `whoami`, which every node answers locally, even while a peer is
     /// unresponsive.

@@ -1,6 +1,7 @@
 //! Owns all sources of a cluster. They are built from the configuration without any I/O, then
 //! either queried once on demand or polled and streamed until stopped.
 
+mod login;
 mod reasons;
 mod secrets;
 mod suspicion;
@@ -11,9 +12,11 @@ pub use watch::Watch;
 use super::canary::Handshake;
 use super::data::DataOnHost;
 use super::definitions::DefinitionsOf;
+use super::haproxy::HaproxyCounters;
 use super::haproxy::{Clients, Haproxy, StatsAdmin};
 use super::host::Services;
 use super::keepalived::Keepalived;
+use super::management::Flow;
 use super::management::{
     AllOf, Api, ClusterView, InsideNode, Logins, NodeView, OneNode, OneQueue, PolicyCheck,
     QuorumCheck, SomeQueues, ThingView, VirtualHostCheck, WholeVhost,
@@ -36,6 +39,7 @@ use crate::model::subject::Subject;
 use crate::remote::Observe;
 use crate::remote::way::Way;
 use futures_util::future::join_all;
+use login::WithLogin;
 use secrecy::SecretString;
 use secrets::Secrets;
 use std::collections::BTreeMap;
@@ -91,6 +95,7 @@ impl Site<'_> {
         Some(match kind {
             _ if !is_asked => return None,
             SourceKind::Haproxy => Arc::new(self.haproxy()?),
+            SourceKind::HaproxyCounters => Arc::new(HaproxyCounters(self.haproxy()?)),
             SourceKind::StatsAdmin => Arc::new(StatsAdmin::of(self.haproxy()?)?),
             SourceKind::Names => {
                 let needs_nodes = host.node.is_some() || host.balancer.is_some();
@@ -137,11 +142,11 @@ impl Site<'_> {
             node: node.clone(),
         };
         Some(match kind {
-            SourceKind::Management => Arc::new(NodeView::of(one())),
-            SourceKind::Logins => Arc::new(Logins(one())),
-            SourceKind::QuorumCritical => Arc::new(QuorumCheck(one())),
-            SourceKind::VirtualHosts => Arc::new(VirtualHostCheck(one())),
-            SourceKind::PolicyView => Arc::new(PolicyCheck(one())),
+            SourceKind::Management => WithLogin::wrap(NodeView::of(one()), self.api),
+            SourceKind::Logins => WithLogin::wrap(Logins(one()), self.api),
+            SourceKind::QuorumCritical => WithLogin::wrap(QuorumCheck(one()), self.api),
+            SourceKind::VirtualHosts => WithLogin::wrap(VirtualHostCheck(one()), self.api),
+            SourceKind::PolicyView => WithLogin::wrap(PolicyCheck(one()), self.api),
             SourceKind::NodeStatus => Arc::new(StatusOfNode {
                 reach,
                 node,
@@ -209,8 +214,12 @@ impl Fleet {
         }
         if inventory.nodes().next().is_some() {
             for kind in SourceKind::iter().filter(|kind| kind.is_of_cluster()) {
-                let api = Arc::clone(&api);
-                sources.push(Arc::new(ClusterView::new(api, kind)));
+                let own = Arc::clone(&api);
+                sources.push(if kind == SourceKind::Flow {
+                    WithLogin::wrap(Flow::new(own, inventory.thresholds.clone()), &api)
+                } else {
+                    WithLogin::wrap(ClusterView::new(own, kind), &api)
+                });
             }
         }
         let canaries = Handshake::all(cluster, links, &api).into_iter();
@@ -288,15 +297,30 @@ impl Fleet {
         let api = Arc::clone(&self.api);
         if let Subject::Queue { vhost, name } = thing {
             let (vhost, name) = (vhost.clone(), name.clone());
-            vec![Arc::new(ThingView::new(api, OneQueue { vhost, name }))]
+            vec![WithLogin::wrap(
+                ThingView::new(api, OneQueue { vhost, name }),
+                &self.api,
+            )]
         } else if let Subject::Vhost(vhost) = thing {
-            vec![Arc::new(ThingView::new(api, WholeVhost(vhost.clone())))]
+            vec![WithLogin::wrap(
+                ThingView::new(api, WholeVhost(vhost.clone())),
+                &self.api,
+            )]
         } else if let Subject::Queues(some) = thing {
-            vec![Arc::new(ThingView::new(api, SomeQueues(some.clone())))]
+            vec![WithLogin::wrap(
+                ThingView::new(api, SomeQueues(some.clone())),
+                &self.api,
+            )]
         } else if let Subject::Node(node) = thing {
-            vec![Arc::new(ThingView::new(api, InsideNode(node.clone())))]
+            vec![WithLogin::wrap(
+                ThingView::new(api, InsideNode(node.clone())),
+                &self.api,
+            )]
         } else if let Subject::Resources(kind) = thing {
-            vec![Arc::new(ThingView::new(api, AllOf(kind.spec())))]
+            vec![WithLogin::wrap(
+                ThingView::new(api, AllOf(kind.spec())),
+                &self.api,
+            )]
         } else {
             Vec::new()
         }

@@ -3,9 +3,12 @@
 //! the client port is probed, because a disabled page does not mean that HAProxy is down. The VIPs
 //! are probed when there is no SSH to show which host holds them.
 
+mod counters;
 mod csv;
 #[cfg(test)]
 mod tests;
+
+pub(super) use counters::HaproxyCounters;
 
 use super::client::{Client, Limits};
 use super::{AskOne, HostAccess};
@@ -91,6 +94,14 @@ struct Learnt {
 }
 
 impl AskOne for Haproxy {
+    async fn fetch_password(&self) -> Result<(), SourceFailure> {
+        // The socket needs none.
+        if self.entry.socket.is_some() && self.reach.link.is_some() {
+            return Ok(());
+        }
+        self.client.prepare().await
+    }
+
     fn source(&self) -> SourceId {
         self.reach.source(SourceKind::Haproxy)
     }

@@ -134,6 +134,9 @@ impl PollControl {
 
 /// Polls once, within both the source's own time limit and `longest`.
 pub(super) async fn ask<S: Source + ?Sized>(source: &S, longest: Duration) -> Observation {
+    if let Err(failure) = source.prepare().await {
+        return seen(source.id(), Instant::now(), Err(failure));
+    }
     let limit = source.cadence().limit.min(longest);
     let begun = Instant::now();
     let trace = Trace::begin(|| format!("source {}", source.id()));

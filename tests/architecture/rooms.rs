@@ -39,7 +39,7 @@ pub(crate) const ROOMS: &[Room] = &[
     },
     Room {
         name: "model",
-        rooms: &["scripts::read"],
+        rooms: &["scripts::read", "syntax"],
         outside: &[],
     },
     Room {
@@ -54,7 +54,7 @@ pub(crate) const ROOMS: &[Room] = &[
     },
     Room {
         name: "findings",
-        rooms: &["model", "action::Runbook"],
+        rooms: &["model", "action::Runbook", "invocation::quoted"],
         outside: &[],
     },
     Room {
@@ -85,6 +85,8 @@ pub(crate) const ROOMS: &[Room] = &[
             "model::mode",
             "model::policy",
             "model::firewall",
+            "model::limits",
+            "model::definitions",
             "model::inventory",
             "model::log::Program",
             "model::broker::NodeType",
@@ -127,6 +129,7 @@ pub(crate) const ROOMS: &[Room] = &[
             "model::inventory",
             "model::message",
             "model::fate",
+            "model::definitions",
             "model::format",
             "model::observation::FailureKind",
             "model::observation::{FailureKind",

@@ -38,6 +38,10 @@ fn surveyed(effects: &[Effect]) -> Action {
 
 /// Every runbook, with each of its arguments.
 const LINES: &[&str] = &[
+    "vhost-start shop --on rabbit-node2",
+    "link-restart relay --vhost shop",
+    "connection-limit none --user app",
+    "definitions-restore copy.json",
     "restart-app rabbit-node3",
     "stop-app rabbit-node3",
     "start-app rabbit@rabbit-node3",
@@ -452,4 +456,16 @@ fn no_form_lacks_an_answer_for_which_it_does_not_ask(
         }
     }
     assert!(forms > 10, "{forms}");
+}
+
+#[test]
+fn the_menu_of_a_node_lists_its_own_runbooks_and_finds_the_others() {
+    let mut stage = Stage::on(&healthy());
+    stage.press("2 a");
+    let text = stage.text(200, 50);
+    let at = |words| text.find(words).unwrap();
+    assert!(at("stop-node") < at("Not possible now") && at("Not possible now") < at(" start-app"));
+    assert!(!text.contains("policy-set"), "{text}");
+    stage.types("policy");
+    assert!(stage.text(200, 50).contains("policy-set"));
 }

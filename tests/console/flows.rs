@@ -364,7 +364,7 @@ fn a_finding_without_a_runbook_says_so() {
     stage.press("tab a");
     let text = stage.text(120, 40);
     assert!(
-        text.contains("the details of D18 say what to do; type a name"),
+        text.contains("the details of D18 say what to do; type to find"),
         "{text}"
     );
 }

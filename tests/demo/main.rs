@@ -9,6 +9,7 @@
 )]
 
 mod clients;
+mod definitions;
 mod engine;
 mod logs;
 mod recording;

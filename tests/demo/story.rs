@@ -124,6 +124,8 @@ async fn stands(demo: &Demo) -> Value {
     let findings = report["findings"].as_array().unwrap().iter();
     let mut findings: Vec<String> = findings
         .filter(|finding| finding["expected"] != true)
+        // The notes on recent restarts depend on the time.
+        .filter(|finding| finding["id"] != "N12" && finding["id"] != "H4")
         .map(|finding| {
             let [id, severity, subject] =
                 ["id", "severity", "subject"].map(|key| text(&finding[key]));

@@ -11,7 +11,7 @@ const FIRST: &str = "rabbit-node1/rabbitmq_cluster";
 
 #[rstest]
 #[case::all(3, vec![is("H3", Severity::Critical, FIRST)])]
-#[case::one_has_room(2, vec![])]
+#[case::one_has_room(2, vec![is("H5", Severity::Warning, FIRST)])]
 fn servers_at_their_limit_keep_clients_waiting(
     #[case] full: usize,
     #[case] expected: Vec<(String, Severity, String)>,

@@ -154,7 +154,7 @@ fn unavailable_queues_are_listed_below_their_members_finding() {
 
 /// A member that is down on purpose, or that is starting, is not critical; its queues may be.
 #[test]
-fn unavailable_queues_are_not_folded_into_a_less_severe_finding() {
+fn a_cause_is_as_severe_as_the_queues_that_it_stops() {
     let mut truth = Cluster::healthy().with_queue("orders", QueueType::Classic, &[2]);
     truth.lives[2] = Life::Down;
     let mut cluster = healthy();
@@ -167,19 +167,11 @@ fn unavailable_queues_are_not_folded_into_a_less_severe_finding() {
     cluster.sees(2, Payload::Services(starts));
     cluster.sees(0, with_orders_down(&truth));
     let findings = found(&cluster);
-    let member = findings
-        .iter()
-        .find(|it| it.subject.name().starts_with("rabbit@rabbit-node3") && it.id.starts_with('N'));
     assert_eq!(
-        member.map(|it| it.severity),
-        Some(Severity::Warning),
-        "{findings:#?}"
+        (findings[0].id.as_str(), findings[0].severity),
+        ("N1", Severity::Critical)
     );
-    let own = findings.iter().find(|it| it.id == "Q1").unwrap();
-    assert_eq!(
-        (own.severity, &own.consequence_of),
-        (Severity::Critical, &None)
-    );
+    assert!(findings[0].consequences.contains(&"Q1".to_owned()));
 }
 
 /// Queues across a partition also appear to be down. On the first poll the partition itself is

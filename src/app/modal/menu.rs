@@ -43,6 +43,10 @@ pub struct ActionMenu {
     pub selected: usize,
     /// The finding that the menu was opened for, if no runbook addresses it.
     pub unanswered: Option<String>,
+    /// How many of the offers concern the selected thing; typing reaches the others.
+    relevant: usize,
+    /// How many of those were possible when the menu opened. They come first.
+    possible: usize,
 }
 
 /// A row of the menu.
@@ -52,6 +56,8 @@ pub enum MenuRow<'a> {
     Heading(Group),
     /// A runbook, with its position among the matches.
     Offer(usize, &'a Offer),
+    /// The heading of what is not possible now.
+    Unavailable,
 }
 
 impl ActionMenu {
@@ -63,6 +69,8 @@ impl ActionMenu {
         Self {
             node,
             things: Vec::new(),
+            relevant: offers.len(),
+            possible: offers.len(),
             selected: offers.iter().position(is_usual).unwrap_or(0),
             offers,
             field: Field::default(),
@@ -76,6 +84,11 @@ impl ActionMenu {
         let mut found: Vec<(u8, &Offer)> = self
             .offers
             .iter()
+            .take(if wanted.is_empty() {
+                self.relevant
+            } else {
+                usize::MAX
+            })
             .filter_map(|offer| Some((offer.spec.rank(&wanted)?, offer)))
             .collect();
         found.sort_by_key(|(rank, _)| *rank);
@@ -93,7 +106,9 @@ impl ActionMenu {
         let mut rows = Vec::new();
         let mut group = None;
         for (place, offer) in self.matches().into_iter().enumerate() {
-            if headed && group != Some(offer.spec.group) {
+            if headed && place == self.possible {
+                rows.push(MenuRow::Unavailable);
+            } else if headed && place < self.possible && group != Some(offer.spec.group) {
                 group = Some(offer.spec.group);
                 rows.push(MenuRow::Heading(offer.spec.group));
             }
@@ -108,6 +123,22 @@ impl ActionMenu {
             .iter()
             .position(|offer| offer.spec.name == runbook);
         self.selected = found.unwrap_or(self.selected);
+    }
+
+    /// Puts first what concerns the selected thing, and of that what is possible. The selection stays.
+    fn narrow(&mut self, subject: Option<&Subject>) {
+        let selected = self.selected().map(|offer| offer.spec.name);
+        let (thing, has_node) = (self.things.first().or(subject), self.node.is_some());
+        let rank = |offer: &Offer| {
+            (
+                Some(offer.spec.name) != selected && !concerns(offer.spec, thing, has_node),
+                offer.availability != Availability::Enabled,
+            )
+        };
+        self.offers.sort_by_key(rank);
+        self.possible = self.offers.partition_point(|it| rank(it) == (false, false));
+        self.relevant = self.offers.partition_point(|it| !rank(it).0);
+        self.select(selected.unwrap_or_default());
     }
 
     /// Skips from an unavailable runbook to the next available, non-destructive one in its group.
@@ -217,6 +248,12 @@ impl App {
             }),
         };
         // A VIP can also be selected on the live path.
+        let fits = |it: &Offer| {
+            it.availability == Availability::Enabled
+                && it.tier != Some(Tier::Destroy)
+                && concerns(it.spec, menu.things.first().or(subject), node.is_some())
+        };
+        menu.selected = menu.offers.iter().position(fits).unwrap_or(menu.selected);
         let is_vip = matches!(subject, Some(Subject::Vip(_)));
         let usual = is_vip.then_some("vip-move");
         if let Some(answer) = answer {
@@ -227,6 +264,33 @@ impl App {
             menu.select(runbook);
             menu.select_available();
         }
+        menu.narrow(subject);
         self.modals.push(Modal::Actions(menu));
+    }
+}
+
+/// Whether a runbook acts on this thing. With nothing in particular selected, those for the cluster do.
+fn concerns(spec: &RunbookSpec, thing: Option<&Subject>, has_node: bool) -> bool {
+    match thing {
+        Some(Subject::Finding { about, .. } | Subject::Change { about, .. }) => {
+            concerns(spec, Some(about), has_node)
+        }
+        Some(Subject::Server { .. }) if spec.name == "lb-server" => true,
+        Some(Subject::Host(_)) if spec.name == "service" => true,
+        _ if has_node => spec.is_on_node(),
+        Some(Subject::Queue { .. }) => {
+            spec.group == Group::Queues || matches!(spec.name, "policy-set" | "mirror-sync")
+        }
+        Some(Subject::Policy { .. }) => spec.group == Group::Policies,
+        Some(Subject::Connection(_) | Subject::Channel(_)) => spec.name.starts_with("connection-"),
+        Some(
+            Subject::Vip(_)
+            | Subject::Balancer(_)
+            | Subject::Proxy { .. }
+            | Subject::Server { .. }
+            | Subject::Host(_),
+        ) => spec.group == Group::Front,
+        Some(Subject::Resource { .. }) => spec.group == Group::Definitions,
+        _ => !spec.is_on_node() && spec.group != Group::Queues,
     }
 }

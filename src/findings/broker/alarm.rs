@@ -5,11 +5,13 @@ use crate::action::Runbook;
 use crate::findings::{Cause, Check, Explanation, Finding, Root, Severity};
 use crate::model::Model;
 use crate::model::alarm::{Alarm, Resource};
+use crate::model::broker::{QueueRow, QueueType};
 use crate::model::format::bytes;
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;
 use crate::model::words::count;
+use crate::model::words::some;
 
 pub(in crate::findings) const CHECK: Check = Check {
     look: check,
@@ -72,7 +74,11 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             title,
         )
         .evidence(figures(model, alarm, now))
-        .causes(odd_limit(model, alarm, now).or_else(|| next.map(Cause::from)));
+        .causes(odd_limit(model, alarm, now))
+        .causes(pinned_segments(model, alarm, now));
+        if finding.causes.is_empty() {
+            finding = finding.causes(next);
+        }
         if resource.has_limit() {
             finding.impact.extend(blocked(model, now));
         }
@@ -190,4 +196,26 @@ fn figures(model: &Model, alarm: &Alarm, now: Moment) -> Option<String> {
         }
         Resource::Other(_) => None,
     }
+}
+
+/// A quorum queue keeps its whole log from its oldest message on, however short the queue is.
+fn pinned_segments(model: &Model, alarm: &Alarm, now: Moment) -> Option<Cause> {
+    let rows = model
+        .queue_rows(now)
+        .0
+        .iter()
+        .filter(|_| alarm.resource == Resource::Disk);
+    let holds = |row: &&QueueRow| {
+        row.queue_type == Some(QueueType::Quorum)
+            && row.members.contains(&alarm.node)
+            && row.figures().unacknowledged > Some(0)
+    };
+    let mut holding: Vec<&QueueRow> = rows.filter(holds).collect();
+    holding.sort_by_key(|row| std::cmp::Reverse(row.figures().deliveries));
+    let words = format!(
+        "unacknowledged messages keep the segment files of quorum queues on disk: {}; next: close their consumers",
+        some(holding.iter().map(|row| &row.name))
+    );
+    (!holding.is_empty())
+        .then(|| Cause::suspected(words, "the folder `quorum` in its data directory is small"))
 }

@@ -3,6 +3,7 @@
 
 use crate::findings::{Check, Explanation, Finding, Severity};
 use crate::model::Model;
+use crate::model::flow::Series;
 use crate::model::format::{age, bytes};
 use crate::model::moment::Moment;
 use crate::model::node::{NodeState, NodeView};
@@ -28,9 +29,8 @@ pub(in crate::findings) const CHECK: Check = Check {
             id: "N8",
             title: "a member will soon run out of disk space or file descriptors",
             means: "If this goes on, a disk alarm will block all publishers, or the member will refuse \
-                new clients. At the current rate that takes an hour at most.",
-            needs: "The management API, and an rmqtop that has watched for ten minutes: `check` sees \
-                only one moment.",
+                new clients. At the current rate that takes a day at most.",
+            needs: "The management API; for file descriptors, an rmqtop that has watched for ten minutes.",
             next: "Find what grows: queues or logs on the disk, connections for file descriptors.",
             origin: "RabbitMQ documentation, Free Disk Space Alarms; Networking: open file handle limit.",
         },
@@ -44,6 +44,8 @@ const FULL: u64 = 88;
 
 /// How many minutes ahead a rate is trusted.
 const SOON: u64 = 60;
+/// The same for a rate that has lasted an hour.
+const DAY: u64 = 24 * 60;
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let nodes = model.nodes(now).into_iter();
@@ -61,13 +63,24 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
 /// N8. Once nothing is left, D10 or N7 reports it.
 fn runs_out(model: &Model, view: &NodeView<'_>, supply: Supply, now: Moment) -> Option<Finding> {
     let node = &view.name;
-    let rate = model
-        .trends
-        .get(node)?
-        .per_minute(supply, now)
-        .filter(|rate| *rate > 0)?;
     let left = supply.left(view.stats?).filter(|left| *left > 0)?;
-    let minutes = Some(left.div_ceil(rate)).filter(|minutes| *minutes <= SOON)?;
+    let watched = model
+        .trends
+        .get(node)
+        .and_then(|it| it.per_minute(supply, now));
+    let sampled = model
+        .current_flow(now)
+        .and_then(|it| it.disks.get(node))
+        .filter(|_| matches!(supply, Supply::Disk));
+    let rates = [
+        (watched, SOON),
+        (sampled.and_then(|it| decline(it, 1)), SOON),
+        (sampled.and_then(|it| decline(it, 6)), DAY),
+    ];
+    let rate = rates
+        .into_iter()
+        .find_map(|(rate, ahead)| rate.filter(|it| *it > 0 && left.div_ceil(*it) <= ahead))?;
+    let minutes = left.div_ceil(rate);
     let (what, figures, impact, next) = match supply {
         Supply::Disk => (
             "reach its disk limit",
@@ -147,4 +160,23 @@ fn near(model: &Model, view: &NodeView<'_>, now: Moment) -> Vec<Finding> {
             Some(finding.causes([next]))
         });
     found.collect()
+}
+
+/// The median decline per minute, if each of the last ten steps of `minutes` had one.
+fn decline(free: &Series, minutes: usize) -> Option<u64> {
+    let samples = Series(
+        free.tail(10 * minutes)
+            .iter()
+            .copied()
+            .step_by(minutes)
+            .collect(),
+    );
+    let used = samples
+        .steps(10)
+        .map(|(before, after)| before.checked_sub(after).filter(|it| *it > 0));
+    let mut used: Vec<u64> = used
+        .collect::<Option<Vec<_>>>()
+        .filter(|it| it.len() == 10)?;
+    used.sort_unstable();
+    Some(used.get(4)? / minutes as u64)
 }

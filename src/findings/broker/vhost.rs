@@ -1,7 +1,10 @@
 //! Owns Q6: a member runs, but one of its virtual hosts does not.
 
+use crate::action::Runbook;
 use crate::findings::{Cause, Check, Explanation, Finding, Root, Severity};
+use crate::invocation::quoted;
 use crate::model::Model;
+use crate::model::inventory::Access;
 use crate::model::moment::Moment;
 use crate::model::name::{NodeName, VhostName};
 use crate::model::node::NodeState;
@@ -18,7 +21,7 @@ pub(in crate::findings) const CHECK: Check = Check {
         means: "This member refuses the clients of that virtual host, and its queues there are \
                 stopped. Load balancers do not notice, and keep sending clients to it.",
         needs: "The management API of the member itself.",
-        next: "Its log says why; then `rabbitmqctl restart_vhost -p NAME` on its host.",
+        next: "Its log says why; then vhost-start VHOST.",
         origin: "RabbitMQ documentation, Monitoring: check_virtual_hosts.",
     }],
 };
@@ -34,10 +37,17 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             "its message store crashed too often, or could not be recovered",
             "the log of the member shows no crash",
         );
+        let first = quoted(down_on(model, node, now).first()?.0.as_str());
         let restart = host.services.tool("rabbitmqctl restart_vhost -p NAME");
         let next = format!("next: {restart} on {}", host.name);
         let finding = Finding::new("Q6", Severity::Critical, Subject::Node(node.clone()), title);
-        Some(finding.causes([cause, next.into()]))
+        Some(if host.access == Access::None {
+            finding.causes([cause, next.into()])
+        } else {
+            finding
+                .causes([cause])
+                .answered_with(Runbook::VhostStart, format!("{first} --on {node}"))
+        })
     });
     found.collect()
 }

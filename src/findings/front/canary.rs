@@ -95,6 +95,7 @@ pub(in crate::findings) fn tells(model: &Model, source: &SourceId, now: Moment) 
         Some(Greeting::Failed(_)) => {
             answering(model, now).iter().any(|(other, _)| *other != way)
                 || certificate::lapsed(model, now).is_some()
+                || outage(model, now).is_some()
         }
     }
 }
@@ -387,4 +388,29 @@ fn by_reason(failures: &[&SourceFailure]) -> Vec<String> {
         }
     };
     places.into_iter().map(line).collect()
+}
+
+/// The failures, if no path leads to a broker and this machine is not to blame.
+pub(super) fn outage(model: &Model, now: Moment) -> Option<Vec<String>> {
+    let tried: Vec<CanaryPath> = ways(model)
+        .map(|(way, _)| way)
+        .filter(|way| model.greeting(way, now).is_some())
+        .collect();
+    let failures: Vec<&SourceFailure> = tried
+        .iter()
+        .map(|way| failure(model, way, now))
+        .collect::<Option<_>>()?;
+    // A firewall may keep only this machine out; then other clients are connected.
+    let was_accepted = failures.iter().any(|it| {
+        matches!(
+            it.kind,
+            FailureKind::Lost | FailureKind::Mute | FailureKind::Malformed | FailureKind::Server
+        )
+    });
+    let is_refused = failures.iter().all(|it| it.kind == FailureKind::Refused)
+        && model.connection_count(now) == Some(0);
+    // One answer of several is no verdict yet.
+    let is_complete = tried.len() >= ways(model).count().min(2);
+    (is_complete && (was_accepted || is_refused) && !failures.is_empty())
+        .then(|| by_reason(&failures))
 }

@@ -335,7 +335,17 @@ impl Model {
         let serves = |server: &&ServerRow| {
             server.takes_clients() && !without.lacks(self, on, backend, server, now)
         };
-        let usable = backend.servers.iter().filter(serves).count();
+        let mismatches = backend
+            .servers
+            .iter()
+            .filter(serves)
+            .map(|it| self.header_mismatch(on, backend, it, now));
+        let usable = mismatches.clone().filter(Option::is_none).count();
+        if usable == 0
+            && let Some(mismatch) = mismatches.flatten().next()
+        {
+            return Reach::Shut(mismatch.to_string());
+        }
         match usable {
             0 if report.may_lack_servers(backend.name.raw()) => {
                 Reach::Unknown(format!("not all servers of HAProxy on {on} could be read"))

@@ -1,5 +1,6 @@
 //! Owns the metrics of the last few minutes, for charts. An unknown value is a gap, never zero.
 
+use super::flow::{STEP, Series};
 use crate::model::Model;
 use crate::model::moment::Moment;
 use std::collections::VecDeque;
@@ -37,12 +38,14 @@ pub struct Sample {
 pub struct History {
     samples: VecDeque<Sample>,
     seen_at: Option<Moment>,
+    is_backfilled: bool,
 }
 
 impl History {
     /// Takes a sample if the totals were queried again, successfully or not. They lack the messages
     /// of `unavailable` queues.
     pub fn look(&mut self, model: &Model, unavailable: usize, now: Moment) {
+        self.backfill(model, now);
         let seen_at = model.totals.seen_at();
         if seen_at.is_none() || seen_at == self.seen_at {
             return;
@@ -69,6 +72,63 @@ impl History {
         }
     }
 
+    /// Puts the brokers' own samples before the first of ours, once.
+    fn backfill(&mut self, model: &Model, now: Moment) {
+        let Some((flow, at)) = model
+            .flow
+            .last()
+            .zip(model.flow.seen_at())
+            .filter(|_| !self.is_backfilled)
+        else {
+            return;
+        };
+        // The brokers report zeros for the time before they started.
+        let uptimes = model
+            .nodes(now)
+            .into_iter()
+            .filter_map(|it| it.stats?.uptime_ms);
+        let Some(uptime) = uptimes.max().map(Duration::from_millis) else {
+            return;
+        };
+        self.is_backfilled = true;
+        for (totals, step) in [
+            (&flow.totals, STEP),
+            (&flow.earlier, Duration::from_secs(60)),
+        ] {
+            for (back, times) in (0..totals.ready.0.len().saturating_sub(1))
+                .zip(1_u32..)
+                .take_while(|(_, times)| step * *times <= uptime)
+            {
+                let length = |series: &Series| series.0.iter().nth_back(back).map(|it| *it as f64);
+                let per_second = |series: &Series| {
+                    series
+                        .steps(series.0.len())
+                        .nth_back(back)
+                        .map(|(before, after)| {
+                            after.saturating_sub(before) as f64 / step.as_secs_f64()
+                        })
+                };
+                let sample = Sample {
+                    at: at.earlier(step * times),
+                    publish: per_second(&totals.published),
+                    deliver: per_second(&totals.delivered),
+                    ack: per_second(&totals.acknowledged),
+                    ready: length(&totals.ready),
+                    unacknowledged: length(&totals.unacknowledged),
+                    connections: None,
+                    lacks_queues: false,
+                };
+                if self
+                    .samples
+                    .front()
+                    .is_none_or(|first| sample.at.wall < first.at.wall)
+                {
+                    self.samples.push_front(sample);
+                }
+            }
+        }
+    }
+
     /// The samples as they were at `at`.
     #[must_use]
     pub fn until(&self, at: Moment) -> Self {
@@ -76,11 +136,23 @@ impl History {
         Self {
             samples: samples.copied().collect(),
             seen_at: self.seen_at,
+            is_backfilled: self.is_backfilled,
         }
     }
 
     /// The samples, the latest last.
     pub fn samples(&self) -> &VecDeque<Sample> {
         &self.samples
+    }
+}
+
+impl Sample {
+    /// Its age. The time since rmqtop's start does not reach back to the brokers' samples.
+    pub(crate) fn age(&self, now: Moment) -> Duration {
+        if self.at.elapsed.is_zero() {
+            now.wall.duration_since(self.at.wall).unsigned_abs()
+        } else {
+            now.since(self.at)
+        }
     }
 }

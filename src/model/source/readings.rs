@@ -15,10 +15,16 @@ use crate::model::broker::{
 };
 use crate::model::client::{ChannelPage, ConnectionPage};
 use crate::model::data::DataReport;
+use crate::model::definitions::Definitions;
 use crate::model::firewall::FirewallReport;
+use crate::model::flow::FlowReport;
+use crate::model::haproxy_counters::Counters;
 use crate::model::host::{AddressReport, CanaryReport, NameReport, ServiceReport};
 use crate::model::impact::QuorumVerdict;
+use crate::model::limits::LimitReport;
+use crate::model::links::LinkReport;
 use crate::model::log::Logs;
+use crate::model::name::NodeName;
 use crate::model::name::VhostName;
 use crate::model::queue::depths::SweptBy;
 use crate::model::queue::deserted::DesertedQueues;
@@ -138,6 +144,18 @@ pub struct Readings {
     pub settings: ByHost<SettingsReport>,
     /// The logs of all hosts, as of when they were last viewed.
     pub logs: Logs,
-    /// The virtual host whose messages a plan or a run follows.
-    pub vhost: OfFew<VhostReport, 1>,
+    /// The virtual hosts whose messages a plan or a run follows.
+    pub vhost: OfFew<VhostReport, 64>,
+    /// The brokers' samples of the last minutes: queues, rates, churn and disks.
+    pub(crate) flow: Reading<Box<FlowReport>>,
+    /// Shovels and federation links.
+    pub(crate) links: Reading<LinkReport>,
+    /// The connection limits of virtual hosts and users.
+    pub(crate) limits: Reading<LimitReport>,
+    /// The cluster's definitions, without their secrets.
+    pub(crate) definitions: Reading<Definitions>,
+    /// HAProxy's counts of errors and failed checks.
+    pub(crate) counters: ByHost<Counters>,
+    /// The names of the nodes that really run on a host, over SSH.
+    pub(crate) running_nodes: ByHost<Vec<NodeName>>,
 }

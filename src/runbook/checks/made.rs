@@ -217,6 +217,16 @@ impl<'a> Checks<'a> {
     ) -> Result<Plan, Refusal> {
         let Asked { model, now, .. } = asked.into();
         unmanaged::reload_by_hand(model, &mut steps, now);
+        if matches!(
+            self.action,
+            Action::VipMove { .. } | Action::VipDrill { .. }
+        ) && let Some((on, _, mismatch)) = model.header_mismatches(now).first()
+        {
+            self.found(
+                &FRONT_SERVES.advising(),
+                no(format!("clients are refused through {on}: {mismatch}")),
+            );
+        }
         self.made
             .extend(hosts::selinux(model, &steps).map(|it| (SELINUX, it)));
         let unchecked = hosts::unchecked_files(model, &mut steps, now);

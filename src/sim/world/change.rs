@@ -390,7 +390,13 @@ impl World {
             }
             ApiCall::SyncQueue { queue, .. } => self.sync_queue(queue.0.raw()),
             ApiCall::PurgeQueue { queue, .. } => removed = self.purge_queue(queue.0.raw()),
-            ApiCall::CloseConnection { .. } | ApiCall::CloseUser { .. } => {}
+            ApiCall::CloseConnection { .. }
+            | ApiCall::CloseUser { .. }
+            | ApiCall::StartVhost { .. }
+            | ApiCall::RestartShovel { .. }
+            | ApiCall::RestartLink { .. }
+            | ApiCall::LimitConnections { .. }
+            | ApiCall::Import { .. } => {}
             ApiCall::DeleteQueue { queue, only, .. } => {
                 removed = self.delete_queue(queue.0.raw(), only);
             }

@@ -17,6 +17,8 @@ use tokio_util::task::TaskTracker;
 
 /// Rows that scroll past faster than this are never queried.
 const SETTLED: Duration = Duration::from_millis(500);
+const FILES: [SourceKind; 2] = [SourceKind::ConfigFiles, SourceKind::Settings];
+const FILES_INTERVAL: Duration = Duration::from_secs(300);
 
 /// The running pollers of a fleet. Dropping it ends them.
 #[derive(Debug)]
@@ -149,12 +151,41 @@ impl Fleet {
         let fleet = Arc::clone(self);
         let follow = suspicion::follow(fleet, seen, out.clone(), watch.end.clone());
         watch.tasks.spawn(follow);
+        watch.read_files_rarely();
         watch.tasks.close();
         watch
     }
 }
 
 impl Watch {
+    /// Findings need the configuration files even while no pane shows them.
+    fn read_files_rarely(&self) {
+        let files = Neighbours(
+            self.calls
+                .iter()
+                .filter(|it| FILES.contains(&it.id.kind))
+                .map(Call::bell)
+                .collect(),
+        );
+        let Some(pace) = self
+            .calls
+            .iter()
+            .find(|it| it.is_always_asked())
+            .map(|it| it.pace.subscribe())
+        else {
+            return;
+        };
+        self.tasks
+            .spawn(self.end.clone().run_until_cancelled_owned(async move {
+                loop {
+                    if *pace.borrow() != Pace::Paused {
+                        files.wake();
+                    }
+                    sleep(FILES_INTERVAL).await;
+                }
+            }));
+    }
+
     /// Polls every source now, including those that wait for the operator, who may have corrected a
     /// password or a host key.
     pub fn poll_now(&self) {
@@ -232,7 +263,16 @@ impl Watch {
     fn neighbours(&self, own: &SourceId) -> Neighbours {
         let is_one = |call: &&Call| {
             let follows = (own.kind, call.id.kind) == (SourceKind::Management, SourceKind::Queues);
-            follows || (call.id.host == own.host && call.id != *own && call.is_always_asked())
+            // A program that restarted, or begins to refuse clients, may have a new file.
+            let explains = FILES.contains(&call.id.kind)
+                && call.id.host == own.host
+                && matches!(
+                    own.kind,
+                    SourceKind::Management | SourceKind::Haproxy | SourceKind::Canary
+                );
+            explains
+                || follows
+                || (call.id.host == own.host && call.id != *own && call.is_always_asked())
         };
         let calls = self.calls.iter().filter(is_one);
         Neighbours(calls.map(Call::bell).collect())

@@ -11,6 +11,7 @@ use crate::remote::Observe;
 use crate::remote::way::Way;
 use crate::sources::client::{Answer, Client, Limits};
 use hyper::body::Bytes;
+use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -145,6 +146,35 @@ impl Api {
     /// Allows a rejected password to be retried.
     pub(crate) fn forgive(&self) {
         self.client.forgive();
+    }
+
+    /// Runs the password command, if one is due.
+    pub(crate) async fn prepare(&self) -> Result<(), SourceFailure> {
+        self.client.prepare().await
+    }
+
+    /// The rows of a list; `None` if this broker has no such list, or hides it from this user.
+    pub(super) async fn optional_rows<T>(
+        &self,
+        host: &HostName,
+        path: &str,
+        read: impl Fn(&Value) -> Option<T>,
+    ) -> Result<Option<Page<T>>, SourceFailure> {
+        let asked = self.get_within(host, path, SourceKind::Flow.spec().limit, None);
+        match Box::pin(self.unless_held_up(host, asked))
+            .await
+            .and_then(super::expect_ok)
+        {
+            Ok(answer) => {
+                super::wire::rows(&answer, |row| read(&super::wire::exactly(row)?)).map(Some)
+            }
+            Err(failure)
+                if matches!(failure.kind, FailureKind::Absent | FailureKind::Forbidden) =>
+            {
+                Ok(None)
+            }
+            Err(failure) => Err(failure),
+        }
     }
 
     /// Hosts with a node, in the inventory's order.

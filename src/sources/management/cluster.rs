@@ -303,6 +303,32 @@ impl ClusterView {
         prometheus::whole(rows.filter(|_| all_run)?, count)
     }
 
+    /// A member that answers for the cluster, and the number of queues.
+    pub(super) async fn responder(&self) -> (HostName, Result<lists::Count, SourceFailure>) {
+        let said = self
+            .ask_any(async |host| lists::count(&self.api, &host).await)
+            .await;
+        (said.host, said.outcome)
+    }
+
+    /// Asks what takes several requests, or is too costly to ask of a second member meanwhile.
+    async fn ask_one_member(&self) -> (HostName, Result<Payload, SourceFailure>) {
+        let (host, counted) = self.responder().await;
+        let outcome = match counted {
+            Err(failure) => Err(failure),
+            Ok(_) if self.kind == SourceKind::Links => super::links::all(&self.api, &host)
+                .await
+                .map(Payload::Links),
+            Ok(_) if self.kind == SourceKind::Limits => super::limits::all(&self.api, &host)
+                .await
+                .map(Payload::Limits),
+            Ok(_) => super::limits::definitions(&self.api, &host)
+                .await
+                .map(Payload::Definitions),
+        };
+        (host, outcome)
+    }
+
     fn nobody<T>(&self) -> Said<T> {
         Said {
             host: self.id().host,
@@ -382,6 +408,11 @@ impl Source for ClusterView {
             let (host, outcome) = if let Some(call) = call {
                 let said = self.ask_any(async |host| self.ask(&host, call).await).await;
                 (said.host, said.outcome)
+            } else if matches!(
+                self.kind,
+                SourceKind::Links | SourceKind::Limits | SourceKind::Definitions
+            ) {
+                Box::pin(self.ask_one_member()).await
             } else {
                 self.ask_for_list().await
             };

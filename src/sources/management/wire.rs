@@ -10,6 +10,7 @@ use memchr::memchr;
 use reqwest::StatusCode;
 use serde::Deserialize;
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
+use serde_json::Value;
 use serde_json::value::RawValue;
 use std::fmt;
 use std::io::{BufReader, Read};
@@ -246,6 +247,16 @@ pub(super) fn reason(answer: &Answer) -> Option<String> {
     let refusal: Refusal<'_> = serde_json::from_str(&answer.body).ok()?;
     let words = string(refusal.reason).or_else(|| string(refusal.error))?;
     Some(words.chars().take(200).collect())
+}
+
+/// The text at a JSON pointer.
+pub(super) fn text_at(row: &Value, pointer: &str) -> Option<Shown> {
+    row.pointer(pointer)?.as_str().map(Shown::new)
+}
+
+/// The count at a JSON pointer.
+pub(super) fn count_at(row: &Value, pointer: &str) -> Option<u64> {
+    row.pointer(pointer)?.as_u64()
 }
 
 #[cfg(test)]

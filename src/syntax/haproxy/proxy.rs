@@ -128,6 +128,16 @@ impl<'a> Proxy<'a> {
     pub fn is_http(&self) -> bool {
         self.says(&["mode"]).and_then(|mode| mode.word(1)) == Some("http")
     }
+
+    /// Whether HAProxy begins connections to this server with a PROXY header.
+    pub(crate) fn sends_proxy_header(&self, server: &'a Line) -> bool {
+        let mut words = self
+            .lines_of(server)
+            .flat_map(|line| line.words.iter().rev());
+        words
+            .find(|it| it.text.trim_start_matches("no-").starts_with("send-proxy"))
+            .is_some_and(|it| !it.text.starts_with("no-"))
+    }
 }
 
 /// A time as HAProxy reads it: milliseconds, unless it has a unit.

@@ -10,6 +10,7 @@ use super::super::theme::Role;
 use super::{indented, width};
 use crate::action::Tier;
 use crate::app::availability::Availability;
+use crate::app::field::Field;
 use crate::app::modal::Surveying;
 use crate::app::modal::menu::{ActionMenu, MenuRow};
 use crate::app::msg::Fit;
@@ -67,9 +68,9 @@ pub fn actions(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, menu: &ActionMen
 
 /// The rows of the menu before anything is typed.
 fn whole(menu: &ActionMenu) -> usize {
-    let mut groups: Vec<_> = menu.offers.iter().map(|offer| offer.spec.group).collect();
-    groups.dedup();
-    menu.offers.len() + groups.len()
+    let mut unfiltered = menu.clone();
+    unfiltered.field = Field::default();
+    unfiltered.rows().len().max(8)
 }
 
 fn title(scene: &Scene<'_>, menu: &ActionMenu) -> Vec<Span<'static>> {
@@ -99,7 +100,7 @@ fn prompt(buf: &mut Buffer, at: Rect, scene: &Scene<'_>, menu: &ActionMenu) -> (
     let spans = if menu.field.text().is_empty() {
         let unanswered = menu.unanswered.as_ref();
         let unanswered = unanswered.map(|id| format!(" the details of {id} say what to do;"));
-        let words = " type a name: stop_app, reset, join_cluster";
+        let words = " type to find any runbook: reset, join_cluster";
         vec![
             scene.span(Role::Accent, "/"),
             scene.span(Role::Warn, unanswered.unwrap_or_default()),
@@ -133,6 +134,9 @@ fn draw_rows(
     let first = first_shown(rows.len(), selected, usize::from(list.height));
     for (row, at) in rows.iter().skip(first).zip(paint::lines(list)) {
         match row {
+            MenuRow::Unavailable => {
+                paint::left(buf, at, vec![scene.span(Role::Dim, "Not possible now")]);
+            }
             MenuRow::Heading(group) => {
                 let mut words = group.title().to_owned();
                 let mut offers = menu.offers.iter().map(|offer| offer.spec);

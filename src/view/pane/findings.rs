@@ -91,22 +91,46 @@ pub fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         nothing(buf, body, scene);
         return;
     }
+    let is_calm = scene.app.findings.iter().all(Finding::is_note);
+    if is_calm {
+        nothing(buf, body, scene);
+    }
+    let body = paint::below(
+        body,
+        if is_calm {
+            2 + 2 * u16::from(scene.app.model.stuck_vip(scene.at).is_some())
+        } else {
+            0
+        },
+    );
     let width = usize::from(body.width.saturating_sub(5));
     let is_below = |number: usize| {
         let found = shown.get(number);
         found.is_some_and(|found| found.finding.consequence_of.is_some())
     };
-    let blocks: Vec<Block> = shown
+    let blocks = |has_room: bool| -> Vec<Block> {
+        shown
+            .iter()
+            .enumerate()
+            .map(|(number, found)| {
+                let is_selected = number == selected && focused == Focused::Yes;
+                let lines = block(scene, found.finding, width, is_selected, has_room);
+                // Its consequences follow without a gap.
+                let gap = u16::from(!is_below(number + 1));
+                Block { lines, gap }
+            })
+            .collect()
+    };
+    let wrapped = blocks(true);
+    let height: usize = wrapped
         .iter()
-        .enumerate()
-        .map(|(number, found)| {
-            let is_selected = number == selected && focused == Focused::Yes;
-            let lines = block(scene, found.finding, width, is_selected);
-            // Its consequences follow without a gap.
-            let gap = u16::from(!is_below(number + 1));
-            Block { lines, gap }
-        })
-        .collect();
+        .map(|it| it.lines.len() + usize::from(it.gap))
+        .sum();
+    let blocks = if height <= usize::from(body.height) + 1 {
+        wrapped
+    } else {
+        blocks(false)
+    };
     put(buf, body, scene, &blocks, selected, focused);
 }
 
@@ -125,16 +149,11 @@ fn block(
     finding: &Finding,
     width: usize,
     is_selected: bool,
+    has_room: bool,
 ) -> Vec<Vec<Span<'static>>> {
     let mark = words::finding(finding);
     if finding.consequence_of.is_some() && !is_selected {
-        let cut = scene.theme.sign(Glyph::Ellipsis);
-        let title = text::cut_end(&finding.title, width.saturating_sub(1), cut);
-        return vec![vec![
-            scene.sign(Role::Dim, Glyph::LastBranch),
-            Span::raw(" "),
-            scene.span_raw(Role::Dim, title),
-        ]];
+        return consequence(scene, finding, width.saturating_sub(1), has_room);
     }
     let mut style = scene.style(Role::Text);
     if finding.expected {
@@ -158,44 +177,69 @@ fn block(
         let used: usize = last.iter().map(Span::width).sum();
         last.extend(age.filter(|age| used + age.width() <= width + 2));
     }
-    for detail in details(finding, is_selected) {
+    for (label, detail) in details(finding, is_selected) {
+        let room = width.saturating_sub(LABEL);
         let parts = if is_selected {
-            text::wrap(detail, width)
+            text::wrap(&detail, room)
         } else {
-            let cut = scene.theme.sign(Glyph::Ellipsis);
-            vec![text::cut_end(detail, width, cut)]
+            vec![text::cut_end(
+                &detail,
+                room,
+                scene.theme.sign(Glyph::Ellipsis),
+            )]
         };
-        for line in parts {
-            lines.push(vec![Span::raw("  "), scene.span_raw(Role::Dim, line)]);
+        for (label, line) in std::iter::once(label)
+            .chain(std::iter::repeat(""))
+            .zip(parts)
+        {
+            let role = if is_selected { Role::Text } else { Role::Dim };
+            lines.push(vec![
+                scene.span(Role::Dim, format!("  {label:LABEL$}")),
+                scene.span_raw(role, line),
+            ]);
         }
     }
     if is_selected {
-        let has_next = finding.causes.iter().any(|cause| cause.contains("next: "));
-        if finding.runbook.is_none() && !has_next {
-            let next = explanation(&finding.id).map_or("", |explained| explained.next);
-            for line in text::wrap(next, width) {
-                lines.push(vec![Span::raw("  "), scene.span_raw(Role::Text, line)]);
-            }
-        }
         lines.push(keys(scene, finding));
     }
     lines
 }
 
-/// The lines below the summary: client impact, evidence and likeliest cause if the finding is
-/// selected, otherwise only that cause.
-fn details(finding: &Finding, is_selected: bool) -> Vec<&String> {
-    let (evidence, causes) = (&finding.evidence, &finding.causes);
+/// The width of a label, with the space after it.
+const LABEL: usize = 7;
+
+/// What stands below a title, each with its label. The evidence is left to the details.
+fn details(finding: &Finding, is_selected: bool) -> Vec<(&'static str, String)> {
     if let Some(reason) = &finding.accepted {
-        vec![reason]
-    } else if is_selected {
-        let impact = finding.impact.iter().take(1);
-        let evidence = evidence.iter().take(3);
-        impact.chain(evidence).chain(causes.first()).collect()
-    } else {
-        let likeliest = causes.first().or_else(|| evidence.first());
-        likeliest.into_iter().collect()
+        return vec![("known", reason.clone())];
     }
+    let parts = || {
+        finding
+            .causes
+            .iter()
+            .map(|it| it.split_once("next: ").unwrap_or((it, "")))
+    };
+    let cause = parts()
+        .map(|(cause, _)| {
+            cause
+                .trim_start_matches("cause ")
+                .trim_end_matches([';', ' '])
+        })
+        .find(|it| !it.is_empty());
+    let cause = cause.map(|it| ("cause", it.to_owned()));
+    let effect = finding.impact.first().map(|it| ("effect", it.clone()));
+    if !is_selected {
+        return cause.or(effect).into_iter().collect();
+    }
+    let next = parts()
+        .map(|(_, next)| next)
+        .find(|it| !it.is_empty())
+        .or_else(|| explanation(&finding.id).map(|it| it.next));
+    let remedy = finding
+        .command()
+        .or(next.map(str::to_owned))
+        .map(|it| ("remedy", it));
+    [effect, cause, remedy].into_iter().flatten().collect()
 }
 
 /// The age of the finding in whole minutes; `None` below one minute.
@@ -317,7 +361,7 @@ fn nothing(buf: &mut Buffer, body: Rect, scene: &Scene<'_>) {
         .iter()
         .filter(|status| status.failure.is_none() && status.answered_at.is_some())
         .count();
-    let narrowed = !scene.app.findings.is_empty();
+    let narrowed = !scene.app.findings.iter().all(Finding::is_note);
     let choice = &scene.app.state_of(Findings::ID).choice;
     let left = table::none_left("findings", choice);
     let (glyph, role, words) = if narrowed {
@@ -379,4 +423,28 @@ fn stuck_vip(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     for (line, at) in lines.into_iter().zip(paint::lines(area)) {
         paint::left(buf, at, vec![scene.span(Role::Warn, format!("    {line}"))]);
     }
+}
+
+fn consequence(
+    scene: &Scene<'_>,
+    finding: &Finding,
+    width: usize,
+    has_room: bool,
+) -> Vec<Vec<Span<'static>>> {
+    let lines = if has_room {
+        text::wrap(&finding.title, width)
+    } else {
+        vec![text::cut_end(
+            &finding.title,
+            width,
+            scene.theme.sign(Glyph::Ellipsis),
+        )]
+    };
+    let branch = scene.sign(Role::Dim, Glyph::LastBranch);
+    let indent = Span::raw(" ".repeat(branch.width()));
+    let signs = std::iter::once(branch).chain(std::iter::repeat(indent));
+    signs
+        .zip(lines)
+        .map(|(sign, line)| vec![sign, Span::raw(" "), scene.span_raw(Role::Dim, line)])
+        .collect()
 }

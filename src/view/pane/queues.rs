@@ -255,6 +255,14 @@ fn state(row: &QueueRow, scene: &Scene<'_>) -> Vec<Span<'static>> {
     if scene.app.model.outdated_by(row, scene.at).is_some() {
         return super::outdated(scene);
     }
+    if let Some(stuck) = scene
+        .app
+        .model
+        .stuck_letters(row, scene.at)
+        .filter(|_| trouble(row).is_none())
+    {
+        return vec![scene.span(Role::Warn, format!("{} stuck", format::count(stuck)))];
+    }
     let role = match trouble(row) {
         None if row.backlog.is_none() => Role::Dim,
         None | Some(Trouble::Thin) => Role::Warn,

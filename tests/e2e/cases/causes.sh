@@ -123,10 +123,10 @@ case_the_canary_sends_a_message() {
     eventually 15 "the missing permission is the canary's own fault" is_first warning 'may not send' set_permissions
     rmqtop status --read-only --format json
     expect "nothing is sent in read-only mode" shows \
-        '.findings == [] and (vip.canary | .result == "served" and .round_trip_ms == null)'
+        'faults == [] and (vip.canary | .result == "served" and .round_trip_ms == null)'
     canary_may '^rmqtop\.canary\.' '^amq\.default$' '^rmqtop\.canary\.'
     eventually 20 "a message is back on every path, and each broker is named" status_shows \
-        '.findings == [] and all(.vips[], .load_balancers[]; .canary | .round_trip_ms > 0 and .node != null)
+        'faults == [] and all(.vips[], .load_balancers[]; .canary | .round_trip_ms > 0 and .node != null)
         and all(.nodes[]; .canary.node == .name)'
     eventually 10 "its queues are gone" no_queue_is_left
     api rabbit-node1 users/canary -X DELETE

@@ -20,7 +20,7 @@ put_clients_to_work() {
 }
 
 is_first() { # severity title cause; all are patterns
-    status_shows "[.findings[] | select(.consequence_of == null)] as \$roots
+    status_shows "[faults[] | select(.consequence_of == null)] as \$roots
         | (\$roots[0] | (.severity | test(\"$1\")) and (.title | test(\"$2\")) and (.causes[0] // \"\" | test(\"$3\")))
         and all(\$roots[1:][]; .severity != \"critical\")"
 }
@@ -118,7 +118,7 @@ case_faults_of_the_fronts_are_named_first() {
 
 case_a_healthy_cluster_stays_quiet() {
     canary_sends_messages
-    eventually 60 "there is no finding" status_shows '.findings == []'
+    eventually 60 "there is no finding" status_shows 'faults == []'
     start watch rmqtop_raw watch
     # The waits are what is tested: half of the time idle, half under load.
     sleep $((QUIET_SECONDS / 2))

@@ -50,7 +50,7 @@ case_a_login_with_only_the_probe_watches_like_root() {
     for host in "${LAB_HOSTS[@]}"; do sed -i 's/^version=.*/version=0/' "$(host_root "$host")$PROBE"; done
     rmqtop check --format json
     expect "outdated probes are one finding" shows \
-        '[.findings[] | select(.severity != "unknown").title] | length == 1 and (.[0] | test("probe is outdated"))'
+        '[faults[] | select(.severity != "unknown").title] | length == 1 and (.[0] | test("probe is outdated"))'
     expect "its remedy" says 'rmqtop rights --probe rabbit-node3'
     each dismiss_operator -- "${LAB_HOSTS[@]}"
     for host in "${LAB_BALANCERS[@]}"; do chmod 644 "$(vrrp_config_of "$host")" "$(config_of "$host")"; done

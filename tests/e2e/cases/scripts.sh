@@ -73,7 +73,7 @@ knowledge() {
     rmqtop lint --format json
     jq -c 'del(.observed_at)' "$out"
     rmqtop status --format json
-    jq -c '[.nodes[].state], [.vips[] | .verdict, .holders, .expected], [.sources[] | .source, .error], [.findings[].id]' "$out"
+    jq -c -L "$E2E_DIR/lib" 'include "status"; [.nodes[].state], [.vips[] | .verdict, .holders, .expected], [.sources[] | .source, .error], [faults[].id]' "$out"
 }
 
 case_scripts_arrive_under_fish_and_tcsh_with_a_noisy_profile() {

@@ -34,7 +34,7 @@ case_a_healthy_cluster_is_reported_completely() {
     done
     expect "the VIP" shows "vip == (vip + {address: \"$LAB_VIP\", verdict: \"ok\", holders: [\"rabbit-node1\"], expected: \"rabbit-node1\"})"
     expect "no source fails and each is fresh" shows '.sources | length > 0 and all(.error == null and .age_ms < 10000)'
-    expect "nothing found" shows '.findings == []'
+    expect "nothing found" shows 'faults == []'
     rmqtop check
     expect_code 0
 }

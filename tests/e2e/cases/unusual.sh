@@ -72,7 +72,7 @@ case_limits_that_keep_clients_out_are_named() {
 
 freeze() { echo "$2" > "$LAB_CGROUP/$1/payload/cgroup.freeze"; } # host 1|0
 
-is_the_only() { status_shows "[.findings[] | select(.consequence_of == null) | .title] | length == 1 and (.[0] | test(\"$1\"))"; }
+is_the_only() { status_shows "[faults[] | select(.consequence_of == null) | .title] | length == 1 and (.[0] | test(\"$1\"))"; }
 
 case_a_frozen_host_and_a_stopped_sshd_are_one_finding_each() {
     use_up_lab
@@ -135,7 +135,7 @@ ca_file = "%s"\nbroker_tls = false\n' "$LAB_USER" "$LAB_STATE/password" "$tls/ce
     printf 'client_cert = "%s"\n' "$CASE_DIR/own.pem" >> "$(config_file)"
     rmqtop status --format json
     for host in "${LAB_BALANCERS[@]}"; do inside "$host" systemctl restart haproxy; done
-    expect "served on every path" shows '.findings == [] and all(.vips[], .load_balancers[]; .canary.result == "served")'
+    expect "served on every path" shows 'faults == [] and all(.vips[], .load_balancers[]; .canary.result == "served")'
     expect "without it the canary blames itself, not: $without" grep -q '^WARNING.*TLS fails for the canary' <<< "$without"
 }
 

@@ -3,6 +3,8 @@
 def node($n): .nodes[] | select(.name == "rabbit@rabbit-\($n)");
 def balancer($h): .load_balancers[] | select(.host == "rabbit-\($h)");
 def servers($n): [.load_balancers[].servers[] | select(.name == "mq-\($n)")];
+# Without the notes on recent restarts, which every lab has.
+def faults: [.findings[] | select(.severity == "info" and (.id | IN("N12", "H4")) | not)];
 def vip: .vips[0];
 def holders: vip.holders | map(ltrimstr("rabbit-"));
 def source($kind; $h): .sources[] | select(.source == $kind and .host == "rabbit-\($h)");

@@ -21,7 +21,13 @@ pub(super) fn take_effect(cluster: &mut Cluster, call: &ApiCall) {
         ApiCall::DeleteQueue { queue, .. } => {
             cluster.queues.retain(|known| known.name != queue.0.raw());
         }
-        ApiCall::CloseConnection { .. } | ApiCall::CloseUser { .. } => {}
+        ApiCall::CloseConnection { .. }
+        | ApiCall::CloseUser { .. }
+        | ApiCall::StartVhost { .. }
+        | ApiCall::RestartShovel { .. }
+        | ApiCall::RestartLink { .. }
+        | ApiCall::LimitConnections { .. }
+        | ApiCall::Import { .. } => {}
         ApiCall::SyncQueue { queue, .. } => {
             let name = queue.0.raw();
             cluster.lagging.retain(|lagging| lagging != name);

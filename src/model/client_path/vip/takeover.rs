@@ -3,6 +3,7 @@
 //! follows them.
 
 use crate::model::Model;
+use crate::model::file_facts::CheckScript;
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::vip::{VipVerdict, VipView};
@@ -80,6 +81,37 @@ impl Model {
 
     /// What happens to `address` if this fails on `holder`, which has it.
     pub fn takeover(
+        &self,
+        holder: &HostName,
+        address: IpAddr,
+        failing: Failing,
+        now: Moment,
+    ) -> Takeover {
+        let by_priority = self.takeover_by_priority(holder, address, failing, now);
+        let notices = self
+            .instance(holder, address, now)
+            .and_then(|own| own.checks.iter().map(|it| it.notices).max());
+        let (Takeover::Never(why), Failing::Haproxy, Some(notices)) =
+            (&by_priority, failing, notices)
+        else {
+            return by_priority;
+        };
+        match (
+            self.check_script(holder),
+            self.takeover_by_priority(holder, address, Failing::Keepalived, now),
+        ) {
+            (Some(CheckScript::StopsKeepalived), Takeover::By(next, skew)) => {
+                Takeover::By(next, notices + skew)
+            }
+            (Some(CheckScript::NotUnderstood), Takeover::By(..)) => Takeover::Unknown(format!(
+                "{why}, but rmqtop does not understand the check script, which may move the VIP itself"
+            )),
+            _ => by_priority,
+        }
+    }
+
+    /// The takeover if check scripts do nothing but report.
+    fn takeover_by_priority(
         &self,
         holder: &HostName,
         address: IpAddr,

@@ -36,7 +36,10 @@ pub(in crate::runbook) static VIP_DRILL: RunbookSpec = RunbookSpec {
     }],
     tier: |_| Tier::Disrupt,
     forbids: VIP_MOVE.forbids,
-    asks: &[Ask::Of(SourceKind::ConfigFiles)],
+    asks: &[
+        Ask::Of(SourceKind::ConfigFiles),
+        Ask::Of(SourceKind::Settings),
+    ],
     outside: Some(Outside {
         programs: &[Program::Haproxy, Program::Keepalived],
         why: "which systemd would not start again if the drill were interrupted",

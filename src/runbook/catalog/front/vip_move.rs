@@ -26,6 +26,10 @@ pub(in crate::runbook) static VIP_MOVE: RunbookSpec = RunbookSpec {
         let none = || "your configuration names no VIP".to_owned();
         asked.model.inventory.vips.is_empty().then(none)
     },
+    asks: &[
+        Ask::Of(SourceKind::ConfigFiles),
+        Ask::Of(SourceKind::Settings),
+    ],
     ..USUAL
 };
 

@@ -9,7 +9,10 @@ use crate::runbook::loss;
 use crate::runbook::prelude::*;
 
 /// An operator policy may set the limits of a queue.
-pub(in crate::runbook) const ASKS: &[Ask] = &[Ask::Of(SourceKind::OperatorPolicies)];
+pub(in crate::runbook) const ASKS: &[Ask] = &[
+    Ask::Of(SourceKind::OperatorPolicies),
+    Ask::Of(SourceKind::Settings),
+];
 
 /// A queue from which messages are to be fetched.
 ///
@@ -92,6 +95,16 @@ pub(in crate::runbook) fn address(
             "add an `amqp` table to the configuration of the cluster, so that rmqtop uses TLS",
         );
     };
+    let is_direct = target.model.listens_on(target.node, port) != Some(false);
+    if is_direct && target.model.expects_proxy_header(&target.host.name) == Some(true) {
+        return checks.refuse(
+            format!(
+                "{} has `proxy_protocol = true`, so it refuses rmqtop's direct connection",
+                target.node
+            ),
+            "if its host runs HAProxy, set that port in the `amqp` table of your configuration",
+        );
+    }
     let inventory = &target.model.inventory;
     let user = inventory.amqp.user.as_ref();
     Ok(AmqpAddress {

@@ -76,7 +76,7 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let halves = Layout::horizontal([Constraint::Fill(1); 2]).spacing(2);
     let halves: [Rect; 2] = area.layout(&halves);
     let samples = scene.app.changes.history.samples().iter();
-    let is_shown = |sample: &&Sample| scene.at.since(sample.at) <= SPAN;
+    let is_shown = |sample: &&Sample| sample.age(scene.at) <= SPAN;
     let samples: Vec<&Sample> = samples.filter(is_shown).collect();
     for (chart, at) in CHARTS.iter().zip(halves) {
         let mut title = vec![paint::title(scene, chart.title, Focused::No)];
@@ -97,7 +97,7 @@ fn one(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, chart: &Chart, samples: 
         height: body.height.saturating_sub(1),
         ..body
     };
-    let seconds = |sample: &Sample| -scene.at.since(sample.at).as_secs_f64();
+    let seconds = |sample: &Sample| -sample.age(scene.at).as_secs_f64();
     let ascii = scene.theme.charset() == Charset::Ascii;
     let marker = if ascii {
         Marker::Custom('.')

@@ -102,6 +102,12 @@ fn state(page: &mut Page<'_>, row: &QueueRow, report: Option<&QueueReport>) {
 
 /// Why the messages wait according to the list, unless the newer `row` contradicts that.
 fn backlog(page: &mut Page<'_>, listed: &QueueRow, row: &QueueRow) {
+    if let Some(stuck) = page.scene.app.model.stuck_letters(row, page.scene.at) {
+        page.say(
+            Role::Warn,
+            &format!("dead letters that their target does not take: {stuck}"),
+        );
+    }
     let has_consumers = row.figures().consumers != Some(0);
     let words = match listed.backlog {
         Some(Backlog::Deserted) if !has_consumers => {

@@ -1,0 +1,133 @@
+//! What an action acts on.
+
+use super::{Action, RestartManner, Runbook};
+use crate::model::limits::LimitOwner;
+use crate::model::name::{HostName, NodeName, QueueName, RunId};
+use crate::model::policy::PolicyName;
+use crate::model::text::Shown;
+
+impl Action {
+    /// The runbook's name, on the command line and everywhere else.
+    pub fn runbook(&self) -> &'static str {
+        Runbook::from(self).into()
+    }
+
+    /// The target of the action.
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "an action that names no single thing acts on the cluster"
+    )]
+    pub fn acts_on(&self) -> ActsOn<'_> {
+        match self {
+            Self::StopApp { node }
+            | Self::StartApp { node }
+            | Self::RestartApp { node }
+            | Self::StopNode { node, .. }
+            | Self::StartNode { node }
+            | Self::RestartNode { node }
+            | Self::Drain { node }
+            | Self::Revive { node }
+            | Self::AlarmRelief { node, .. }
+            | Self::Join { node, .. }
+            | Self::Rejoin { node, .. }
+            | Self::Leave { node }
+            | Self::Forget { node, .. }
+            | Self::NodeType { node, .. }
+            | Self::QuorumGrow { node }
+            | Self::QuorumShrink { node }
+            | Self::ForgetOffline { node, .. }
+            | Self::Wipe { node } => ActsOn::Node(node),
+            Self::RollingRestart { only, .. } => match only.as_slice() {
+                [one, rest @ ..] if rest.iter().all(|node| node == one) => ActsOn::Node(one),
+                _ => ActsOn::Cluster,
+            },
+            Self::PolicySet { rule } => ActsOn::Policy(&rule.name),
+            Self::PolicyClear { name, .. } => ActsOn::Policy(name),
+            Self::MirrorSync { queue, .. } | Self::QueueLook { queue, .. } => ActsOn::Queue(queue),
+            Self::QueueReplay { queues, .. }
+            | Self::QueueMove { queues, .. }
+            | Self::QueuePurge { queues, .. }
+            | Self::QueueDelete { queues, .. } => match queues.as_slice() {
+                [one] => ActsOn::Queue(one),
+                _ => ActsOn::Cluster,
+            },
+            Self::ConnectionClose {
+                user: Some(user), ..
+            }
+            | Self::ConnectionLimit {
+                owner: LimitOwner::User(user),
+                ..
+            } => ActsOn::User(user),
+            Self::Service { host, .. } => ActsOn::Host(host),
+            Self::LbServer { server, .. } if server.raw().contains(',') => ActsOn::Cluster,
+            Self::LbServer { server, .. } => ActsOn::Server(server),
+            _ => ActsOn::Cluster,
+        }
+    }
+
+    /// The earlier run whose files it puts back.
+    pub fn undoes(&self) -> Option<&RunId> {
+        let (Self::LbDeploy { undo, .. } | Self::VipDeploy { undo, .. }) = self else {
+            return None;
+        };
+        undo.as_ref()
+    }
+
+    /// Whether it reboots hosts.
+    pub fn reboots(&self) -> bool {
+        matches!(
+            self,
+            Self::RollingRestart {
+                manner: RestartManner::Reboot,
+                ..
+            }
+        )
+    }
+
+    /// The node acted on; `None` where it is something else.
+    pub fn node(&self) -> Option<&NodeName> {
+        match self.acts_on() {
+            ActsOn::Node(node) => Some(node),
+            ActsOn::Host(_)
+            | ActsOn::Server(_)
+            | ActsOn::Policy(_)
+            | ActsOn::Queue(_)
+            | ActsOn::User(_)
+            | ActsOn::Cluster => None,
+        }
+    }
+}
+
+/// The target of an action. The operator types its name to confirm.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ActsOn<'a> {
+    /// One node.
+    Node(&'a NodeName),
+    /// A host.
+    Host(&'a HostName),
+    /// A server of load balancers.
+    Server(&'a Shown),
+    /// A policy.
+    Policy(&'a PolicyName),
+    /// A queue.
+    Queue(&'a QueueName),
+    /// All connections of a user.
+    User(&'a Shown),
+    /// The cluster, or several of its parts.
+    Cluster,
+}
+
+impl<'a> ActsOn<'a> {
+    /// The kind of thing it is, and its name; `None` for the cluster.
+    pub fn named(self) -> Option<(&'static str, &'a str)> {
+        match self {
+            Self::Node(node) => Some(("node", node.as_str())),
+            Self::Host(host) => Some(("host", host.as_str())),
+            Self::Server(server) => Some(("server", server.as_str())),
+            Self::Policy(policy) => Some(("policy", policy.0.as_str())),
+            Self::Queue(queue) => Some(("queue", queue.0.as_str())),
+            Self::User(user) => Some(("user", user.as_str())),
+            Self::Cluster => None,
+        }
+    }
+}

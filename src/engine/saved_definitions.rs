@@ -1,0 +1,77 @@
+//! Reads the export that a plan restores, and the virtual hosts whose messages it may affect.
+
+use super::Engine;
+use crate::action::Action;
+use crate::model::Model;
+use crate::model::definitions::{Definitions, Part, SavedDefinitions, digest};
+use crate::model::name::VhostName;
+use crate::model::subject::Subject;
+use crate::model::text::Shown;
+use crate::model::words::and;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+impl Engine {
+    pub(super) async fn read_definitions(&self, action: &Action, model: &mut Model) {
+        let Action::DefinitionsRestore { from } = action else {
+            return;
+        };
+        let saved = self.locate(from.raw()).and_then(|path| read(&path));
+        if let Some((saved, live)) = saved.as_ref().ok().zip(model.definitions.last()) {
+            let rules = saved
+                .definitions
+                .of(Part::Policies)
+                .chain(saved.definitions.of(Part::Parameters));
+            let changed =
+                rules.filter(|it| live.find(&it.id).is_none_or(|present| !present.is_like(it)));
+            let vhosts = changed
+                .map(|it| it.text("vhost"))
+                .filter(|it| live.has_vhost(it));
+            let vhosts: BTreeSet<Subject> = vhosts
+                .map(|it| Subject::Vhost(VhostName::new(it)))
+                .collect();
+            self.look_into(&vhosts, model).await;
+        }
+        model.saved_definitions = Some(saved);
+    }
+
+    fn locate(&self, from: &str) -> Result<PathBuf, String> {
+        let folder = self
+            .state
+            .open()
+            .map_err(|error| format!("failed to {error}"))?
+            .definitions();
+        let files = std::fs::read_dir(&folder).into_iter().flatten().flatten();
+        let of_run = files.filter(|it| {
+            it.file_name()
+                .to_string_lossy()
+                .starts_with(&format!("{from}."))
+        });
+        match of_run.map(|it| it.path()).collect::<Vec<_>>().as_slice() {
+            [] => std::fs::canonicalize(from).map_err(|_error| {
+                format!(
+                    "{} is neither a file nor a run with a copy in {}",
+                    Shown::new(from),
+                    folder.display()
+                )
+            }),
+            [one] => Ok(one.clone()),
+            several => Err(format!(
+                "this run saved several copies; name one of {}",
+                and(several.iter().map(|it| it.display()))
+            )),
+        }
+    }
+}
+
+fn read(path: &Path) -> Result<SavedDefinitions, String> {
+    let text = std::fs::read_to_string(path)
+        .map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+    let definitions = Definitions::parse(&text)
+        .map_err(|error| format!("cannot restore {}: {error}", path.display()))?;
+    Ok(SavedDefinitions {
+        path: path.to_string_lossy().into_owned(),
+        digest: digest(&text),
+        definitions,
+    })
+}

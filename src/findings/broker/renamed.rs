@@ -1,0 +1,86 @@
+//! N13: a node with another name runs on a member's host.
+
+use crate::action::Runbook;
+use crate::findings::{Check, Explanation, Finding, Severity};
+use crate::model::Model;
+use crate::model::moment::Moment;
+use crate::model::name::NodeName;
+use crate::model::node::NodeView;
+use crate::model::observation::{FailureKind, SourceKind};
+
+pub(in crate::findings) const CHECK: Check = Check {
+    look: check,
+    reads: &[SourceKind::Management, SourceKind::RunningNodes],
+    finds: &[Explanation {
+        id: "N13",
+        title: "another node runs in a member's place",
+        means: "Clients that are sent there are refused, or find none of the cluster's queues. \
+                    The load balancers do not notice, because the port is open.",
+        needs: "SSH to its host.",
+        next: "Take its server out (lb-server NAME maint). Then restore the host's name, or set \
+                    NODENAME in rabbitmq-env.conf, and restart the service: the member's data is \
+                    still there.",
+        origin: "RabbitMQ documentation, Clustering: hostname changes.",
+    }],
+};
+
+/// Whether something answers at the member's address that does not seem to be the member.
+pub(in crate::findings) fn is_suspect(node: &NodeView<'_>) -> bool {
+    node.known.may_be_blank()
+        || node
+            .known
+            .door_fault
+            .as_ref()
+            .is_some_and(|it| it.kind == FailureKind::Malformed)
+}
+
+/// The node that runs on the member's host in its place.
+pub(in crate::findings) fn impostor<'m>(
+    model: &'m Model,
+    node: &NodeView<'_>,
+    now: Moment,
+) -> Option<&'m NodeName> {
+    let running = Model::current(
+        &model.running_nodes,
+        &node.host?.name,
+        SourceKind::RunningNodes,
+        now,
+    )
+    .filter(|it| is_suspect(node) && !it.contains(&node.name))?;
+    let members = model.members();
+    running.iter().find(|it| !members.contains(it))
+}
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    model
+        .nodes(now)
+        .iter()
+        .filter_map(|node| finding(model, node, now))
+        .collect()
+}
+
+fn finding(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<Finding> {
+    let (name, host) = (&node.name, &node.host?.name);
+    let other = impostor(model, node, now)?;
+    let server = model.inventory.balancers().find_map(|(on, _)| {
+        model
+            .servers_of(name, on, model.balancer(&on.name, now)?)
+            .into_iter()
+            .find(|(_, it)| it.takes_clients())
+    });
+    let gets = if server.is_some() {
+        ", and gets a share of the clients"
+    } else {
+        ""
+    };
+    let title = format!("{other} runs on {host} instead of {name}{gets}");
+    let finding = Finding::new("N13", Severity::Critical, node.subject(), title).causes([
+  "the host or the node was renamed, so RabbitMQ started blank under the new name".to_owned(),
+  format!("next: restore the name, or set NODENAME={name} in rabbitmq-env.conf; then restart the service")]);
+    Some(match server {
+        Some((_, server)) => {
+            finding.answered_with(Runbook::LbServer, format!("{} maint", server.name))
+        }
+        None => finding,
+    })
+}

@@ -1,0 +1,53 @@
+//! N12: a member has just started. Nothing else shows a crash that systemd has already mended.
+
+use crate::findings::{Check, Explanation, Finding, Severity};
+use crate::model::Model;
+use crate::model::format::age;
+use crate::model::moment::Moment;
+use crate::model::node::{NodeState, NodeView};
+use crate::model::observation::SourceKind;
+use crate::model::words::{and, some};
+use std::time::Duration;
+
+pub(in crate::findings) const CHECK: Check = Check {
+    look: check,
+    reads: &[SourceKind::Management],
+    finds: &[Explanation {
+        id: "N12",
+        title: "a member started in the last ten minutes",
+        means: "Its clients had to reconnect, and its exclusive queues and transient messages \
+                    are gone.",
+        needs: "The management API with statistics.",
+        next: "If nobody restarted it, read the end of its previous log. `check --since` makes \
+                    this a warning.",
+        origin: "Alert rules of the RabbitMQ cluster operator: ContainerRestarts.",
+    }],
+};
+
+const RECENT: Duration = Duration::from_secs(600);
+
+/// The uptime of a running member, if it is short.
+pub(in crate::findings) fn recent_start(node: &NodeView<'_>) -> Option<Duration> {
+    Some(Duration::from_millis(node.stats?.uptime_ms?))
+        .filter(|it| *it < RECENT && node.state == NodeState::Running)
+}
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let nodes = model.nodes(now);
+    let started: Vec<_> = nodes
+        .iter()
+        .filter_map(|it| Some((&it.name, recent_start(it)?)))
+        .collect();
+    if started.is_empty() {
+        return Vec::new();
+    }
+    let title = format!(
+        "{} started in the last ten minutes",
+        and(started.iter().map(|(name, _)| name))
+    );
+    let uptimes = some(started.iter().map(|(_, uptime)| age(*uptime)));
+    vec![
+        Finding::new("N12", Severity::Info, model.subject(), title)
+            .evidence([format!("up for {uptimes}")]),
+    ]
+}

@@ -1,0 +1,89 @@
+//! S12: what rmqtop cannot say about the flow of messages.
+
+use crate::findings::{Check, Explanation, Finding, Severity};
+use crate::model::broker::ViewScope;
+use crate::model::moment::Moment;
+use crate::model::name::NodeName;
+use crate::model::observation::{SourceFailure, SourceKind};
+use crate::model::{Model, freshness_limit};
+
+pub(in crate::findings) const CHECK: Check = Check {
+    look: check,
+    reads: &[SourceKind::Flow, SourceKind::Links],
+    finds: &[Explanation {
+        id: "S12",
+        title: "the flow of messages is not fully checked",
+        means: "Unroutable messages, full or growing queues, or dead links may go unreported.",
+        needs: "Nothing: the evidence says what is missing.",
+        next: "Enable what the evidence names. With more than 2000 queues, name the important \
+                    ones in `thresholds.queues`.",
+        origin: "A rule of rmqtop: missing data never counts as healthy.",
+    }],
+};
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let omitted = model
+        .flow
+        .last()
+        .map(|it| &it.omitted)
+        .into_iter()
+        .chain(model.links.last().map(|it| &it.omitted));
+    let mut gaps: Vec<String> = omitted.flatten().map(ToString::to_string).collect();
+    let flags = model
+        .metadata_store
+        .last()
+        .map_or(&[][..], |it| &it.disabled);
+    let uncounted = flags.iter().find(|it| it.raw() == "drop_unroutable_metric");
+    gaps.extend(
+        uncounted.map(|flag| {
+            format!("dropped messages are not counted without the feature flag {flag}")
+        }),
+    );
+    let failure = unexplained_failure(model, now);
+    let thresholds = &model.inventory.thresholds;
+    let needs_statistics = !thresholds.exchanges.is_empty()
+        || thresholds.queues.iter().any(|it| {
+            it.min_consumers
+                .or(it.max_consumers)
+                .or(it.oldest_s)
+                .is_some()
+        });
+    let is_unknown = failure.is_some() || (needs_statistics && model.keeps_no_statistics(now));
+    gaps.extend(failure.map(ToString::to_string));
+    if gaps.is_empty() {
+        return Vec::new();
+    }
+    let severity = if is_unknown {
+        Severity::Unknown
+    } else {
+        Severity::Info
+    };
+    vec![
+        Finding::new(
+            "S12",
+            severity,
+            model.subject(),
+            "the flow of messages is not fully checked",
+        )
+        .evidence(gaps),
+    ]
+}
+
+/// A failure while the rest of the API answers. These queries are rare, so one that a member's absence
+/// caused outlasts that absence.
+fn unexplained_failure(model: &Model, now: Moment) -> Option<&SourceFailure> {
+    let failure = model.flow.failure().or_else(|| model.links.failure())?;
+    let whole = model
+        .views(now)
+        .filter(|(_, it)| it.scope == ViewScope::Cluster)
+        .count();
+    let is_settled = |node: &NodeName| {
+        model
+            .is_back_for(node, now)
+            .is_none_or(|it| it > freshness_limit(SourceKind::Flow))
+    };
+    let others_answer =
+        whole == model.inventory.nodes().count() && model.current_totals(now).is_some();
+    (others_answer && model.members().iter().all(is_settled) && !failure.kind.is_of_login())
+        .then_some(failure)
+}

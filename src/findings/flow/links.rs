@@ -1,0 +1,86 @@
+//! Q15: a shovel or a federation link does not run.
+
+use crate::action::Runbook;
+use crate::findings::accepted::capped;
+use crate::findings::{Check, Explanation, Finding, Severity};
+use crate::invocation::quoted;
+use crate::model::links::{Link, LinkKind};
+use crate::model::moment::Moment;
+use crate::model::observation::SourceKind;
+use crate::model::resource::Resource;
+use crate::model::subject::Subject;
+use crate::model::text::Shown;
+use crate::model::words::some;
+use crate::model::{Model, freshness_limit};
+use std::collections::BTreeMap;
+
+pub(in crate::findings) const CHECK: Check = Check {
+    look: check,
+    reads: &[SourceKind::Links],
+    finds: &[Explanation {
+        id: "Q15",
+        title: "a shovel or federation link is down",
+        means: "No messages cross it; they wait at its source, if a queue holds them there.",
+        needs: "The plugin rabbitmq_shovel_management or rabbitmq_federation_management. To miss \
+                    a shovel that has vanished, the tag `policymaker`.",
+        next: "Mend what the reason names: the address, login or queue at the other end. A link \
+                    tries again by itself; link-restart NAME does it now.",
+        origin: "RabbitMQ documentation, Shovel and Federation: monitoring.",
+    }],
+};
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let mut down: BTreeMap<_, Vec<&Link>> = BTreeMap::new();
+    let report = model.links.current(now, freshness_limit(SourceKind::Links));
+    for link in report
+        .iter()
+        .flat_map(|it| &it.links)
+        .filter(|it| !it.runs())
+    {
+        down.entry((link.kind, &link.vhost, &link.name))
+            .or_default()
+            .push(link);
+    }
+    capped(
+        model,
+        down.values().filter_map(|links| finding(links)).collect(),
+    )
+}
+
+fn finding(links: &[&Link]) -> Option<Finding> {
+    let link @ Link { kind, name, .. } = *links.first()?;
+    let listed = match kind {
+        LinkKind::Shovel => Resource::Shovels,
+        LinkKind::Federation => Resource::Federation,
+    };
+    let cause = match (&link.reason, link.state.raw(), &link.node) {
+        (Some(reason), ..) => format!("the broker says: {reason}"),
+        (_, "blocked", _) => "its destination has a memory or disk alarm".to_owned(),
+        (.., Some(node)) => format!("the broker gives no reason; next: the log of {node}"),
+        (.., None) => "it is defined, but no member runs it".to_owned(),
+    };
+    let served: Vec<&Shown> = links.iter().filter_map(|it| it.serves.as_ref()).collect();
+    let title = format!("the {kind} {name} moves no messages ({})", link.condition());
+    let finding = Finding::new(
+        "Q15",
+        Severity::Warning,
+        Subject::Resource {
+            kind: listed,
+            name: name.clone(),
+        },
+        title,
+    )
+    .evidence((!served.is_empty()).then(|| format!("it feeds {}", some(served))))
+    .causes([cause]);
+    Some(match link.vhost.as_ref().filter(|_| link.node.is_some()) {
+        Some(vhost) => finding.answered_with(
+            Runbook::LinkRestart,
+            format!(
+                "{} --vhost {}",
+                quoted(name.as_str()),
+                quoted(vhost.0.as_str())
+            ),
+        ),
+        None => finding,
+    })
+}

@@ -1,0 +1,107 @@
+//! Q11: messages are published, but no queue takes them.
+
+use crate::findings::{Check, Explanation, Finding, Severity};
+use crate::model::Model;
+use crate::model::flow::FlowReport;
+use crate::model::flow::{ExchangeFlow, UNROUTABLE_SPAN};
+use crate::model::moment::Moment;
+use crate::model::observation::SourceKind;
+use crate::model::resource::Resource;
+use crate::model::subject::Subject;
+use crate::model::words::{count, some};
+
+pub(in crate::findings) const CHECK: Check = Check {
+    look: check,
+    reads: &[SourceKind::Flow],
+    finds: &[Explanation {
+        id: "Q11",
+        title: "published messages reach no queue",
+        means: "The broker confirms these messages and drops them, unless the publisher set \
+                    `mandatory`.",
+        needs: "The management API with statistics. Before 3.12 also the feature flag \
+                    drop_unroutable_metric.",
+        next: "Restore the binding (definitions-restore, if you have a copy), correct the \
+                    routing key, or give the exchange an alternate exchange. If it is intended, \
+                    accept the finding.",
+        origin: "Alert rules of the RabbitMQ cluster operator: UnroutableMessages.",
+    }],
+};
+
+/// Replies to callers that have gone are unroutable too; up to one in this many messages is normal.
+const LATE_REPLIES: u64 = 100;
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let Some(flow) = model.current_flow(now) else {
+        return Vec::new();
+    };
+    let (dropped, returned) = flow.totals.unroutable();
+    let all = dropped + returned;
+    if all == 0 {
+        return Vec::new();
+    }
+    let of_exchange = |exchange: &ExchangeFlow| {
+        let incoming = exchange.incoming.increase_within(UNROUTABLE_SPAN);
+        let lost = incoming.saturating_sub(exchange.routed).min(all);
+        let is_rare = lost * LATE_REPLIES <= incoming;
+        let (name, severity, cause) = if exchange.name.is_empty() {
+            (
+                "amq.default".into(),
+                if is_rare {
+                    Severity::Info
+                } else {
+                    Severity::Warning
+                },
+                "no queue has the name in their routing key; a reply queue may have gone with its client",
+            )
+        } else {
+            (
+                exchange.name.clone(),
+                Severity::Warning,
+                "no binding of the exchange matches their routing key",
+            )
+        };
+        let title = format!(
+            "{} to the exchange {name} in vhost {} reached no queue in the last 5 minutes",
+            count(lost, "message"),
+            exchange.vhost
+        );
+        (lost > 0).then(|| {
+            finding(
+                flow,
+                severity,
+                Subject::Resource {
+                    kind: Resource::Exchanges,
+                    name,
+                },
+                title,
+            )
+            .causes([cause])
+        })
+    };
+    let mut found: Vec<Finding> = flow.exchanges.iter().filter_map(of_exchange).collect();
+    // An exchange that copies other messages to several queues hides those that it loses.
+    if found.is_empty() {
+        found.push(finding(
+            flow,
+            Severity::Warning,
+            model.subject(),
+            format!(
+                "{} reached no queue in the last 5 minutes",
+                count(all, "message")
+            ),
+        ));
+    }
+    found
+}
+
+fn finding(flow: &FlowReport, severity: Severity, subject: Subject, title: String) -> Finding {
+    let (dropped, returned) = flow.totals.unroutable();
+    Finding::new("Q11", severity, subject, title)
+        .evidence([format!(
+            "in the whole cluster: {dropped} dropped, {returned} returned to their publishers"
+        )])
+        .evidence(
+            (!flow.unrouted_by.is_empty())
+                .then(|| format!("published on {}", some(&flow.unrouted_by))),
+        )
+}

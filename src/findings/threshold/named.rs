@@ -1,0 +1,132 @@
+//! T1 for the queues and exchanges that a pattern names.
+
+use super::beyond;
+use crate::findings::Finding;
+use crate::findings::accepted::capped;
+use crate::model::Model;
+use crate::model::broker::QueueFigures;
+use crate::model::flow::QueueFlow;
+use crate::model::format::age;
+use crate::model::moment::Moment;
+use crate::model::name::{QueueName, VhostName};
+use crate::model::resource::Resource;
+use crate::model::subject::Subject;
+use crate::model::thresholds::QueueThresholds;
+use crate::model::words::count;
+use std::time::Duration;
+
+/// A key of the configuration, its limit, the figure that it limits, and what that counts.
+type Key = (
+    &'static str,
+    fn(&QueueThresholds) -> Option<u64>,
+    fn(QueueFigures) -> Option<u64>,
+    &'static str,
+);
+
+#[rustfmt::skip]
+const KEYS: [Key; 5] = [
+    ("messages", |it| it.messages, |it| it.messages, "message"),
+    ("ready", |it| it.ready, |it| it.ready, "ready message"),
+    ("unacknowledged", |it| it.unacknowledged, |it| it.unacknowledged, "unacknowledged message"),
+    ("min_consumers", |it| it.min_consumers, |it| it.consumers, "consumer"),
+    ("max_consumers", |it| it.max_consumers, |it| it.consumers, "consumer"),
+];
+
+pub(super) fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let mut found = capped(model, quiet_exchanges(model, now));
+    let entries = &model.inventory.thresholds.queues;
+    if entries.is_empty() {
+        return found;
+    }
+    let sampled = model.current_flow(now).map_or(&[][..], |it| &it.queues);
+    let queues: Vec<(&VhostName, &QueueName, QueueFigures)> = if model.counts_apart {
+        sampled
+            .iter()
+            .map(|it| (&it.vhost, &it.name, it.figures))
+            .collect()
+    } else {
+        model
+            .queue_rows(now)
+            .0
+            .iter()
+            .map(|it| (&it.vhost, &it.name, it.figures()))
+            .collect()
+    };
+    for (key, limit, figure, thing) in KEYS {
+        let crossed = queues.iter().filter_map(|(vhost, name, figures)| {
+            let limit = entries
+                .iter()
+                .find_map(|it| limit(it).filter(|_| it.applies_to(vhost, name)))?;
+            let value = figure(*figures)?;
+            let (is_crossed, side) = if key.starts_with("min_") {
+                (value < limit, "fewer")
+            } else {
+                (value > limit, "more")
+            };
+            is_crossed.then(|| {
+                beyond(
+                    Subject::queue(vhost, name),
+                    format!("{name} has {}, {side} than {limit}", count(value, thing)),
+                    key,
+                    limit,
+                )
+            })
+        });
+        found.extend(capped(model, crossed.collect()));
+    }
+    let at = model.flow.seen_at().unwrap_or(now);
+    found.extend(capped(
+        model,
+        sampled
+            .iter()
+            .filter_map(|it| old_head(entries, it, at))
+            .collect(),
+    ));
+    found
+}
+
+fn old_head(entries: &[QueueThresholds], queue: &QueueFlow, at: Moment) -> Option<Finding> {
+    let waited = u64::try_from(at.wall.as_second().checked_sub(queue.head_timestamp?)?).ok()?;
+    let limit = entries.iter().find_map(|it| {
+        it.oldest_s
+            .filter(|_| it.applies_to(&queue.vhost, &queue.name))
+    })?;
+    let title = format!(
+        "the first message of {} is {} old",
+        queue.name,
+        age(Duration::from_secs(waited))
+    );
+    (waited > limit).then(|| beyond(queue.subject(), title, "oldest_s", limit))
+}
+
+fn quiet_exchanges(model: &Model, now: Moment) -> Vec<Finding> {
+    let exchanges = model
+        .current_flow(now)
+        .into_iter()
+        .flat_map(|it| &it.exchanges);
+    exchanges
+        .filter_map(|exchange| {
+            let mut entries = model.inventory.thresholds.exchanges.iter();
+            let least = entries
+                .find(|it| it.applies_to(&exchange.vhost, &exchange.name))?
+                .min_per_minute;
+            let got = exchange.incoming.increase_within(Duration::from_secs(60));
+            let title = format!(
+                "the exchange {} got {} in the last minute, fewer than {least}",
+                exchange.name,
+                count(got, "message")
+            );
+            (got < least).then(|| {
+                beyond(
+                    Subject::Resource {
+                        kind: Resource::Exchanges,
+                        name: exchange.name.clone(),
+                    },
+                    title,
+                    "min_per_minute",
+                    least,
+                )
+            })
+        })
+        .collect()
+}

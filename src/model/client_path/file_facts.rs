@@ -1,0 +1,233 @@
+//! What the hosts' configuration files mean for clients, where no statistic shows it: who speaks the PROXY
+//! protocol, and what keepalived's check scripts do. Findings, redundancy and plans all ask here.
+
+use crate::model::Model;
+use crate::model::balancer::{Backend, ServerRow};
+use crate::model::canary::{CanaryPath, Greeting};
+use crate::model::moment::Moment;
+use crate::model::name::HostName;
+use crate::model::source::config_files::{ConfigFile, ConfigKind};
+use crate::model::source::settings::SettingsReport;
+use crate::syntax::haproxy::live::{HIDDEN, certain};
+use crate::syntax::haproxy::proxy::Proxy;
+use crate::syntax::{rabbitmq, shell};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct FileFacts(BTreeMap<HostName, Arc<HostFacts>>);
+
+#[derive(Debug)]
+struct HostFacts {
+    expects_header: Option<bool>,
+    /// Backend, server, and whether it gets a PROXY header.
+    sends_header: Vec<(String, String, bool)>,
+    script: Option<CheckScript>,
+}
+
+/// What keepalived's checks do when HAProxy fails.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum CheckScript {
+    OnlyReports,
+    NotUnderstood,
+    StopsKeepalived,
+}
+
+/// A server whose broker refuses every client, because only one of the two speaks the PROXY protocol.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
+pub(crate) enum HeaderMismatch {
+    #[strum(to_string = "the brokers expect the PROXY protocol, but HAProxy does not send it")]
+    Missing,
+    #[strum(to_string = "HAProxy sends the PROXY protocol, but the brokers do not expect it")]
+    Unexpected,
+}
+
+fn expects_header(settings: &SettingsReport) -> Option<bool> {
+    let lines = settings.files.iter().flat_map(|(_, lines)| lines);
+    let mut expects = false;
+    for line in lines {
+        match rabbitmq::read(line).settings.first() {
+            Some(setting) if setting.key == "proxy_protocol" => expects = setting.value == "true",
+            // Erlang terms and included files come without their values.
+            None if line.contains("proxy_protocol") || line.starts_with("include") => return None,
+            Some(_) | None => {}
+        }
+    }
+    Some(expects)
+}
+
+fn sends_header(file: &ConfigFile) -> Option<Vec<(String, String, bool)>> {
+    let text = file
+        .text()
+        .filter(|_| file.content.as_ref().is_none_or(|it| it.is_read))?;
+    Some(certain(&text, |sections| {
+        let proxies = Proxy::all(sections);
+        let servers = proxies
+            .iter()
+            .flat_map(|proxy| proxy.servers().map(move |line| (proxy, line)));
+        servers
+            .filter_map(|(proxy, line)| {
+                Some((
+                    proxy.own.name()?.to_owned(),
+                    line.word(1)?.to_owned(),
+                    proxy.sends_proxy_header(line),
+                ))
+            })
+            .collect()
+    }))
+}
+
+fn of_line(line: &str) -> CheckScript {
+    let commands = shell::commands(line);
+    // A hidden word before `(` or a backtick is an assignment.
+    let is_hidden = line.split([';', '&', '|']).any(|it| {
+        shell::commands(it)
+            .first()
+            .is_some_and(|words| words.first().is_some_and(|it| it == HIDDEN))
+            && !it.contains(['(', '`'])
+    });
+    if commands
+        .iter()
+        .any(|words| shell::orders(words, &["stop"], "keepalived"))
+    {
+        CheckScript::StopsKeepalived
+    } else if is_hidden {
+        CheckScript::NotUnderstood
+    } else {
+        CheckScript::OnlyReports
+    }
+}
+
+fn check_script(file: &ConfigFile) -> Option<CheckScript> {
+    let commands = file
+        .related
+        .commands
+        .iter()
+        .filter_map(|(_, line)| line.trim_start().strip_prefix("script")?.split('"').nth(1));
+    commands
+        .filter_map(|command| {
+            let program = command.split(' ').next()?;
+            let is_probe = [
+                "killall",
+                "pkill",
+                "pgrep",
+                "pidof",
+                "systemctl",
+                "nc",
+                "curl",
+                "test",
+            ]
+            .contains(&shell::name(program));
+            match file
+                .related
+                .files
+                .iter()
+                .find(|(path, _)| path.raw() == program)
+            {
+                Some((_, lines)) => lines.iter().map(|line| of_line(line)).max(),
+                None if is_probe => Some(of_line(command)),
+                None => Some(CheckScript::NotUnderstood),
+            }
+        })
+        .max()
+}
+
+impl Model {
+    pub(in crate::model) fn note_files(&mut self, host: &HostName) {
+        let file = |kind: ConfigKind| self.config_files.get(host)?.last()?.get(&kind);
+        let facts = HostFacts {
+            expects_header: self
+                .settings
+                .get(host)
+                .and_then(|it| expects_header(it.last()?)),
+            sends_header: file(ConfigKind::Haproxy)
+                .and_then(sends_header)
+                .unwrap_or_default(),
+            script: file(ConfigKind::Keepalived).and_then(check_script),
+        };
+        self.file_facts.0.insert(host.clone(), Arc::new(facts));
+    }
+
+    pub(crate) fn check_script(&self, host: &HostName) -> Option<CheckScript> {
+        self.file_facts.0.get(host)?.script
+    }
+
+    pub(crate) fn expects_proxy_header(&self, host: &HostName) -> Option<bool> {
+        self.file_facts.0.get(host)?.expects_header
+    }
+
+    /// A file may have changed since its program read it, so any sign that clients get through overrules it.
+    pub(crate) fn header_mismatch(
+        &self,
+        on: &HostName,
+        backend: &Backend,
+        server: &ServerRow,
+        now: Moment,
+    ) -> Option<HeaderMismatch> {
+        let mut servers = self.file_facts.0.get(on)?.sends_header.iter();
+        let (.., sends) = servers
+            .find(|(proxy, name, _)| proxy == backend.name.raw() && name == server.name.raw())?;
+        let (node, _) = self.member_behind(on, server)?;
+        let host = &self.inventory.host_of(node)?.name;
+        if self.expects_proxy_header(host)? == *sends || backend.is_http() {
+            return None;
+        }
+        let port = crate::model::path::port_of(server);
+        let is_amqp = port
+            .zip(self.amqp_ports(node))
+            .is_none_or(|(port, ports)| ports.contains(&port));
+        let has_clients = server.sessions > Some(0) && self.connections_of(node, now) > Some(0);
+        let proof = if *sends {
+            CanaryPath::Balancer(on.clone())
+        } else {
+            CanaryPath::Broker(host.clone())
+        };
+        let is_served = has_clients
+            || self
+                .greeting(&proof, now)
+                .is_some_and(Greeting::is_answered);
+        (is_amqp && !is_served).then_some(if *sends {
+            HeaderMismatch::Unexpected
+        } else {
+            HeaderMismatch::Missing
+        })
+    }
+
+    /// Every server in use that has a mismatch, with its load balancer.
+    pub(crate) fn header_mismatches(
+        &self,
+        now: Moment,
+    ) -> Vec<(&HostName, &ServerRow, HeaderMismatch)> {
+        let mut found = Vec::new();
+        for (host, _) in self.inventory.balancers() {
+            let backends = self
+                .balancer(&host.name, now)
+                .map(|report| self.broker_backends(host, report));
+            for backend in backends.into_iter().flatten() {
+                let used = backend.servers.iter().filter(|it| it.takes_clients());
+                found.extend(used.filter_map(|it| {
+                    Some((
+                        &host.name,
+                        it,
+                        self.header_mismatch(&host.name, backend, it, now)?,
+                    ))
+                }));
+            }
+        }
+        found
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[rstest::rstest]
+    #[case("  systemctl stop keepalived", CheckScript::StopsKeepalived)]
+    #[case("pidof haproxy || killall keepalived", CheckScript::StopsKeepalived)]
+    #[case("…(ps -C haproxy --no-header | wc -l)", CheckScript::OnlyReports)]
+    #[case("pidof haproxy || … …", CheckScript::NotUnderstood)]
+    fn a_line_of_a_check_is_classified(#[case] line: &str, #[case] does: CheckScript) {
+        assert_eq!(of_line(line), does);
+    }
+}

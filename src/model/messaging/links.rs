@@ -1,0 +1,74 @@
+//! Shovels and federation links: the connections that the brokers themselves keep to other brokers.
+
+use crate::model::Model;
+use crate::model::moment::Moment;
+use crate::model::name::{NodeName, VhostName};
+use crate::model::observation::SourceKind;
+use crate::model::text::Shown;
+use serde::{Deserialize, Serialize};
+
+#[derive(
+    Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Copy, strum::Display,
+)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum LinkKind {
+    #[strum(to_string = "shovel")]
+    Shovel,
+    #[strum(to_string = "federation link")]
+    Federation,
+}
+
+/// Every shovel and federation link.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct LinkReport {
+    pub(crate) links: Vec<Link>,
+    /// What is defined, but has no state that the API would report.
+    pub(crate) omitted: Vec<Shown>,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Link {
+    pub(crate) kind: LinkKind,
+    /// `None` for a shovel from a configuration file.
+    pub(crate) vhost: Option<VhostName>,
+    /// The shovel, or the upstream.
+    pub(crate) name: Shown,
+    /// The federated exchange or queue.
+    pub(crate) serves: Option<Shown>,
+    pub(crate) id: Option<Shown>,
+    pub(crate) node: Option<NodeName>,
+    pub(crate) state: Shown,
+    /// The broker's own reason.
+    pub(crate) reason: Option<Shown>,
+    /// When its state last changed, as the broker writes it.
+    pub(crate) since: Option<Shown>,
+}
+
+impl Link {
+    pub(crate) fn runs(&self) -> bool {
+        matches!(self.state.raw(), "running" | "flow")
+    }
+
+    /// Its state, with the reason.
+    pub(crate) fn condition(&self) -> String {
+        self.reason.as_ref().map_or_else(
+            || self.state.to_string(),
+            |reason| format!("{}: {reason}", self.state),
+        )
+    }
+}
+
+impl Model {
+    /// The shovel of this name, or the links of this upstream.
+    pub(crate) fn links_named(
+        &self,
+        vhost: &VhostName,
+        name: &Shown,
+        now: Moment,
+    ) -> Result<Vec<&Link>, String> {
+        let all = self.links.known(SourceKind::Links, now)?.links.iter();
+        Ok(all
+            .filter(|it| it.name == *name && it.vhost.as_ref() == Some(vhost))
+            .collect())
+    }
+}

@@ -1,0 +1,234 @@
+//! How messages and clients have moved in the last minutes, by the samples that the brokers keep. One
+//! answer shows a trend, so `check` sees what the console sees.
+
+use crate::model::broker::{QueueRow, QueueType};
+use crate::model::fate::settings::Settings;
+use crate::model::moment::Moment;
+use crate::model::name::{NodeName, QueueName, VhostName};
+use crate::model::observation::SourceKind;
+use crate::model::queue::settings::Keys;
+use crate::model::subject::Subject;
+use crate::model::text::Shown;
+use crate::model::{Model, freshness_limit};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The time between two samples of the cluster's figures.
+pub(crate) const STEP: Duration = Duration::from_secs(10);
+/// How long unroutable messages are reported.
+pub(crate) const UNROUTABLE_SPAN: Duration = Duration::from_secs(300);
+/// How long churn must last.
+pub(crate) const CHURN_MINUTES: usize = 3;
+
+/// Samples at equal distances, the oldest first.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Series(pub(crate) Vec<u64>);
+
+/// What the samples show.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct FlowReport {
+    pub(crate) totals: Totals,
+    /// The same figures for a whole chart, a minute apart; only the first answer has them.
+    pub(crate) earlier: Totals,
+    /// The queues that hold messages, or that a threshold names.
+    pub(crate) queues: Vec<QueueFlow>,
+    pub(crate) exchanges: Vec<ExchangeFlow>,
+    /// The channels that have published unroutable messages.
+    pub(crate) unrouted_by: Vec<Shown>,
+    /// The connections with the most channels.
+    pub(crate) channel_users: Vec<ChannelUse>,
+    /// The newest connections, during churn.
+    pub(crate) newest_clients: Vec<Shown>,
+    /// Each member's free disk space in the last hour, a minute apart.
+    pub(crate) disks: BTreeMap<NodeName, Series>,
+    /// What the brokers do not count, or what would cost them too much.
+    pub(crate) omitted: Vec<Shown>,
+}
+
+/// The figures of the whole cluster. All but the first two are counters.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Totals {
+    pub(crate) ready: Series,
+    pub(crate) unacknowledged: Series,
+    pub(crate) published: Series,
+    pub(crate) delivered: Series,
+    pub(crate) acknowledged: Series,
+    pub(crate) dropped: Series,
+    pub(crate) returned: Series,
+    pub(crate) opened: Series,
+    pub(crate) connections: Option<u64>,
+}
+
+/// The last ten minutes of a queue.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct QueueFlow {
+    pub(crate) vhost: VhostName,
+    pub(crate) name: QueueName,
+    pub(crate) queue_type: Option<QueueType>,
+    pub(crate) arguments: Keys,
+    pub(crate) policies: Keys,
+    pub(crate) figures: crate::model::broker::QueueFigures,
+    /// Ready messages, a minute apart.
+    pub(crate) ready: Series,
+    /// The counter of deliveries, a minute apart.
+    pub(crate) delivered: Series,
+    /// Whether the broker has ever delivered to a consumer of it.
+    pub(crate) was_consumed: bool,
+    pub(crate) ready_bytes: Option<u64>,
+    /// Dead letters that their target has not taken for a while.
+    pub(crate) stuck_letters: u64,
+    /// The `timestamp` that the publisher gave its first message, in seconds.
+    pub(crate) head_timestamp: Option<i64>,
+}
+
+/// An exchange's messages within `UNROUTABLE_SPAN`.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct ExchangeFlow {
+    pub(crate) vhost: VhostName,
+    pub(crate) name: Shown,
+    pub(crate) incoming: Series,
+    pub(crate) routed: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct ChannelUse {
+    pub(crate) connection: Shown,
+    pub(crate) client: Shown,
+    pub(crate) channels: u64,
+    pub(crate) limit: u64,
+}
+
+impl Series {
+    /// The samples that span the last `steps` steps, or all.
+    pub(crate) fn tail(&self, steps: usize) -> &[u64] {
+        self.0
+            .get(self.0.len().saturating_sub(steps + 1)..)
+            .unwrap_or_default()
+    }
+
+    /// The last `steps` steps, each as its two samples.
+    pub(crate) fn steps(&self, steps: usize) -> impl DoubleEndedIterator<Item = (u64, u64)> {
+        let samples = self.tail(steps).iter().copied();
+        samples.clone().zip(samples.skip(1))
+    }
+
+    /// By how much a counter rose in the last `steps` steps. It falls when a member restarts.
+    pub(crate) fn increase(&self, steps: usize) -> u64 {
+        self.steps(steps)
+            .map(|(before, after)| after.saturating_sub(before))
+            .sum()
+    }
+
+    /// Like `increase`, for samples that are `STEP` apart.
+    pub(crate) fn increase_within(&self, span: Duration) -> u64 {
+        self.increase(usize::try_from(span.as_secs() / STEP.as_secs()).unwrap_or(0))
+    }
+
+    /// For how many minutes a length has grown steadily, and by how much. A backlog that builds up fast counts
+    /// after five minutes, a slow one after ten. The newest step may be only seconds long.
+    pub(crate) fn growth(&self) -> Option<(usize, u64)> {
+        [(10, 8, 10), (6, 5, 100)]
+            .into_iter()
+            .find_map(|(minutes, rising, least)| {
+                let samples = self.tail(minutes);
+                let (early, late) = (samples.first_chunk::<3>()?, samples.last_chunk::<3>()?);
+                let grown = samples.last()?.checked_sub(*samples.first()?)?;
+                let is_steady = self
+                    .steps(minutes)
+                    .filter(|(before, after)| after > before)
+                    .count()
+                    >= rising;
+                let goes_on = late.last() > late.first() && late.iter().min() > early.iter().max();
+                (is_steady && goes_on && grown > least).then_some((minutes, grown))
+            })
+    }
+}
+
+impl Totals {
+    /// Messages that no queue took: those dropped, and those returned to their publishers.
+    pub(crate) fn unroutable(&self) -> (u64, u64) {
+        (
+            self.dropped.increase_within(UNROUTABLE_SPAN),
+            self.returned.increase_within(UNROUTABLE_SPAN),
+        )
+    }
+
+    /// New connections per second, if there were too many in each of the last minutes. Closed ones are
+    /// not counted, because they include HAProxy's health checks.
+    pub(crate) fn churn(&self) -> Option<f64> {
+        let open = self.connections?;
+        let most_per_minute = if open >= 100 { open * 3 } else { 600 };
+        let in_minute =
+            |back: usize| self.opened.increase(6 * (back + 1)) - self.opened.increase(6 * back);
+        (0..CHURN_MINUTES)
+            .all(|back| in_minute(back) > most_per_minute)
+            .then(|| in_minute(0) as f64 / 60.0)
+    }
+}
+
+impl QueueFlow {
+    pub(crate) fn settings(&self) -> Settings {
+        Settings::of(
+            self.queue_type.as_ref(),
+            &self.arguments,
+            &self.policies,
+            None,
+        )
+    }
+
+    pub(crate) fn subject(&self) -> Subject {
+        Subject::queue(&self.vhost, &self.name)
+    }
+}
+
+impl Model {
+    pub(crate) fn current_flow(&self, now: Moment) -> Option<&FlowReport> {
+        self.flow
+            .current(now, freshness_limit(SourceKind::Flow))
+            .map(Box::as_ref)
+    }
+
+    /// How many dead letters are stuck in this queue.
+    pub(crate) fn stuck_letters(&self, row: &QueueRow, now: Moment) -> Option<u64> {
+        let mut queues = self.current_flow(now)?.queues.iter();
+        queues
+            .find(|it| it.stuck_letters > 0 && it.name == row.name && it.vhost == row.vhost)
+            .map(|it| it.stuck_letters)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[rstest::rstest]
+    #[case::slow(&[0, 2, 4, 6, 8, 10, 12, 14, 16, 18, 20], Some((10, 20)))]
+    #[case::fast(&[0, 0, 0, 0, 0, 50, 100, 150, 200, 250, 250], Some((6, 250)))]
+    #[case::a_batch(&[0, 0, 0, 0, 0, 0, 0, 9000, 9000, 9000, 9000], None)]
+    #[case::draining(&[0, 100, 200, 300, 400, 500, 600, 700, 800, 900, 500], None)]
+    #[case::swinging(&[0, 500, 20, 600, 10, 400, 0, 700, 30, 500, 900], None)]
+    #[case::unknown(&[], None)]
+    fn only_steady_growth_counts(#[case] samples: &[u64], #[case] growth: Option<(usize, u64)>) {
+        assert_eq!(Series(samples.to_vec()).growth(), growth);
+    }
+
+    #[test]
+    fn a_storm_of_reconnections_is_no_churn() {
+        let of = |opened: Vec<u64>| {
+            Totals {
+                opened: Series(opened),
+                connections: Some(100),
+                ..Totals::default()
+            }
+            .churn()
+        };
+        assert_eq!(of((0..60).map(|step| step * 60).collect()), Some(6.0));
+        assert_eq!(
+            of((0..60)
+                .map(|step| if step < 55 { 0 } else { 9000 })
+                .collect()),
+            None
+        );
+    }
+}

@@ -1,0 +1,138 @@
+//! `connection-limit`: caps the connections of a user or a virtual host.
+
+use super::administering;
+use crate::invocation::api::ApiCall;
+use crate::model::limits::LimitOwner;
+use crate::model::policy::given_name;
+use crate::runbook::catalog::queue::policy::{VHOST, asks};
+use crate::runbook::prelude::*;
+
+pub(in crate::runbook) static LIMIT: RunbookSpec = RunbookSpec {
+    name: "connection-limit",
+    known_as: &["set_user_limits", "set_vhost_limits"],
+    group: Group::Definitions,
+    words: "limit the connections of a user or a virtual host",
+    details: "Open connections stay; connection-close ends them.",
+    args: &[
+        Arg {
+            key: "limit",
+            place: Place::Word,
+            takes: Takes::Text(|text| parse(text).map(drop)),
+            value: "N|none",
+            help: "the most connections; 0 keeps every client out",
+            ..OPTION
+        },
+        Arg {
+            key: "user",
+            takes: Takes::Text(|text| fault(given_name(text, "a user"))),
+            value: "USER",
+            help: "the user to limit",
+            ask: Some(|asking| {
+                let user = asking.connections.first().and_then(|it| it.user.as_ref());
+                Prompt::Text(user.map_or("", Shown::raw).to_owned())
+            }),
+            ..OPTION
+        },
+        Arg {
+            default: None,
+            help: "the virtual host to limit",
+            ..VHOST
+        },
+    ],
+    make: Some(|given| {
+        let limit = words(given.read("limit", parse)?);
+        let owner = match (given.has("user"), given.has("vhost")) {
+            (true, false) => LimitOwner::User(given.shown("user")),
+            (false, true) => LimitOwner::Vhost(VhostName(given.shown("vhost"))),
+            _ => return Err(Fault::new("user", "give either --user or --vhost")),
+        };
+        Ok(Action::ConnectionLimit { limit, owner })
+    }),
+    tier: |action| {
+        let lifts = matches!(action, Action::ConnectionLimit { limit, .. } if limit.raw() == NONE);
+        if lifts { Tier::Change } else { Tier::Disrupt }
+    },
+    forbids: no_member_runs,
+    asks: &[
+        Ask::Of(SourceKind::User),
+        Ask::Of(SourceKind::Limits),
+        Ask::Of(SourceKind::Connections),
+    ],
+    ..USUAL
+};
+
+const NONE: &str = "none";
+const DEADLINE: Duration = Duration::from_secs(30);
+
+fn parse(text: &str) -> Result<Option<u64>, String> {
+    match text.trim() {
+        NONE => Ok(None),
+        number => number
+            .parse()
+            .map(Some)
+            .map_err(|_error| "give a number of connections, or `none`".to_owned()),
+    }
+}
+
+fn words(limit: Option<u64>) -> Shown {
+    Shown::new(&limit.map_or_else(|| NONE.to_owned(), |it| it.to_string()))
+}
+
+pub(in crate::runbook) fn step(
+    target: Target<'_>,
+    id: &str,
+    owner: &LimitOwner,
+    limit: Option<u64>,
+) -> Step {
+    let call = ApiCall::LimitConnections {
+        owner: owner.clone(),
+        limit,
+    };
+    asks(
+        target,
+        id,
+        format!("set the connection limit of {owner} to {}", words(limit)),
+        DEADLINE,
+        call,
+    )
+    .proved_by([Question::limit_is(owner, limit)])
+}
+
+pub(in crate::runbook) fn plan(
+    target: Target<'_>,
+    owner: &LimitOwner,
+    limit: &Shown,
+) -> Result<Plan, Refusal> {
+    let (LimitOwner::User(name) | LimitOwner::Vhost(VhostName(name))) = owner;
+    let mut checks = administering(target, [name.raw()])?;
+    let limit = parse(limit.raw()).map_err(|why| checks.refused(why))?;
+    let before = target
+        .model
+        .connection_limit(owner, target.now)
+        .map_err(|why| checks.refused(why))?;
+    let open = target.model.connections.last().map(|page| {
+        page.rows
+            .iter()
+            .filter(|row| match owner {
+                LimitOwner::User(user) => row.user.as_ref() == Some(user),
+                LimitOwner::Vhost(vhost) => row.vhost.as_ref() == Some(vhost),
+            })
+            .count()
+    });
+    let mut effects = vec![match limit {
+        None => format!("{owner} may have any number of connections"),
+        Some(0) => format!("every new connection of {owner} is refused"),
+        Some(most) => format!("new connections of {owner} are refused while it has {most} or more"),
+    }];
+    effects.extend(
+        open.filter(|_| limit.is_some())
+            .map(|open| format!("open connections stay: {open}")),
+    );
+    let undo = Action::ConnectionLimit {
+        limit: words(before),
+        owner: owner.clone(),
+    };
+    Ok(checks
+        .plan(target, effects, vec![step(target, "limit", owner, limit)])?
+        .undone_with(Some(undo)))
+}

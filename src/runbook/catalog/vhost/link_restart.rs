@@ -1,0 +1,107 @@
+//! `link-restart`: restarts a shovel, or every link of a federation upstream.
+
+use super::administering;
+use crate::invocation::api::ApiCall;
+use crate::model::links::{Link, LinkKind};
+use crate::model::policy::given_name;
+use crate::runbook::catalog::queue::policy::{VHOST, asks};
+use crate::runbook::prelude::*;
+
+pub(in crate::runbook) static RESTART: RunbookSpec = RunbookSpec {
+    name: "link-restart",
+    known_as: &["restart_shovel", "restart_federation_link"],
+    group: Group::Definitions,
+    words: "restart a shovel, or the links of a federation upstream",
+    args: &[
+        Arg {
+            key: "name",
+            place: Place::Word,
+            takes: Takes::Text(|text| fault(given_name(text, "a link"))),
+            value: "NAME",
+            help: "the shovel or upstream",
+            ask: Some(|asking| {
+                Prompt::Text(broken(asking).map_or("", |it| it.name.raw()).to_owned())
+            }),
+            ..OPTION
+        },
+        Arg {
+            ask: Some(|asking| {
+                let vhost = broken(asking).and_then(|it| it.vhost.as_ref());
+                Prompt::Text(vhost.map_or("/", |it| it.0.raw()).to_owned())
+            }),
+            ..VHOST
+        },
+    ],
+    tier: |_| Tier::Change,
+    forbids: no_member_runs,
+    asks: &[Ask::Of(SourceKind::User), Ask::Of(SourceKind::Links)],
+    ..USUAL
+};
+
+const DEADLINE: Duration = Duration::from_secs(20);
+/// A link that fails on its first message runs for a moment.
+const STEADY: Duration = Duration::from_secs(2);
+
+fn broken<'a>(asking: &Asking<'a>) -> Option<&'a Link> {
+    asking
+        .model
+        .links
+        .last()?
+        .links
+        .iter()
+        .find(|it| !it.runs())
+}
+
+pub(in crate::runbook) fn plan(
+    target: Target<'_>,
+    vhost: &VhostName,
+    name: &Shown,
+) -> Result<Plan, Refusal> {
+    let mut checks = administering(target, [vhost.0.raw(), name.raw()])?;
+    let links = target
+        .model
+        .links_named(vhost, name, target.now)
+        .map_err(|why| checks.refused(why))?;
+    let steps = (1..).zip(links).filter_map(|(number, link): (u32, &Link)| {
+        let call = match link.kind {
+            LinkKind::Shovel => ApiCall::RestartShovel {
+                vhost: vhost.clone(),
+                name: name.clone(),
+            },
+            LinkKind::Federation => ApiCall::RestartLink {
+                vhost: vhost.clone(),
+                id: link.id.clone()?,
+                node: link.node.clone()?,
+            },
+        };
+        let of = link
+            .serves
+            .as_ref()
+            .map_or_else(String::new, |it| format!(" of {it}"));
+        let step = asks(
+            target,
+            &format!("restart-{number}"),
+            format!("restart the {} {name}{of}", link.kind),
+            DEADLINE,
+            call,
+        );
+        Some(
+            step.done_when([Question::link_runs(
+                vhost,
+                name,
+                &link.serves,
+                link.since.clone().filter(|_| link.runs()),
+            )])
+            .steady_for(STEADY),
+        )
+    });
+    let steps: Vec<Step> = steps.collect();
+    if steps.is_empty() {
+        return checks.refuse(
+            format!("the broker lists no shovel or federation link {name} in vhost {vhost}"),
+            "see `rmqtop list shovels` and `rmqtop list federation`",
+        );
+    }
+    let effect = "messages on their way may arrive twice; with an `ack-mode` other than the default, they may be lost";
+    checks.plan(target, vec![effect.to_owned()], steps)
+}

@@ -1,0 +1,93 @@
+//! `vhost-start`: starts a virtual host on the members where it has stopped.
+
+use super::administering;
+use crate::invocation::api::ApiCall;
+use crate::model::limits::LimitOwner;
+use crate::runbook::catalog::queue::policy::{VHOST, asks};
+use crate::runbook::prelude::*;
+
+pub(in crate::runbook) static START: RunbookSpec = RunbookSpec {
+    name: "vhost-start",
+    known_as: &["restart_vhost"],
+    group: Group::Definitions,
+    words: "start a virtual host where it has stopped",
+    args: &[
+        Arg {
+            place: Place::Word,
+            default: None,
+            ask: Some(|asking| {
+                let mut stopped = asking
+                    .model
+                    .vhosts_down
+                    .values()
+                    .filter_map(|it| it.last()?.first());
+                Prompt::Text(stopped.next().map_or("/", |it| it.0.raw()).to_owned())
+            }),
+            ..VHOST
+        },
+        Arg {
+            key: "on",
+            value: "NODE",
+            help: "only on this member",
+            ..OPTION
+        },
+    ],
+    tier: |_| Tier::Change,
+    forbids: no_member_runs,
+    asks: &[
+        Ask::Of(SourceKind::User),
+        Ask::Of(SourceKind::VirtualHosts),
+        Ask::Of(SourceKind::Limits),
+    ],
+    ..USUAL
+};
+
+/// It recovers its queues from disk first.
+const DEADLINE: Duration = Duration::from_secs(300);
+
+pub(in crate::runbook) fn plan(
+    target: Target<'_>,
+    vhost: &VhostName,
+    on: Option<&NodeName>,
+) -> Result<Plan, Refusal> {
+    let Target { model, now, .. } = target;
+    let mut checks = administering(target, [vhost.0.raw()])?;
+    model
+        .connection_limit(&LimitOwner::Vhost(vhost.clone()), now)
+        .map_err(|why| checks.refused(why))?;
+    let mut nodes = model.nodes(now);
+    nodes.retain(|it| it.state == NodeState::Running && on.is_none_or(|on| *on == it.name));
+    if let Some(on) = on.filter(|_| nodes.is_empty()) {
+        return checks.refuse(
+            format!("{on} is not a running member"),
+            "start it: its virtual hosts start with it",
+        );
+    }
+    let is_stopped = |it: &NodeView<'_>| {
+        Question::vhost_runs(vhost, &it.name)
+            .ask(model, now)
+            .verdict
+            == Verdict::Failed
+    };
+    if nodes.iter().any(is_stopped) {
+        nodes.retain(is_stopped);
+    }
+    let steps = nodes.iter().map(|NodeView { name: node, .. }| {
+        let call = ApiCall::StartVhost {
+            vhost: vhost.clone(),
+            node: node.clone(),
+        };
+        asks(
+            target,
+            &format!("start {node}"),
+            format!("start the vhost {vhost} on {node}"),
+            DEADLINE,
+            call,
+        )
+        .proved_by([Question::vhost_runs(vhost, node)])
+    });
+    let effect = format!(
+        "where {vhost} is stopped, its queues are recovered from disk and its clients can connect again"
+    );
+    checks.plan(target, vec![effect], steps.collect())
+}

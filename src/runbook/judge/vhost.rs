@@ -1,0 +1,83 @@
+//! Judges virtual hosts and what is defined in them.
+
+use crate::model::definitions::{Defined, Part};
+use crate::model::limits::LimitOwner;
+use crate::model::links::Link;
+use crate::runbook::prelude::*;
+
+pub(crate) fn runs(
+    model: &Model,
+    vhost: &VhostName,
+    node: &NodeName,
+    now: Moment,
+) -> Result<Answer, String> {
+    let host = model
+        .inventory
+        .host_of(node)
+        .ok_or_else(|| format!("your configuration has no host for {node}"))?;
+    let is_stopped = Model::report(
+        &model.vhosts_down,
+        &host.name,
+        SourceKind::VirtualHosts,
+        now,
+    )?
+    .contains(vhost);
+    Ok(if is_stopped {
+        no(format!("{vhost} is stopped on {node}"))
+    } else {
+        yes(format!("{vhost} runs on {node}"))
+    })
+}
+
+/// `before` is the time at which it began to run before its restart.
+pub(crate) fn link_runs(links: &[&Link], serves: Option<&Shown>, before: Option<&Shown>) -> Answer {
+    match links.iter().find(|it| it.serves.as_ref() == serves) {
+        None => no("the broker does not list it"),
+        Some(link) if link.runs() && before.is_some() && link.since.as_ref() == before => {
+            no("it has not restarted")
+        }
+        Some(link) => so(
+            link.runs(),
+            format!("the {} {} is {}", link.kind, link.name, link.condition()),
+        ),
+    }
+}
+
+pub(crate) fn limit_words(owner: &LimitOwner, limit: Option<u64>) -> String {
+    limit.map_or_else(
+        || format!("{owner} has no connection limit"),
+        |most| format!("{owner} may have {}", count(most, "connection")),
+    )
+}
+
+pub(crate) fn limit_is(
+    model: &Model,
+    owner: &LimitOwner,
+    wanted: Option<u64>,
+    now: Moment,
+) -> Result<Answer, String> {
+    let limit = model.connection_limit(owner, now)?;
+    Ok(so(limit == wanted, limit_words(owner, limit)))
+}
+
+pub(crate) fn defined(model: &Model, objects: &[Defined], now: Moment) -> Result<Answer, String> {
+    let live = model.definitions.known(SourceKind::Definitions, now)?;
+    // The broker adds its default type to a queue's arguments.
+    let is_there = |id: &Defined| {
+        live.find(id)
+            .is_some_and(|it| it.id == *id || id.part == Part::Queues)
+    };
+    let missing: Vec<Shown> = objects
+        .iter()
+        .filter(|it| !is_there(it))
+        .map(Defined::name)
+        .collect();
+    Ok(if missing.is_empty() {
+        yes(format!(
+            "the cluster has {} as saved",
+            count(objects.len(), "definition")
+        ))
+    } else {
+        no(format!("not as saved: {}", some(missing)))
+    })
+}

@@ -1,0 +1,41 @@
+//! A past for the simulated cluster's totals: gentle waves that end at today's figures.
+
+use serde_json::Value;
+use serde_json::json;
+
+pub(super) fn added(mut overview: Value, query: &str) -> Value {
+    let number = |key: &str| {
+        query
+            .split('&')
+            .find_map(|it| it.strip_prefix(key)?.parse::<u64>().ok())
+            .unwrap_or(1)
+            .max(1)
+    };
+    let step = number("lengths_incr=");
+    let ages = || (0..=number("lengths_age=") / step).map(|back| back * step);
+    // In percent of the current figure, from 85 to 115.
+    let wave = |seconds: u64| 85 + ((seconds / 6 + 15) % 60).abs_diff(30);
+    for figure in [
+        "/queue_totals/messages_ready",
+        "/queue_totals/messages_unacknowledged",
+        "/message_stats/publish",
+        "/message_stats/deliver_get",
+        "/message_stats/ack",
+    ] {
+        let whole = |pointer: &str| {
+            overview
+                .pointer(pointer)
+                .and_then(|it| format!("{:.0}", it.as_f64()?).parse::<u64>().ok())
+                .unwrap_or(0)
+        };
+        let (mut value, per_second) = (whole(figure), whole(&format!("{figure}_details/rate")));
+        let samples = ages().map(|seconds| {
+   value = value.saturating_sub(per_second * step * wave(seconds) / 100);
+   json!({ "sample": if figure.starts_with("/queue") { value * wave(seconds) / 100 } else { value } })
+  });
+        if let Some(Value::Object(details)) = overview.pointer_mut(&format!("{figure}_details")) {
+            details.insert("samples".to_owned(), samples.collect());
+        }
+    }
+    overview
+}

@@ -1,0 +1,46 @@
+//! Lets a source of the management API fetch the password before its time limit begins.
+
+use crate::model::observation::{Observation, SourceFailure, SourceId};
+use crate::sources::Source;
+use crate::sources::management::Api;
+use crate::sources::poller::Cadence;
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use std::sync::Arc;
+
+#[derive(Debug)]
+pub(super) struct WithLogin {
+    source: Box<dyn Source>,
+    api: Arc<Api>,
+}
+
+impl WithLogin {
+    pub(super) fn wrap(source: impl Source + 'static, api: &Arc<Api>) -> Arc<dyn Source> {
+        Arc::new(Self {
+            source: Box::new(source),
+            api: Arc::clone(api),
+        })
+    }
+}
+
+impl Source for WithLogin {
+    fn id(&self) -> SourceId {
+        self.source.id()
+    }
+
+    fn cadence(&self) -> Cadence {
+        self.source.cadence()
+    }
+
+    fn prepare(&self) -> BoxFuture<'_, Result<(), SourceFailure>> {
+        self.api.prepare().boxed()
+    }
+
+    fn observe(&self) -> BoxFuture<'_, Observation> {
+        self.source.observe()
+    }
+
+    fn accepts(&self) -> BoxFuture<'_, bool> {
+        self.source.accepts()
+    }
+}

@@ -1,0 +1,268 @@
+//! The query for the brokers' samples. The totals say whether to look closer: exchanges, channels and
+//! connections are listed only to name the culprit of something that the totals show.
+
+mod queues;
+
+use super::wire::{self, count_at, text_at};
+use super::{Api, ClusterView, expect_ok};
+use crate::model::flow::{ChannelUse, ExchangeFlow, FlowReport, Series, Totals, UNROUTABLE_SPAN};
+use crate::model::inventory::Thresholds;
+use crate::model::name::{HostName, NodeName, VhostName};
+use crate::model::observation::{Observation, Payload, SourceFailure, SourceId, SourceKind};
+use crate::model::queue::depths::FEW;
+use crate::model::text::Shown;
+use crate::sources::poller::Cadence;
+use crate::sources::{Source, seen};
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use serde_json::Value;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// Brokers keep a sample every 5 s for ten minutes, and one a minute for an hour.
+const RECENT: &str = "overview?lengths_age=600&lengths_incr=10&msg_rates_age=600&msg_rates_incr=10";
+const EARLIER: &str =
+    "overview?lengths_age=960&lengths_incr=60&msg_rates_age=960&msg_rates_incr=60";
+const DISKS: &str =
+    "nodes?node_stats_age=3600&node_stats_incr=60&columns=name,disk_free_details.samples";
+const EXCHANGES: &str =
+    "exchanges?msg_rates_age=300&msg_rates_incr=10&columns=vhost,name,message_stats";
+const TOP: &str = "sort_reverse=true&page=1&page_size=5";
+const CLIENT: &str = "name,user,channels,channel_max,client_properties.connection_name";
+/// Sorting more connections or channels than this costs the broker too much.
+const SORTABLE: u64 = 5000;
+/// With very many queues, even the totals are costly.
+const RARELY: Duration = Duration::from_secs(140);
+
+#[derive(Debug)]
+pub(crate) struct Flow {
+    api: Arc<Api>,
+    cluster: ClusterView,
+    thresholds: Thresholds,
+    has_answered: AtomicBool,
+    has_many_queues: AtomicBool,
+}
+
+/// The member that is asked.
+#[derive(Clone, Copy)]
+struct Member<'a> {
+    api: &'a Api,
+    host: &'a HostName,
+}
+
+impl Member<'_> {
+    async fn object(self, path: &str) -> Result<Value, SourceFailure> {
+        wire::whole(&expect_ok(
+            self.api
+                .unless_held_up(self.host, self.api.get(self.host, path))
+                .await?,
+        )?)
+    }
+
+    async fn rows<T>(
+        self,
+        path: &str,
+        read: impl Fn(&Value) -> Option<T>,
+    ) -> Result<Vec<T>, SourceFailure> {
+        Ok(Box::pin(self.api.optional_rows(self.host, path, read))
+            .await?
+            .unwrap_or_default()
+            .rows)
+    }
+}
+
+fn series(row: &Value, figure: &str) -> Series {
+    let samples = row
+        .pointer(&format!("{figure}_details/samples"))
+        .and_then(Value::as_array);
+    Series(
+        samples
+            .into_iter()
+            .flatten()
+            .rev()
+            .filter_map(|it| it.get("sample")?.as_u64())
+            .collect(),
+    )
+}
+
+fn totals(overview: &Value) -> Totals {
+    let of = |figure: &str| series(overview, figure);
+    Totals {
+        ready: of("/queue_totals/messages_ready"),
+        unacknowledged: of("/queue_totals/messages_unacknowledged"),
+        published: of("/message_stats/publish"),
+        delivered: of("/message_stats/deliver_get"),
+        acknowledged: of("/message_stats/ack"),
+        dropped: of("/message_stats/drop_unroutable"),
+        returned: of("/message_stats/return_unroutable"),
+        opened: of("/churn_rates/connection_created"),
+        connections: count_at(overview, "/object_totals/connections"),
+    }
+}
+
+fn exchange(row: &Value) -> Option<ExchangeFlow> {
+    Some(ExchangeFlow {
+        vhost: VhostName(text_at(row, "/vhost")?),
+        name: text_at(row, "/name")?,
+        incoming: series(row, "/message_stats/publish_in"),
+        routed: series(row, "/message_stats/publish_out").increase_within(UNROUTABLE_SPAN),
+    })
+}
+
+fn client(row: &Value) -> Option<Shown> {
+    let name =
+        text_at(row, "/client_properties/connection_name").or_else(|| text_at(row, "/name"))?;
+    Some(Shown::new(&format!(
+        "{name} of user {}",
+        text_at(row, "/user")?
+    )))
+}
+
+fn channel_use(row: &Value) -> Option<ChannelUse> {
+    Some(ChannelUse {
+        connection: text_at(row, "/name")?,
+        client: client(row)?,
+        channels: count_at(row, "/channels")?,
+        limit: count_at(row, "/channel_max")?,
+    })
+}
+
+async fn name_clients(
+    member: Member<'_>,
+    channels: u64,
+    report: &mut FlowReport,
+) -> Result<(), SourceFailure> {
+    let (dropped, returned) = report.totals.unroutable();
+    if dropped + returned > 0 && channels <= SORTABLE {
+        let counter = if dropped >= returned {
+            "drop_unroutable"
+        } else {
+            "return_unroutable"
+        };
+        let path = format!(
+            "channels?sort=message_stats.{counter}&{TOP}&columns=name,user,message_stats.{counter}"
+        );
+        report.unrouted_by = member
+            .rows(&path, |row| {
+                client(row)
+                    .filter(|_| count_at(row, &format!("/message_stats/{counter}")) > Some(0))
+            })
+            .await?;
+    }
+    let Some(connections) = report.totals.connections.filter(|it| *it <= SORTABLE) else {
+        return Ok(());
+    };
+    if channels > connections + 8 {
+        report.channel_users = member
+            .rows(
+                &format!("connections?sort=channels&{TOP}&columns={CLIENT}"),
+                channel_use,
+            )
+            .await?;
+    }
+    if report.totals.churn().is_some() {
+        report.newest_clients = member
+            .rows(
+                &format!("connections?sort=connected_at&{TOP}&columns={CLIENT}"),
+                client,
+            )
+            .await?;
+    }
+    Ok(())
+}
+
+impl Flow {
+    pub(crate) fn new(api: Arc<Api>, thresholds: Thresholds) -> Self {
+        Self {
+            cluster: ClusterView::new(Arc::clone(&api), SourceKind::Flow),
+            api,
+            thresholds,
+            has_answered: AtomicBool::new(false),
+            has_many_queues: AtomicBool::new(false),
+        }
+    }
+
+    async fn ask(&self, member: Member<'_>, has_many: bool) -> Result<FlowReport, SourceFailure> {
+        self.has_many_queues.store(has_many, Ordering::Relaxed);
+        let overview = member.object(RECENT).await?;
+        let mut report = FlowReport {
+            totals: totals(&overview),
+            ..FlowReport::default()
+        };
+        if overview.get("disable_stats") == Some(&Value::Bool(true)) {
+            report.omitted.push("the brokers keep no statistics".into());
+            return Ok(report);
+        }
+        if overview.get("rates_mode").is_some_and(|it| it == "none") {
+            report
+                .omitted
+                .push("the brokers count no messages (`management.rates_mode = none`)".into());
+        } else if report.totals.unroutable() != (0, 0) || !self.thresholds.exchanges.is_empty() {
+            report.exchanges = member.rows(EXCHANGES, exchange).await?;
+        }
+        if has_many {
+            queues::of_many(member, &overview, &self.thresholds, &mut report).await?;
+        } else if count_at(&overview, "/queue_totals/messages") != Some(0) {
+            report.queues = queues::all(member).await?;
+        }
+        queues::confirm_stuck_letters(member, &mut report.queues).await;
+        name_clients(
+            member,
+            count_at(&overview, "/object_totals/channels").unwrap_or(0),
+            &mut report,
+        )
+        .await?;
+        let disk = |row: &Value| {
+            Some((
+                NodeName::parse(row.get("name")?.as_str()?).ok()?,
+                series(row, "/disk_free"),
+            ))
+        };
+        report.disks = member.rows(DISKS, disk).await?.into_iter().collect();
+        if !self.has_answered.swap(true, Ordering::Relaxed) && !has_many {
+            report.earlier = totals(&member.object(EARLIER).await?);
+        }
+        Ok(report)
+    }
+}
+
+impl Source for Flow {
+    fn id(&self) -> SourceId {
+        self.cluster.id()
+    }
+
+    fn cadence(&self) -> Cadence {
+        let usual = Cadence::of(SourceKind::Flow);
+        if self.has_many_queues.load(Ordering::Relaxed) {
+            Cadence {
+                interval: RARELY,
+                ..usual
+            }
+        } else {
+            usual
+        }
+    }
+
+    fn observe(&self) -> BoxFuture<'_, Observation> {
+        async {
+            let begun = Instant::now();
+            let (host, counted) = self.cluster.responder().await;
+            let member = Member {
+                api: &self.api,
+                host: &host,
+            };
+            let report = match counted {
+                Ok(queues) => Box::pin(self.ask(member, queues.is_none_or(|it| it > FEW))).await,
+                Err(failure) => Err(failure),
+            };
+            seen(
+                SourceId::new(SourceKind::Flow, host),
+                begun,
+                report.map(Box::new).map(Payload::Flow),
+            )
+        }
+        .boxed()
+    }
+}

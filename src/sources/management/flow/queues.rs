@@ -1,0 +1,137 @@
+//! The samples of queues: of all if they are few, else only of those that are worth the broker's time.
+
+use super::{Member, series};
+use crate::invocation::api::encoded;
+use crate::model::broker::QueueFigures;
+use crate::model::broker::QueueType;
+use crate::model::flow::{FlowReport, QueueFlow, Series};
+use crate::model::inventory::Thresholds;
+use crate::model::name::{QueueName, VhostName};
+use crate::model::observation::SourceFailure;
+use crate::model::queue::settings::Keys;
+use crate::model::text::Shown;
+use crate::sources::management::wire::{count_at, text_at};
+use serde::Deserialize;
+use serde_json::Value;
+
+const QUEUES: &str = "queues?lengths_age=600&lengths_incr=60&msg_rates_age=600&msg_rates_incr=60\
+    &columns=vhost,name,type,arguments,effective_policy_definition,consumers,messages,messages_ready,\
+    messages_unacknowledged,messages_dlx,message_bytes_ready,head_message_timestamp,\
+    messages_ready_details.samples,message_stats.deliver_get_details.samples,message_stats.deliver,\
+    message_stats.deliver_no_ack";
+/// The largest page that a broker gives.
+const PAGE: usize = 500;
+/// A quorum queue has at most this many dead letters on their way.
+const IN_FLIGHT: u64 = 32;
+/// How many queues with dead letters are looked at closely.
+const SUSPECTS: usize = 10;
+
+fn queue(row: &Value) -> Option<QueueFlow> {
+    let number = |pointer: &str| count_at(row, pointer);
+    let keys = |field: &str| {
+        row.get(field)
+            .and_then(|it| Keys::deserialize(it).ok())
+            .unwrap_or_default()
+    };
+    Some(QueueFlow {
+        vhost: VhostName(text_at(row, "/vhost")?),
+        name: QueueName(text_at(row, "/name")?),
+        queue_type: row
+            .get("type")
+            .and_then(|it| QueueType::deserialize(it).ok()),
+        arguments: keys("arguments"),
+        policies: keys("effective_policy_definition"),
+        figures: QueueFigures {
+            messages: number("/messages"),
+            ready: number("/messages_ready"),
+            unacknowledged: number("/messages_unacknowledged"),
+            consumers: number("/consumers"),
+            ..QueueFigures::default()
+        },
+        ready: series(row, "/messages_ready"),
+        delivered: series(row, "/message_stats/deliver_get"),
+        was_consumed: number("/message_stats/deliver").max(number("/message_stats/deliver_no_ack"))
+            > Some(0),
+        ready_bytes: number("/message_bytes_ready"),
+        stuck_letters: number("/messages_dlx").unwrap_or(0),
+        head_timestamp: row.get("head_message_timestamp").and_then(Value::as_i64),
+    })
+}
+
+fn filled(row: &Value) -> Option<QueueFlow> {
+    (count_at(row, "/messages")? > 0).then(|| queue(row))?
+}
+
+pub(super) async fn all(member: Member<'_>) -> Result<Vec<QueueFlow>, SourceFailure> {
+    member.rows(QUEUES, filled).await
+}
+
+/// The queues that thresholds name; and the deepest, if the totals grow or hold dead letters.
+pub(super) async fn of_many(
+    member: Member<'_>,
+    overview: &Value,
+    thresholds: &Thresholds,
+    report: &mut FlowReport,
+) -> Result<(), SourceFailure> {
+    let deepest = format!("{QUEUES}&sort=messages&sort_reverse=true&page=1&page_size={PAGE}");
+    let total = |figure: &str| count_at(overview, &format!("/queue_totals/{figure}")).unwrap_or(0);
+    let withholds =
+        total("messages") > total("messages_ready") + total("messages_unacknowledged") + IN_FLIGHT;
+    let by_minute = Series(report.totals.ready.0.iter().copied().step_by(6).collect());
+    if withholds || by_minute.growth().is_some() {
+        report.queues = member.rows(&deepest, filled).await?;
+    }
+    for pattern in thresholds.queues.iter().map(|it| &it.pattern.text) {
+        let named = member
+            .rows(
+                &format!("{deepest}&use_regex=true&name={}", encoded(pattern)),
+                queue,
+            )
+            .await?;
+        let words = format!("the thresholds for `{pattern}` cover only its {PAGE} deepest queues");
+        report
+            .omitted
+            .extend((named.len() >= PAGE).then(|| Shown::new(&words)));
+        report.queues.extend(named);
+    }
+    report.queues.sort_by_key(QueueFlow::subject);
+    report.queues.dedup_by_key(|it| it.subject());
+    report.omitted.push("with this many queues, a full or growing one is found only if a threshold names it, or the total grows".into());
+    Ok(())
+}
+
+/// A healthy queue holds dead letters too, for a moment. Keeps the count only where it does not fall.
+pub(super) async fn confirm_stuck_letters(member: Member<'_>, queues: &mut [QueueFlow]) {
+    let mut suspects: Vec<&mut QueueFlow> = queues
+        .iter_mut()
+        .filter(|it| it.stuck_letters > 0)
+        .collect();
+    suspects.sort_by_key(|it| std::cmp::Reverse(it.stuck_letters));
+    for (place, queue) in suspects.into_iter().enumerate() {
+        let is_backed_up = queue.stuck_letters > IN_FLIGHT;
+        let seconds = if is_backed_up { 10 } else { 60 };
+        let path = format!(
+            "queues/{}/{}?lengths_age={seconds}&lengths_incr=5",
+            encoded(queue.vhost.0.raw()),
+            encoded(queue.name.0.raw())
+        );
+        let row = if place < SUSPECTS {
+            member.object(&path).await.ok()
+        } else {
+            None
+        };
+        let is_stuck = row.map_or(is_backed_up, |row| {
+            let [all, ready, held] = ["/messages", "/messages_ready", "/messages_unacknowledged"]
+                .map(|it| series(&row, it).0);
+            let mut letters = all
+                .into_iter()
+                .zip(ready)
+                .zip(held)
+                .map(|((all, ready), held)| all.saturating_sub(ready + held));
+            letters.clone().is_sorted() && letters.next() > Some(0)
+        });
+        if !is_stuck {
+            queue.stuck_letters = 0;
+        }
+    }
+}

@@ -1,0 +1,60 @@
+//! The queries for what administrators have defined: connection limits, and the export of everything.
+
+use super::wire::{count_at, text_at};
+use super::{Api, expect_ok, parse_aside};
+use crate::model::definitions::Definitions;
+use crate::model::limits::{LimitOwner, LimitReport};
+use crate::model::name::{HostName, VhostName};
+use crate::model::observation::{FailureKind, SourceFailure, SourceKind};
+use crate::model::text::Shown;
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+pub(super) async fn all(api: &Api, host: &HostName) -> Result<LimitReport, SourceFailure> {
+    let list = async |path: &str, name: &str| {
+        let read =
+            |row: &Value| Some((text_at(row, name)?, count_at(row, "/value/max-connections")));
+        api.optional_rows(host, path, read)
+            .await
+            .map(|page| page.map(|it| it.rows))
+    };
+    let (vhosts, of_vhosts, users, of_users) = tokio::try_join!(
+        list("vhosts?disable_stats=true&columns=name", "/name"),
+        list("vhost-limits", "/vhost"),
+        list("users?columns=name", "/name"),
+        list("user-limits", "/user")
+    )?;
+    let of_vhost: fn(Shown) -> LimitOwner = |name| LimitOwner::Vhost(VhostName(name));
+    let mut report = LimitReport::default();
+    for (lists, owner) in [
+        (vhosts.zip(of_vhosts), of_vhost),
+        (users.zip(of_users), LimitOwner::User),
+    ] {
+        let (names, limits) = lists.unwrap_or_default();
+        let all: BTreeMap<Shown, Option<u64>> = names.into_iter().chain(limits).collect();
+        report
+            .connections
+            .extend(all.into_iter().map(|(name, limit)| (owner(name), limit)));
+    }
+    Ok(report)
+}
+
+pub(super) async fn definitions(api: &Api, host: &HostName) -> Result<Definitions, SourceFailure> {
+    let answer = api
+        .get_within(
+            host,
+            "definitions",
+            SourceKind::Definitions.spec().limit,
+            None,
+        )
+        .await?;
+    parse_aside(expect_ok(answer)?, |answer| {
+        Definitions::parse(&answer.body).map_err(|error| {
+            SourceFailure::new(
+                FailureKind::Malformed,
+                format!("{}: {error}", answer.subject),
+            )
+        })
+    })
+    .await
+}

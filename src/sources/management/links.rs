@@ -1,0 +1,119 @@
+//! The query for shovels and federation links. Their definitions hold passwords, so only the names of
+//! those are asked for.
+
+use super::Api;
+use super::wire::text_at;
+use crate::model::links::{Link, LinkKind, LinkReport};
+use crate::model::name::{HostName, NodeName, VhostName};
+use crate::model::observation::SourceFailure;
+use crate::model::text::Shown;
+use crate::model::text::without_logins;
+use serde_json::Value;
+use std::time::Duration;
+
+/// Before 4.0 a shovel that cannot connect stays `starting`; a healthy one has started after this time.
+const START: Duration = Duration::from_secs(1);
+const MISSING: &str = "missing";
+
+pub(super) async fn all(api: &Api, host: &HostName) -> Result<LinkReport, SourceFailure> {
+    let report = list(api, host).await?;
+    if !report
+        .links
+        .iter()
+        .any(|it| matches!(it.state.raw(), "starting" | MISSING))
+    {
+        return Ok(report);
+    }
+    tokio::time::sleep(START).await;
+    list(api, host).await
+}
+
+async fn list(api: &Api, host: &HostName) -> Result<LinkReport, SourceFailure> {
+    let (shovels, federated, defined) = tokio::try_join!(
+        api.optional_rows(host, "shovels", |row| link(LinkKind::Shovel, row)),
+        api.optional_rows(host, "federation-links", |row| link(
+            LinkKind::Federation,
+            row
+        )),
+        api.optional_rows(host, "parameters?columns=component,vhost,name", definition)
+    )?;
+    let defined = defined.unwrap_or_default().rows;
+    let mut report = LinkReport::default();
+    for (kind, listed, plugin) in [
+        (LinkKind::Shovel, shovels, "shovel"),
+        (LinkKind::Federation, federated, "federation"),
+    ] {
+        let mut defined = defined.iter().filter(|it| it.kind == kind);
+        let Some(listed) = listed.map(|page| page.rows) else {
+            let words = format!(
+                "{kind}s are defined, but their state needs the plugin rabbitmq_{plugin}_management"
+            );
+            report
+                .omitted
+                .extend(defined.next().map(|_| Shown::new(&words)));
+            continue;
+        };
+        let is_same = |one: &Link, other: &Link| {
+            (&one.vhost, &one.name, &one.serves) == (&other.vhost, &other.name, &other.serves)
+        };
+        // An upstream has links only where a policy uses it.
+        let missing = defined.filter(|it| {
+            kind == LinkKind::Shovel && !listed.iter().any(|other| is_same(it, other))
+        });
+        // A link that moved to another member leaves its last state behind.
+        let current = listed.iter().filter(|it| {
+            it.runs()
+                || !listed
+                    .iter()
+                    .any(|other| other.runs() && is_same(it, other))
+        });
+        report.links.extend(current.chain(missing).cloned());
+    }
+    Ok(report)
+}
+
+fn definition(row: &Value) -> Option<Link> {
+    match row.get("component")?.as_str()? {
+        "shovel" => link(LinkKind::Shovel, row),
+        "federation-upstream" => link(LinkKind::Federation, row),
+        _ => None,
+    }
+}
+
+fn link(kind: LinkKind, row: &Value) -> Option<Link> {
+    let either = |one: &str, other: &str| text_at(row, one).or_else(|| text_at(row, other));
+    let blocked = text_at(row, "/blocked_status").filter(|it| it.raw() == "blocked");
+    Some(Link {
+        kind,
+        vhost: text_at(row, "/vhost").map(VhostName),
+        name: either("/name", "/upstream")?,
+        serves: either("/exchange", "/queue"),
+        id: text_at(row, "/id"),
+        node: text_at(row, "/node").and_then(|it| NodeName::parse(it.raw()).ok()),
+        state: blocked
+            .or_else(|| either("/state", "/status"))
+            .unwrap_or_else(|| MISSING.into()),
+        reason: either("/reason", "/error").map(|it| reason(it.raw())),
+        since: text_at(row, "/timestamp"),
+    })
+}
+
+/// The start of an Erlang term, on one line. A crash report goes on with the connection's parameters.
+fn reason(term: &str) -> Shown {
+    let start = term
+        .split("{amqp_params")
+        .next()
+        .unwrap_or_default()
+        .split_whitespace();
+    let line = without_logins(&start.collect::<Vec<_>>().join(" "));
+    Shown::new(&line.trim_matches('"').chars().take(200).collect::<String>())
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_reason_holds_no_password() {
+        let term = "{bad,\n  \"amqps://ops:p@ss@mq/v?password=x\", {amqp_params_network,<<\"hunter22\">>}}";
+        assert_eq!(super::reason(term).raw(), "{bad, \"amqps://mq/v\",");
+    }
+}

@@ -1,0 +1,84 @@
+//! The runbooks for virtual hosts, links, limits and saved definitions, and the charts' first samples.
+
+use crate::begin;
+use crate::runs::{again, done};
+use rmqtop::action::Action;
+use rmqtop::model::history::History;
+use rmqtop::model::name::VhostName;
+use rmqtop::model::observation::SourceKind;
+use rmqtop::sim::scenario::Scenario;
+use rmqtop::sim::world::Release;
+use serde_json::json;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_link_is_restarted_and_a_limit_is_set_once() {
+    let demo = begin(Scenario::Healthy, Release::R43).await;
+    let vhost = VhostName::new("/");
+    again(
+        &demo,
+        Action::VhostStart {
+            vhost: vhost.clone(),
+            on: None,
+        },
+    )
+    .await;
+    done(
+        &demo,
+        Action::LinkRestart {
+            name: "warehouse".into(),
+            vhost,
+        },
+    )
+    .await;
+    let limit = Action::ConnectionLimit {
+        limit: "5".into(),
+        owner: serde_json::from_value(json!({ "vhost": "/" })).unwrap(),
+    };
+    assert_eq!(limit.to_string(), "connection-limit 5 --vhost=/");
+    done(&demo, limit.clone()).await;
+    again(&demo, limit).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restore_sets_the_protecting_policy_before_the_limit() {
+    let demo = begin(Scenario::Healthy, Release::R43).await;
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let policy = |name, priority, most| json!({ "vhost": "/", "name": name, "pattern": "^mail.dead$", "priority": priority, "definition": { "max-length": most } });
+    let save = |policies| {
+        std::fs::write(
+            &file,
+            json!({ "vhosts": [], "policies": policies }).to_string(),
+        )
+        .unwrap()
+    };
+    let restore = Action::DefinitionsRestore {
+        from: file.path().to_str().unwrap().into(),
+    };
+    save(vec![policy("cap", 50, 1)]);
+    let refusal = demo.engine().plan(&restore).await.unwrap_err();
+    assert!(
+        refusal.reason.contains("dropped from mail.dead"),
+        "{refusal}"
+    );
+    save(vec![policy("cap", 50, 1), policy("spare", 60, 1000)]);
+    let plan = demo.engine().plan(&restore).await.unwrap();
+    assert!(plan.steps[1].title.contains("spare"));
+    done(&demo, restore).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_first_answers_fill_a_whole_chart() {
+    let demo = begin(Scenario::Healthy, Release::R43).await;
+    let model = demo
+        .engine()
+        .survey(|kind| matches!(kind, SourceKind::Management | SourceKind::Flow))
+        .await;
+    let (mut history, now) = (History::default(), rmqtop::clock::now());
+    history.look(&model, 0, now);
+    let oldest = history
+        .samples()
+        .iter()
+        .find(|it| it.publish > Some(0.0))
+        .unwrap();
+    assert!(now.wall.duration_since(oldest.at.wall).as_mins() >= 15);
+}

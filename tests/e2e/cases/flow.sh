@@ -1,0 +1,205 @@
+# shellcheck shell=bash disable=SC2154
+# Faults that stop messages or clients while every member runs, and their remedies.
+
+may_take 900 trends_are_seen_by_a_single_check
+may_take 2000 a_busy_cluster_raises_no_warning
+
+traffic() { start "$1" in_operator /usr/bin/python3 "$LAB_DIR/lib/traffic.py" "$LAB_VIP:5671" "$1"; }
+put() { api rabbit-node1 "$1" -X PUT --data-binary "$2"; } # path body
+finds() { status_shows "any(.findings[]; .id == \"$1\" and (tostring | test(\"$2\")))"; } # id pattern
+begins_with() { status_shows ".findings[0] | .severity == \"critical\" and (.title | test(\"$1\"))"; }
+enable_links() { inside "$1" rabbitmq-plugins -q enable rabbitmq_shovel_management rabbitmq_federation_management; }
+can_connect() { numbered_on "${1:-rabbit-node1}" await kept 0 2> /dev/null; }
+
+add_canary() {
+    printf '\n[clusters.lab.canary]\nusername = "%s"\npassword_file = "%s"\n' "$LAB_USER" "$LAB_STATE/password" \
+        >> "$(config_file)"
+}
+
+case_messages_that_do_not_flow_are_named() {
+    # The samples remember unroutable messages for minutes.
+    use_up_lab
+    traffic faulty
+    traffic pinning
+    eventually 60 "the exchange without a binding" finds Q11 'exchange unbound'
+    eventually 30 "the full queue" finds Q13 'full is full.*10 messages'
+    eventually 30 "the stuck dead letters" finds Q14 'expiring holds 300'
+    eventually 30 "the client with all channels" finds D23 'leaker.* 2047 of'
+    expect "they are warnings" check_ends_with 1
+    ctl node1 set_disk_free_limit 100000GB
+    eventually 30 "the queue that pins segments" finds D10 'on disk: pinned'
+}
+
+case_trends_are_seen_by_a_single_check() {
+    use_up_lab
+    printf '[[clusters.lab.thresholds.queues]]\npattern = "^back"\nmin_consumers = 1\noldest_s = 20
+[[clusters.lab.thresholds.exchanges]]\npattern = "fanout"\nmin_per_minute = 1\n' >> "$(config_file)"
+    traffic growing
+    traffic churning
+    eventually 60 "the old message" finds T1 'first message of backlog'
+    expect "the missing consumer" finds T1 'backlog has 0 consumers'
+    expect "the silent exchange" finds T1 'amq.fanout got 0'
+    # The trend itself takes this long.
+    sleep 240
+    eventually 60 "the churn" finds D24 'keep reconnecting'
+    eventually 180 "the backlog" finds Q12 'backlog keeps growing'
+}
+
+case_a_busy_cluster_raises_no_warning() {
+    traffic healthy
+    RUN_SECONDS=1800 rmqtop watch
+    expect "the clients worked all the time" kill -0 "${background[0]}"
+    expect_not "a warning" grep -E '"severity":"(warning|critical|unknown)"' "$out"
+    expect "check ends with 0" check_ends_with 0
+}
+
+case_dead_links_are_named_and_restarted() {
+    local far='amqp://far:hunter22@127.0.0.1'
+    each enable_links -- "${LAB_HOSTS[@]}"
+    declare_queue out classic
+    declare_queue in classic
+    numbered fill out 20
+    put parameters/shovel/%2F/relay '{"value":{"src-uri":"amqp://","src-queue":"out","dest-uri":"'$far'","dest-queue":"in","reconnect-delay":600}}'
+    put parameters/federation-upstream/%2F/origin '{"value":{"uri":"'$far'","exchange":"amq.fanout","reconnect-delay":600}}'
+    put policies/%2F/fed '{"pattern":"^amq.topic$","definition":{"federation-upstream":"origin"}}'
+    eventually 30 "the shovel" finds Q15 'shovel relay'
+    eventually 30 "the link, with the broker's reason" finds Q15 'link origin.*ACCESS_REFUSED'
+    expect_not "its password" says hunter22
+    put users/far '{"password":"hunter22","tags":""}'
+    put permissions/%2F/far '{"configure":".*","write":".*","read":".*"}'
+    rmqtop run link-restart relay --execute
+    expect_code 0
+    expect "the messages have crossed" numbered count in 20
+    rmqtop run link-restart origin --execute
+    expect_code 0
+    expect_same "the link" running "$(api rabbit-node1 federation-links | jq -r '.[].status')"
+    api rabbit-node1 parameters/shovel/%2F/relay -X DELETE
+    api rabbit-node1 parameters/federation-upstream/%2F/origin -X DELETE
+    api rabbit-node1 users/far -X DELETE
+}
+
+case_a_vhost_is_started_and_limited() {
+    declare_queue kept classic
+    ctl node2 eval 'rabbit_vhost_sup_sup:stop_and_delete_vhost(<<"/">>).'
+    expect_not "node2 takes clients" can_connect rabbit-node2
+    eventually 20 "the finding offers the runbook" finds Q6 'vhost-start / --on rabbit@rabbit-node2'
+    rmqtop run vhost-start / --execute
+    expect_code 0
+    expect "node2 takes clients again" can_connect rabbit-node2
+    local owner
+    for owner in --vhost=/ --user=guest; do
+        rmqtop run connection-limit 0 "$owner" --execute --confirm lab --confirm guest
+        expect_code 0
+        expect_not "a client gets in" can_connect
+        rmqtop run connection-limit none "$owner" --execute
+        expect_code 0
+        expect "a client gets in again" can_connect
+    done
+}
+
+case_definitions_are_restored_without_a_loss() {
+    local copy=$CASE_DIR/copy.json
+    declare_queue gone quorum
+    declare_queue deep classic
+    api rabbit-node1 bindings/%2F/e/amq.direct/q/gone -d '{"routing_key":"k"}'
+    put users/app '{"password":"hunter22","tags":"monitoring"}'
+    put policies/%2F/cap '{"pattern":"^deep$","definition":{"max-length":5}}'
+    ctl node1 export_definitions - > "$copy"
+    delete_policies
+    api rabbit-node1 queues/%2F/gone -X DELETE
+    put users/app '{"password":"other","tags":""}'
+    numbered fill deep 20
+    rmqtop run definitions-restore "$copy" --execute --confirm lab
+    expect_code 2
+    expect "the loss is named" says '15 messages will be dropped from deep'
+    expect "nothing was lost" numbered count deep 20
+    rmqtop run definitions-restore "$copy" --execute --confirm lab
+    expect_code 0
+    expect "what it overwrites" says 'overwrites users: app'
+    expect "the password" ctl node1 authenticate_user app hunter22
+    expect "the binding" grep -q 'amq.direct.*gone' <(ctl node1 list_bindings)
+    expect "the policy" api rabbit-node1 policies/%2F/cap
+    expect_not "a hash in the journal" grep -rqF "$(jq -r '.users[] | select(.name == "app").password_hash' "$copy")" \
+        "$CASE_DIR/state/rmqtop/runs"
+    rmqtop run definitions-restore "$(the_run)" --execute --confirm lab
+    expect "that run's own copy brings the other password back" ctl node1 authenticate_user app other
+    api rabbit-node1 users/app -X DELETE
+}
+
+case_a_proxy_protocol_mismatch_is_an_outage() {
+    local host
+    use_up_lab
+    for host in "${LAB_BALANCERS[@]}"; do
+        inside "$host" sh -c "sed -i '/server mq-/s/\$/ send-proxy/' /etc/haproxy/haproxy.cfg && systemctl restart haproxy"
+    done
+    eventually 30 "only HAProxy speaks it" begins_with 'no client can connect: HAProxy sends'
+    for host in "${LAB_HOSTS[@]}"; do
+        inside "$host" sh -c 'echo "proxy_protocol = true" >> /etc/rabbitmq/rabbitmq.conf && systemctl restart rabbitmq-server'
+    done
+    add_canary
+    eventually 60 "both speak it" check_ends_with 0
+    for host in "${LAB_BALANCERS[@]}"; do
+        inside "$host" sh -c "sed -i 's/ send-proxy//' /etc/haproxy/haproxy.cfg && systemctl restart haproxy"
+    done
+    eventually 30 "only the brokers speak it" is_the_only 'no client can connect: the brokers expect'
+    sed -i '/^ssh = /d' "$(config_file)"
+    expect "without SSH it is still an outage" begins_with 'no client can connect'
+}
+
+case_a_renamed_host_is_named() {
+    use_up_lab
+    add_canary
+    inside rabbit-node3 sh -c 'systemctl stop rabbitmq-server && echo "127.0.1.1 renamed" >> /etc/hosts &&
+        hostname renamed && systemctl start rabbitmq-server'
+    eventually 60 "the other name" is_the_only 'rabbit@renamed runs on rabbit-node3'
+    expect "the remedy" shows '.findings[0].runbook == "lb-server mq-node3 maint"'
+    rmqtop run lb-server mq-node3 maint --execute --confirm mq-node3
+    expect_code 0
+    expect "the server is out" is_on_both mq-node3 MAINT
+}
+
+case_a_slow_password_command_is_not_the_clusters_fault() {
+    add_canary
+    sed -i "s|^password_file = .*|password_command = ['sh', '-c', 'sleep 8; cat $LAB_STATE/password']|" "$(config_file)"
+    expect "check ends with 0" check_ends_with 0
+}
+
+balancers_survive() { status_shows ".redundancy[] | select(.layer == \"load_balancers\").spare == $1"; }
+
+case_a_check_script_counts_for_redundancy() {
+    local host script
+    use_up_lab
+    for host in "${LAB_BALANCERS[@]}"; do
+        inside "$host" sh -c "sed -i '/^ *weight /d; /^vrrp_script/a weight 10' /etc/keepalived/keepalived.conf && systemctl restart keepalived"
+    done
+    script=$(host_root rabbit-node1)/etc/keepalived/haproxy_check.sh
+    eventually 30 "the weight alone moves nothing" balancers_survive 0
+    printf '#!/bin/sh\npgrep -x haproxy || /opt/failover\n' > "$script"
+    eventually 15 "an unknown command may" balancers_survive null
+    printf '#!/bin/sh\npgrep -x haproxy || systemctl --no-block stop keepalived\n' > "$script"
+    eventually 15 "stopping keepalived does" balancers_survive 1
+    inside rabbit-node1 systemctl stop haproxy
+    eventually 20 "the VIP moves" holder_is node2
+}
+
+case_a_flapping_server_is_named() {
+    start watch rmqtop_raw watch
+    eventually 20 "watch has begun" test -s "$CASE_DIR/watch.out"
+    for _ in 1 2 3 4; do
+        inside rabbit-node1 sh -c "echo 'set server rabbitmq_cluster/mq-node3 health down' | socat - /run/haproxy/admin.sock"
+        eventually 30 "the server is back" servers_up rabbit-node1
+    done
+    expect "a single look" finds H4 'mq-node3 may be flapping'
+    eventually 40 "watch" grep -q 'mq-node3 is flapping' "$CASE_DIR/watch.out"
+}
+
+lines_on_a_terminal() { as_operator script -qc "$RMQTOP --config $(config_file) $*" /dev/null < /dev/null | tee "$out" | wc -l; }
+
+case_a_plan_fits_one_screen() {
+    declare_queue kept quorum
+    eventually 30 "the queue has its replicas" queue_on_three_nodes kept
+    expect "leave" test "$(lines_on_a_terminal plan leave rabbit-node1)" -le 24
+    expect "it is a plan" grep -q '^plan: leave' "$out"
+    expect "rolling-restart" test "$(lines_on_a_terminal plan rolling-restart)" -le 40
+    expect "--verbose" test "$(lines_on_a_terminal plan rolling-restart --verbose)" -gt 100
+}
