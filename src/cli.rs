@@ -167,7 +167,10 @@ fn turn(text: &str) -> Result<Duration, String> {
 }
 
 /// Runs the command and returns its exit code.
-pub fn run(cli: Cli) -> u8 {
+pub fn run(mut cli: Cli) -> u8 {
+    for path in cli.common.config.iter_mut().chain(&mut cli.common.log_file) {
+        *path = crate::input::typed_path(&path);
+    }
     if let Err(error) = crate::system::forbid_core_dumps() {
         output::say(format_args!("rmqtop: failed to forbid core dumps: {error}"));
     }

@@ -46,28 +46,29 @@
 //!
 //! ```text
 //! room        uses
-//! cli         tui view app engine executor sim discover sources remote guard runbook timeline lint findings action invocation config clock system model
+//! cli         tui view app engine executor sim discover sources remote guard runbook timeline lint findings action invocation config clock system model input
 //! tui         view app executor guard runbook action clock model
 //! view        app executor guard runbook timeline lint findings action model
 //! app         executor guard runbook timeline lint findings action model
-//! engine      executor sources remote guard runbook action invocation config clock system model
+//! engine      executor sources remote guard runbook action invocation config clock system model input
 //! executor    sources remote guard runbook action invocation model
 //! sim         remote guard invocation config model
 //! discover    sources remote invocation config syntax model
 //! sources     remote invocation config clock syntax model
-//! remote      guard invocation config clock model
+//! remote      guard invocation config clock model input
 //! guard       runbook action model
 //! runbook     blueprint action invocation model
 //! blueprint   syntax
 //! timeline    findings model
-//! lint        findings syntax model
+//! lint        findings syntax model input
 //! findings    action invocation model
 //! action      invocation model
 //! invocation  model scripts
-//! config      model
+//! config      model input
 //! clock       model
 //! system
 //! model       syntax scripts
+//! input
 //! syntax
 //! scripts
 //! ```
@@ -128,6 +129,7 @@ pub mod engine;
 pub mod executor;
 pub mod findings;
 pub mod guard;
+mod input;
 pub mod invocation;
 pub mod lint;
 pub mod model;

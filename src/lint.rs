@@ -3,26 +3,32 @@
 
 mod check;
 pub mod cluster;
+mod coverage;
+mod document;
 pub mod haproxy;
 mod host;
 mod hosts;
 mod instance;
 mod joined;
 mod keepalived;
+mod keywords;
 mod logs;
 mod members;
 mod rabbitmq;
+mod redaction;
 pub mod rules;
+mod saved;
 mod setup;
+mod terms;
 #[cfg(test)]
 mod tests;
 mod vrrp;
 
+pub use redaction::shown;
+
 use crate::findings::Severity;
 use crate::model::broker::MetadataStore;
-use crate::syntax;
-use crate::syntax::haproxy::Section;
-use crate::syntax::haproxy::live::certain;
+use document::Document;
 use rules::Rule;
 use setup::Setup;
 use std::ops::Range;
@@ -118,85 +124,15 @@ pub enum Place {
 }
 
 impl Source {
-    /// The kind of file.
+    /// What kind of file it is, by its content and its name.
     pub fn kind(&self) -> Kind {
-        let text = &self.text;
-        let begins = |words: &[&str]| {
-            let mut lines = text.lines();
-            lines.any(|line| {
-                let first = line.split_whitespace().next();
-                first.is_some_and(|first| words.contains(&first))
-            })
-        };
-        let marks = ["{{", "{% ", "{%-", "<%"];
-        if text.starts_with("#!") {
-            Kind::Script
-        } else if marks.iter().any(|mark| text.contains(mark)) {
-            Kind::Template
-        } else if begins(&["vrrp_instance", "vrrp_script", "global_defs"]) {
-            Kind::Keepalived
-        } else if begins(&["listen", "frontend", "backend", "defaults"]) {
-            Kind::Haproxy
-        } else if only_includes(text) {
-            Kind::Keepalived
-        } else if logs::options(text).is_some() {
-            Kind::Options
-        } else if rabbitmq::is_terms(text) {
-            Kind::Terms
-        } else if hosts::is_one(text) {
-            Kind::Hosts
-        } else if syntax::rabbitmq::is_one(text) {
-            Kind::Rabbitmq
-        } else {
-            Kind::Other
-        }
-    }
-
-    /// The host that the file came from.
-    fn host(&self) -> Option<&str> {
-        self.name.split_once(":/").map(|(host, _)| host)
-    }
-
-    /// Whether both files may be on one host.
-    fn is_beside(&self, other: &Self) -> bool {
-        let hosts = self.host().zip(other.host());
-        hosts.is_none_or(|(ours, theirs)| ours == theirs)
-    }
-
-    /// The defect of this haproxy.cfg, if it is there however its conditions turn out.
-    fn in_force(&self, judge: impl Fn(&[Section]) -> Option<Defect>) -> Option<Defect> {
-        certain(&self.text, |all| judge(all).into_iter().collect()).pop()
+        Document::of(self).kind()
     }
 
     /// The line with this 1-based number.
     pub fn line(&self, number: usize) -> &str {
         let line = self.text.lines().nth(number.saturating_sub(1));
         line.unwrap_or_default()
-    }
-
-    /// A defect that marks `part` of a line, or the whole line if `part` is not found in it.
-    fn defect(
-        &self,
-        rule: &'static Rule,
-        line: usize,
-        part: &str,
-        words: impl Into<String>,
-    ) -> Defect {
-        let text = self.line(line);
-        let (start, part) = match text.find(part).filter(|_| !part.is_empty()) {
-            Some(at) => (at, part),
-            None => (text.len() - text.trim_start().len(), text.trim()),
-        };
-        let before = text.get(..start).unwrap_or_default().chars().count();
-        Defect {
-            rule,
-            file: self.name.clone(),
-            line,
-            columns: before..before + part.chars().count(),
-            words: words.into(),
-            better: None,
-            accepted: None,
-        }
     }
 }
 
@@ -225,17 +161,14 @@ impl Defect {
     }
 }
 
-/// Whether a file has nothing but keepalived's `include` lines; those of nginx end with a semicolon.
-fn only_includes(text: &str) -> bool {
-    let config = syntax::keepalived::read_alone("", text);
-    let mut wanted = config.wanted.iter();
-    config.body.is_empty() && wanted.any(|it| !it.pattern.ends_with(';'))
-}
-
 /// The kind of each file. Whatever a keepalived.conf includes is a part of it. A script counts if a
 /// keepalived.conf runs it, or if its name suggests a check.
 pub fn kinds(sources: &[Source]) -> Vec<Kind> {
-    let mut kinds: Vec<Kind> = sources.iter().map(Source::kind).collect();
+    kinds_of(&Document::all(sources))
+}
+
+fn kinds_of(sources: &[Document]) -> Vec<Kind> {
+    let mut kinds: Vec<Kind> = sources.iter().map(Document::kind).collect();
     let mains = of(sources, &kinds, Kind::Keepalived);
     let parts = [mains.clone(), of(sources, &kinds, Kind::Other)].concat();
     let setups: Vec<Setup<'_>> = mains.iter().map(|it| Setup::of(it, &parts)).collect();
@@ -260,7 +193,7 @@ pub fn kinds(sources: &[Source]) -> Vec<Kind> {
     known.collect()
 }
 
-fn of<'a>(sources: &'a [Source], kinds: &[Kind], wanted: Kind) -> Vec<&'a Source> {
+fn of<'a>(sources: &'a [Document], kinds: &[Kind], wanted: Kind) -> Vec<&'a Document> {
     let all = sources.iter().zip(kinds);
     all.filter(|(_, kind)| **kind == wanted)
         .map(|(source, _)| source)
@@ -269,17 +202,21 @@ fn of<'a>(sources: &'a [Source], kinds: &[Kind], wanted: Kind) -> Vec<&'a Source
 
 /// All defects, by file and then by line. The files may come from several hosts.
 pub fn all(sources: &[Source]) -> Vec<Defect> {
-    judged(sources, &Known::default())
+    judged(&Document::all(sources), &Known::default())
 }
 
-fn judged(sources: &[Source], known: &Known) -> Vec<Defect> {
-    let kinds = kinds(sources);
+fn judged(sources: &[Document], known: &Known) -> Vec<Defect> {
+    let kinds = kinds_of(sources);
     let of = |kind| of(sources, &kinds, kind);
     let (proxies, configs) = (of(Kind::Haproxy), of(Kind::Keepalived));
-    let mut found: Vec<Defect> = proxies.iter().flat_map(|it| haproxy::lint(it)).collect();
+    let mut found: Vec<Defect> = proxies
+        .iter()
+        .flat_map(|it| haproxy::lint(it, &proxies))
+        .collect();
     found.extend(keepalived::lint(&configs));
     let (members, terms) = (of(Kind::Rabbitmq), of(Kind::Terms));
     found.extend(rabbitmq::lint(&members, &terms, &proxies, known));
+    found.extend(terms.iter().filter_map(|it| terms::lint(it)));
     found.extend(hosts::lint(&of(Kind::Hosts), known));
     let scripts = of(Kind::Script);
     found.extend(scripts.iter().flat_map(|it| check::lint(it, &configs)));
@@ -298,20 +235,14 @@ fn judged(sources: &[Source], known: &Known) -> Vec<Defect> {
         let file = sources.iter().position(|source| source.name == defect.file);
         (file, defect.line, defect.columns.start, defect.rule.id)
     };
-    let mut defects: Vec<Defect> = Vec::new();
-    for defect in found {
-        let at = defects.partition_point(|it| place(it) < place(&defect));
-        // Several proxies may inherit one line.
-        if defects.get(at).is_none_or(|it| place(it) != place(&defect)) {
-            defects.insert(at, defect);
-        }
-    }
-    defects
+    found.sort_by_cached_key(place);
+    found.dedup_by_key(|it| place(it));
+    found
 }
 
 /// Looks for `# rmqtop: accept L5 REASON` on the defect's line or in the comment above it. Critical
 /// defects cannot be accepted.
-fn accepted(source: &Source, defect: &Defect) -> Option<Acceptance> {
+fn accepted(source: &Document, defect: &Defect) -> Option<Acceptance> {
     let above = defect
         .line
         .checked_sub(1)
@@ -327,31 +258,4 @@ fn accepted(source: &Source, defect: &Defect) -> Option<Acceptance> {
     let is_minor = defect.rule.severity < Severity::Critical && !reason.is_empty();
     let place = Place::File;
     is_minor.then_some(Acceptance { reason, place })
-}
-
-/// Redacts a line for display: drops everything after a word that introduces a secret.
-pub fn shown(line: &str) -> String {
-    const SECRETS: [&str; 5] = ["auth", "pass", "password", "secret", "token"];
-    let mut end = 0;
-    for word in line.split_inclusive(char::is_whitespace) {
-        let lower = word.to_lowercase();
-        // The secret may be part of the word itself.
-        if ["authorization", "password=", "passwd"]
-            .iter()
-            .any(|it| lower.contains(it))
-        {
-            return format!("{}…", line.get(..end).unwrap_or_default());
-        }
-        // In `default_pass=secret`, the last part of the key marks the value as a secret.
-        let key = lower.split('=').next().unwrap_or_default();
-        let mut parts = key
-            .trim_matches(|c: char| !c.is_alphanumeric())
-            .rsplit(['.', '_', '-']);
-        if parts.next().is_some_and(|part| SECRETS.contains(&part)) {
-            let shown = line.get(..end + key.len()).unwrap_or_default();
-            return format!("{} …", shown.trim_end());
-        }
-        end += word.len();
-    }
-    line.to_owned()
 }

@@ -5,6 +5,7 @@
 pub mod broker;
 mod client_path;
 mod cluster;
+pub(crate) mod escape;
 pub mod expected;
 pub mod format;
 mod hosts;
@@ -23,6 +24,7 @@ pub mod source;
 mod source_status;
 pub mod subject;
 pub mod text;
+pub(crate) mod values;
 pub mod words;
 
 // These keep their paths, whichever folder they are in.

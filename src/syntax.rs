@@ -3,5 +3,6 @@
 
 pub mod haproxy;
 pub mod keepalived;
+pub(crate) mod limits;
 pub mod rabbitmq;
 pub(crate) mod shell;

@@ -418,3 +418,22 @@ fn the_error_for_a_missing_secret_names_its_source() {
         "{error}"
     );
 }
+
+#[test]
+fn pasted_values_mean_what_they_say() {
+    let text = "[clusters.a]\nvip = '10.0.0.9/24'\nmanagement = { username = 'u', password_file = '~/pw' }\n\
+             [[clusters.a.hosts]]\nname = 'h'\nnode = 'rabbit@h'\naddress = '127.0.0.1:15673'\n\
+             haproxy = { stats = 'http://h:81/stats#mq' }\n";
+    let config = parse(text).unwrap();
+    let cluster = config.choose(None).unwrap();
+    let (host, balancer) = cluster.inventory.balancers().next().unwrap();
+    assert_eq!(
+        cluster.inventory.api.url(host),
+        "http://127.0.0.1:15673/api/"
+    );
+    assert_eq!(balancer.stats_url.as_deref(), Some("http://h:81/stats"));
+    assert_eq!(
+        cluster.management.password,
+        SecretSource::File(std::env::home_dir().unwrap().join("pw"))
+    );
+}

@@ -12,6 +12,7 @@ use crate::findings::seen::Known;
 use crate::findings::{self, Finding, Severity};
 use crate::lint::cluster::Linted;
 use crate::model::Model;
+use crate::model::escape;
 use crate::model::format::age;
 use crate::model::moment::Moment;
 use crate::model::node::NodeState;
@@ -108,9 +109,9 @@ pub async fn run(clusters: &[Cluster], args: &CheckArgs, out: &Out) -> anyhow::R
             let mut lines = all
                 .iter()
                 .flat_map(|it| it.lines(out))
-                .map(|line| line.replace('|', "/"));
+                .map(|line| escape::nagios(&line));
             let first = if args.all {
-                Some(summary(all, worst))
+                Some(escape::nagios(&summary(all, worst)))
             } else {
                 lines.next()
             };
@@ -254,11 +255,7 @@ impl Checked {
             } else {
                 name
             };
-            if name.contains(' ') {
-                format!("'{}'={value}", name.replace(['\'', '='], " "))
-            } else {
-                format!("{name}={value}")
-            }
+            format!("{}={value}", escape::nagios_label(&name))
         });
         named.collect()
     }

@@ -17,6 +17,7 @@ use crate::executor::journal;
 use crate::executor::record::{Review, RunNews, RunRecord};
 use crate::executor::state::StateDir;
 use crate::guard::{Confirmation, Denied, Mode};
+use crate::input::{self, Text};
 use crate::model::name::RunId;
 use crate::model::observation::{Observation, SourceKind};
 use crate::model::source::Pace;
@@ -170,9 +171,11 @@ pub fn theme(common: &Common, depth: Depth) -> anyhow::Result<Theme> {
     };
     if Path::new(&common.theme)
         .extension()
-        .is_some_and(|ext| ext == "toml")
+        .is_some_and(|ext| ext.eq_ignore_ascii_case("toml"))
+        || common.theme.contains('/')
     {
-        let text = std::fs::read_to_string(&common.theme)
+        let text = input::read(input::typed_path(&common.theme), input::TOML_MB)
+            .and_then(Text::toml)
             .with_context(|| format!("cannot read the theme {}", common.theme))?;
         return Theme::parse(&common.theme, &text, depth, charset).map_err(failed);
     }

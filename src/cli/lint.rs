@@ -6,18 +6,20 @@ use super::{Common, select};
 use crate::config::{AccessRule, Cluster};
 use crate::engine::Engine;
 use crate::findings::Severity;
+use crate::input::{self, FILE_MB, Text};
 use crate::lint::cluster::{self, Linted};
-use crate::lint::{Defect, Place, Source, rules, shown};
+use crate::lint::{Defect, Place, rules, shown};
 use crate::model::Model;
+use crate::model::escape;
 use crate::model::observation::SourceKind;
 use crate::model::resource::Resource;
 use crate::model::subject::Subject;
+use crate::model::text::Shown;
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::collections::BTreeSet;
-use std::io::Read;
 
 /// Options of `lint`.
 #[derive(Debug, Args)]
@@ -135,16 +137,19 @@ pub async fn run(args: &LintArgs, common: &Common, out: &Out) -> anyhow::Result<
         linted
     } else {
         let sources = args.files.iter().map(|name| read(name));
-        let linted = Linted::of_files(sources.collect::<Result<_, _>>()?);
+        let linted = Linted::of_saved(sources.collect::<Result<_, _>>()?);
         linted.say_unread();
         linted
     };
     match args.format {
         Format::Text => text(&linted, out)?,
         Format::Json => out.line(&serde_json::to_string(
-            &json!({ "schema": 1, "lints": linted.json() }),
+            &json!({ "schema": 1, "lints": linted.json(), "unread": linted.unread }),
         )?)?,
-        Format::Sarif => out.line(&serde_json::to_string(&sarif(&linted.defects))?)?,
+        Format::Sarif => out.line(&serde_json::to_string(&sarif(
+            &linted.defects,
+            &linted.unread,
+        ))?)?,
     }
     Ok(check_code(linted.worst()))
 }
@@ -195,24 +200,21 @@ fn asks(kind: SourceKind) -> bool {
         SourceKind::Vip,
         SourceKind::Keepalived,
         SourceKind::Firewall,
+        SourceKind::ConfigCheck,
         SourceKind::Adverts,
     ];
     cluster::ASKS.contains(&kind) || others.contains(&kind)
 }
 
-fn read(name: &str) -> anyhow::Result<Source> {
-    let mut bytes = Vec::new();
-    if name == "-" {
-        let read = std::io::stdin().lock().read_to_end(&mut bytes);
-        read.context("cannot read standard input")?;
+/// A file with its name; `-` is standard input.
+fn read(name: &str) -> anyhow::Result<(String, Text)> {
+    let text = if name == "-" {
+        input::read_from(std::io::stdin().lock(), FILE_MB).context("cannot read standard input")?
     } else {
-        bytes = std::fs::read(name).with_context(|| format!("cannot read {name}"))?;
-    }
-    Ok(Source {
-        name: name.to_owned(),
-        // Other encodings occur only in comments, where a replaced character cannot hide a defect.
-        text: String::from_utf8_lossy(&bytes).into_owned(),
-    })
+        input::read(input::typed_path(name), FILE_MB)
+            .with_context(|| format!("cannot read {name}"))?
+    };
+    Ok((name.to_owned(), text))
 }
 
 /// `file:line:column: ID what is wrong`, the format that editors parse.
@@ -225,18 +227,23 @@ fn headline(defect: &Defect, out: &Out) -> String {
     let (severity, id) = (defect.rule.severity, defect.rule.id);
     if let Some(accepted) = &defect.accepted {
         let words = &defect.words;
-        let reason = printable(&accepted.reason);
+        let reason = Shown::new(&accepted.reason);
         return out.dim(format!("{place} {id} {words} (accepted: {reason})"));
     }
     let place = out.bold(place);
     format!(
         "{place} {} {} ({severity})",
         out.severity(severity, id),
-        defect.words
+        Shown::new(&defect.words)
     )
 }
 
 fn text(linted: &Linted, out: &Out) -> anyhow::Result<()> {
+    let files: BTreeMap<&String, Vec<&str>> = linted
+        .sources
+        .iter()
+        .map(|it| (&it.name, it.text.lines().collect()))
+        .collect();
     for (defect, others) in linted.grouped() {
         out.line(&headline(defect, out))?;
         if !others.is_empty() {
@@ -246,25 +253,29 @@ fn text(linted: &Linted, out: &Out) -> anyhow::Result<()> {
             continue;
         }
         let (line, columns) = (defect.line, &defect.columns);
-        let source = linted
-            .sources
-            .iter()
-            .find(|source| source.name == defect.file);
-        let content = shown(source.map_or("", |source| source.line(line)));
+        let content = shown(
+            files
+                .get(&defect.file)
+                .and_then(|lines| lines.get(line - 1))
+                .unwrap_or(&""),
+        );
         let content = content.replace('\t', " ");
         let end = columns.end.min(content.chars().count());
         let mark = "^".repeat(end.saturating_sub(columns.start).max(1));
         let mark = out.severity(defect.rule.severity, mark);
-        out.line(&format!("{line:>5} | {}", printable(&content)))?;
-        out.line(&format!("      | {}{mark}", " ".repeat(columns.start)))?;
+        out.line(&format!("{line:>5} | {}", Shown::new(&content)))?;
+        out.line(&format!(
+            "      | {}{mark}",
+            " ".repeat(columns.start.min(end.saturating_sub(1)))
+        ))?;
         for better in defect.better.iter().flat_map(|better| better.lines()) {
             let better = shown(better).replace('\t', " ");
-            out.line(&format!("    + | {}", printable(&better)))?;
+            out.line(&format!("    + | {}", Shown::new(&better)))?;
         }
     }
     let Some(first) = linted.first() else {
         let words = if linted.unread.is_empty() {
-            "nothing is wrong"
+            "nothing is wrong, as far as lint checks"
         } else {
             "no problems in the files that could be read"
         };
@@ -286,11 +297,6 @@ fn text(linted: &Linted, out: &Out) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// `text` without control characters, which could send commands to the terminal.
-fn printable(text: &str) -> String {
-    text.replace(char::is_control, "?")
-}
-
 fn entry(defect: &Defect) -> Value {
     let is_in_file = defect.line > 0;
     json!({
@@ -306,7 +312,7 @@ fn entry(defect: &Defect) -> Value {
 }
 
 /// <https://docs.oasis-open.org/sarif/sarif/v2.1.0/sarif-v2.1.0.html>
-fn sarif(defects: &[Defect]) -> Value {
+fn sarif(defects: &[Defect], unread: &[String]) -> Value {
     let rule = |rule: &rules::Rule| {
         json!({
             "id": rule.id,
@@ -328,7 +334,7 @@ fn sarif(defects: &[Defect]) -> Value {
         let place = if defect.line == 0 {
             json!({ "logicalLocations": [{ "name": defect.file }] })
         } else {
-            let file = json!({ "uri": defect.file });
+            let file = json!({ "uri": escape::uri(&defect.file) });
             json!({ "physicalLocation": { "artifactLocation": file, "region": region } })
         };
         let accepted = defect.accepted.iter().map(|accepted| {
@@ -342,7 +348,7 @@ fn sarif(defects: &[Defect]) -> Value {
             "suppressions": accepted.collect::<Vec<_>>(),
             "ruleId": defect.rule.id,
             "level": level,
-            "message": { "text": defect.words },
+            "message": { "text": escape::sarif(&defect.words) },
             "locations": [place],
         })
     };
@@ -356,7 +362,17 @@ fn sarif(defects: &[Defect]) -> Value {
         "version": "2.1.0",
         "runs": [{
             "tool": { "driver": driver },
+            "invocations": [invocation(unread)],
             "results": defects.iter().map(result).collect::<Vec<_>>(),
         }],
     })
+}
+
+/// Tells a SARIF viewer what was not checked.
+fn invocation(unread: &[String]) -> Value {
+    let notes: Value = unread
+        .iter()
+        .map(|it| json!({ "message": { "text": escape::sarif(it) } }))
+        .collect();
+    json!({ "executionSuccessful": unread.is_empty(), "toolExecutionNotifications": notes })
 }

@@ -5,9 +5,11 @@ use super::{ColorChoice, Common};
 use crate::config::Cluster;
 use crate::findings::Severity;
 use crate::invocation::quoted;
+use crate::model::escape;
 use anstyle::{AnsiColor, Style};
 use std::fmt::Display;
 use std::io::{self, IsTerminal, Write};
+use std::sync::LazyLock;
 
 /// Standard output, with or without colour.
 #[derive(Debug)]
@@ -49,7 +51,13 @@ impl Out {
     /// Writes and flushes one line, so that a pipe reader sees it immediately.
     pub fn line(&self, text: &str) -> io::Result<()> {
         let mut out = io::stdout().lock();
-        out.write_all(text.as_bytes())?;
+        let mut written = 0;
+        for style in OWN_STYLE.find_iter(text).filter(|_| self.colored) {
+            let before = text.get(written..style.start()).unwrap_or_default();
+            write!(out, "{}{}", escape::terminal(before), style.as_str())?;
+            written = style.end();
+        }
+        out.write_all(escape::terminal(text.get(written..).unwrap_or_default()).as_bytes())?;
         out.write_all(b"\n")?;
         out.flush()
     }
@@ -87,7 +95,11 @@ impl Out {
 
 /// Prints a message on standard error, ignoring write failures.
 pub fn say(text: impl Display) {
-    drop(writeln!(io::stderr().lock(), "{text}"));
+    drop(writeln!(
+        io::stderr().lock(),
+        "{}",
+        escape::terminal(&text.to_string())
+    ));
 }
 
 /// Prints a progress message if standard error is a terminal.
@@ -123,6 +135,10 @@ pub fn chain(error: &anyhow::Error) -> String {
         }
     })
 }
+
+/// The only control sequences that pass: those that `paint` writes.
+static OWN_STYLE: LazyLock<regex::Regex> =
+    LazyLock::new(|| regex::Regex::new(r"\x1b\[(0|1|2|3[1356])m").expect("a constant pattern"));
 
 #[cfg(test)]
 mod tests {

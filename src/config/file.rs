@@ -12,6 +12,7 @@ mod words;
 
 use super::secret::SecretSource;
 use super::{AccessRule, Cluster, Config, Management, Scheme};
+use crate::input::{self, Text};
 use crate::model::inventory::{Inventory, Thresholds};
 use amqp::RawAmqp;
 use blueprint::RawBlueprint;
@@ -50,10 +51,12 @@ pub enum ConfigError {
 
 /// Reads and validates a file. Relative paths in it are relative to its folder.
 pub fn load(path: &Path) -> Result<Config, ConfigError> {
-    let text = std::fs::read_to_string(path).map_err(|source| ConfigError::Read {
-        path: path.to_owned(),
-        source,
-    })?;
+    let text = input::read(path, input::TOML_MB)
+        .and_then(Text::toml)
+        .map_err(|source| ConfigError::Read {
+            path: path.to_owned(),
+            source,
+        })?;
     parse(path, &text)
 }
 
@@ -62,7 +65,7 @@ pub fn parse(path: &Path, text: &str) -> Result<Config, ConfigError> {
     let invalid = |at: usize, message: String| ConfigError::Invalid {
         path: path.to_owned(),
         line: line_of(text, at),
-        message,
+        message: crate::model::text::without_logins(&message),
     };
     let raw: RawConfig = toml::from_str(text).map_err(|error| {
         invalid(
@@ -180,6 +183,7 @@ impl RawCluster {
         let blueprint = self.blueprint.map(|raw| blueprint::validate(raw, folder));
         let blueprint = blueprint.transpose()?.unwrap_or_default();
         for raw in self.hosts.into_inner() {
+            let raw = raw.with_bare_address()?;
             let host = raw.name.get_ref().clone();
             raw.is_alone(&mut names, &mut nodes)?;
             via_ssh.extend(raw.is_via_ssh()?.then(|| host.clone()));
@@ -206,7 +210,7 @@ impl RawCluster {
             },
             may_probe: None,
             color: self.color,
-            ssh_config: self.ssh_config.map(|path| folder.join(path)),
+            ssh_config: self.ssh_config.map(|path| input::path(folder, path)),
             inventory: Inventory {
                 cluster: name.to_owned(),
                 vips: self.vip.map(addresses).transpose()?.unwrap_or_default(),
@@ -241,7 +245,7 @@ fn no_broker(cluster: &str, at: usize) -> Fault {
 fn addresses(words: Spanned<OneOrMany>) -> Result<Vec<IpAddr>, Fault> {
     let at = words.span().start;
     let parse = |word: String| {
-        word.parse().map_err(|error| Fault {
+        crate::model::values::ip(&word).map_err(|error| Fault {
             at,
             message: format!("vip: `{word}`: {error}"),
         })
@@ -284,8 +288,8 @@ fn validate_management(raw: Spanned<RawManagement>, folder: &Path) -> Result<Man
         scheme: raw.scheme,
         path_prefix: super::path_prefix(&raw.path_prefix),
         username,
-        ca_file: raw.ca_file.map(|path| folder.join(path)),
-        client_cert: raw.client_cert.map(|path| folder.join(path)),
+        ca_file: raw.ca_file.map(|path| input::path(folder, path)),
+        client_cert: raw.client_cert.map(|path| input::path(folder, path)),
     })
 }
 
@@ -317,7 +321,7 @@ fn password(
         found.push(SecretSource::Env(name));
     }
     if let Some(path) = keys.1 {
-        found.push(SecretSource::File(folder.join(path)));
+        found.push(SecretSource::File(input::path(folder, path)));
     }
     if let Some(words) = keys.2 {
         found.push(SecretSource::Command(words.into_argv()));

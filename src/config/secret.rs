@@ -1,6 +1,7 @@
 //! Owns the sources of passwords and tokens, and reads them. The value is never printed, logged or
 //! put into an argv.
 
+use crate::input::{self, FILE_MB, Text};
 use crate::model::text::Shown;
 use secrecy::{ExposeSecret, SecretString};
 use std::os::unix::fs::MetadataExt;
@@ -206,7 +207,9 @@ fn read_file(path: &PathBuf) -> Result<SecretString, SecretError> {
             mode,
         });
     }
-    let text = std::fs::read_to_string(path).map_err(fault)?;
+    let text = input::read(path, FILE_MB)
+        .and_then(Text::first_line)
+        .map_err(fault)?;
     match text.lines().next() {
         Some(line) if !line.is_empty() => Ok(SecretString::from(line)),
         Some(_) | None => Err(SecretError::Blank(path.clone())),

@@ -77,7 +77,8 @@ impl Target {
             text: text.to_owned(),
             why: why.to_owned(),
         };
-        if !text.starts_with("http://") && !text.starts_with("https://") {
+        let (text, lower) = (text.trim(), text.trim().to_ascii_lowercase());
+        if !lower.starts_with("http://") && !lower.starts_with("https://") {
             // These errors do not echo the text, which may contain a password.
             if text.contains("://") && !text.starts_with("ssh://") {
                 return Err(fault("the URL", "only http, https and ssh are understood"));
@@ -94,8 +95,7 @@ impl Target {
             return destination.map(Self::Ssh).map_err(|why| fault(text, why));
         }
         // The error must not reveal a password.
-        let url: reqwest::Url = text
-            .parse()
+        let url = crate::model::values::url(text)
             .map_err(|_error| fault("the URL", "it cannot be read"))?;
         let is_https = url.scheme() == "https";
         let host = url.host_str().unwrap_or_default().to_owned();
@@ -103,7 +103,7 @@ impl Target {
         let given = url
             .port_or_known_default()
             .map(|port| format!("{host}:{port}"));
-        let has_port = given.is_some_and(|given| text.to_ascii_lowercase().contains(&given));
+        let has_port = given.is_some_and(|given| lower.contains(&given));
         let port = url.port_or_known_default().filter(|_| has_port);
         let path = url.path().trim_end_matches('/');
         let prefix = path.strip_suffix("/api").unwrap_or(path).to_owned();
@@ -263,9 +263,10 @@ mod tests {
         assert_eq!(api("http://mq1:80/").port, 80);
         assert_eq!(api("https://MQ1:443").port, 443);
         assert_eq!(api("https://mq1").port, 15671);
+        assert_eq!(api("HTTP://mq1").port, 15672);
         let bad = [
             "http://u:canary@[",
-            "HTTP://u:canary@mq1",
+            "FTP://u:canary@mq1",
             "amqp://u:canary@mq1",
             "u:canary@mq1:15672",
             "ssh://u:canary@mq1",

@@ -2,6 +2,7 @@
 
 use super::Engine;
 use crate::action::Action;
+use crate::input::{self, EXPORT_MB, Text};
 use crate::model::Model;
 use crate::model::definitions::{Definitions, Part, SavedDefinitions, digest};
 use crate::model::name::VhostName;
@@ -48,7 +49,7 @@ impl Engine {
                 .starts_with(&format!("{from}."))
         });
         match of_run.map(|it| it.path()).collect::<Vec<_>>().as_slice() {
-            [] => std::fs::canonicalize(from).map_err(|_error| {
+            [] => std::fs::canonicalize(input::typed_path(from)).map_err(|_error| {
                 format!(
                     "{} is neither a file nor a run with a copy in {}",
                     Shown::new(from),
@@ -65,7 +66,8 @@ impl Engine {
 }
 
 fn read(path: &Path) -> Result<SavedDefinitions, String> {
-    let text = std::fs::read_to_string(path)
+    let text = input::read(path, EXPORT_MB)
+        .and_then(Text::exact)
         .map_err(|error| format!("cannot read {}: {error}", path.display()))?;
     let definitions = Definitions::parse(&text)
         .map_err(|error| format!("cannot restore {}: {error}", path.display()))?;

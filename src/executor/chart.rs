@@ -33,7 +33,7 @@ impl Chart {
     }
 
     fn text(&mut self, (x, y): (f64, u32), words: &str) {
-        let words = words.replace('&', "&amp;").replace('<', "&lt;");
+        let words = crate::model::escape::xml(words);
         self.add(format_args!("<text x=\"{x:.1}\" y=\"{y}\">{words}</text>"));
     }
 

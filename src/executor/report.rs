@@ -3,6 +3,7 @@
 
 use super::event::RunOutcome;
 use super::record::{RunRecord, StepRecord, StepState};
+use crate::model::escape::{code_block, code_span, markdown as escaped};
 use crate::runbook::plan::{Plan, Verdict};
 use std::fmt::Write;
 use std::time::Duration;
@@ -95,9 +96,9 @@ pub fn markdown(record: &RunRecord) -> String {
     let plan = &record.plan;
     let mut out = format!(
         "# {} on {}\n\n{}\n\n",
-        plan.action,
-        plan.cluster,
-        conclusion(record)
+        escaped(&plan.action.to_string()),
+        escaped(&plan.cluster),
+        escaped(&conclusion(record))
     );
     let mut facts = vec![
         ("Run", record.run.to_string()),
@@ -133,19 +134,14 @@ pub fn markdown(record: &RunRecord) -> String {
         )
         .ok();
         if let Some(command) = &step.command {
-            let command = command.replace('\n', "\n   ");
-            writeln!(out, "\n   ```sh\n   {command}\n   ```\n").ok();
+            let command = code_block(command).replace('\n', "\n   ");
+            writeln!(out, "\n   {command}\n").ok();
         }
         if let Some(end) = &step.command_end {
             writeln!(out, "   - the command: {}", escaped(end)).ok();
         }
         for line in &step.output {
-            writeln!(
-                out,
-                "   - it printed: `{}`",
-                line.as_str().replace('`', "'")
-            )
-            .ok();
+            writeln!(out, "   - it printed: {}", code_span(line.as_str())).ok();
         }
     }
     out
@@ -243,16 +239,4 @@ fn verdict_word(verdict: Verdict) -> &'static str {
 
 fn seconds(duration: Duration) -> String {
     format!("{:.1} s", duration.as_secs_f64())
-}
-
-/// Escapes Markdown characters in names, for table cells and emphasis.
-fn escaped(text: &str) -> String {
-    text.chars()
-        .fold(String::with_capacity(text.len()), |mut out, c| {
-            if matches!(c, '|' | '*' | '`' | '<' | '[') {
-                out.push('\\');
-            }
-            out.push(c);
-            out
-        })
 }

@@ -132,14 +132,24 @@ mod tests {
         ]);
         assert_eq!(
             sent("auth_hmac { key 1 hex:00 } nopreempt\n"),
-            "|auth_hmac { key <removed>} nopreempt\n"
+            "|auth_hmac {  <removed>} nopreempt\n"
         );
     }
 
     #[test]
-    fn keywords_that_only_resemble_those_with_secrets_keep_their_values() {
-        let text = "startup_script_timeout 10\nscript_user keepalived script\nactive_key 2\n\
-                    key /etc/ssl/check.key\ntrack_script {\n chk weight 2\n}\n\
+    fn unknown_and_malformed_lines_are_removed() {
+        assert_withheld(&[
+            "smtp_login me geheim",
+            "auth-pas geheim",
+            "geheim",
+            "scrpt \"/bin/x geheim\"",
+            "HTTP_GET {\n virtualhost geheim\n}",
+        ]);
+    }
+
+    #[test]
+    fn names_of_checks_and_addresses_are_kept() {
+        let text = "track_script {\n chk weight 2\n}\n\
                     $VIP=10.0.${N}.1/24 dev eth0\n~SEQ(N, 1, 2) 10.0.$N.9\n";
         assert_eq!(sent(text).replace('|', ""), text);
     }

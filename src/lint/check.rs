@@ -7,7 +7,7 @@ pub(super) use crate::syntax::shell::name;
 
 use super::instance::last;
 use super::rules::{BAD_CHECK, NOT_EXECUTABLE, NOTIFY_CONTROLS};
-use super::{Defect, Kind, Source};
+use super::{Defect, Document, Kind};
 use crate::syntax::haproxy::live::HIDDEN;
 use crate::syntax::keepalived::{Statement, read_alone};
 use crate::syntax::shell::{commands, orders, split};
@@ -31,7 +31,7 @@ enum Use {
     Untracked,
 }
 
-fn used(source: &Source, configs: &[&Source]) -> Option<Use> {
+fn used(source: &Document, configs: &[&Document]) -> Option<Use> {
     let file = source.name.rsplit('/').next()?;
     let bodies: Vec<_> = configs
         .iter()
@@ -84,13 +84,13 @@ fn may_be_tracked(script: &Statement, bodies: &[Vec<Statement>]) -> bool {
 
 /// Whether one of these files runs the script, or its name suggests a check: many scripts only
 /// install something.
-pub(super) fn is_known(source: &Source, configs: &[&Source]) -> bool {
+pub(super) fn is_known(source: &Document, configs: &[&Document]) -> bool {
     let name = name(&source.name).to_lowercase();
     let says = ["check", "chk"].iter().any(|word| name.contains(word));
     used(source, configs).is_some() || says && source.kind() == Kind::Script
 }
 
-pub(super) fn lint(source: &Source, configs: &[&Source]) -> Vec<Defect> {
+pub(super) fn lint(source: &Document, configs: &[&Document]) -> Vec<Defect> {
     let used = used(source, configs);
     if used == Some(Use::Untracked) {
         return Vec::new();
@@ -126,7 +126,7 @@ pub(super) fn lint(source: &Source, configs: &[&Source]) -> Vec<Defect> {
 }
 
 /// What keeps the kernel from starting the script.
-fn start(source: &Source) -> Option<Defect> {
+fn start(source: &Document) -> Option<Defect> {
     let first = source.text.split('\n').next().unwrap_or_default();
     let why = if !first.starts_with("#!") {
         "without `#!` in its first line"
@@ -146,7 +146,7 @@ struct Code<'a> {
     commands: Vec<Vec<String>>,
 }
 
-fn command(source: &Source, code: &Code<'_>) -> Option<Defect> {
+fn command(source: &Document, code: &Code<'_>) -> Option<Defect> {
     let (number, line) = (code.number, code.text);
     if let Some(broken) = substitution(line).filter(|_| !line.trim().starts_with('#')) {
         let words = "`${…}` is a variable, not a command: the script always exits with 1 here";
@@ -182,6 +182,15 @@ fn command(source: &Source, code: &Code<'_>) -> Option<Defect> {
             "a check must not start HAProxy: systemd does, and the two get in each other's way";
         return Some(source.defect(&BAD_CHECK, number, line.trim(), words));
     }
+    let removes_address = |words: &Vec<String>| matches!(words.as_slice(), [tool, object, verb, ..] if name(tool) == "ip" && "address".starts_with(object.as_str()) && verb.starts_with("del"));
+    if code.commands.iter().any(removes_address) {
+        return Some(source.defect(
+            &BAD_CHECK,
+            number,
+            line.trim(),
+            "a check must not remove the VIP: keepalived moves it when the check fails",
+        ));
+    }
     finds_itself(source, &code.commands).then(|| {
         let words = "this also finds the check itself, so HAProxy always seems to run; use `pgrep \
                      -x haproxy`";
@@ -200,7 +209,7 @@ pub(super) fn controls_haproxy(line: &str) -> bool {
 }
 
 /// `ps` also lists the `grep` itself, and a partial name match also finds the script.
-fn finds_itself(source: &Source, commands: &[Vec<String>]) -> bool {
+fn finds_itself(source: &Document, commands: &[Vec<String>]) -> bool {
     let is_named = name(&source.name).contains("haproxy");
     let has = |words: &[String], word: &str| words.iter().any(|it| it == word);
     let tool = |words: &[String]| {
@@ -232,7 +241,24 @@ fn finds_itself(source: &Source, commands: &[Vec<String>]) -> bool {
         .iter()
         .filter(searches)
         .any(|words| has(words, HIDDEN));
-    !is_cut && (lists && looks && (is_named || !leaves_out) || partly && is_named)
+    // Brackets hide grep from itself, but not a script whose own name matches.
+    let is_word = name(&source.name)
+        .split(|c: char| !c.is_alphanumeric() && c != '_')
+        .any(|it| it == "haproxy");
+    let by_name = commands.iter().filter(greps).any(|words| {
+        has(words, "[h]aproxy")
+            && if words
+                .iter()
+                .any(|it| it.starts_with('-') && it.contains('w'))
+            {
+                is_word
+            } else {
+                is_named
+            }
+    });
+    !is_cut
+        && (lists && (looks && (is_named || !leaves_out) || by_name && !leaves_out)
+            || partly && is_named)
 }
 
 /// The first `${word …}`, which bash refuses.
@@ -252,7 +278,7 @@ fn inside(whole: &str) -> &str {
 }
 
 /// keepalived sees only the exit status of the script.
-fn result(source: &Source, code: &[Code<'_>]) -> Option<Defect> {
+fn result(source: &Document, code: &[Code<'_>]) -> Option<Defect> {
     let all = || code.iter().flat_map(|code| &code.commands);
     let may_fail = |words: &Vec<String>| {
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
@@ -300,7 +326,7 @@ fn is_quiet(words: &[String]) -> bool {
 }
 
 /// A check that takes longer than its time limit is killed, and counts as failed.
-fn time(source: &Source, code: &[Code<'_>], limit: u64) -> Option<Defect> {
+fn time(source: &Document, code: &[Code<'_>], limit: u64) -> Option<Defect> {
     let sleeps = |code: &Code<'_>| -> Option<u64> {
         let all = code
             .commands

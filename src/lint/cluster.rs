@@ -3,19 +3,20 @@
 
 use super::joined::Joined;
 use super::rules::NOT_OWN_ADDRESS;
+use super::rules::OWN_CHECK;
 use super::{
-    Acceptance, Defect, Kind, Known, Place, Source, host, judged, keepalived, kinds, members, of,
-    vrrp,
+    Acceptance, Defect, Kind, Known, Place, Source, host, judged, keepalived, members, of, vrrp,
 };
+use super::{Document, coverage, kinds_of};
 use crate::findings::accepted::accepts;
 use crate::model::Model;
+use crate::model::front::Front;
 use crate::model::inventory::{Access, HostEntry, Keepalived};
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
+use crate::model::source::config_check::Fit;
 use crate::model::source::config_files::{ConfigFile, ConfigKind};
 use crate::model::words::some;
-use crate::syntax::haproxy::live::readings;
-use crate::syntax::rabbitmq::read;
 use jiff::tz::TimeZone;
 
 /// The sources that linting needs, in addition to what members always report.
@@ -41,9 +42,11 @@ pub struct Linted {
 impl Linted {
     /// Checks files without any knowledge of their cluster.
     pub fn of_files(sources: Vec<Source>) -> Self {
-        let defects = super::all(&sources);
-        let unread = unknown(&sources);
-        let hints = keepalived::needs_peer(&of(&sources, &kinds(&sources), Kind::Keepalived));
+        let documents = Document::all(&sources);
+        let (mut defects, kinds) = (judged(&documents, &Known::default()), kinds_of(&documents));
+        let mut unread = coverage::gaps(&documents, &kinds);
+        unread.extend(coverage::cap(&mut defects));
+        let hints = keepalived::needs_peer(&of(&documents, &kinds, Kind::Keepalived));
         Self {
             sources,
             defects,
@@ -88,10 +91,13 @@ impl Linted {
                 .map(|(host, node)| (host.name.to_string(), node.host_part().to_owned()))
                 .collect(),
         };
-        linted.defects = judged(&linted.sources, &known);
-        let sources = &linted.sources;
-        linted.defects.extend(host::lint(model, sources));
-        linted.unread.extend(unknown(&linted.sources));
+        let documents = Document::all(&linted.sources);
+        linted.defects = judged(&documents, &known);
+        linted.defects.extend(host::lint(model, &documents));
+        linted
+            .unread
+            .extend(coverage::gaps(&documents, &kinds_of(&documents)));
+        linted.add_verdicts(model);
         for files in joined {
             files.split(&mut linted.sources, &mut linted.defects);
         }
@@ -186,6 +192,50 @@ impl Linted {
         }
     }
 
+    /// Adds what HAProxy and keepalived say about their own files, if they were asked.
+    fn add_verdicts(&mut self, model: &Model) {
+        let balancers = model
+            .inventory
+            .balancers()
+            .map(|(host, _)| (host, Front::Haproxy));
+        let hosts = balancers.chain(
+            model
+                .inventory
+                .vrrp_hosts()
+                .map(|host| (host, Front::Keepalived)),
+        );
+        for (HostEntry { name, .. }, program) in
+            hosts.filter(|(host, _)| host.access != Access::None)
+        {
+            let Some(reading) = model.config_checks.get(name) else {
+                continue;
+            };
+            let why = match reading
+                .last()
+                .map(|it| (it.of(program), it.complaints(program)))
+            {
+                Some((Fit::Refused(said), _) | (Fit::Fits, Some(said))) => {
+                    self.defects.push(Defect::without_file(
+                        &OWN_CHECK,
+                        name.as_str(),
+                        format!("the check of {program} itself fails: {said}"),
+                    ));
+                    continue;
+                }
+                Some((Fit::Fits, None)) => continue,
+                Some((Fit::Unchecked, _)) => "this release cannot".to_owned(),
+                Some((Fit::Unknown(why), _)) => why,
+                None => reading
+                    .failure()
+                    .map(ToString::to_string)
+                    .unwrap_or_default(),
+            };
+            self.hints.push(format!(
+                "{program} on {name} did not check its own file: {why}"
+            ));
+        }
+    }
+
     fn add(&mut self, host: &HostEntry, path: &str, lines: &[String]) {
         self.sources.push(source(host, path, lines));
     }
@@ -196,28 +246,4 @@ fn source(host: &HostEntry, path: &str, lines: &[String]) -> Source {
         name: format!("{}:{path}", host.name),
         text: lines.join("\n") + "\n",
     }
-}
-
-/// What the rules cannot judge in these files.
-fn unknown(sources: &[Source]) -> Vec<String> {
-    let kinds = kinds(sources);
-    let mut unknown = without_rules(sources, &kinds);
-    unknown.extend(keepalived::unread(&of(sources, &kinds, Kind::Keepalived)));
-    let proxies = of(sources, &kinds, Kind::Haproxy);
-    let unclear = proxies.iter().filter(|it| readings(&it.text).is_none());
-    let why = "has too many conditions that depend on its host, and was not checked";
-    unknown.extend(unclear.map(|source| format!("{} {why}", source.name)));
-    unknown
-}
-
-/// The files to which no rule applies. A file from a host may contain only comments or plugin
-/// settings.
-fn without_rules(sources: &[Source], kinds: &[Kind]) -> Vec<String> {
-    let unknown = sources.iter().zip(kinds).filter(|(source, kind)| {
-        let has_settings = source.host().is_some() && read(&source.text).refused.is_empty();
-        matches!(kind, Kind::Template | Kind::Other) && !has_settings
-    });
-    unknown
-        .map(|(source, kind)| format!("{} is {kind}, and was not checked", source.name))
-        .collect()
 }

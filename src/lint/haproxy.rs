@@ -3,17 +3,21 @@
 
 mod brokers;
 mod file;
+mod proxy;
+mod values;
 
 use super::rules::{
     HTTP_MODE, IDLE_LIMIT, KEEPS_SESSIONS, KNOWN_PASSWORD, NO_CHECK, NO_LEGENDS, NO_SOCKET,
     NO_TIMEOUTS, OPEN_STATISTICS, PORT_CHECK, ROUND_ROBIN, Rule, TLS_PORT,
 };
-use super::{Defect, Source};
+use super::{Defect, Document};
 use crate::findings::Severity;
+use crate::lint::haproxy::proxy::Proxy;
 use crate::syntax::haproxy::live::certain;
-use crate::syntax::haproxy::proxy::{Proxy, duration};
+use crate::syntax::haproxy::proxy::duration;
 use crate::syntax::haproxy::{Line, Section, Word};
 use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 const AMQP: [u16; 2] = [5671, 5672];
@@ -28,13 +32,9 @@ const BREAKS: Rule = Rule {
     ..IDLE_LIMIT
 };
 static BREAKING: Rule = BREAKS;
-const KNOWN: [&str; 6] = [
-    "admin:admin",
-    "admin:password",
-    "admin:123456",
-    "haproxy:haproxy",
-    "root:root",
-    "admin:haproxy",
+/// Passwords that anybody would try, besides the name of the user.
+const KNOWN: [&str; 8] = [
+    "admin", "admin123", "changeme", "guest", "haproxy", "password", "root", "123456",
 ];
 
 /// For each server with a health check, by backend and name: how long it may refuse clients before
@@ -69,18 +69,30 @@ fn ports(line: &Line) -> Vec<u16> {
         .collect()
 }
 
-pub(super) fn lint(source: &Source) -> Vec<Defect> {
+pub(super) fn lint(source: &Document, given: &[&Document]) -> Vec<Defect> {
     let mut defects = file::unreadable(source);
-    defects.extend(certain(&source.text, |all| reading(source, all)));
+    defects.extend(certain(&source.text, |all| {
+        [reading(source, all), values::lint(source, all, given)].concat()
+    }));
     defects
 }
 
-fn reading(source: &Source, all: &[Section]) -> Vec<Defect> {
+fn reading(source: &Document, all: &[Section]) -> Vec<Defect> {
     let proxies = Proxy::all(all);
     let (mut defects, mut leads_to_brokers) = (file::lint(source, all, &proxies), false);
+    let globals: Vec<Section> = all
+        .iter()
+        .filter(|it| it.kind() == "global")
+        .cloned()
+        .collect();
+    let mut senders = senders(&proxies);
     for back in &proxies {
         defects.extend(brokers::per_node(source, back));
-        let fronts: Vec<&Proxy<'_>> = proxies.iter().filter(|it| leads(it, back)).collect();
+        let name = back.own.name().filter(|_| back.own.kind() != "frontend");
+        let mut fronts = name
+            .and_then(|name| senders.remove(name))
+            .unwrap_or_default();
+        fronts.extend((back.own.kind() == "listen").then_some(back));
         let behind: Vec<u16> = back.servers().flat_map(ports).collect();
         let mut open = fronts
             .iter()
@@ -93,7 +105,8 @@ fn reading(source: &Source, all: &[Section]) -> Vec<Defect> {
         if back.servers().next().is_some() && (is_open || behind.iter().any(is_amqp)) {
             leads_to_brokers = true;
             defects.extend(amqp(source, back, &fronts));
-            defects.extend(brokers::lint(source, all, back, &fronts));
+            defects.extend(idle(source, back, &fronts, !globals.is_empty()));
+            defects.extend(brokers::lint(source, &globals, back, &fronts));
         }
     }
     defects.extend(proxies.iter().flat_map(|proxy| statistics(source, proxy)));
@@ -101,23 +114,37 @@ fn reading(source: &Source, all: &[Section]) -> Vec<Defect> {
     let global = all.iter().find(|section| section.kind() == "global");
     if let Some(global) = global.filter(|_| leads_to_brokers) {
         defects.extend(socket(source, global, all));
+        if !all.iter().any(|it| it.all("log").next().is_some()) {
+            defects.push(source.defect(
+                &super::rules::NO_LOG,
+                global.head.number,
+                "",
+                "nothing is logged: the file has no `log` line",
+            ));
+        }
     }
     defects
 }
 
-/// Whether `front` sends clients to `back`.
-fn leads(front: &Proxy<'_>, back: &Proxy<'_>) -> bool {
-    if front.own == back.own {
-        return front.own.kind() == "listen";
+/// For each backend's name, the other proxies that send clients to it.
+fn senders<'p, 'a>(proxies: &'p [Proxy<'a>]) -> BTreeMap<&'a str, Vec<&'p Proxy<'a>>> {
+    let mut senders: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for front in proxies {
+        let lines = front
+            .own
+            .all("use_backend")
+            .chain(front.own.all("default_backend"));
+        for name in lines
+            .filter_map(|line| line.word(1))
+            .collect::<BTreeSet<_>>()
+        {
+            senders.entry(name).or_default().push(front);
+        }
     }
-    let name = back.own.name();
-    let goes = |line: &Line| {
-        matches!(line.keyword(), "use_backend" | "default_backend") && line.word(1) == name
-    };
-    name.is_some() && front.own.lines.iter().any(goes)
+    senders
 }
 
-fn amqp(source: &Source, back: &Proxy<'_>, fronts: &[&Proxy<'_>]) -> Vec<Defect> {
+fn amqp(source: &Document, back: &Proxy<'_>, fronts: &[&Proxy<'_>]) -> Vec<Defect> {
     let mut defects = Vec::new();
     for proxy in fronts.iter().chain([&back]).filter(|it| it.is_http()) {
         let words = "no AMQP client gets through: HAProxy waits for an HTTP request";
@@ -152,11 +179,11 @@ fn amqp(source: &Source, back: &Proxy<'_>, fronts: &[&Proxy<'_>]) -> Vec<Defect>
     }
     defects.extend(balance(source, back));
     defects.extend(checks(source, back));
-    defects.extend(idle(source, back, fronts));
+
     defects
 }
 
-fn balance(source: &Source, back: &Proxy<'_>) -> Option<Defect> {
+fn balance(source: &Document, back: &Proxy<'_>) -> Option<Defect> {
     let many = back
         .servers()
         .any(|line| line.keyword() == "server-template");
@@ -185,24 +212,24 @@ fn balance(source: &Source, back: &Proxy<'_>) -> Option<Defect> {
 }
 
 /// A line, with another one added below it.
-fn below(source: &Source, line: &Line, more: &str) -> String {
+fn below(source: &Document, line: &Line, more: &str) -> String {
     format!("{}\n    {more}", bare(source, line))
 }
 
 /// A line with one word replaced, without its comment.
-fn replaced(source: &Source, line: &Line, old: &str, new: &str) -> String {
+fn replaced(source: &Document, line: &Line, old: &str, new: &str) -> String {
     bare(source, line).replacen(old, new, 1)
 }
 
 /// A line without its comment.
-fn bare(source: &Source, line: &Line) -> String {
+fn bare(source: &Document, line: &Line) -> String {
     let text = source.line(line.number);
     let end = line.comment.as_ref().map_or(0, ExactSizeIterator::len);
     let end = text.len().saturating_sub(end);
     text.get(..end).unwrap_or(text).trim_end().to_owned()
 }
 
-fn checks(source: &Source, back: &Proxy<'_>) -> Vec<Defect> {
+fn checks(source: &Document, back: &Proxy<'_>) -> Vec<Defect> {
     let is_checked = |server: &&Line| {
         let words = ["check", "track", "agent-check"];
         !server.has("no-check") && words.iter().any(|word| back.has(server, word))
@@ -276,7 +303,12 @@ fn asks(back: &Proxy<'_>) -> bool {
 
 /// Checks the idle timeout: `timeout tunnel` if set, otherwise the shorter of `timeout client` and
 /// `timeout server`.
-fn idle(source: &Source, back: &Proxy<'_>, fronts: &[&Proxy<'_>]) -> Option<Defect> {
+fn idle(
+    source: &Document,
+    back: &Proxy<'_>,
+    fronts: &[&Proxy<'_>],
+    is_whole: bool,
+) -> Option<Defect> {
     let sides = ["tunnel", "client", "server"];
     let of = |proxy: &Proxy<'_>, side: &str| -> Option<(Duration, usize)> {
         let (line, value) = proxy.timeout(side)?;
@@ -288,7 +320,7 @@ fn idle(source: &Source, back: &Proxy<'_>, fronts: &[&Proxy<'_>]) -> Option<Defe
     let is_unclear = all().any(|proxy| {
         let mut said = sides.iter().filter_map(|side| proxy.timeout(side));
         // A file with only part of a configuration may inherit `defaults` from the file before it.
-        proxy.defaults.is_empty() || said.any(|(_, value)| duration(value).is_none())
+        (proxy.defaults.is_empty() && !is_whole) || said.any(|(_, value)| duration(value).is_none())
     });
     let tunnel = back.says(&["timeout", "tunnel"]);
     if fronts.is_empty() || tunnel.is_some_and(|line| line.words.iter().any(Word::is_unknown)) {
@@ -316,7 +348,7 @@ fn idle(source: &Source, back: &Proxy<'_>, fronts: &[&Proxy<'_>]) -> Option<Defe
 }
 
 /// Only an HTTP proxy can show the statistics page.
-fn statistics(source: &Source, proxy: &Proxy<'_>) -> Vec<Defect> {
+fn statistics(source: &Document, proxy: &Proxy<'_>) -> Vec<Defect> {
     let mut defects = Vec::new();
     let page = proxy
         .says(&["stats", "enable"])
@@ -337,7 +369,11 @@ fn statistics(source: &Source, proxy: &Proxy<'_>) -> Vec<Defect> {
         .flat_map(|section| section.all("stats"))
         .filter(|line| line.word(1) == Some("auth"));
     let logins: Vec<&Line> = logins.collect();
-    let is_known = |line: &&&Line| line.word(2).is_some_and(|login| KNOWN.contains(&login));
+    let is_known = |line: &&&Line| {
+        line.word(2)
+            .and_then(|login| login.split_once(':'))
+            .is_some_and(|(user, word)| user == word || KNOWN.contains(&word))
+    };
     let known = logins.iter().find(is_known).copied();
     // A condition may restrict admin access to a few people.
     let admin = proxy
@@ -386,7 +422,7 @@ fn is_guarded(proxy: &Proxy<'_>) -> bool {
         .any(|line| is_rule(line) && refuses(line))
 }
 
-fn socket(source: &Source, global: &Section, all: &[Section]) -> Option<Defect> {
+fn socket(source: &Document, global: &Section, all: &[Section]) -> Option<Defect> {
     let globals = all.iter().filter(|section| section.kind() == "global");
     let sockets = globals.flat_map(|section| section.all("stats"));
     let sockets: Vec<&Line> = sockets

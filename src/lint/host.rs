@@ -2,7 +2,7 @@
 //! boot, access to its Erlang cookie, and what its kernel or `SELinux` will block.
 
 use super::rules::{COOKIE, NOT_AT_BOOT, NOT_OWN_ADDRESS, SELINUX};
-use super::{Defect, Kind, Source};
+use super::{Defect, Document, Kind};
 use crate::model::Model;
 use crate::model::inventory::{HostEntry, Keepalived};
 use crate::model::source::machine::MachineReport;
@@ -10,12 +10,12 @@ use crate::model::source::settings::{CookieFile, Selinux, SettingsReport};
 use crate::syntax::haproxy::{Line, Section};
 use std::net::{IpAddr, SocketAddr};
 
-pub(super) fn lint(model: &Model, sources: &[Source]) -> Vec<Defect> {
+pub(super) fn lint(model: &Model, sources: &[Document]) -> Vec<Defect> {
     let hosts = model.inventory.hosts.iter();
     hosts.flat_map(|host| on(model, host, sources)).collect()
 }
 
-fn on(model: &Model, host: &HostEntry, sources: &[Source]) -> Vec<Defect> {
+fn on(model: &Model, host: &HostEntry, sources: &[Document]) -> Vec<Defect> {
     let mut defects = at_boot(model, host);
     let settings = model.settings.get(&host.name).and_then(|it| it.last());
     let Some(settings) = settings else {
@@ -95,7 +95,7 @@ fn of_selinux(host: &str, selinux: &Selinux) -> Option<Defect> {
 /// Unless non-local binding is allowed, HAProxy cannot start with an address that the host does not
 /// have. That applies to the VIP on every host but its holder.
 fn of_vip(
-    proxy: &Source,
+    proxy: &Document,
     sections: &[Section],
     vips: &[IpAddr],
     settings: &SettingsReport,

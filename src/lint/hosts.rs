@@ -1,7 +1,8 @@
 //! Owns the lints for hosts(5) files. Members find each other by host name.
 
 use super::rules::NAMES_DIFFER;
-use super::{Defect, Known, Source};
+use super::{Defect, Document, Known};
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 /// Names that resolve differently on every host.
@@ -10,7 +11,7 @@ const OWN: [&str; 4] = ["localhost", "gateway", "_gateway", "host.docker.interna
 /// A name with its address in a file.
 #[derive(Clone, Copy)]
 struct Entry<'a> {
-    source: &'a Source,
+    source: &'a Document,
     line: usize,
     name: &'a str,
     address: IpAddr,
@@ -32,7 +33,7 @@ fn bare(line: &str) -> &str {
     line.split('#').next().unwrap_or_default().trim()
 }
 
-fn entries(source: &Source) -> Vec<Entry<'_>> {
+fn entries(source: &Document) -> Vec<Entry<'_>> {
     let lines = (1..).zip(source.text.lines());
     let entries = lines.flat_map(|(line, text)| {
         let mut words = bare(text).split_whitespace();
@@ -51,17 +52,32 @@ fn entries(source: &Source) -> Vec<Entry<'_>> {
 }
 
 /// Compares the files with each other and with the known members.
-pub(super) fn lint(sources: &[&Source], known: &Known) -> Vec<Defect> {
+pub(super) fn lint(sources: &[&Document], known: &Known) -> Vec<Defect> {
     let files: Vec<Vec<Entry<'_>>> = sources.iter().map(|source| entries(source)).collect();
-    let entries = files
-        .iter()
+    let mut by_name: BTreeMap<&str, Vec<Vec<Entry<'_>>>> = BTreeMap::new();
+    for (at, file) in files
+        .into_iter()
+        .enumerate()
+        .filter(|_| sources.len() > 1 || !known.members.is_empty())
+    {
+        for entry in file {
+            let files = by_name.entry(entry.name).or_default();
+            files.resize_with(at + 1, Vec::new);
+            if let Some(file) = files.last_mut() {
+                file.push(entry);
+            }
+        }
+    }
+    let entries = by_name
+        .values()
+        .flatten()
         .flat_map(|file| file.iter().map(move |it| (file, it)));
     let entries = entries.filter(|(_, entry)| known.may_be_member(entry.name));
     let defects = entries.filter_map(|(file, entry)| {
         let words = if entry.address.is_loopback() {
             loops(entry, known)
         } else {
-            differs(entry, file, &files)
+            differs(entry, file, by_name.get(entry.name)?)
         };
         let source = entry.source;
         words.map(|words| source.defect(&NAMES_DIFFER, entry.line, entry.name, words))

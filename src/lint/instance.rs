@@ -61,7 +61,22 @@ impl<'a> Instance<'a> {
     /// Its priority; keepalived's default is 100.
     pub(super) fn priority(&self) -> i64 {
         let said = self.says("priority").and_then(Statement::value);
-        said.and_then(|text| text.parse().ok()).unwrap_or(100)
+        said.and_then(|text| text.parse::<u8>().ok())
+            .map_or(100, i64::from)
+    }
+
+    /// Its priority while all its checks pass.
+    pub(super) fn best_priority(&self) -> i64 {
+        let checks = if self.group().is_none() {
+            self.tracked()
+        } else {
+            Vec::new()
+        };
+        let gains = checks
+            .iter()
+            .filter_map(Tracked::weight)
+            .map(|(_, weight)| weight.max(0));
+        self.priority().saturating_add(gains.sum())
     }
 
     pub(super) fn is_master(&self) -> bool {
@@ -103,13 +118,14 @@ impl<'a> Instance<'a> {
 
     /// Everything that it tracks itself.
     pub(super) fn tracked(&self) -> Vec<Tracked<'a>> {
-        tracked(self.file, self.own)
+        tracked(self.setup, self.own)
     }
 
     /// The sync group that lists it.
     pub(super) fn group(&self) -> Option<&'a Statement> {
-        let mut groups = self.file.iter();
-        groups.find(|it| it.keyword() == "vrrp_sync_group" && lists(it, self.own))
+        self.setup
+            .blocks("vrrp_sync_group")
+            .find(|it| lists(it, self.own))
     }
 
     /// Everything that decides whether it holds the VIP: a sync group moves as a whole.
@@ -120,7 +136,7 @@ impl<'a> Instance<'a> {
         let all = self.file.iter();
         let members = all.filter(|it| it.keyword() == "vrrp_instance" && lists(group, it));
         let owners = members.chain([group]);
-        owners.flat_map(|it| tracked(self.file, it)).collect()
+        owners.flat_map(|it| tracked(self.setup, it)).collect()
     }
 }
 
@@ -130,16 +146,17 @@ fn lists(group: &Statement, instance: &Statement) -> bool {
     names.any(|name| Some(name.as_str()) == instance.value())
 }
 
-fn tracked<'a>(file: &'a [Statement], owner: &'a Statement) -> Vec<Tracked<'a>> {
-    let above: Vec<&Statement> = file.iter().take_while(|it| *it != owner).collect();
+fn tracked<'a>(setup: &'a Setup<'a>, owner: &'a Statement) -> Vec<Tracked<'a>> {
     let mut all = Vec::new();
     for (tracks, list, keywords) in TRACKS {
         let lines = last(owner.inner(), list).into_iter();
         for at in lines.flat_map(Statement::inner) {
             let name = at.keyword();
-            let defines =
-                |it: &&Statement| keywords.contains(&it.keyword()) && it.value() == Some(name);
-            let definition = above.iter().copied().rfind(defines);
+            // Both are in one list, so their addresses give their order.
+            let definition = keywords
+                .iter()
+                .flat_map(|it| setup.named(it, name))
+                .rfind(|it| std::ptr::from_ref(*it) < std::ptr::from_ref(owner));
             all.push(Tracked {
                 tracks,
                 name,

@@ -2,6 +2,7 @@
 //! the same router id or the same VIP belong together.
 
 mod details;
+mod values;
 mod weights;
 
 use super::instance::{Instance, Tracked, Tracks, last};
@@ -10,7 +11,7 @@ use super::rules::{
     PREEMPTS_ANYWAY, Rule, TEMPLATE_MAIL, UNCHECKED_VIP,
 };
 use super::setup::Setup;
-use super::{Defect, Source, check};
+use super::{Defect, Document, check};
 use crate::model::source::config_files::{OTHER_PASSWORD, PASSWORD as UNSAID};
 use crate::syntax::keepalived::Statement;
 use std::collections::BTreeSet;
@@ -32,19 +33,21 @@ fn instances<'a>(setup: &'a Setup<'a>) -> impl Iterator<Item = Instance<'a>> {
 /// The instances that belong together, each group with the highest priority first.
 fn groups<'a>(setups: &'a [Setup<'a>]) -> Vec<Vec<Instance<'a>>> {
     let mut groups: Vec<Vec<Instance<'a>>> = Vec::new();
+    let mut by_id = std::collections::BTreeMap::new();
     for instance in setups.iter().flat_map(instances) {
         // The same router id may be used once for IPv4 and once for IPv6.
-        let has_id = |it: &Instance<'_>| {
-            it.router_id() == instance.router_id() && it.is_v6() == instance.is_v6()
-        };
+        let id = (instance.router_id(), instance.is_v6());
         let has_vip = |hosts: &Vec<Instance<'_>>| {
             hosts.iter().all(|it| it.place() != instance.place())
                 && hosts.iter().any(|it| it.shares_a_vip_with(&instance))
         };
-        let by_id = groups.iter().position(|hosts| hosts.iter().any(has_id));
-        let found = by_id.or_else(|| groups.iter().position(has_vip));
+        let found = by_id
+            .get(&id)
+            .copied()
+            .or_else(|| groups.iter().filter(|_| setups.len() > 1).position(has_vip));
+        by_id.insert(id, found.unwrap_or(groups.len()));
         if let Some(hosts) = found.and_then(|at| groups.get_mut(at)) {
-            let place = hosts.partition_point(|it| it.priority() >= instance.priority());
+            let place = hosts.partition_point(|it| it.best_priority() >= instance.best_priority());
             hosts.insert(place, instance);
         } else {
             groups.push(vec![instance]);
@@ -53,13 +56,15 @@ fn groups<'a>(setups: &'a [Setup<'a>]) -> Vec<Vec<Instance<'a>>> {
     groups
 }
 
-pub(super) fn lint(sources: &[&Source]) -> Vec<Defect> {
-    let setups = Setup::all(sources);
+pub(super) fn lint(sources: &[&Document]) -> Vec<Defect> {
+    let mut setups = Setup::all(sources);
+    setups.retain(|it| it.beyond().is_none());
     let mut defects = Vec::new();
     for setup in &setups {
         defects.extend(mail(setup));
         defects.extend(scripts(setup));
-        defects.extend(blocks(setup));
+        defects.extend(blocks(setup).or_else(|| values::braces(setup)));
+        defects.extend(values::lint(setup));
         defects.extend(details::of_file(setup));
         for instance in instances(setup) {
             defects.extend(alone(&instance));
@@ -72,18 +77,8 @@ pub(super) fn lint(sources: &[&Source]) -> Vec<Defect> {
     defects
 }
 
-/// One sentence for each main file that has nothing but includes of files that are not given.
-pub(super) fn unread(sources: &[&Source]) -> Vec<String> {
-    let setups = Setup::all(sources);
-    let empty = setups
-        .iter()
-        .filter(|it| it.config.body.is_empty() && !it.config.wanted.is_empty());
-    let why = "only includes other files, which were not checked";
-    empty.map(|it| format!("{} {why}", it.main.name)).collect()
-}
-
 /// One sentence for each weight that cannot be judged without another host's file.
-pub(super) fn needs_peer(sources: &[&Source]) -> Vec<String> {
+pub(super) fn needs_peer(sources: &[&Document]) -> Vec<String> {
     let setups = Setup::all(sources);
     let groups = groups(&setups);
     let lonely = groups.iter().filter_map(|hosts| {
@@ -210,7 +205,7 @@ fn alone(instance: &Instance<'_>) -> Vec<Defect> {
 /// A VIP that stays whatever happens to HAProxy. A sync group is reported once.
 fn unchecked(instance: &Instance<'_>) -> Option<Defect> {
     let (setup, group) = (instance.setup, instance.group());
-    let has = |keyword| last(instance.file, keyword).is_some();
+    let has = |keyword| setup.blocks(keyword).next().is_some();
     // Of each line in the list of a sync group, only the first name leaves a host.
     let is_unclear = !setup.config.wanted.is_empty()
         || setup.main.host().is_some() && group.is_none() && has("vrrp_sync_group");
@@ -236,12 +231,15 @@ fn together(hosts: &[Instance<'_>]) -> Vec<Defect> {
             .iter()
             .flat_map(|it| details::scripts_differ(first, it)),
     );
-    let preempts = first.is_master() || others.iter().any(|it| it.priority() < first.priority());
+    let preempts = first.is_master()
+        || others
+            .iter()
+            .any(|it| it.best_priority() < first.best_priority());
     if preempts && first.says("nopreempt").is_none() {
         defects.push(takes_back(first));
     }
     // Each host must be able to hand the VIP on when those above it are gone.
-    let mut rest = hosts;
+    let mut rest = if others.is_empty() { &[] } else { hosts };
     while let Some((holder, below)) = rest.split_first() {
         let peers = below.iter().filter(|it| it.place() != holder.place());
         defects.extend(weights::too_light(holder, &peers.collect::<Vec<_>>()));

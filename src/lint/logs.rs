@@ -1,7 +1,7 @@
 //! Owns the lint for where HAProxy and keepalived are configured to log.
 
 use super::rules::SHARED_FACILITY;
-use super::{Defect, Source};
+use super::{Defect, Document};
 use crate::syntax::haproxy::{Line, Section};
 
 /// The 1-based number of the line with keepalived's options, and the options themselves.
@@ -15,7 +15,7 @@ pub(super) fn options(text: &str) -> Option<(usize, &str)> {
     })
 }
 
-pub(super) fn lint(options: &Source, proxy: &Source, sections: &[Section]) -> Option<Defect> {
+pub(super) fn lint(options: &Document, proxy: &Document, sections: &[Section]) -> Option<Defect> {
     let (line, words) = self::options(&options.text)?;
     let mut words = words.split_whitespace();
     words.find(|word| ["-S", "--log-facility"].contains(word))?;

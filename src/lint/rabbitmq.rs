@@ -1,11 +1,13 @@
 //! Owns the lints for a member's rabbitmq.conf, and for mismatches between members or with HAProxy.
 //! Settings in Erlang terms override that file; only their names are considered.
 
+mod values;
+
 use super::rules::{
     DISK_LIMIT, GUEST, MEMBERS_DIFFER, MEMORY_LIMIT, ONLY_LOCAL, OVERRIDDEN, PARTITIONS,
     PROXY_PROTOCOL, REFUSED, Rule, SHORT_HEARTBEAT,
 };
-use super::{Defect, Known, Source};
+use super::{Defect, Document, Known};
 use crate::findings::Severity;
 use crate::model::broker::MetadataStore;
 use crate::syntax::haproxy::proxy::Proxy;
@@ -55,7 +57,7 @@ struct Member<'a> {
 /// An effective setting, with its file.
 #[derive(Clone, Copy)]
 struct Said<'a> {
-    source: &'a Source,
+    source: &'a Document,
     setting: Setting<'a>,
 }
 
@@ -71,7 +73,7 @@ impl Said<'_> {
 }
 
 impl<'a> Member<'a> {
-    fn all(sources: &[&'a Source], terms: &[&'a Source]) -> Vec<Self> {
+    fn all(sources: &[&'a Document], terms: &[&'a Document]) -> Vec<Self> {
         let mut members: Vec<Self> = Vec::new();
         for source in sources.iter().copied() {
             let owner = owner(&source.name);
@@ -133,9 +135,9 @@ fn owner(name: &str) -> &str {
 }
 
 pub(super) fn lint(
-    sources: &[&Source],
-    terms: &[&Source],
-    proxies: &[&Source],
+    sources: &[&Document],
+    terms: &[&Document],
+    proxies: &[&Document],
     known: &Known,
 ) -> Vec<Defect> {
     let mut defects: Vec<Defect> = sources.iter().flat_map(|it| lines(it)).collect();
@@ -157,21 +159,27 @@ pub(super) fn lint(
 }
 
 /// Lines that have no effect, or more effect than intended.
-fn lines(source: &Source) -> Vec<Defect> {
+fn lines(source: &Document) -> Vec<Defect> {
     let config = read(&source.text);
     let refused = config.refused.iter().map(|line| {
-        let words =
-            "RabbitMQ does not start with this line: it is neither `key = value` nor a comment";
+        // A host sends this sign alone for a line that it cannot decode.
+        let words = if source.line(*line) == "\u{fffd}" {
+            "this line is not UTF-8: RabbitMQ does not start"
+        } else {
+            "RabbitMQ does not start with this line: it is neither `key = value` nor a comment"
+        };
         source.defect(&REFUSED, *line, "", words)
     });
     let all = &config.settings;
-    let overridden = all.iter().enumerate().filter_map(|(at, setting)| {
-        let mut later = all.iter().skip(at + 1);
-        let next = later.find(|it| it.key == setting.key)?;
+    let mut earlier = BTreeMap::new();
+    let overridden = all.iter().filter_map(|next| {
+        let setting = earlier.insert(next.key, next)?;
         let words = format!("line {} sets this again, and the last line wins", next.line);
         Some(source.defect(&OVERRIDDEN, setting.line, setting.key, words))
     });
-    refused.chain(overridden).collect()
+    let mut defects: Vec<Defect> = refused.chain(overridden).collect();
+    defects.extend(earlier.values().filter_map(|it| values::lint(source, it)));
+    defects
 }
 
 fn partitions(member: &Member<'_>, known: &Known) -> Option<Defect> {
@@ -293,7 +301,7 @@ fn differ(first: &Member<'_>, other: &Member<'_>, known: &Known) -> Vec<Defect> 
 
 /// Checks that HAProxy and the brokers agree on the PROXY protocol, provided that all brokers are
 /// set alike.
-fn greeting(proxy: &Source, sections: &[Section], members: &[Member<'_>]) -> Option<Defect> {
+fn greeting(proxy: &Document, sections: &[Section], members: &[Member<'_>]) -> Option<Defect> {
     let expects = |member: &Member<'_>| {
         let said = member.says("proxy_protocol");
         said.is_some_and(|said| said.value() == Some("true"))

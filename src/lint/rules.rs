@@ -222,7 +222,7 @@ rules! {
     NO_SCRIPT "LN22" Warning "a check that keepalived does not know"
         => "A script must be defined above the instance that tracks it. Otherwise keepalived ignores the line."
         from "The source of keepalived, vrrp_track.c; tried with 2.2.7.";
-    BROKEN_BLOCK "LN23" Warning "a block without a closing brace"
+    BROKEN_BLOCK "LN23" Warning "a missing or surplus brace"
         => "keepalived reads everything up to the next closing brace as part of the block, and ignores what does not \
             belong there. Close the block."
         from "The source of keepalived, lib/parser.c.";
@@ -322,4 +322,12 @@ rules! {
         => "keepalived 2.3 does not start with a keyword that lacks its value, and an instance \
             without an address gives clients nothing to connect to. Fill it in."
         from "keepalived.conf(5): vrrp_instance; the source of keepalived 2.3, lib/parser.c.";
+    OWN_CHECK "LN47" Warning "a file that fails its program's own check"
+        => "HAProxy would not start or reload with it; keepalived may start, and ignore the line. Run \
+            `haproxy -c -f FILE` or `keepalived -t` on the host for the whole message."
+        from "haproxy(1): -c; keepalived(8): --config-test.";
+    INVALID "LN48" Warning "a line that keepalived cannot use"
+        => "keepalived logs it and goes on without it, so an address, a check or a whole instance may be \
+            missing. `keepalived -t -f FILE` tests the file."
+        from "Files that `keepalived -t` objects to; tried with 2.2 and 2.3.";
 }

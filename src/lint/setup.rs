@@ -1,36 +1,41 @@
 //! Owns the keepalived configuration of one host: its keepalived.conf together with those of the
 //! given files that it includes.
 
-use super::Source;
+use super::Document;
+use crate::syntax::keepalived::Place;
 use crate::syntax::keepalived::{Config, Files, Statement, read};
+use crate::syntax::limits::{BEYOND, DEPTH};
 use regex::bytes::RegexBuilder;
-
-/// How deep includes are followed.
-const DEPTH: usize = 8;
+use std::collections::BTreeMap;
 
 /// A main file with the files that it includes.
 pub(super) struct Setup<'a> {
     /// The file with which keepalived starts.
-    pub(super) main: &'a Source,
-    included: Vec<&'a Source>,
+    pub(super) main: &'a Document,
+    included: Vec<&'a Document>,
     /// The statements of all of them.
     pub(super) config: Config,
+    /// The places in the body of the blocks that instances refer to, by keyword and name.
+    blocks: BTreeMap<String, BTreeMap<String, Vec<usize>>>,
 }
 
 impl<'a> Setup<'a> {
     /// The configurations in these files. A file that another one includes is only a part of that.
-    pub(super) fn all(sources: &[&'a Source]) -> Vec<Self> {
-        let each = || sources.iter().map(|main| Self::of(main, sources));
-        let all: Vec<Self> = each().collect();
+    pub(super) fn all(sources: &[&'a Document]) -> Vec<Self> {
+        let all: Vec<Self> = sources.iter().map(|main| Self::of(main, sources)).collect();
         let is_part = |it: &Self| {
-            let mut others = all.iter();
-            others.any(|other| other.includes(it.main) && !it.includes(other.main))
+            all.iter()
+                .any(|other| other.includes(it.main) && !it.includes(other.main))
         };
-        each().filter(|it| !is_part(it)).collect()
+        let parts: Vec<bool> = all.iter().map(is_part).collect();
+        all.into_iter()
+            .zip(parts)
+            .filter_map(|(it, is_part)| (!is_part).then_some(it))
+            .collect()
     }
 
     /// Reads `main`, and looks for what it includes among `given`.
-    pub(super) fn of(main: &'a Source, given: &[&'a Source]) -> Self {
+    pub(super) fn of(main: &'a Document, given: &[&'a Document]) -> Self {
         let mut files = Files {
             main: main.name.clone(),
             texts: [(main.name.clone(), main.text.clone())].into(),
@@ -38,9 +43,9 @@ impl<'a> Setup<'a> {
         };
         let (mut config, mut included) = (read(&files), Vec::new());
         // Included files are not fetched from a host.
-        for _ in (0..DEPTH).filter(|_| main.host().is_none()) {
+        for _ in (0..=DEPTH).filter(|_| main.host().is_none()) {
             let known = files.matches.len();
-            for wanted in &config.wanted {
+            for wanted in config.wanted.iter().take(INCLUDES) {
                 let found = matching(&wanted.pattern, main, given);
                 if found.is_empty() {
                     continue;
@@ -56,21 +61,73 @@ impl<'a> Setup<'a> {
             }
             config = read(&files);
         }
+        let mut blocks: BTreeMap<String, BTreeMap<String, Vec<usize>>> = BTreeMap::new();
+        for (at, block) in config.body.iter().enumerate().filter(|(_, it)| {
+            it.keyword().starts_with("vrrp_")
+                || ["global_defs", "track_file", "virtual_server"].contains(&it.keyword())
+        }) {
+            blocks
+                .entry(block.keyword().to_owned())
+                .or_default()
+                .entry(block.value().unwrap_or_default().to_owned())
+                .or_default()
+                .push(at);
+        }
         Self {
             main,
             included,
             config,
+            blocks,
         }
     }
 
-    pub(super) fn includes(&self, source: &Source) -> bool {
+    /// The top-level blocks of one kind.
+    pub(super) fn blocks(&self, keyword: &str) -> impl Iterator<Item = &Statement> + use<'_> {
+        let (places, body) = (
+            self.blocks
+                .get(keyword)
+                .into_iter()
+                .flat_map(BTreeMap::values)
+                .flatten(),
+            &self.config.body,
+        );
+        places.filter_map(|at| body.get(*at))
+    }
+
+    /// Those with this name, in the order of the file.
+    pub(super) fn named(
+        &self,
+        keyword: &str,
+        name: &str,
+    ) -> impl DoubleEndedIterator<Item = &Statement> + use<'_> {
+        let (places, body) = (
+            self.blocks.get(keyword).and_then(|it| it.get(name)),
+            &self.config.body,
+        );
+        places.into_iter().flatten().filter_map(|at| body.get(*at))
+    }
+
+    /// The limit at which the reading ended.
+    pub(super) fn beyond(&self) -> Option<&str> {
+        self.config
+            .faults
+            .iter()
+            .map(|it| it.what.as_str())
+            .find(|it| it.starts_with(BEYOND))
+    }
+
+    pub(super) fn includes(&self, source: &Document) -> bool {
         self.included.iter().any(|it| it.name == source.name)
     }
 
     /// The file in which a statement stands.
-    pub(super) fn file_of(&self, statement: &Statement) -> &'a Source {
+    pub(super) fn file_of(&self, statement: &Statement) -> &'a Document {
+        self.file_at(&statement.at)
+    }
+
+    pub(super) fn file_at(&self, at: &Place) -> &'a Document {
         let mut included = self.included.iter().copied();
-        let found = included.find(|it| it.name == statement.at.file);
+        let found = included.find(|it| it.name == at.file);
         found.unwrap_or(self.main)
     }
 
@@ -87,7 +144,7 @@ impl<'a> Setup<'a> {
 
 /// The files that a pattern means, in keepalived's order. They are often a copy of /etc/keepalived
 /// in another place, so the end of the pattern is first tried in the folder of the main file.
-fn matching<'a>(pattern: &str, main: &Source, given: &[&'a Source]) -> Vec<&'a Source> {
+fn matching<'a>(pattern: &str, main: &Document, given: &[&'a Document]) -> Vec<&'a Document> {
     let (pattern, mut folder) = (parts(pattern), parts(&main.name));
     folder.pop();
     let ends = (0..pattern.len()).filter_map(|at| pattern.get(at..));
@@ -97,7 +154,10 @@ fn matching<'a>(pattern: &str, main: &Source, given: &[&'a Source]) -> Vec<&'a S
         .filter(is_telling)
         .map(|end| [folder.as_slice(), end].concat());
     let mut found = moved.chain([pattern.clone()]).map(|pattern| {
-        let others = given.iter().copied().filter(|it| it.name != main.name);
+        let others = given
+            .iter()
+            .copied()
+            .filter(|it| it.name != main.name || pattern == parts(&main.name));
         let found = others.filter(|it| fits(&pattern, &parts(&it.name)));
         found.collect::<Vec<_>>()
     });
@@ -135,3 +195,6 @@ fn fits(pattern: &[&str], path: &[&str]) -> bool {
     };
     pattern.len() == path.len() && pattern.iter().zip(path).all(is_like)
 }
+
+/// How many `include` lines are followed at each level; the others are reported as not read.
+const INCLUDES: usize = 1000;

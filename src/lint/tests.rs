@@ -3,6 +3,7 @@
 mod haproxy;
 mod keepalived;
 mod mutated;
+mod refused;
 
 use super::{Defect, Kind, Source, all, shown};
 use proptest::prelude::*;
@@ -87,7 +88,7 @@ fn lints_that_need_the_other_host_are_skipped_without_it() {
     assert_eq!(found(&all(&[second])), [("node2.conf", 7, "L18")]);
 }
 
-const GOOD: &str = "global\n    stats socket /run/haproxy/admin.sock level admin\n\ndefaults\n    mode tcp\n    \
+const GOOD: &str = "global\n    stats socket /run/haproxy/admin.sock level admin\n    log /dev/log local0\ndefaults\n    mode tcp\n    \
     timeout client 3h\n    timeout server 3h\n    default-server check on-marked-down shutdown-sessions\n\n\
     listen mq\n    bind :5670\n    balance leastconn\n    option tcp-check\n    tcp-check send x\n    \
     tcp-check expect string y\n    server a 10.0.0.1:5672\n";
@@ -164,7 +165,8 @@ fn finds_defects_in_a_vrrp_instance(
 #[rstest]
 #[case::as_it_should_be("", "", &[])]
 #[case::address("10.0.0.9/24", "10.0.0.8/24", &["a has different addresses"])]
-#[case::weight("}\nvrrp_instance", "  weight 5\n}\nvrrp_instance", &[])]
+#[case::weight("}\nvrrp_instance", "  weight 5\n}\nvrrp_instance",
+    &["weight 5 cannot move the VIP: the host whose check fails keeps priority 100, and the other has 100"])]
 #[case::interval("priority 100", "priority 90\n  advert_int 3", &["a has a different advert_int"])]
 fn finds_mismatches_between_hosts_that_share_a_vip(
     #[case] old: &str,
@@ -236,7 +238,7 @@ proptest! {
 }
 
 const CHECKED: &str = "vrrp_script up {\n  script \"/etc/haproxy_up\"\n  interval 4\n}\n\
-    vrrp_instance a {\n  notify \"/etc/mail.sh\"\n  track_script {\n    up\n  }\n}\n";
+    vrrp_instance a {\n  notify \"/etc/mail.sh\"\n  track_script {\n    up\n  }\n  virtual_router_id 1\n}\n";
 
 #[test]
 fn a_script_that_nothing_tracks_has_no_defects() {

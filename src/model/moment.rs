@@ -21,9 +21,7 @@ pub struct Moment {
 ///
 /// If the text is something else.
 pub fn duration(text: &str) -> Result<Duration, String> {
-    let read = text.parse::<jiff::SignedDuration>();
-    let read = read.ok().and_then(|read| Duration::try_from(read).ok());
-    read.ok_or_else(|| "this is not a duration; write it as 20s or 2m".to_owned())
+    super::values::duration(text).map_err(|error| error.to_string())
 }
 
 impl Moment {

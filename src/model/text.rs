@@ -95,7 +95,7 @@ fn visible(c: char) -> String {
 
 /// C0, DEL, C1, and the characters that reorder or hide text (Unicode bidi controls, zero-width
 /// and separator characters, tags).
-fn must_escape(c: char) -> bool {
+pub(super) fn must_escape(c: char) -> bool {
     c.is_control()
         || matches!(
             c,

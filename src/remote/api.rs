@@ -9,6 +9,7 @@ use super::way::Way;
 use crate::config::Management;
 use crate::config::secret::SecretSource;
 use crate::guard::Permit;
+use crate::input::{self, EXPORT_MB, Text};
 use crate::invocation::api::{ApiAddress, ApiCall, Method};
 use crate::model::definitions;
 use crate::model::observation::FailureKind;
@@ -213,7 +214,9 @@ fn reason(body: &str) -> Option<Shown> {
 
 /// The planned part of a saved export.
 fn excerpt(file: &str, digest: &str, only: &[definitions::Defined]) -> Result<String, String> {
-    let text = std::fs::read_to_string(file).map_err(|error| error.to_string())?;
+    let text = input::read(file, EXPORT_MB)
+        .and_then(Text::exact)
+        .map_err(|error| error.to_string())?;
     if definitions::digest(&text) != digest {
         return Err("it has changed since the plan was made".to_owned());
     }

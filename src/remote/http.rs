@@ -5,6 +5,7 @@ use super::outcome::RemoteError;
 use super::way::{Endpoint, Way};
 use crate::config::secret::SecretSource;
 use crate::config::{Management, Scheme};
+use crate::input::{self, FILE_MB};
 use crate::model::observation::FailureKind;
 use reqwest::{Certificate, Identity, RequestBuilder};
 use secrecy::{ExposeSecret, SecretString};
@@ -165,10 +166,12 @@ pub(crate) fn logged_in(
 }
 
 fn read(file: &Path) -> Result<Vec<u8>, HttpFault> {
-    std::fs::read(file).map_err(|error| {
-        let text = format!("cannot read {}: {error}", file.display());
-        HttpFault::new(FailureKind::Local, text)
-    })
+    input::read(file, FILE_MB)
+        .map(|it| it.text.into_bytes())
+        .map_err(|error| {
+            let text = format!("cannot read {}: {error}", file.display());
+            HttpFault::new(FailureKind::Local, text)
+        })
 }
 
 fn causes(error: &reqwest::Error) -> impl Iterator<Item = &(dyn std::error::Error + 'static)> {

@@ -54,7 +54,7 @@ async fn run(
         program: program.clone(),
         source,
     };
-    let mut child = Command::new(word)
+    let mut child = Command::new(crate::input::typed_path(word))
         .args(args)
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
@@ -101,7 +101,11 @@ fn line_of(output: impl AsyncRead + Send + Unpin + 'static) -> Line {
             .read_until(b'\n', &mut bytes)
             .await;
         let text = String::from_utf8_lossy(&bytes);
-        let text = text.lines().next().unwrap_or_default();
+        let text = text
+            .trim_start_matches('\u{feff}')
+            .lines()
+            .next()
+            .unwrap_or_default();
         // The receiver is gone once the command has been killed.
         let _sent = sender.send(SecretString::from(text));
         let _rest = tokio::io::copy(&mut output, &mut tokio::io::sink()).await;

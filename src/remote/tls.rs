@@ -1,6 +1,7 @@
 //! Owns TLS for the AMQP connections of the canary and of message operations: the trusted CAs and
 //! the client certificate.
 
+use crate::input::{self, FILE_MB};
 use crate::model::observation::FailureKind;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
@@ -88,8 +89,12 @@ async fn config(ca_file: Option<&Path>, client_cert: Option<&Path>) -> Result<Cl
 }
 
 async fn read(file: &Path) -> Result<Vec<u8>, Fault> {
-    let pem = tokio::fs::read(file).await;
-    pem.map_err(|error| local(file, error))
+    let path = file.to_owned();
+    let pem = tokio::task::spawn_blocking(|| input::read(path, FILE_MB))
+        .await
+        .map_err(|error| local(file, error))?;
+    pem.map(|it| it.text.into_bytes())
+        .map_err(|error| local(file, error))
 }
 
 fn certificates(file: &Path, pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, Fault> {

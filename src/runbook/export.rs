@@ -5,6 +5,7 @@ use super::plan::{Plan, Preflight, Refusal, Step, Verdict};
 use super::written::Written;
 use crate::invocation::keep::Rights;
 use crate::invocation::{Argv, Change, quoted};
+use crate::model::escape::{code_block, code_span, markdown as escaped};
 use crate::model::inventory::Inventory;
 use crate::model::name::HostName;
 use serde::Serialize;
@@ -136,7 +137,11 @@ pub fn refusal_text(refusal: &Refusal) -> String {
 /// The plan as Markdown.
 pub fn plan_markdown(plan: &Plan) -> String {
     let mut text = Written::default();
-    text.line(format_args!("# Plan: {} on {}", plan.action, plan.cluster));
+    text.line(format_args!(
+        "# Plan: {} on {}",
+        escaped(&plan.action.to_string()),
+        escaped(&plan.cluster)
+    ));
     text.blank();
     checks_markdown(&mut text, &plan.preflight);
     text.line(if plan.is_advice() {
@@ -159,9 +164,9 @@ pub fn plan_markdown(plan: &Plan) -> String {
             let (place, command) = (step.place(), argv.to_string());
             if command.contains('\n') {
                 text.line(format_args!("   - {place}:"));
-                text.each("     ", format!("```sh\n{command}\n```").lines());
+                text.each("     ", code_block(&command).lines());
             } else {
-                text.line(format_args!("   - {place}: `{command}`"));
+                text.line(format_args!("   - {place}: {}", code_span(&command)));
             }
         }
         text.each("   - ", conditions(step).map(|line| escaped(&line)));
@@ -178,7 +183,7 @@ pub fn plan_markdown(plan: &Plan) -> String {
 /// The refusal as Markdown.
 pub fn refusal_markdown(refusal: &Refusal) -> String {
     let mut text = Written::default();
-    text.line(format_args!("# Refused: {}", refusal.action));
+    text.line(format_args!("# Refused: {}", escaped(&refusal.action)));
     text.blank();
     text.line(format_args!("{}.", escaped(&refusal.reason)));
     text.blank();
@@ -302,17 +307,4 @@ pub fn word(verdict: Verdict) -> &'static str {
         Verdict::NotApplicable => "not applicable",
         Verdict::Warning => "warning",
     }
-}
-
-/// Escapes names from the cluster, which could contain markup.
-fn escaped(text: &str) -> String {
-    const MARKUP: &str = "\\`*_|<>[]#";
-    let mut safe = String::with_capacity(text.len());
-    for c in text.chars() {
-        if MARKUP.contains(c) {
-            safe.push('\\');
-        }
-        safe.push(c);
-    }
-    safe
 }

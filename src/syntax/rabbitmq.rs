@@ -5,7 +5,25 @@
 pub const HIDDEN: &str = "…";
 
 /// The key prefixes that identify such a file.
-const HEADS: [&str; 23] = [
+const HEADS: &[&str] = &[
+    "auth_http",
+    "auth_ldap",
+    "auth_oauth2",
+    "classic_queue",
+    "collect_statistics_interval",
+    "definitions",
+    "deprecated_features",
+    "frame_max",
+    "management_agent",
+    "mqtt",
+    "prometheus",
+    "queue_leader_locator",
+    "quorum_queue",
+    "raft",
+    "stomp",
+    "tcp_listen_options",
+    "web_mqtt",
+    "web_stomp",
     "auth_backends",
     "auth_mechanisms",
     "channel_max",
@@ -75,7 +93,17 @@ pub fn read(text: &str) -> Config<'_> {
 pub fn is_one(text: &str) -> bool {
     let config = read(text);
     let mut heads = config.settings.iter().map(Setting::head);
-    heads.any(|head| HEADS.contains(&head))
+    let is_log = |it: &Setting<'_>| {
+        [
+            "log.console",
+            "log.file.level",
+            "log.default.level",
+            "log.connection.",
+        ]
+        .iter()
+        .any(|key| it.key.starts_with(key))
+    };
+    heads.any(|head| HEADS.contains(&head)) || config.settings.iter().any(is_log)
 }
 
 impl Setting<'_> {

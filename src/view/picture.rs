@@ -132,7 +132,7 @@ impl Picture {
         writeln!(
             self.out,
             r#" lengthAdjust="spacingAndGlyphs" xml:space="preserve">{}</text>"#,
-            escaped(words)
+            crate::model::escape::xml(words)
         )
     }
 
@@ -182,11 +182,4 @@ fn hex(color: Color) -> Option<String> {
     } else {
         None
     }
-}
-
-fn escaped(words: &str) -> String {
-    words
-        .replace('&', "&amp;")
-        .replace('<', "&lt;")
-        .replace('>', "&gt;")
 }

@@ -48,6 +48,11 @@ pub(crate) const ROOMS: &[Room] = &[
         outside: &["Instant::now", "Timestamp::now"],
     },
     Room {
+        name: "input",
+        rooms: &[],
+        outside: &["std::fs"],
+    },
+    Room {
         name: "system",
         rooms: &[],
         outside: &["std::fs"],
@@ -59,7 +64,14 @@ pub(crate) const ROOMS: &[Room] = &[
     },
     Room {
         name: "lint",
-        rooms: &["model", "syntax", "findings"],
+        rooms: &[
+            "input::Encoding",
+            "input::Text",
+            "input::read_from",
+            "model",
+            "syntax",
+            "findings",
+        ],
         outside: &[],
     },
     Room {
@@ -70,6 +82,8 @@ pub(crate) const ROOMS: &[Room] = &[
     Room {
         name: "config",
         rooms: &[
+            "input",
+            "model::values",
             "model::inventory",
             "model::mode",
             "model::name",
@@ -120,6 +134,7 @@ pub(crate) const ROOMS: &[Room] = &[
     Room {
         name: "remote",
         rooms: &[
+            "input",
             "invocation",
             "guard",
             "clock",
@@ -205,6 +220,7 @@ pub(crate) const ROOMS: &[Room] = &[
     Room {
         name: "engine",
         rooms: &[
+            "input",
             "model",
             "invocation",
             "action",

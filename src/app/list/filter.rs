@@ -3,6 +3,7 @@
 
 use super::{Choice, Faults, Heading, Health, Rows, Value};
 use crate::model::policy::pattern::Pattern;
+use crate::model::values;
 use jiff::tz::TimeZone;
 use regex::bytes::{Regex, RegexBuilder};
 use regex_syntax::ast::parse::Parser;
@@ -189,29 +190,27 @@ fn pattern(typed: &str) -> Result<Regex, String> {
     })
 }
 
-/// Parses a number with at most one unit: `500`, `1.5k`, `2 GB`, `10/s`, `80%`, `3h`.
-fn figure(digits: &str, column: Option<&str>) -> Option<f64> {
-    const AMOUNTS: [(&str, f64); 5] = [("k", 1e3), ("K", 1e3), ("M", 1e6), ("G", 1e9), ("T", 1e12)];
-    const TIMES: [(&str, f64); 5] = [
-        ("ms", 1.0),
-        ("s", 1e3),
-        ("m", 6e4),
-        ("h", 3.6e6),
-        ("d", 8.64e7),
-    ];
-    // Only in a column of times is `1m` a minute, and not a slip for a million.
-    let (digits, factors) = if column.is_some_and(|id| id.ends_with("_ms")) {
-        (digits, TIMES)
-    } else {
-        let digits = digits.strip_suffix("/s").unwrap_or(digits);
-        (digits.strip_suffix(['B', '%']).unwrap_or(digits), AMOUNTS)
+/// Parses a number with its unit: `500`, `1.5k`, `2 GiB`, `10/s`, `80%`, `1h 30m`.
+fn figure(text: &str, column: Option<&str>) -> Option<f64> {
+    let plain = |text: &str| {
+        text.trim_end()
+            .parse::<f64>()
+            .ok()
+            .filter(|it| it.is_finite())
     };
-    let scaled = factors
-        .iter()
-        .find_map(|(unit, factor)| Some((digits.strip_suffix(unit)?, *factor)));
-    let (digits, factor) = scaled.unwrap_or((digits, 1.0));
-    let number: f64 = digits.trim_end().parse().ok()?;
-    number.is_finite().then_some(number * factor)
+    if column.is_some_and(|id| id.ends_with("_ms")) {
+        return plain(text).or_else(|| Some(values::duration(text).ok()?.as_secs_f64() * 1000.0));
+    }
+    let text = text
+        .strip_suffix("/s")
+        .or(text.strip_suffix('%'))
+        .unwrap_or(text);
+    let (sign, amount) = text
+        .strip_prefix('-')
+        .map_or((1.0, text), |rest| (-1.0, rest));
+    // `1m` may be a minute, or a slip for a million.
+    plain(text)
+        .or_else(|| Some(sign * values::size(amount).ok().filter(|_| !text.ends_with('m'))? as f64))
 }
 
 /// The rows that pass the filter and the faults-only setting; in a tree, also their ancestors.

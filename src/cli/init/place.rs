@@ -1,6 +1,7 @@
 //! Owns the destination of `rmqtop init`: a file, written atomically, or standard output.
 
 use crate::cli::{Common, select};
+use crate::input::{self, Text};
 use anyhow::Context;
 use std::fs::{self, Permissions};
 use std::io::{self, Write};
@@ -43,7 +44,7 @@ impl Place {
     pub(super) fn text(&self) -> anyhow::Result<String> {
         match self {
             Self::Stdout(_) => Ok(String::new()),
-            Self::File(path) => match fs::read_to_string(path) {
+            Self::File(path) => match input::read(path, input::TOML_MB).and_then(Text::exact) {
                 Ok(text) => Ok(text),
                 Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(String::new()),
                 Err(error) => {

@@ -4,7 +4,9 @@ use super::Format;
 use crate::app::App;
 use crate::app::list::{Rows, Value};
 use crate::cli::output::Out;
+use crate::model::escape;
 use crate::model::moment::Moment;
+use crate::model::text::Shown;
 use crate::view::text;
 use serde_json::{Map, Number};
 use std::io::Write;
@@ -77,7 +79,7 @@ impl Table<'_> {
             let names = self.columns.iter().map(ToString::to_string);
             let object: Map<String, serde_json::Value> = names.zip(values).collect();
             // As an I/O error, a closed pipe is recognised.
-            serde_json::to_writer(&mut *to, &object).map_err(std::io::Error::from)?;
+            to.write_all(escape::terminal(&serde_json::to_string(&object)?).as_bytes())?;
         }
         Ok(())
     }
@@ -93,7 +95,7 @@ impl Table<'_> {
             }
         };
         for row in self.index {
-            let cells = self.cells(*row).map(|value| word(&value, ""));
+            let cells = self.cells(*row).map(|value| csv_cell(&value));
             to.write_record(cells).map_err(fault)?;
         }
         Ok(to.flush()?)
@@ -210,9 +212,35 @@ fn word(value: &Value<'_>, unknown: &str) -> String {
         Value::Number(number) => number.to_string(),
         Value::Signed(number) => number.to_string(),
         Value::Rate(rate) => format!("{:.2}", rate.0),
-        Value::Text(text) => text.to_string(),
+        Value::Text(text) => Shown::new(text).to_string(),
         Value::Ranked(_, word) => (*word).to_owned(),
         Value::Time(at) => format!("{at:.6}"),
         Value::Unknown => unknown.to_owned(),
+    }
+}
+
+fn csv_cell(value: &Value<'_>) -> String {
+    if let Value::Text(text) = value {
+        escape::csv(text)
+    } else {
+        word(value, "")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    proptest::proptest! {
+        #[test]
+        fn a_csv_cell_is_never_a_formula(text in r#"[-=+@ ",;\t\r\n1a]{1,8}"#, number: i64) {
+            let mut writer = csv::Writer::from_writer(Vec::new());
+            writer.write_record([Value::text(text.as_str()), Value::Signed(number)].iter().map(csv_cell)).unwrap();
+            let written = writer.into_inner().unwrap();
+            let mut reader = csv::ReaderBuilder::new().has_headers(false).from_reader(written.as_slice());
+            let (cell, read): (String, i64) = reader.deserialize().next().unwrap().unwrap();
+            assert!(!cell.trim_start().starts_with(['=', '+', '-', '@']));
+            assert_eq!((cell.trim_start_matches('\''), read), (Shown::new(&text).as_str(), number));
+        }
     }
 }

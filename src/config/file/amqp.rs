@@ -4,6 +4,7 @@
 use super::words::OneOrMany;
 use super::{Fault, SecretKeys, secret};
 use crate::config::Amqp;
+use crate::input;
 use crate::model::inventory::{AmqpEntry, AmqpTls};
 use serde::Deserialize;
 use std::path::{Path, PathBuf};
@@ -54,8 +55,8 @@ pub(super) fn validate(raw: Spanned<RawAmqp>, folder: &Path) -> Result<(AmqpEntr
         },
     };
     let amqp = Amqp {
-        ca_file: raw.ca_file.map(|path| folder.join(path)),
-        client_cert: raw.client_cert.map(|path| folder.join(path)),
+        ca_file: raw.ca_file.map(|path| input::path(folder, path)),
+        client_cert: raw.client_cert.map(|path| input::path(folder, path)),
         password,
     };
     Ok((entry, amqp))

@@ -4,6 +4,7 @@
 use super::words::OneOrMany;
 use super::{Fault, secret};
 use crate::config::Canary;
+use crate::input;
 use serde::Deserialize;
 use std::path::{Path, PathBuf};
 use toml::Spanned;
@@ -46,8 +47,8 @@ impl RawCanary {
             username,
             vhost: self.vhost.unwrap_or_else(|| "/".to_owned()),
             tls_name: self.tls_name,
-            ca_file: self.ca_file.map(|path| folder.join(path)),
-            client_cert: self.client_cert.map(|path| folder.join(path)),
+            ca_file: self.ca_file.map(|path| input::path(folder, path)),
+            client_cert: self.client_cert.map(|path| input::path(folder, path)),
             round_trip: self.round_trip,
             broker_port: self
                 .broker_port

@@ -5,6 +5,7 @@ use super::blueprint::UsualPage;
 use super::words::OneOrMany;
 use super::{Fault, SecretKeys, secret};
 use crate::config::{Login, Page};
+use crate::input;
 use crate::model::inventory::{Access, BalancerEntry};
 use crate::model::name::HostName;
 use serde::Deserialize;
@@ -61,9 +62,15 @@ pub(super) fn validate(
 }
 
 impl RawHaproxy {
-    fn validate(self, usual: Option<Login>, folder: &Path) -> Result<(BalancerEntry, Page), Fault> {
-        if let Some(url) = &self.stats {
-            check_url(url)?;
+    fn validate(
+        mut self,
+        usual: Option<Login>,
+        folder: &Path,
+    ) -> Result<(BalancerEntry, Page), Fault> {
+        if let Some(url) = &mut self.stats {
+            *url.get_mut() = crate::model::values::stats_url(url.get_ref()).map_err(|error| {
+                Fault::new(url.span().start, &format!("haproxy.stats: {error}"))
+            })?;
         }
         if let Some(socket) = &self.socket
             && (!socket.get_ref().starts_with('/') || socket.get_ref().contains([',', '!']))
@@ -87,7 +94,9 @@ impl RawHaproxy {
         let has_none = |url: &Spanned<String>| !url.get_ref().contains('@');
         let usual = usual.filter(|_| self.stats.as_ref().is_some_and(has_none));
         let page = Page {
-            ca_file: self.ca_file.map(|path| folder.join(path.into_inner())),
+            ca_file: self
+                .ca_file
+                .map(|path| input::path(folder, path.into_inner())),
             login: login.transpose()?.or(usual),
         };
         let entry = BalancerEntry {
@@ -127,17 +136,4 @@ impl RawHaproxy {
             message: message.to_owned(),
         })
     }
-}
-
-fn check_url(url: &Spanned<String>) -> Result<(), Fault> {
-    let text = url.get_ref();
-    if text.starts_with("http://") || text.starts_with("https://") {
-        return Ok(());
-    }
-    let message =
-        format!("haproxy.stats is `{text}`; expected a URL such as http://192.168.0.12:8100/stats");
-    Err(Fault {
-        at: url.span().start,
-        message,
-    })
 }

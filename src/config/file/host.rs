@@ -7,6 +7,7 @@ use super::machines::{Place, RawContainers, RawServices, check_port};
 use crate::config::Page;
 use crate::model::inventory::{Access, HostEntry, Installation, Keepalived, ServiceNames};
 use crate::model::name::{HostName, NodeName};
+use crate::model::values;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -18,7 +19,7 @@ use toml::Spanned;
 pub(super) struct RawHost {
     pub(super) name: Spanned<HostName>,
     ssh: Option<Spanned<String>>,
-    address: Option<String>,
+    address: Option<Spanned<String>>,
     node: Option<Spanned<NodeName>>,
     haproxy: Option<Spanned<RawHaproxy>>,
     keepalived: Option<Spanned<bool>>,
@@ -34,6 +35,34 @@ pub(super) struct RawHost {
 }
 
 impl RawHost {
+    /// Moves a port from `address` to `port`.
+    pub(super) fn with_bare_address(mut self) -> Result<Self, Fault> {
+        let Some(typed) = &mut self.address else {
+            return Ok(self);
+        };
+        let span = typed.span();
+        let address = values::address(typed.get_ref())
+            .map_err(|error| Fault::new(span.start, &format!("address: {error}")))?;
+        *typed.get_mut() = address.host;
+        match (address.port, &self.port) {
+            (Some(5671 | 5672), _) => {
+                return Err(Fault::new(
+                    span.start,
+                    "address has the port of AMQP; give that of the management API, or none",
+                ));
+            }
+            (Some(port), Some(other)) if port != *other.get_ref() => {
+                return Err(Fault::new(
+                    span.start,
+                    "address and port name different ports",
+                ));
+            }
+            (Some(port), _) => self.port = Some(Spanned::new(span, port)),
+            (None, _) => {}
+        }
+        Ok(self)
+    }
+
     pub(super) fn place(&self) -> Place {
         let name = self.name.span().start;
         Place {
@@ -118,11 +147,12 @@ impl RawHost {
             check_destination(word)?;
             ssh.insert(name.clone(), word.get_ref().clone());
         }
-        let address = self.address.unwrap_or_else(|| match (access, &self.ssh) {
-            (Access::Local, _) => "127.0.0.1".to_owned(),
-            (Access::Ssh, Some(word)) => host_part(word.get_ref()).to_owned(),
+        let address = match (self.address, access, &self.ssh) {
+            (Some(address), ..) => address.into_inner(),
+            (None, Access::Local, _) => "127.0.0.1".to_owned(),
+            (None, Access::Ssh, Some(word)) => host_part(word.get_ref()),
             _ => name.to_string(),
-        });
+        };
         let mut balancer = None;
         if let Some(raw) = self.haproxy {
             let (entry, page) = haproxy::validate(raw, &name, access, usual.at(&address), folder)?;
@@ -183,15 +213,8 @@ fn check_destination(word: &Spanned<String>) -> Result<(), Fault> {
 }
 
 /// The host of `user@host`, `host`, or `ssh://user@host:port`.
-fn host_part(destination: &str) -> &str {
-    let (rest, is_url) = match destination.strip_prefix("ssh://") {
-        Some(rest) => (rest, true),
-        None => (destination, false),
-    };
+fn host_part(destination: &str) -> String {
+    let rest = destination.strip_prefix("ssh://").unwrap_or(destination);
     let host = rest.rsplit_once('@').map_or(rest, |(_, host)| host);
-    if is_url {
-        host.split_once(':').map_or(host, |(host, _)| host)
-    } else {
-        host
-    }
+    values::address(host).map_or_else(|_alias| host.to_owned(), |it| it.host)
 }

@@ -3,7 +3,7 @@
 
 use super::{name, split};
 use crate::lint::rules::BAD_CHECK;
-use crate::lint::{Defect, Source};
+use crate::lint::{Defect, Document};
 
 /// Shell words after which a command begins.
 const OPENING: [&str; 9] = [
@@ -12,7 +12,7 @@ const OPENING: [&str; 9] = [
 
 /// The commands of a shell script, each with its line, without here-documents. `None` if it is in
 /// another language, or if it is unclear what is quoted.
-fn commands(source: &Source) -> Option<Vec<(usize, Vec<String>)>> {
+fn commands(source: &Document) -> Option<Vec<(usize, Vec<String>)>> {
     let text = &source.text;
     let is_shell = match text.lines().next()?.strip_prefix("#!") {
         Some(line) => {
@@ -45,7 +45,7 @@ fn commands(source: &Source) -> Option<Vec<(usize, Vec<String>)>> {
 }
 
 /// The outermost `if` that is never closed.
-pub(super) fn open_if(source: &Source) -> Option<Defect> {
+pub(super) fn open_if(source: &Document) -> Option<Defect> {
     let (mut open, mut conditions, mut branches) = (Vec::new(), 0_usize, 0_usize);
     for (number, words) in commands(source)? {
         for word in words.iter().take_while(|it| OPENING.contains(&it.as_str())) {
@@ -64,7 +64,7 @@ pub(super) fn open_if(source: &Source) -> Option<Defect> {
 }
 
 /// Conditions such as `[ping`, in which the bracket is part of the next word.
-pub(super) fn joined_brackets(source: &Source) -> Vec<Defect> {
+pub(super) fn joined_brackets(source: &Document) -> Vec<Defect> {
     let joined = |(number, words): (usize, Vec<String>)| {
         // Elsewhere it may be a pattern of `case`.
         let first = words.iter().position(|it| !OPENING.contains(&it.as_str()));

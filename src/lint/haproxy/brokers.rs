@@ -3,11 +3,12 @@
 
 use super::file::logs_in;
 use super::{AMQP, MANAGEMENT, ports, way};
+use crate::lint::haproxy::proxy::Proxy;
 use crate::lint::rules::{
     FEW_CONNECTIONS, NEVER_PASSES, NOISY_CHECK, PER_NODE, STANDBY, UNEVEN_LIMITS,
 };
-use crate::lint::{Defect, Source};
-use crate::syntax::haproxy::proxy::{Proxy, duration};
+use crate::lint::{Defect, Document};
+use crate::syntax::haproxy::proxy::duration;
 use crate::syntax::haproxy::{Line, Section, Word};
 use std::time::Duration;
 
@@ -22,7 +23,7 @@ const FEW: u32 = 256;
 
 /// The lints for a backend with AMQP servers.
 pub(super) fn lint(
-    source: &Source,
+    source: &Document,
     all: &[Section],
     back: &Proxy<'_>,
     fronts: &[&Proxy<'_>],
@@ -62,7 +63,7 @@ fn checked_port(back: &Proxy<'_>) -> Option<u16> {
     each.all(|port| port == Some(first)).then_some(first)
 }
 
-fn never_passes(source: &Source, back: &Proxy<'_>) -> Option<Defect> {
+fn never_passes(source: &Document, back: &Proxy<'_>) -> Option<Defect> {
     let (option, port) = (way(back)?, checked_port(back)?);
     let is_http = option.word(1) == Some("httpchk");
     let rules = rules(back, if is_http { "http-check" } else { "tcp-check" });
@@ -109,7 +110,7 @@ fn is_refused(rules: &[&Line]) -> bool {
         && !rules.iter().any(|line| logs_in(line))
 }
 
-fn noisy(source: &Source, back: &Proxy<'_>) -> Option<Defect> {
+fn noisy(source: &Document, back: &Proxy<'_>) -> Option<Defect> {
     way(back).filter(|line| line.word(1) == Some("tcp-check"))?;
     checked_port(back).filter(|port| AMQP.contains(port))?;
     let rules = rules(back, "tcp-check");
@@ -119,7 +120,7 @@ fn noisy(source: &Source, back: &Proxy<'_>) -> Option<Defect> {
     (!rules.iter().any(is_more)).then(|| source.defect(&NOISY_CHECK, send.number, "", words))
 }
 
-fn uneven(source: &Source, back: &Proxy<'_>, fronts: &[&Proxy<'_>]) -> Option<Defect> {
+fn uneven(source: &Document, back: &Proxy<'_>, fronts: &[&Proxy<'_>]) -> Option<Defect> {
     if back.says(&["timeout", "tunnel"]).is_some() {
         return None;
     }
@@ -142,7 +143,7 @@ fn uneven(source: &Source, back: &Proxy<'_>, fronts: &[&Proxy<'_>]) -> Option<De
     })
 }
 
-fn standby(source: &Source, back: &Proxy<'_>) -> Option<Defect> {
+fn standby(source: &Document, back: &Proxy<'_>) -> Option<Defect> {
     let is_backup = |server: &&Line| back.has(server, "backup") && !server.has("no-backup");
     let first = back.servers().find(is_backup)?;
     let returns = back.servers().any(|it| back.has(it, "on-marked-up"));
@@ -150,7 +151,7 @@ fn standby(source: &Source, back: &Proxy<'_>) -> Option<Defect> {
     (!returns).then(|| source.defect(&STANDBY, first.number, "backup", words))
 }
 
-fn few(source: &Source, all: &[Section], back: &Proxy<'_>, fronts: &[&Proxy<'_>]) -> Vec<Defect> {
+fn few(source: &Document, all: &[Section], back: &Proxy<'_>, fronts: &[&Proxy<'_>]) -> Vec<Defect> {
     let globals = all.iter().filter(|section| section.kind() == "global");
     let global = globals.flat_map(|section| section.all("maxconn")).last();
     let fronts = fronts.iter().filter_map(|front| front.says(&["maxconn"]));
@@ -169,7 +170,7 @@ fn few(source: &Source, all: &[Section], back: &Proxy<'_>, fronts: &[&Proxy<'_>]
 }
 
 /// Detects a proxy that balances a port on which each node speaks only for itself.
-pub(super) fn per_node(source: &Source, back: &Proxy<'_>) -> Option<Defect> {
+pub(super) fn per_node(source: &Document, back: &Proxy<'_>) -> Option<Defect> {
     // Such a rule picks the node.
     if back.says(&["use-server"]).is_some() {
         return None;

@@ -2,13 +2,15 @@
 //! ignores or overrides. HAProxy 2.6 and 3.2 confirmed each refusal and each ignored line.
 
 use super::way;
+use crate::lint::haproxy::proxy::Proxy;
+use crate::lint::keywords::{GLOBAL, PROXY, SECTIONS, has, near_miss};
 use crate::lint::rules::{
     CLEAR_SECRET, IGNORED, NO_LOG, OVERRIDDEN, PLACEHOLDER, REFUSED, WRONG_QUOTES,
 };
-use crate::lint::{CURLY, Defect, Source};
+use crate::lint::{CURLY, Defect, Document};
 use crate::syntax::haproxy::live::HIDDEN;
-use crate::syntax::haproxy::proxy::Proxy;
 use crate::syntax::haproxy::{Line, Section, Word, lex};
+use std::collections::BTreeMap;
 
 /// Keywords that were removed, by the first release that refuses them.
 const REMOVED: [(&str, &str); 4] = [
@@ -23,7 +25,7 @@ const REMOVED: [(&str, &str); 4] = [
     ("2.5", "nbproc"),
 ];
 
-pub(super) fn lint(source: &Source, all: &[Section], proxies: &[Proxy<'_>]) -> Vec<Defect> {
+pub(super) fn lint(source: &Document, all: &[Section], proxies: &[Proxy<'_>]) -> Vec<Defect> {
     let mut defects = Vec::new();
     for section in all {
         for line in &section.lines {
@@ -44,7 +46,7 @@ pub(super) fn lint(source: &Source, all: &[Section], proxies: &[Proxy<'_>]) -> V
 }
 
 /// What HAProxy refuses before it looks at conditions or keywords.
-pub(super) fn unreadable(source: &Source) -> Vec<Defect> {
+pub(super) fn unreadable(source: &Document) -> Vec<Defect> {
     let lines = lex(&source.text);
     let is_open = |line: &&Line| line.is_open && !source.line(line.number).contains(HIDDEN);
     let mut found: Vec<(usize, &str)> = lines
@@ -57,6 +59,18 @@ pub(super) fn unreadable(source: &Source) -> Vec<Defect> {
             )
         })
         .collect();
+    let first = lines.iter().find(|line| !line.words.is_empty());
+    let is_stray = |line: &&Line| {
+        has(PROXY, line.keyword())
+            || has(GLOBAL, line.keyword())
+            || near_miss(&[SECTIONS], line.keyword()).is_some()
+    };
+    found.extend(first.filter(is_stray).map(|line| {
+        (
+            line.number,
+            "no section begins above this line: HAProxy refuses the file",
+        )
+    }));
     if !source.text.ends_with('\n') {
         let words = "the last line has no line break: HAProxy 2.3 and later refuse the file";
         found.push((source.text.lines().count(), words));
@@ -65,7 +79,7 @@ pub(super) fn unreadable(source: &Source) -> Vec<Defect> {
     found.into_iter().map(defect).collect()
 }
 
-fn removed(source: &Source, line: &Line) -> Option<Defect> {
+fn removed(source: &Document, line: &Line) -> Option<Defect> {
     let (since, what) = match (line.keyword(), line.word(1)) {
         ("mode", Some("health")) => ("2.3", "mode health"),
         (keyword, _) => {
@@ -78,7 +92,7 @@ fn removed(source: &Source, line: &Line) -> Option<Defect> {
     Some(source.defect(&REFUSED, line.number, what, words))
 }
 
-fn head(source: &Source, head: &Line) -> Option<Defect> {
+fn head(source: &Document, head: &Line) -> Option<Defect> {
     // With a semicolon this is a file of nginx, which also has `listen`.
     let is_unclear = |word: &Word| word.is_unknown() || word.text.ends_with(';');
     if head.words.iter().any(is_unclear) {
@@ -98,7 +112,7 @@ fn head(source: &Source, head: &Line) -> Option<Defect> {
     Some(defect.better(better))
 }
 
-fn placeholder(source: &Source, line: &Line) -> Option<Defect> {
+fn placeholder(source: &Document, line: &Line) -> Option<Defect> {
     let address = match line.keyword() {
         "bind" => line.word(1)?,
         "server" => line.word(2)?,
@@ -114,7 +128,7 @@ fn placeholder(source: &Source, line: &Line) -> Option<Defect> {
     })
 }
 
-fn typography(source: &Source, line: &Line) -> Option<Defect> {
+fn typography(source: &Document, line: &Line) -> Option<Defect> {
     // The text as written: between real quotes, any character may be meant.
     let written = line.words.iter();
     let mut written = written.filter_map(|word| source.text.get(word.at.clone()));
@@ -129,7 +143,7 @@ fn typography(source: &Source, line: &Line) -> Option<Defect> {
 }
 
 /// `stats auth` is left alone: it has no form with a hash.
-fn secret(source: &Source, line: &Line) -> Option<Defect> {
+fn secret(source: &Document, line: &Line) -> Option<Defect> {
     let is_check = line.keyword() == "http-check" || line.word(1) == Some("httpchk");
     let is_user = line.keyword() == "user" && line.has("insecure-password");
     let has_it = is_user || is_check && logs_in(line);
@@ -154,13 +168,14 @@ fn single(line: &Line) -> Option<(&str, Option<&str>)> {
     }
 }
 
-fn overridden(source: &Source, section: &Section) -> Vec<Defect> {
+fn overridden(source: &Document, section: &Section) -> Vec<Defect> {
+    let lasts: BTreeMap<_, _> = section
+        .lines
+        .iter()
+        .filter_map(|it| Some((single(it)?, it)))
+        .collect();
     let defect = |line: &Line| {
-        let setting = single(line)?;
-        let last = section
-            .lines
-            .iter()
-            .rfind(|it| single(it) == Some(setting))?;
+        let last = lasts.get(&single(line)?)?;
         let is_same = (1..3).all(|at| line.word(at) == last.word(at));
         let words = format!("line {} overrides this", last.number);
         (!is_same).then(|| source.defect(&OVERRIDDEN, line.number, "", words))
@@ -168,7 +183,7 @@ fn overridden(source: &Source, section: &Section) -> Vec<Defect> {
     section.lines.iter().filter_map(defect).collect()
 }
 
-fn ignored(source: &Source, proxy: &Proxy<'_>) -> Vec<Defect> {
+fn ignored(source: &Document, proxy: &Proxy<'_>) -> Vec<Defect> {
     // A file with only part of a configuration may inherit `defaults` from the file before it.
     let is_whole = !proxy.defaults.is_empty();
     let mode = proxy.says(&["mode"]).and_then(|line| line.word(1));
@@ -192,7 +207,7 @@ fn ignored(source: &Source, proxy: &Proxy<'_>) -> Vec<Defect> {
     .collect()
 }
 
-fn no_log(source: &Source, all: &[Section]) -> Option<Defect> {
+fn no_log(source: &Document, all: &[Section]) -> Option<Defect> {
     let logs = || all.iter().flat_map(|section| section.all("log"));
     let has_global = all.iter().any(|section| section.kind() == "global");
     let has_target = logs().any(|line| line.word(1) != Some("global"));

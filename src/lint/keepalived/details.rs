@@ -17,8 +17,10 @@ fn all<'a>(body: &'a [Statement], keyword: &'a str) -> impl Iterator<Item = &'a 
     body.iter().filter(move |it| it.keyword() == keyword)
 }
 
-fn is_set(body: &[Statement], keyword: &str) -> bool {
-    all(body, "global_defs").any(|global| last(global.inner(), keyword).is_some())
+fn is_set(setup: &Setup<'_>, keyword: &str) -> bool {
+    setup
+        .blocks("global_defs")
+        .any(|global| last(global.inner(), keyword).is_some())
 }
 
 /// The words of the command that a `vrrp_script` runs.
@@ -47,7 +49,7 @@ pub(super) fn of_file(setup: &Setup<'_>) -> Vec<Defect> {
         defects.extend(all(body, "vrrp_instance").flat_map(|it| empty(setup, it)));
     }
     defects.extend(all(body, "vrrp_sync_group").filter_map(|it| group(setup, body, it)));
-    if is_set(body, "enable_script_security") && !is_set(body, "script_user") {
+    if is_set(setup, "enable_script_security") && !is_set(setup, "script_user") {
         let words = "keepalived drops this check unless the host has the user keepalived_script";
         let nobody = all(body, "vrrp_script").filter(|it| last(it.inner(), "user").is_none());
         defects.extend(nobody.map(|it| at(setup, &SCRIPT_USER, it, words)));
@@ -100,9 +102,11 @@ fn empty(setup: &Setup<'_>, instance: &Statement) -> Vec<Defect> {
 }
 
 fn pasted(setup: &Setup<'_>, body: &[Statement]) -> Option<Defect> {
-    let instances = || all(body, "vrrp_instance");
-    instances().enumerate().find_map(|(count, again)| {
-        let first = instances().take(count).find(|it| it.words == again.words)?;
+    all(body, "vrrp_instance").find_map(|again| {
+        let first = setup
+            .named("vrrp_instance", again.value()?)
+            .next()
+            .filter(|it| !std::ptr::eq(*it, again))?;
         let (file, line) = (&first.at.file, first.at.line);
         let words = if *file == again.at.file {
             format!("line {line} already defines this instance")
@@ -161,7 +165,7 @@ pub(super) fn of_instance(instance: &Instance<'_>) -> Vec<Defect> {
         let words = format!("255 marks the owner of the address: keepalived then ignores {lost}");
         defects.push(at(setup, &ADDRESS_OWNER, owner, words));
     }
-    let is_strict = is_set(instance.file, "vrrp_strict") && instance.says("strict_mode").is_none();
+    let is_strict = is_set(setup, "vrrp_strict") && instance.says("strict_mode").is_none();
     if let Some(peers) = instance.says("unicast_peer").filter(|_| is_strict) {
         let words = "`vrrp_strict` forbids unicast: some releases of keepalived overlook that, but \
                      2.4 refuses these peers";

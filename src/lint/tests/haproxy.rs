@@ -35,7 +35,6 @@ fn found(text: &str) -> Vec<(usize, &'static str)> {
 #[case::one_node("backend b\nserver a a:15692", &[])]
 #[case::clear_password("userlist u\nuser a insecure-password b", &[(18, "LN11")])]
 #[case::password_from_outside("userlist u\nuser a insecure-password \"$B\"", &[])]
-#[case::no_log_target("log global", &[(17, "LN12")])]
 #[case::log_target("log global\nglobal\nlog /dev/log local0", &[])]
 #[case::placeholder("server b <node2>:5672", &[(17, "LN14")])]
 #[case::curly("log-tag “mq”", &[(17, "LN15")])]
@@ -91,4 +90,14 @@ fn the_last_line_needs_a_line_break() {
 fn hidden_conditions_restrict_the_page(#[case] more: &str, #[case] expected: &[(usize, &str)]) {
     let page = "listen s\nbind :1936\nmode http\nstats enable\nstats show-legends";
     assert_eq!(found(&format!("{page}\n{more}\n")), expected);
+}
+
+#[test]
+fn a_log_needs_a_target() {
+    let text = GOOD.replace("    log /dev/log local0", "") + "log global\n";
+    let found: Vec<_> = all(&[source("a", &text)])
+        .iter()
+        .map(|it| (it.line, it.rule.id))
+        .collect();
+    assert_eq!(found, [(17, "LN12")]);
 }

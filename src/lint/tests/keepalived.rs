@@ -41,12 +41,12 @@ fn changed_lines_are_judged(
 #[case::a_user_elsewhere("global_defs {\nenable_script_security\n}\ninclude /etc/more.conf", &[])]
 #[case::another_process("vrrp_script chk_haproxy {\nscript \"killall -0 nginx\"\n}", &[(17, "LN29")])]
 #[case::hidden_process("vrrp_script chk_haproxy {\nscript \"killall -0 …\"\n}", &[])]
-#[case::twice("vrrp_instance a {\n}", &[(16, "LN32")])]
+#[case::twice("vrrp_instance a {\n}", &[(16, "LN32"), (16, "LN48")])]
 #[case::for_another_host("@^x vrrp_instance a {\n}", &[])]
 #[case::no_list("vrrp_sync_group g {\na\n}", &[(16, "LN33")])]
 #[case::one_member("vrrp_sync_group g {\ngroup {\na\n}\n}", &[(17, "LN33")])]
 #[case::unknown_member("vrrp_sync_group g {\ngroup {\na\nb\n}\n}", &[(17, "LN33")])]
-#[case::two_members("vrrp_instance b {\n}\nvrrp_sync_group g {\ngroup {\na\nb\n}\n}", &[])]
+#[case::two_members("vrrp_instance b {\nvirtual_router_id 9\n}\nvrrp_sync_group g {\ngroup {\na\nb\n}\n}", &[])]
 fn added_blocks_are_judged(#[case] more: &str, #[case] expected: &[(usize, &str)]) {
     assert_eq!(of(&format!("{INSTANCE}{more}\n")), expected);
 }
@@ -179,7 +179,7 @@ fn every_host_must_be_able_to_hand_the_vip_on() {
 #[case::good("up", "", &[])]
 #[case::dropped("up weight -50", "", &[(10, "L15")])]
 #[case::allowed("up weight -50", "sync_group_tracking_weight", &[])]
-#[case::unchecked("", "", &[(18, "LN25")])]
+#[case::unchecked("", "", &[(19, "LN25")])]
 #[case::checked_as_a_whole("", "track_script {\nup\n}", &[])]
 fn the_checks_of_a_sync_group_are_judged(
     #[case] check: &str,
@@ -189,7 +189,9 @@ fn the_checks_of_a_sync_group_are_judged(
     let first = INSTANCE.replace("    up", check);
     let group = format!("vrrp_sync_group g {{\ngroup {{\na\nb\n}}\n{more}\n}}\n");
     assert_eq!(
-        of(&format!("{first}vrrp_instance b {{\n}}\n{group}")),
+        of(&format!(
+            "{first}vrrp_instance b {{\nvirtual_router_id 9\n}}\n{group}"
+        )),
         expected
     );
 }

@@ -117,29 +117,13 @@ impl FromStr for AlarmLimit {
                 .contains(&percent)
                 .then_some(Self::Memory(percent))
         };
-        let disk = |text: &str| {
-            let end = text
-                .find(|c: char| !c.is_ascii_digit())
-                .unwrap_or(text.len());
-            let (number, unit) = text.split_at_checked(end)?;
-            let size = match unit.trim() {
-                "" => 1,
-                unit => {
-                    UNITS
-                        .iter()
-                        .find(|(name, _)| name.eq_ignore_ascii_case(unit))?
-                        .1
-                }
-            };
-            number
-                .parse::<u64>()
-                .ok()?
-                .checked_mul(size)
-                .map(Self::Disk)
-        };
-        let limit = match text.trim().split_once('=') {
+
+        let limit = match text
+            .split_once('=')
+            .map(|(key, value)| (key.trim(), value.trim()))
+        {
             Some(("memory", value)) => memory(value),
-            Some(("disk", value)) => disk(value),
+            Some(("disk", value)) => crate::model::values::size(value).ok().map(Self::Disk),
             _ => None,
         };
         limit.ok_or_else(|| {

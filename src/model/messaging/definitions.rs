@@ -133,6 +133,8 @@ fn normalised(row: &Value, field: &str) -> Value {
             arguments.into()
         }
         ("arguments", _) => json!({}),
+        // Older releases export an empty table as a list.
+        ("value", Value::Array(list)) if list.is_empty() => json!({}),
         (_, value) => value,
     }
 }

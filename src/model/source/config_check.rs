@@ -41,6 +41,21 @@ pub enum Fit {
 }
 
 impl ConfigCheck {
+    /// The mistakes that keepalived names in a file with which it would still start.
+    pub(crate) fn complaints(&self, program: Front) -> Option<String> {
+        let checked = self
+            .0
+            .iter()
+            .find(|it| it.program == program && matches!(it.code, 5 | 6))?;
+        let said: Vec<&str> = checked
+            .said
+            .iter()
+            .map(Shown::as_str)
+            .filter(|it| it.contains("Line ") || it.contains("missing"))
+            .collect();
+        (!said.is_empty()).then(|| said.join("; "))
+    }
+
     /// Whether `SELinux` lets keepalived's scripts connect to any port.
     pub(crate) fn lets_keepalived_connect(&self) -> Option<bool> {
         self.0

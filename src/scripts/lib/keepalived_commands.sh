@@ -13,7 +13,7 @@ harmless='
     BEGIN {
         count = split("if then elif else fi do done while until for in case esac exit return set exec command " \
             "sudo time test true false echo printf logger mail sleep service start stop restart status " \
-            "is-active ps aux grep egrep pgrep pidof pkill killall wc curl wget nc ncat haproxy keepalived " \
+            "is-active ip addr del h aproxy ps ax aux grep egrep pgrep pidof pkill killall wc curl wget nc ncat haproxy keepalived " \
             "sh bash dash env nginx haproxy.service keepalived.service --no-header --no-headers --quiet /dev/null : ? systemctl", list, " ")
         while (count) known[list[count--]] = 1
     }

@@ -1,5 +1,5 @@
 # Lets HAProxy and keepalived check their own files, with the program, files and variables of a real start. A
-# quoted line of a file may hold a secret, and is left out.
+# quoted part of a file may hold a secret, and is left out unless it looks like a keyword.
 # The code is -1 for a release that has no such check. `connects keepalived 0|1` says whether SELinux lets its
 # scripts connect to any port.
 #
@@ -45,6 +45,7 @@ VARIABLES
     esac
     echo "checked $name $code"
     printf '%s\n' "$said" | grep -viE 'pass|secret|token|auth' | sed -n "$lines" |
+        awk -F "'" -v OFS="'" '{ for (at = 2; at <= NF; at += 2) if ($at !~ /^[a-z_ {}-]*$/) $at = "…"; print }' |
         head -n 4 | cut -c 1-240 | sed "s/^/said $name /"
 }
 set -f

@@ -88,7 +88,10 @@ show haproxy "${given:-/etc/haproxy/haproxy.cfg}" "$(youngest haproxy)" '
             if ($1 ~ /^(stats|tcp-request|http-request)$/ && $1 $2 != "statsauth")
                 while ($(kept + 1) ~ /^(if|TRUE|reject|deny|auth|tarpit|silent-drop)$/) kept++
             if ($1 ~ /^(pre)?setenv$/ && $3 ~ /^"?(tcp|http|1?567[12]|[0-9][0-9]?[0-9]?[0-9]?[0-9]?m?[smhd])"?$/) kept = 3
-            shown = $1
+            if ($1 !~ /^(\.(el)?if|option|no|stats|(tcp|http)-(check|request)|(default|use)_backend|maxconn|(pre|un)?setenv)$/ &&
+                $1 !~ /^((cli|srv|con)timeout|chroot|user|group|nbproc|use-server)$/ || $1 !~ /^\./ && $2 ~ /[=@\\]/ ||
+                $1 == "stats" && $2 !~ /^[a-z-]*$/) kept = 1
+            shown = $1 ~ /^[A-Za-z_.-]+$/ ? $1 : "…"
             for (at = 2; at <= kept; at++) shown = shown " " $at
             print "~" indent shown (NF > kept && $(kept + 1) !~ /^#/ ? " …" : "") accepted
         }
@@ -114,6 +117,10 @@ show keepalived "${given:-/etc/keepalived/keepalived.conf}" "$since" '
         sub(/[ \t]+$/, "", bare)
         word = match(bare, /^[ \t]*[A-Za-z_][A-Za-z0-9_.-]*/) ? substr(bare, 1, RLENGTH) : ""
         if (match(bare, /^[ \t]*[@$~]/)) word = substr(bare, 1, RLENGTH)
+        # Outside a list of names, only what looks like a keyword is kept.
+        if (!in_list && word ~ /[A-Z0-9]/) word = "unknown"
+        if (bare ~ /track_|group/) in_list = 1
+        if (bare ~ /[}]/) in_list = 0
         key = word
         gsub(/[ \t]/, "", key)
         whole = key ~ /^(global_defs|vrrp_(instance|script|track_process|track_file|sync_group)|group)$/ ||

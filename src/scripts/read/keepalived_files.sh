@@ -1,6 +1,6 @@
-# Prints keepalived's configuration without its secrets: the whole `authentication` block, the keys of
-# `auth_hmac`, the values of keywords that name a password, arguments of scripts, comments, and the values of
-# definitions unless they are a number, an address, an interface, a path, or configuration.
+# Prints what rmqtop needs of keepalived's configuration: the settings on a fixed list, addresses, the names of
+# checks, scripts without their arguments, and definitions that are a number, an address, an interface, a path,
+# or configuration. Every other line is removed, whatever it holds.
 #
 # Arguments:  none for the main file (that of the running keepalived, or else the default); PATTERN... for the
 #             files of these includes; or `--with-includes` for the main file and all that it includes
@@ -134,6 +134,15 @@ print_file() {
         if (copy ~ /^[ \t]*\047/) return gsub(/\047/, "", copy) % 2
         return copy ~ /[^ \t]/ && inside
     }
+    function is_needed(word, part) {
+        if (word ~ /^(global_defs|vrrp_(instance|script|sync_group|track_file|track_process|version)|group)$/ ||
+            word ~ /^(advert_int|authentication|auth_hmac|dont_track_primary|fall|rise|interface|interval)$/ ||
+            word ~ /^((no)?preempt|preempt_delay|priority|state|timeout|version|weight|include[rmwba]?)$/ ||
+            word ~ /^(track_(file|interface|process|script)|unicast_(peer|src_ip))$/ ||
+            word ~ /^(virtual_(ipaddress|ipaddress_excluded|router_id)|\\|[$~].*)$/) return 1
+        if (block ~ /^(track_[a-z]*|group|unicast_peer|virtual_ipaddress(_excluded)?)$/) return 1
+        return word ~ /^[0-9]+\.[0-9]+\.[0-9$]/ || word ~ /^[0-9a-fA-F]*:[0-9a-fA-F]*:/ || word != "" && script_end(part) == length(word)
+    }
     function rule(part,    lead, word, rest, tail) {
         if (part !~ /[^ \t]/) return part
         if (hidden) return ""
@@ -167,7 +176,7 @@ print_file() {
             if (index(named, " " tail " ")) return lead "<removed>"
         }
         # Every rule applies to what the others left, so their order cannot let a secret through.
-        if (word ~ /^(path|url|digest)$/) part = word " <removed>"
+        if (!is_needed(word, part)) return lead " <removed>" (part ~ /\\$/ ? " \\" : "")
         part = without_arguments(part)
         if (key_end(part)) part = substr(part, 1, key_end(part)) " <removed>"
         if (match(part, /(auth_pass|passwd|password|passphrase|secret|token)/))
@@ -208,6 +217,7 @@ print_file() {
                 out = out rule(part) c
                 if (c == "{" && last == "authentication") hidden = 1
                 if (c == "}") hidden = 0
+                block = c == "{" ? last : ""
                 part = ""; last = ""
                 continue
             }

@@ -25,7 +25,7 @@ show() {
     if [ ! -f "$1" ]; then return; fi
     if [ ! -r "$1" ]; then exit 77; fi
     echo "file ${1#"$box_root"}"
-    awk "$2" "$1"
+    awk -v undecodable=" $(LC_ALL=C.UTF-8 grep -naxv '.*' "$1" | cut -d : -f 1 | tr '\n' ' ')" "$2" "$1"
 }
 # The environment overrides the files for AMQP, and they override it for Erlang.
 set_in_files() {
@@ -56,8 +56,11 @@ for file in "$box_root$new" "$box_root${others:-$etc/conf.d}"/*.conf; do
         at = index($0, "=")
         key = at ? substr($0, 1, at - 1) : ""
         sub(/[ \t]+$/, "", key)
-        if ($0 == "") shown = ""
+        if (NR == 1) sub(/^\357\273\277/, "", key)
+        if (index(undecodable, " " NR " ")) shown = "�"
+        else if ($0 == "" || $0 == "\357\273\277") shown = ""
         else if (!at) shown = $1 == "include" ? "include …" : "…"
+        else if (key !~ /^[a-z][a-z0-9_-]*(\.[^ \t]*)?$/) shown = "…"
         else if (substr($0, at + 1) ~ /^[ \t]*$/) shown = key " ="
         else if (key ~ /^(listeners|loopback_users|disk_free_limit|vm_memory_high_watermark|auth_backends)(\.|$)/ ||
             key ~ /^(cluster_name|cluster_partition_handling|consumer_timeout|default_queue_type|default_user)$/ ||
@@ -74,13 +77,16 @@ for file in "$box_root$old" "$box_root${advanced:-$etc/advanced.config}"; do
         "|disk_free_limit|heartbeat|loopback_users|max_message_size|net_ticktime|proxy_protocol" \
         "|queue_master_locator|ssl_listeners|tcp_listeners|vm_memory_high_watermark" }
     {
+        gsub(/"[^"]*"/, "\"")
         sub(/%.*/, "")
+        if (/[^ \t\r]/) lacks_dot = /\][ \t\r]*$/
         shown = NR == 1 ? "[" : ""
         while (match($0, known)) {
             shown = shown " " substr($0, RSTART, RLENGTH)
             $0 = substr($0, RSTART + RLENGTH)
         }
         print "|" shown
-    }'
+    }
+    END { if (lacks_dot) print "|]" }'
 done
 echo end

@@ -3,34 +3,49 @@
 //! so one file can have several readings.
 
 use super::{Line, Section, Word, grouped, lex};
+use crate::syntax::limits::{self, EXPANDED_BYTES, LINE_BYTES, Limit, NESTING, READINGS, WORDS};
 use std::collections::BTreeMap;
 
 /// Stands for words that did not leave their host.
 pub const HIDDEN: &str = "…";
-/// A file with more readings is not judged.
-const READINGS: usize = 64;
 
 /// The sections in force, for each way in which the open conditions may turn out; `None` if there
 /// are too many.
 pub fn readings(text: &str) -> Option<Vec<Vec<Section>>> {
-    let lines = lex(text);
+    within_limits(text).ok()
+}
+
+/// Like `readings`, with the limit that prevents them.
+pub(crate) fn within_limits(text: &str) -> Result<Vec<Vec<Section>>, Limit> {
+    limits::exceeded(text).map_or(Ok(()), Err)?;
+    let mut lines = lex(text);
+    lines.retain(|line| !line.words.is_empty());
+    let words: usize = lines.iter().map(|line| line.words.len()).sum();
+    let mut expanded = 0;
     let (mut done, mut open) = (Vec::new(), vec![Vec::new()]);
     while let Some(guesses) = open.pop() {
         let given = guesses.len();
         let mut reader = Reader {
             guesses,
+            expanded,
             ..Reader::default()
         };
         done.push(grouped(lines.iter().filter_map(|line| reader.line(line))));
+        reader.beyond.map_or(Ok(()), Err)?;
+        expanded = reader.expanded;
+        let all = done.len() + open.len() + reader.guesses.len() - given;
+        if all > READINGS {
+            return Err(Limit::Readings);
+        }
+        if all * words > WORDS {
+            return Err(Limit::Words);
+        }
         for at in given..reader.guesses.len() {
             let same = reader.guesses.iter().copied().take(at);
             open.push(same.chain([true]).collect());
         }
-        if done.len() + open.len() > READINGS {
-            return None;
-        }
     }
-    Some(done)
+    Ok(done)
 }
 
 /// What `judge` finds in every reading of a file.
@@ -38,7 +53,9 @@ pub fn certain<T: PartialEq>(text: &str, judge: impl Fn(&[Section]) -> Vec<T>) -
     let readings = readings(text).unwrap_or_default();
     let each = readings.iter().map(|sections| judge(sections));
     let common = each.reduce(|mut common, more| {
-        common.retain(|it| more.contains(it));
+        if common != more {
+            common.retain(|it| more.contains(it));
+        }
         common
     });
     common.unwrap_or_default()
@@ -69,16 +86,33 @@ struct Reader {
     blocks: Vec<Block>,
     /// The variables that the file sets; `None` if the value is unknown.
     variables: BTreeMap<String, Option<String>>,
+    /// The bytes of all words so far, in all readings.
+    expanded: usize,
+    beyond: Option<Limit>,
 }
 
 impl Reader {
     /// The line with its variables expanded, if it is in force.
     fn line(&mut self, line: &Line) -> Option<Line> {
-        let mut line = line.clone();
-        for word in line.words.iter_mut().filter(|word| word.expands) {
-            if let Some(text) = self.expanded(&word.text) {
+        let mut line = self.beyond.is_none().then(|| line.clone())?;
+        let mut length = 0;
+        for word in &mut line.words {
+            if word.expands
+                && let Some(text) = self.expanded(&word.text)
+            {
                 (word.text, word.expands) = (text, false);
             }
+            length += word.text.len();
+            if length > LINE_BYTES {
+                self.beyond = Some(Limit::LineBytes);
+                return None;
+            }
+        }
+        self.expanded += length;
+        if self.expanded > EXPANDED_BYTES {
+            self.beyond = Some(Limit::Expansion);
+        } else if self.blocks.len() > NESTING {
+            self.beyond = Some(Limit::Nesting);
         }
         let is_live = self.blocks.iter().all(|block| *block == Block::Taken);
         let block = match line.keyword() {
@@ -173,6 +207,9 @@ impl Reader {
             };
             expanded.push_str(self.variables.get(name)?.as_ref()?);
             expanded.push_str(rest);
+            if expanded.len() > LINE_BYTES {
+                break;
+            }
         }
         Some(expanded)
     }

@@ -2,6 +2,8 @@
 //! `defaults` and `default-server`.
 
 use super::{Line, Section};
+use crate::syntax::limits::DEPTH;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// A proxy with the `defaults` from which it inherits, the nearest first.
@@ -16,34 +18,30 @@ pub struct Proxy<'a> {
 impl<'a> Proxy<'a> {
     /// The proxies among the sections of a file.
     pub fn all(all: &'a [Section]) -> Vec<Self> {
-        let sections = (0..all.len()).filter_map(|at| Self::of(all, at));
-        sections
-            .filter(|it| matches!(it.own.kind(), "listen" | "frontend" | "backend"))
-            .collect()
-    }
-
-    fn of(all: &'a [Section], at: usize) -> Option<Self> {
-        let own = all.get(at)?;
-        let (mut from, mut defaults) = (own, Vec::new());
-        let named = |name: &str| {
-            let mut found = all.iter().filter(|it| it.kind() == "defaults");
-            found.find(|it| it.name() == Some(name))
-        };
-        while defaults.len() < all.len() {
-            let next = match from.head.value_of("from") {
-                Some(name) => named(name),
-                // Only a proxy inherits from the last `defaults` above it without naming it.
-                None if defaults.is_empty() => {
-                    let above = all.iter().take(at).rev();
-                    above.clone().find(|it| it.kind() == "defaults")
-                }
-                None => None,
-            };
-            let Some(next) = next else { break };
-            defaults.push(next);
-            from = next;
+        let mut named: BTreeMap<&str, &'a Section> = BTreeMap::new();
+        for section in all.iter().rev().filter(|it| it.kind() == "defaults") {
+            named.extend(section.name().map(|name| (name, section)));
         }
-        Some(Self { own, defaults })
+        let parent = |section: &Section| named.get(section.head.value_of("from")?).copied();
+        let (mut proxies, mut above) = (Vec::new(), None);
+        for own in all {
+            if own.kind() == "defaults" {
+                above = Some(own);
+            } else if matches!(own.kind(), "listen" | "frontend" | "backend") {
+                let first = if own.head.value_of("from").is_some() {
+                    parent(own)
+                } else {
+                    above
+                };
+                proxies.push(Self {
+                    own,
+                    defaults: std::iter::successors(first, |it| parent(it))
+                        .take(DEPTH)
+                        .collect(),
+                });
+            }
+        }
+        proxies
     }
 
     /// The line in force among those that begin with these words.

@@ -5,15 +5,9 @@ mod tree;
 
 use super::lexer::{Token, TokenKind, lex};
 use super::{Config, Fault, Files, Place};
+use crate::syntax::limits::{self, DEPTH, EXPANDED_BYTES, LINE_BYTES, LINES, Limit};
 use std::collections::BTreeMap;
 use tree::Tree;
-
-/// The maximum nesting of files and definitions; real configurations need two or three levels.
-const DEPTH: usize = 16;
-/// The maximum number of lines after expansion; keepalived itself has no limit.
-const LINES: usize = 20_000;
-/// The maximum length of an expanded line, in bytes (keepalived's `MAXBUF` is smaller).
-const LINE: usize = 16 << 10;
 
 /// An include whose files are not known yet.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,6 +27,7 @@ pub fn read(files: &Files) -> Config {
         tree: Tree::default(),
         wanted: Vec::new(),
         lines: 0,
+        bytes: 0,
     };
     reader.file(&files.main, 0);
     let (body, faults) = reader.tree.end();
@@ -52,6 +47,8 @@ struct Reader<'f> {
     tree: Tree,
     wanted: Vec<Include>,
     lines: usize,
+    /// The bytes of all lines, definitions and patterns so far.
+    bytes: usize,
 }
 
 /// A line without its comment, surrounding blanks, and continuation backslash.
@@ -70,9 +67,21 @@ impl Reader<'_> {
             };
             return self.fault(&at, "the file cannot be read");
         };
-        let tokens = lex(text);
-        let lines = tokens.split_inclusive(|token| token.kind == TokenKind::LineEnd);
-        for (index, line) in lines.enumerate() {
+        if let Some(limit) = limits::exceeded(text) {
+            return self.tree.give_up(
+                limit,
+                &Place {
+                    file: path.to_owned(),
+                    line: 1,
+                },
+            );
+        }
+        self.bytes += text.len() / 2;
+        for (index, text) in text.split_inclusive('\n').enumerate() {
+            if self.tree.has_given_up() {
+                return;
+            }
+            let line = &lex(text);
             let at = Place {
                 file: path.to_owned(),
                 line: index + 1,
@@ -85,6 +94,21 @@ impl Reader<'_> {
         }
     }
 
+    /// Counts this much work, and gives up beyond a limit.
+    fn affords(&mut self, bytes: usize, at: &Place, depth: usize) -> bool {
+        self.bytes += bytes;
+        let limits = [
+            (depth > DEPTH, Limit::Depth),
+            (self.lines > LINES, Limit::Lines),
+            (bytes > LINE_BYTES, Limit::LineBytes),
+            (self.bytes > EXPANDED_BYTES, Limit::Expansion),
+        ];
+        if let Some((_, limit)) = limits.into_iter().find(|(is_beyond, _)| *is_beyond) {
+            self.tree.give_up(limit, at);
+        }
+        !self.tree.has_given_up()
+    }
+
     fn fault(&mut self, at: &Place, what: impl Into<String>) {
         self.tree.fault(Fault {
             at: at.clone(),
@@ -93,13 +117,10 @@ impl Reader<'_> {
     }
 
     fn line(&mut self, code: &Code, at: &Place, depth: usize) {
-        if self.lines == LINES || depth > DEPTH {
-            return self.fault(
-                at,
-                "includes or definitions are too long or nested too deeply",
-            );
-        }
         self.lines += 1;
+        if !self.affords(code.text.len(), at, depth) {
+            return;
+        }
         if let Some(name) = self.open.clone() {
             if code.text.is_empty() && !code.goes_on {
                 return;
@@ -126,11 +147,16 @@ impl Reader<'_> {
             if text.starts_with("~SEQ") || text.starts_with("~LST") {
                 return self.sequence(&text, at, depth);
             }
-            match self.replace(&text, &mut after) {
+            let known = after.len();
+            let replaced = self.replace(&text, &mut after);
+            self.bytes += after
+                .iter()
+                .skip(known)
+                .map(|line| line.len() + 8)
+                .sum::<usize>();
+            match replaced {
                 None => break,
-                Some(longer) if longer.len() > LINE => {
-                    return self.fault(at, "a definition expands without end");
-                }
+                Some(longer) if !self.affords(longer.len(), at, depth) => return,
                 Some(replaced) => text = decomment(&lex(&replaced), &replaced).text,
             }
         }
@@ -201,7 +227,7 @@ impl Reader<'_> {
             } else {
                 out.push('$');
             }
-            if out.len() > LINE {
+            if out.len() > LINE_BYTES {
                 break;
             }
         }
@@ -212,10 +238,13 @@ impl Reader<'_> {
     /// `~SEQ(VAR, first, step, last) TEXT` and `~LST(VAR, a, b) TEXT` repeat a line.
     fn sequence(&mut self, text: &str, at: &Place, depth: usize) {
         let Some((var, values, rest)) = self.repeated(text) else {
-            let short: String = text.chars().take(60).collect();
-            return self.fault(at, format!("`{short}` is not understood"));
+            return self.fault(at, "this `~SEQ` or `~LST` is not understood");
         };
+        self.lines += values.len();
         for value in values {
+            if !self.affords(var.len() + value.len(), at, depth) {
+                return;
+            }
             self.definitions.insert(var.clone(), vec![value]);
             let code = Code {
                 text: rest.clone(),
@@ -258,6 +287,10 @@ impl Reader<'_> {
         };
         let files = self.files;
         for pattern in unbraced(&absolute) {
+            self.lines += 1;
+            if !self.affords(pattern.len(), at, depth) {
+                return;
+            }
             match files.matches.get(&pattern) {
                 None => self.wanted.push(Include {
                     pattern,
@@ -269,7 +302,7 @@ impl Reader<'_> {
                 Some(paths) => {
                     for path in paths {
                         self.file(path, depth + 1);
-                        if self.lines == LINES || depth > DEPTH {
+                        if self.tree.has_given_up() {
                             return;
                         }
                     }
@@ -294,7 +327,10 @@ fn numbered(numbers: &[i64]) -> Option<Vec<i64>> {
     let mut at = first;
     while values.len() < LINES && if step > 0 { at <= last } else { at >= last } {
         values.push(at);
-        at = at.checked_add(step)?;
+        let Some(next) = at.checked_add(step) else {
+            break;
+        };
+        at = next;
     }
     Some(values)
 }
@@ -359,13 +395,17 @@ fn unbraced(pattern: &str) -> Vec<String> {
     const ALTERNATIVES: usize = 32;
     let mut done = Vec::new();
     let mut open = vec![pattern.to_owned()];
+    let mut rounds = 0..ALTERNATIVES;
     while let Some(next) = open.pop() {
         let parts = next.split_once('{').and_then(|(head, rest)| {
             let (inner, tail) = rest.split_once('}')?;
             Some((head, inner, tail))
         });
         match parts {
-            Some((head, inner, tail)) if open.len() + done.len() < ALTERNATIVES => {
+            Some((head, inner, tail))
+                if open.len() + done.len() + inner.matches(',').count() < ALTERNATIVES
+                    && rounds.next().is_some() =>
+            {
                 let each = inner.split(',').map(|part| format!("{head}{part}{tail}"));
                 open.extend(each.rev());
             }

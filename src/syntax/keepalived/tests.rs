@@ -89,8 +89,12 @@ fn statements_are_parsed_as_keepalived_parses_them(#[case] text: &str, #[case] e
 #[case("{ a }", "`{` belongs to no keyword", " {a}")]
 #[case("v {\n a", "the block is not closed", "v {a}")]
 #[case("a \"b c\nd", "a quote is not closed", "a b c; d")]
-#[case("~SEQ(I) x", "`~SEQ(I) x` is not understood", "")]
-#[case("$A=$A$A$A ${A}\nx ${A}\n", "a definition expands without end", "")]
+#[case("~SEQ(I) x", "this `~SEQ` or `~LST` is not understood", "")]
+#[case(
+    "$A=$A$A$A ${A}\nx ${A}\n",
+    "it exceeds the limit of 16384 bytes in a line",
+    ""
+)]
 fn syntax_errors_are_reported(#[case] text: &str, #[case] what: &str, #[case] rest: &str) {
     let config = of(text);
     let faults: Vec<&str> = config

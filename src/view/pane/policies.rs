@@ -54,14 +54,14 @@ impl Listing for PolicyList {
     const ID: &'static str = "policies";
     const ASKS: &'static [SourceKind] = &[SourceKind::Policies, SourceKind::OperatorPolicies];
     const COLUMNS: &'static [Column<Self>] = &[
-        Column::<Self>::new("policy", "POLICY", 'P', |it| Value::text(it.policy.name.as_str()), name).names(10, 40),
-        Column::<Self>::new("vhost", "VHOST", 'V', |it| Value::text(it.policy.vhost.0.as_str()), vhost).names(5, 20).drops(5),
+        Column::<Self>::new("policy", "POLICY", 'P', |it| Value::text(it.policy.name.raw()), name).names(10, 40),
+        Column::<Self>::new("vhost", "VHOST", 'V', |it| Value::text(it.policy.vhost.0.raw()), vhost).names(5, 20).drops(5),
         Column::<Self>::new("priority", "PRIO", 'I', |it| it.policy.priority.map_or(Value::Unknown, Value::Signed), priority).figures(4).drops(1),
         Column::<Self>::new("queues", "QUEUES", 'Q', |it| it.matching.map(|count| count as u64).into(), queues).figures(6).drops(1),
         Column::<Self>::new("under", "UNDER IT", 'U', |it| Value::Number(it.in_force as u64), in_force).figures(8).drops(4),
-        Column::<Self>::new("pattern", "PATTERN", 'T', |it| Value::text(it.policy.pattern.as_str()), pattern).names(7, 40),
+        Column::<Self>::new("pattern", "PATTERN", 'T', |it| Value::text(it.policy.pattern.raw()), pattern).names(7, 40),
         Column::<Self>::new("applies", "APPLIES TO", 'A', |it| it.policy.apply_to.as_ref().map(Shown::as_str).into(), apply_to).names(10, 15).drops(6),
-        Column::<Self>::new("definition", "DEFINITION", 'D', |it| Value::text(it.policy.definition.as_str()), definition).sentence(12, 90).drops(3),
+        Column::<Self>::new("definition", "DEFINITION", 'D', |it| Value::text(it.policy.definition.raw()), definition).sentence(12, 90).drops(3),
         Column::<Self>::new("standing", "STANDING", 'S', |it| Value::text(own_standing(it)), standing).names(8, 60),
     ];
 

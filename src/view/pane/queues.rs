@@ -53,8 +53,8 @@ impl Listing for Queues {
 
     const ID: &'static str = "queues";
     const COLUMNS: &'static [Column<Self>] = &[
-        Column::<Self>::new("queue", "QUEUE", 'Q', |it| Value::text(it.name.0.as_str()), name).names(16, 60),
-        Column::<Self>::new("vhost", "VHOST", 'V', |it| Value::text(it.vhost.0.as_str()), vhost).names(5, 20).drops(7),
+        Column::<Self>::new("queue", "QUEUE", 'Q', |it| Value::text(it.name.0.raw()), name).names(16, 60),
+        Column::<Self>::new("vhost", "VHOST", 'V', |it| Value::text(it.vhost.0.raw()), vhost).names(5, 20).drops(7),
         Column::<Self>::new("type", "TYPE", 'T', |it| kind(it).into(), |it, scene| scene.word(Role::Dim, kind(it))).words(7).drops(5),
         Column::<Self>::new("policy", "POLICY", 'O', |it| policy(it).into(), |it, scene| scene.word(Role::Dim, policy(it))).names(6, 24).drops(8),
         Column::<Self>::new("leader", "LEADER", 'L', |it| it.leader.as_ref().map(NodeName::as_str).into(), leader).names(6, 30).drops(3),

@@ -99,3 +99,24 @@ case_a_changed_host_key_is_reported_and_nothing_is_sent() {
     expect_not "check ends with 0" test "$code" = 0
     expect "check names the host" says rabbit-node2
 }
+
+case_lint_reports_what_the_programs_refuse() {
+    local root
+    rmqtop lint --format json
+    expect "no verdict on good files" shows '.unread == [] and all(.lints[]; .id | IN("LN1", "LN23", "LN47", "LN48") | not)'
+    use_up_lab
+    root=$(host_root rabbit-node2)
+    printf '  no-such-keyword hunter22\n  ops:hunter22\n' >> "$root/etc/haproxy/haproxy.cfg"
+    sed -i "s|$LAB_VIP|<VIP>|" "$root/etc/keepalived/keepalived.conf"
+    printf '# \303\334\ndefault_pass:hunter22==\nmanagement.listeners.port = 1\n' >> "$root/etc/rabbitmq/rabbitmq.conf"
+    echo '[{rabbit, []}]' > "$root/etc/rabbitmq/advanced.config"
+    rmqtop lint
+    expect_code 1
+    expect "HAProxy's verdict" says 'no-such-keyword'
+    expect "keepalived's verdict" says 'check of keepalived itself fails'
+    expect "the encoding" says 'not UTF-8'
+    expect "the key" says 'is not a key'
+    expect "the dot" says 'the final'
+    expect "what both hosts have is said once" says 'the same at rabbit-node2'
+    expect_not "a password" says hunter22
+}

@@ -49,9 +49,10 @@ def growing(channel: BlockingChannel) -> None:
 
 
 def churning(channel: BlockingChannel) -> None:
+    channel.connection.close()
     while True:
         connect("churner").close()
-        channel.connection.sleep(0.05)
+        time.sleep(0.03)
 
 
 def pinning(channel: BlockingChannel) -> None:

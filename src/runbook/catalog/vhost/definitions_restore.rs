@@ -43,7 +43,7 @@ pub(in crate::runbook) static RESTORE: RunbookSpec = RunbookSpec {
     ..USUAL
 };
 
-const DEADLINE: Duration = Duration::from_secs(300);
+const DEADLINE: Duration = Duration::from_secs(120);
 
 /// What a restore does with an object that is missing or differs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -3,9 +3,7 @@
 
 use super::super::lexer::{TokenKind, lex};
 use super::super::{Fault, Place, Statement};
-
-/// The maximum nesting of blocks; keepalived's own go four deep.
-const NESTING: usize = 32;
+use crate::syntax::limits::{Limit, NESTING, WORDS};
 
 #[derive(Debug, Default)]
 pub(super) struct Tree {
@@ -14,15 +12,28 @@ pub(super) struct Tree {
     /// The open blocks, outermost first, each with its statement.
     open: Vec<Statement>,
     faults: Vec<Fault>,
+    words: usize,
+    has_given_up: bool,
 }
 
 impl Tree {
+    /// Ends the reading: what follows a limit would be misread.
+    pub(super) fn give_up(&mut self, limit: Limit, at: &Place) {
+        self.complain(at, &limit.to_string());
+        self.has_given_up = true;
+    }
+
+    pub(super) fn has_given_up(&self) -> bool {
+        self.has_given_up
+    }
+
     pub(super) fn fault(&mut self, fault: Fault) {
         // A fault that keeps repeating is reported once.
-        if self
-            .faults
-            .last()
-            .is_none_or(|last| last.what != fault.what)
+        if !self.has_given_up
+            && self
+                .faults
+                .last()
+                .is_none_or(|last| last.what != fault.what)
         {
             self.faults.push(fault);
         }
@@ -39,6 +50,10 @@ impl Tree {
     pub(super) fn feed(&mut self, line: &str, at: &Place) {
         let mut words = Vec::new();
         for token in lex(line) {
+            self.words += usize::from(token.kind != TokenKind::Space);
+            if self.words > WORDS {
+                return self.give_up(Limit::Words, at);
+            }
             let text = token.text(line);
             match token.kind {
                 // An escaped comment character does not start a comment.
@@ -89,7 +104,7 @@ impl Tree {
 
     fn enter(&mut self, at: &Place) {
         if self.open.len() == NESTING {
-            return self.complain(at, "blocks are nested too deeply");
+            return self.give_up(Limit::Nesting, at);
         }
         let owner = self.level().pop_if(|last| last.block.is_none());
         if owner.is_none() {

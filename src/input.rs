@@ -1,0 +1,180 @@
+//! Reads the files that people edit: up to a limit, and however their editor saved them.
+
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+
+/// The largest configuration or theme, in MB.
+pub(crate) const TOML_MB: u64 = 1;
+/// The largest secret, certificate or linted file, in MB.
+pub(crate) const FILE_MB: u64 = 4;
+/// The largest export of definitions, in MB.
+pub(crate) const EXPORT_MB: u64 = 64;
+
+/// How a file was saved. Other programs are less forgiving than rmqtop.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Encoding {
+    Utf8,
+    Utf8WithBom,
+    Utf16,
+}
+
+/// A decoded file. Bytes of a legacy encoding have become U+FFFD.
+#[expect(clippy::struct_field_names, reason = "the others describe it")]
+pub(crate) struct Text {
+    pub(crate) text: String,
+    pub(crate) encoding: Encoding,
+    /// The first line with such bytes.
+    pub(crate) legacy_line: Option<usize>,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum InputError {
+    #[error("it is larger than the limit of {0} MB")]
+    TooLarge(u64),
+    #[error("line {0} is not UTF-8; save the file as UTF-8")]
+    Legacy(usize),
+}
+
+impl From<InputError> for io::Error {
+    fn from(error: InputError) -> Self {
+        Self::new(io::ErrorKind::InvalidData, error)
+    }
+}
+
+pub(crate) fn read(path: impl AsRef<Path>, limit_mb: u64) -> io::Result<Text> {
+    read_from(std::fs::File::open(path)?, limit_mb)
+}
+
+pub(crate) fn read_from(from: impl Read, limit_mb: u64) -> io::Result<Text> {
+    let (mut content, limit) = (Vec::new(), limit_mb * 1_000_000);
+    if from.take(limit + 1).read_to_end(&mut content)? as u64 > limit {
+        return Err(InputError::TooLarge(limit_mb).into());
+    }
+    Ok(decode(&content))
+}
+
+fn decode(content: &[u8]) -> Text {
+    let utf16 = |content: &[u8], unit: fn([u8; 2]) -> u16| {
+        let units: Vec<u16> = content.as_chunks().0.iter().copied().map(unit).collect();
+        Text {
+            text: String::from_utf16_lossy(&units),
+            encoding: Encoding::Utf16,
+            legacy_line: None,
+        }
+    };
+    let (content, encoding) = match content {
+        [0xff, 0xfe, rest @ ..] | rest @ [1..=255, 0, 1..=255, 0, ..] => {
+            return utf16(rest, u16::from_le_bytes);
+        }
+        [0xfe, 0xff, rest @ ..] | rest @ [0, 1..=255, 0, 1..=255, ..] => {
+            return utf16(rest, u16::from_be_bytes);
+        }
+        [0xef, 0xbb, 0xbf, rest @ ..] => (rest, Encoding::Utf8WithBom),
+        _ => (content, Encoding::Utf8),
+    };
+    let legacy = content
+        .split(|byte| *byte == b'\n')
+        .position(|line| str::from_utf8(line).is_err());
+    Text {
+        text: String::from_utf8_lossy(content).into_owned(),
+        encoding,
+        legacy_line: legacy.map(|index| index + 1),
+    }
+}
+
+impl Text {
+    /// The text, unless any of it could not be decoded.
+    pub(crate) fn exact(self) -> io::Result<String> {
+        self.legacy_line
+            .map_or(Ok(self.text), |line| Err(InputError::Legacy(line).into()))
+    }
+
+    /// The text of a TOML file. Only its comments may be in a legacy encoding.
+    pub(crate) fn toml(self) -> io::Result<String> {
+        let text = self
+            .text
+            .trim_end_matches('\u{1a}')
+            .replace("\r\n", "\n")
+            .replace('\r', "\n");
+        let is_damaged = |line: &str| {
+            self.legacy_line.is_some()
+                && before_comment(line).any(|c| c == char::REPLACEMENT_CHARACTER)
+        };
+        match text.lines().position(is_damaged) {
+            Some(index) => Err(InputError::Legacy(index + 1).into()),
+            None => Ok(text),
+        }
+    }
+
+    /// The first line, which is all that counts in a password file.
+    pub(crate) fn first_line(self) -> io::Result<String> {
+        if self.legacy_line == Some(1) {
+            return Err(InputError::Legacy(1).into());
+        }
+        Ok(self
+            .text
+            .split(['\r', '\n'])
+            .next()
+            .unwrap_or_default()
+            .to_owned())
+    }
+}
+
+fn before_comment(line: &str) -> impl Iterator<Item = char> {
+    let (mut quote, mut is_escaped) = (None, false);
+    line.chars().take_while(move |c| {
+        match (quote, *c) {
+            _ if is_escaped => is_escaped = false,
+            (Some('"'), '\\') => is_escaped = true,
+            (None, '"' | '\'') => quote = Some(*c),
+            (Some(open), c) if open == c => quote = None,
+            _ => {}
+        }
+        quote.is_some() || *c != '#'
+    })
+}
+
+/// A path as typed: `~` is the home folder, and a relative path begins at `folder`.
+pub(crate) fn path(folder: &Path, typed: impl AsRef<Path>) -> PathBuf {
+    let typed = typed.as_ref();
+    let in_home = ["~", "$HOME", "${HOME}"]
+        .iter()
+        .find_map(|home| typed.strip_prefix(home).ok());
+    in_home
+        .and_then(|rest| Some(etcetera::home_dir().ok()?.join(rest)))
+        .unwrap_or_else(|| folder.join(typed))
+}
+
+/// A path from a flag or a form. No shell has expanded `--config=~/file`.
+pub(crate) fn typed_path(typed: impl AsRef<Path>) -> PathBuf {
+    path(Path::new(""), typed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[rstest::rstest]
+    #[case(b"\xef\xbb\xbfpw\r\n")]
+    #[case(b"\xff\xfep\0w\0\r\0\n\0")]
+    #[case(b"\xfe\xff\0p\0w")]
+    #[case(b"p\0w\0")]
+    #[case(b"pw\n# \xc3\xdc\xc2\xeb\n")]
+    fn a_password_is_the_same_however_it_was_saved(#[case] saved: &[u8]) {
+        assert_eq!(decode(saved).first_line().unwrap(), "pw");
+    }
+
+    #[test]
+    fn only_a_comment_may_be_in_a_legacy_encoding() {
+        assert!(decode(b"a = 'x' # \xc3\xdc\n").toml().is_ok());
+        let error = decode(b"# \xc3\xdc\na = \"#\xc3\xdc\"\n")
+            .toml()
+            .unwrap_err();
+        assert!(error.to_string().starts_with("line 2 is not UTF-8"));
+    }
+
+    #[test]
+    fn an_endless_file_is_refused() {
+        assert!(read("/dev/zero", FILE_MB).is_err_and(|it| it.to_string().contains("4 MB")));
+    }
+}

@@ -1,0 +1,139 @@
+//! A file as the rules see it: with its kind, and an index of its lines.
+
+use super::rules::Rule;
+use super::{Defect, Kind, Source, hosts, logs, rabbitmq};
+use crate::syntax;
+use crate::syntax::haproxy::Section;
+use crate::syntax::haproxy::live::certain;
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Document {
+    pub(super) name: String,
+    pub(super) text: String,
+    line_starts: Vec<usize>,
+}
+
+impl Document {
+    pub(super) fn of(source: &Source) -> Self {
+        let breaks = memchr::memchr_iter(b'\n', source.text.as_bytes()).map(|at| at + 1);
+        Self {
+            name: source.name.clone(),
+            text: source.text.clone(),
+            line_starts: std::iter::once(0).chain(breaks).collect(),
+        }
+    }
+
+    pub(super) fn all(sources: &[Source]) -> Vec<Self> {
+        sources.iter().map(Self::of).collect()
+    }
+
+    /// A line by its number, from 1.
+    pub(super) fn line(&self, number: usize) -> &str {
+        let start = self.line_starts.get(number.saturating_sub(1));
+        start
+            .and_then(|start| self.text.get(*start..)?.lines().next())
+            .unwrap_or_default()
+    }
+
+    /// The kind of file.
+    pub(super) fn kind(&self) -> Kind {
+        let text = &self.text;
+        let begins = |words: &[&str]| {
+            let mut lines = text.lines();
+            lines.any(|line| {
+                let first = line.split_whitespace().next();
+                first.is_some_and(|first| words.contains(&first))
+            })
+        };
+        let marks = ["{{", "{% ", "{%-", "<%"];
+        let is_marked = |line: &str| {
+            let code = line.split(['#', '!']).next().unwrap_or_default();
+            !code.trim_start().starts_with('%') && marks.iter().any(|mark| code.contains(mark))
+        };
+        let is_named = |name: &str| {
+            self.name
+                .rsplit('/')
+                .next()
+                .is_some_and(|it| it.eq_ignore_ascii_case(name))
+        };
+        if syntax::limits::exceeded(text).is_some() {
+            Kind::Other
+        } else if text.starts_with("#!") {
+            Kind::Script
+        } else if text.lines().any(is_marked)
+            && (text.contains("{{ ") || text.contains("<%") || !rabbitmq::is_terms(text))
+        {
+            Kind::Template
+        } else if begins(&["vrrp_instance", "vrrp_script", "global_defs"]) {
+            Kind::Keepalived
+        } else if begins(&["listen", "frontend", "backend", "defaults"])
+            || (begins(&["global"]) && is_named("haproxy.cfg"))
+        {
+            Kind::Haproxy
+        } else if !is_named("rabbitmq.conf")
+            && (only_includes(text) || (is_named("keepalived.conf") && text.contains(['{', '~'])))
+        {
+            Kind::Keepalived
+        } else if logs::options(text).is_some() {
+            Kind::Options
+        } else if rabbitmq::is_terms(text) {
+            Kind::Terms
+        } else if hosts::is_one(text) {
+            Kind::Hosts
+        } else if syntax::rabbitmq::is_one(text)
+            || (is_named("rabbitmq.conf") && self.host().is_none())
+        {
+            Kind::Rabbitmq
+        } else {
+            Kind::Other
+        }
+    }
+
+    /// The host that the file came from.
+    pub(super) fn host(&self) -> Option<&str> {
+        self.name.split_once(":/").map(|(host, _)| host)
+    }
+
+    /// Whether both files may be on one host.
+    pub(super) fn is_beside(&self, other: &Self) -> bool {
+        let hosts = self.host().zip(other.host());
+        hosts.is_none_or(|(ours, theirs)| ours == theirs)
+    }
+
+    /// The defect of this haproxy.cfg, if it is there however its conditions turn out.
+    pub(super) fn in_force(&self, judge: impl Fn(&[Section]) -> Option<Defect>) -> Option<Defect> {
+        certain(&self.text, |all| judge(all).into_iter().collect()).pop()
+    }
+
+    /// A defect that marks `part` of a line, or the whole line if `part` is not found in it.
+    pub(super) fn defect(
+        &self,
+        rule: &'static Rule,
+        line: usize,
+        part: &str,
+        words: impl Into<String>,
+    ) -> Defect {
+        let text = self.line(line);
+        let (start, part) = match text.find(part).filter(|_| !part.is_empty()) {
+            Some(at) => (at, part),
+            None => (text.len() - text.trim_start().len(), text.trim()),
+        };
+        let before = text.get(..start).unwrap_or_default().chars().count();
+        Defect {
+            rule,
+            file: self.name.clone(),
+            line,
+            columns: before..before + part.chars().count(),
+            words: words.into(),
+            better: None,
+            accepted: None,
+        }
+    }
+}
+
+/// Whether a file has nothing but keepalived's `include` lines; those of nginx end with a semicolon.
+fn only_includes(text: &str) -> bool {
+    let config = syntax::keepalived::read_alone("", text);
+    let mut wanted = config.wanted.iter();
+    config.body.is_empty() && wanted.any(|it| !it.pattern.ends_with(';'))
+}

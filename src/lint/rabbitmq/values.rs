@@ -1,0 +1,84 @@
+//! LN1 for the settings of rabbitmq.conf: misspelt keys, and values of the wrong type.
+
+use crate::lint::keywords::{RABBITMQ, has, near_miss};
+use crate::lint::rules::REFUSED;
+use crate::lint::{Defect, Document};
+use crate::syntax::rabbitmq::{HIDDEN, Setting};
+
+pub(super) fn lint(source: &Document, setting: &Setting<'_>) -> Option<Defect> {
+    let why = misspelt(setting.key)
+        .or_else(|| Some(format!("`{}` takes {}", setting.key, wanted(setting)?)))?;
+    Some(source.defect(
+        &REFUSED,
+        setting.line,
+        setting.key,
+        format!("{why}: RabbitMQ does not start"),
+    ))
+}
+
+/// Compares the key up to its first unknown part.
+fn misspelt(key: &str) -> Option<String> {
+    let mut starts = key
+        .match_indices('.')
+        .take(3)
+        .filter_map(|(at, _)| key.get(..at))
+        .chain([key]);
+    starts.find_map(|start| {
+        Some(format!(
+            "`{start}` is not a key, but `{}` is",
+            near_miss(&[RABBITMQ], start)?
+        ))
+    })
+}
+
+/// What the value should be, if it is not.
+fn wanted(setting: &Setting<'_>) -> Option<&'static str> {
+    let value =
+        Some(setting.value.trim_matches('\'')).filter(|it| *it != HIDDEN && !it.contains('$'))?;
+    let is_port = |text: &str| text.parse::<u16>().is_ok();
+    let (fits, wanted) = match setting.key {
+        "cluster_partition_handling" => (
+            has("ignore pause_minority autoheal pause_if_all_down", value),
+            "ignore, pause_minority, autoheal or pause_if_all_down",
+        ),
+        "proxy_protocol" | "log.console" | "ssl_options.fail_if_no_peer_cert" => {
+            (has("true false", value), "true or false")
+        }
+        "ssl_options.verify" => (
+            has("verify_peer verify_none", value),
+            "verify_peer or verify_none",
+        ),
+        "log.console.level" | "log.file.level" => (
+            has(
+                "debug info notice warning error critical alert emergency none",
+                value,
+            ),
+            "a level such as info or warning",
+        ),
+        "heartbeat"
+        | "channel_max"
+        | "frame_max"
+        | "net_ticktime"
+        | "consumer_timeout"
+        | "handshake_timeout"
+        | "max_message_size"
+        | "collect_statistics_interval" => (
+            value.parse::<i64>().is_ok(),
+            "a whole number without a unit",
+        ),
+        "vm_memory_high_watermark.relative" => (
+            value.parse().is_ok_and(|it: f64| it <= 1.0),
+            "a fraction such as 0.6",
+        ),
+        "disk_free_limit.relative" => (value.parse::<f64>().is_ok(), "a number such as 1.5"),
+        "management.tcp.port" | "management.ssl.port" | "management.listener.port" => {
+            (is_port(value), "a port")
+        }
+        key if key.starts_with("listeners.tcp.") || key.starts_with("listeners.ssl.") => (
+            value.rsplit(':').next().is_some_and(is_port),
+            "PORT or ADDRESS:PORT",
+        ),
+        _ => return None,
+    };
+    (!fits).then_some(wanted)
+}

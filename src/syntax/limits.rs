@@ -1,0 +1,61 @@
+//! How much of a file the parsers take. Each limit is far above real use, and keeps time and memory small.
+
+pub(crate) const LINES: usize = 200_000;
+pub(crate) const WORDS: usize = 300_000;
+pub(crate) const LINE_BYTES: usize = 16_384;
+pub(crate) const EXPANDED_BYTES: usize = 8_000_000;
+pub(crate) const DEPTH: usize = 16;
+pub(crate) const NESTING: usize = 32;
+pub(crate) const READINGS: usize = 64;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Limit {
+    Lines,
+    Words,
+    LineBytes,
+    Expansion,
+    Depth,
+    Nesting,
+    Readings,
+}
+
+/// Every message about a limit begins like this.
+pub(crate) const BEYOND: &str = "it exceeds the limit of";
+
+impl std::fmt::Display for Limit {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let (number, things) = match self {
+            Self::Lines => (LINES, "lines"),
+            Self::Words => (WORDS, "words"),
+            Self::LineBytes => (LINE_BYTES, "bytes in a line"),
+            Self::Expansion => (EXPANDED_BYTES, "bytes after expansion"),
+            Self::Depth => (DEPTH, "levels of includes or definitions"),
+            Self::Nesting => (NESTING, "nested blocks"),
+            Self::Readings => (
+                READINGS,
+                "combinations of conditions that depend on its host",
+            ),
+        };
+        write!(f, "{BEYOND} {number} {things}")
+    }
+}
+
+/// The limit that a text exceeds as it stands, before anything is expanded. Comment lines have no words.
+pub(crate) fn exceeded(text: &str) -> Option<Limit> {
+    let mut words = 0;
+    text.lines().enumerate().find_map(|(index, line)| {
+        if !line.trim_start().starts_with('#') {
+            words += line
+                .split([' ', '\t', ';', '|', '&', '(', ')', '`'])
+                .filter(|it| !it.is_empty())
+                .count();
+        }
+        [
+            (index >= LINES, Limit::Lines),
+            (line.len() > LINE_BYTES, Limit::LineBytes),
+            (words > WORDS, Limit::Words),
+        ]
+        .into_iter()
+        .find_map(|(is_beyond, limit)| is_beyond.then_some(limit))
+    })
+}
