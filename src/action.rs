@@ -21,6 +21,7 @@ use crate::model::name::{
 };
 use crate::model::policy::{PolicyName, PolicyRule};
 use crate::model::queue::{Condition, one_or_several};
+use crate::model::quorum_advice::QueueAdvice;
 use crate::model::series::Series;
 use crate::model::start::StartFault;
 use crate::model::text::Shown;
@@ -363,6 +364,39 @@ pub enum Action {
     DefinitionsRestore {
         /// A run that saved definitions, or a file.
         from: Shown,
+    },
+    /// Says which classic queues can become quorum queues.
+    QuorumAdvice {
+        /// By default, every virtual host.
+        vhost: Option<VhostName>,
+        /// The advice itself, in a plan.
+        #[serde(default)]
+        queues: Vec<QueueAdvice>,
+    },
+    /// Turns classic queues into quorum queues.
+    QuorumMigrate {
+        /// By default, all that are ready.
+        queues: Vec<QueueName>,
+        /// Their virtual host.
+        vhost: VhostName,
+        /// Set if clients are kept out meanwhile.
+        pause: Option<Shown>,
+        /// Set if the operator vouches for what clients declare.
+        ready: Option<Shown>,
+    },
+    /// Enables feature flags.
+    FeatureEnable {
+        /// By default, every stable one but `khepri_db`.
+        flags: Vec<Shown>,
+    },
+    /// Upgrades one member at a time.
+    Upgrade {
+        /// A series or a release.
+        to: Shown,
+        /// What installs it on a host.
+        install_command: Shown,
+        /// By default, all members.
+        only: Vec<NodeName>,
     },
 }
 

@@ -28,6 +28,7 @@ use crate::runbook;
 use crate::runbook::loss::Consent;
 use crate::runbook::plan::{Plan, Refusal};
 use crate::runbook::spec::Ask;
+use crate::runbook::survey::all_vhosts;
 use crate::runbook::survey::{missing_vhost, rests_on_statistics};
 use crate::sources::Fleet;
 use futures_util::future::join_all;
@@ -42,6 +43,8 @@ const QUICK_SWEEP: Duration = Duration::from_secs(2);
 /// By default a queue reports its figures every five seconds.
 const STATISTICS: Duration = Duration::from_millis(5500);
 const PAUSE: Duration = Duration::from_millis(500);
+/// Reading more than these takes so long that the members have to be asked again.
+const VHOSTS_AT_ONCE: usize = 4;
 
 /// One cluster, with the links to its hosts and everything else that its runs need.
 #[derive(Debug, Clone)]
@@ -145,6 +148,15 @@ impl Engine {
             .await;
         let vhost = missing_vhost(action, &model, crate::clock::now());
         self.look_into(&vhost, &mut model).await;
+        let vhosts = all_vhosts(action, &model);
+        for some in vhosts.chunks(VHOSTS_AT_ONCE) {
+            self.look_into(some, &mut model).await;
+        }
+        if vhosts.len() > VHOSTS_AT_ONCE {
+            for observation in self.observe(others).await {
+                model.apply(observation);
+            }
+        }
         model
     }
 
@@ -270,6 +282,8 @@ impl Engine {
 
     /// Polls the details of each of these subjects.
     async fn look_into(&self, things: impl IntoIterator<Item = &Subject>, model: &mut Model) {
+        model.resources.keep_all();
+        model.vhost.keep_all();
         let asked = things.into_iter().map(|thing| self.fleet.look_into(thing));
         for observation in join_all(asked).await.into_iter().flatten() {
             model.apply(observation);

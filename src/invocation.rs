@@ -23,9 +23,11 @@ pub mod journals;
 pub mod keep;
 pub mod keepalived;
 pub mod messages;
+pub(crate) mod migration;
 mod packages;
 pub mod peers;
 pub(crate) mod probe;
+pub(crate) mod release;
 mod rights;
 mod service;
 pub mod user;
@@ -36,6 +38,7 @@ use crate::model::name::{DataPath, NodeName, RunId, ServiceName};
 use crate::model::source::adverts;
 use crate::model::source::files::START_LOG;
 use crate::scripts::lib::REPEAT;
+use crate::scripts::read::NODE_RELEASE;
 use crate::scripts::read::{
     BROKER_FACTS, CONTENTS, HEALTH, PROGRAMS, STREAMS, WATCH_ADDRESSES, WATCH_ADVERTS,
 };
@@ -187,6 +190,11 @@ pub enum Read {
         /// The programs.
         of: Vec<String>,
     },
+    /// A node's release and some of its settings, as JSON.
+    NodeRelease {
+        /// The node asked.
+        node: NodeName,
+    },
 }
 
 fn eval(node: &NodeName, expression: &str) -> Argv {
@@ -243,6 +251,7 @@ impl Read {
             Self::BrokerFacts { node } => eval(node, BROKER_FACTS),
             Self::Health { node } => eval(node, HEALTH),
             Self::Streams { node } => eval(node, STREAMS),
+            Self::NodeRelease { node } => eval(node, NODE_RELEASE),
             Self::Programs { of } => script(PROGRAMS, [&of.join(" ")]),
             Self::Nothing => Argv::new("true", []),
             Self::Names { of } => {
@@ -285,6 +294,7 @@ impl Read {
                 | Self::Journals { .. }
                 | Self::Health { .. }
                 | Self::Streams { .. }
+                | Self::NodeRelease { .. }
                 | Self::Programs { .. }
         )
     }

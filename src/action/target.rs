@@ -4,6 +4,7 @@ use super::{Action, RestartManner, Runbook};
 use crate::model::limits::LimitOwner;
 use crate::model::name::{HostName, NodeName, QueueName, RunId};
 use crate::model::policy::PolicyName;
+use crate::model::series::KHEPRI_FLAG;
 use crate::model::text::Shown;
 
 impl Action {
@@ -47,6 +48,7 @@ impl Action {
             Self::QueueReplay { queues, .. }
             | Self::QueueMove { queues, .. }
             | Self::QueuePurge { queues, .. }
+            | Self::QuorumMigrate { queues, .. }
             | Self::QueueDelete { queues, .. } => match queues.as_slice() {
                 [one] => ActsOn::Queue(one),
                 _ => ActsOn::Cluster,
@@ -71,6 +73,11 @@ impl Action {
             return None;
         };
         undo.as_ref()
+    }
+
+    /// Whether it migrates the metadata store.
+    pub(crate) fn enables_khepri(&self) -> bool {
+        matches!(self, Self::FeatureEnable { flags } if flags.iter().any(|it| it.raw() == KHEPRI_FLAG))
     }
 
     /// Whether it reboots hosts.

@@ -126,6 +126,9 @@ pub fn abandon(common: &Common, args: &AbandonArgs, out: &Out) -> anyhow::Result
                  it from the copies on the hosts",
                 record.run
             ))?;
+            for line in record.remains() {
+                out.line(&line)?;
+            }
             Ok(0)
         }
         Err(error) => run::not_prepared(error),

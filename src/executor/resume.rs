@@ -3,6 +3,7 @@
 
 use super::event::StepOutcome;
 use super::record::{RunRecord, StepRecord};
+use crate::invocation::Change;
 use crate::model::Model;
 use crate::model::broker::ViewScope;
 use crate::model::moment::Moment;
@@ -31,6 +32,7 @@ pub fn foreign(plan: &Plan, model: &Model, now: Moment) -> Vec<String> {
     let is = subjects(&fresh);
     if let (Some(was), Some(is)) = (was.get(STORE), is.get(STORE))
         && was != is
+        && !plan.action.enables_khepri()
         && *was != UNKNOWN
         && *is != UNKNOWN
     {
@@ -199,5 +201,27 @@ fn so_far(step: &StepRecord) -> &'static str {
         (Some(StepOutcome::AlreadySo { .. }), _) => "nothing to do",
         (_, 0) => "nothing was sent yet",
         (_, _) => "its command was sent; its effect on the cluster is checked first",
+    }
+}
+
+impl RunRecord {
+    /// What an operator has to know who closes this run instead of resuming it.
+    pub(crate) fn remains(&self) -> Vec<String> {
+        let sent = self
+            .steps
+            .iter()
+            .zip(&self.plan.steps)
+            .enumerate()
+            .filter(|(_, (step, _))| step.sendings > 0);
+        sent.flat_map(
+            |(at, (step, planned))| match (planned.migrates(), &planned.change) {
+                (Some(call), _) => call.remains(&self.run, &step.output),
+                (_, Some(Change::Release(it))) if at == self.first_open() => {
+                    vec![format!("{} may be stopped. {}", it.node, it.way_back())]
+                }
+                _ => Vec::new(),
+            },
+        )
+        .collect()
     }
 }

@@ -22,6 +22,7 @@ use super::lock::ClusterLock;
 use super::observer::Observer;
 use super::record::RunRecord;
 use crate::guard::Permit;
+use crate::invocation::Change;
 use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::name::RunId;
@@ -249,7 +250,10 @@ impl Run<'_> {
                 });
                 continue;
             }
-            if self.setting.control.requested() != Stop::No {
+            // Clients that a finished migration has paused are let in first.
+            if self.setting.control.requested() != Stop::No
+                && !index.checked_sub(1).is_some_and(|it| self.is_migration(it))
+            {
                 let reason = format!("the operator stopped the run before {}", step.id);
                 self.not_run_from(index, &reason);
                 return RunOutcome::Interrupted {
@@ -350,7 +354,7 @@ impl Run<'_> {
     /// Describes what an unfinished run leaves to do: the steps from `from` on (the first `begun`
     /// may have been sent), and how to undo the run, if possible.
     fn left_to_do(&self, from: usize, begun: usize) -> String {
-        if self.sent == Sent::Nothing {
+        if self.sent == Sent::Nothing || self.plan.steps.get(from).is_some_and(says_what_is_left) {
             return String::new();
         }
         let later = self.plan.steps.iter().skip(from);
@@ -411,6 +415,10 @@ impl Run<'_> {
         self.plan.steps.get(step).and_then(Step::moves).is_some()
     }
 
+    fn is_migration(&self, step: usize) -> bool {
+        self.plan.steps.get(step).and_then(Step::migrates).is_some()
+    }
+
     fn not_run_from(&mut self, first: usize, reason: &str) {
         for step in first..self.plan.steps.len() {
             self.emit(RunEventKind::StepEnded {
@@ -438,7 +446,9 @@ impl Run<'_> {
             | RunEventKind::StepEnded { .. }
             | RunEventKind::Ended { .. } => Durability::Synced,
             // Whoever resumes a move needs its progress, on another machine too.
-            RunEventKind::Output { step, .. } if self.is_move(step) => Durability::Synced,
+            RunEventKind::Output { step, .. } if self.is_move(step) || self.is_migration(step) => {
+                Durability::Synced
+            }
             RunEventKind::StepStarted { .. }
             | RunEventKind::Output { .. }
             | RunEventKind::CommandEnded { .. }
@@ -460,4 +470,9 @@ impl Run<'_> {
             self.copies.grow(self.setting.audit.kept().1);
         }
     }
+}
+
+/// Whether the step's own failure says how to go on.
+fn says_what_is_left(step: &Step) -> bool {
+    step.migrates().is_some() || matches!(step.change, Some(Change::Release(_)))
 }

@@ -119,6 +119,8 @@ pub enum ApiCall {
         digest: String,
         only: Vec<Defined>,
     },
+    /// Enables a feature flag.
+    EnableFlag { flag: Shown },
 }
 
 /// An HTTP method.
@@ -145,6 +147,7 @@ impl ApiCall {
             | Self::RestartShovel { .. }
             | Self::RestartLink { .. }
             | Self::LimitConnections { .. }
+            | Self::EnableFlag { .. }
             | Self::Import { .. } => ADMINISTRATORS,
             Self::PurgeQueue { .. } | Self::DeleteQueue { .. } => &[],
         }
@@ -153,7 +156,9 @@ impl ApiCall {
     /// The method.
     pub fn method(&self) -> Method {
         match self {
-            Self::SetPolicy { .. } | Self::LimitConnections { limit: Some(_), .. } => Method::Put,
+            Self::SetPolicy { .. }
+            | Self::LimitConnections { limit: Some(_), .. }
+            | Self::EnableFlag { .. } => Method::Put,
             Self::ClearPolicy { .. }
             | Self::PurgeQueue { .. }
             | Self::DeleteQueue { .. }
@@ -191,6 +196,7 @@ impl ApiCall {
                 }
             },
             Self::Import { .. } => "definitions".to_owned(),
+            Self::EnableFlag { flag } => format!("feature-flags/{}/enable", encoded(flag.raw())),
             Self::ClearPolicy { vhost, name } => format!("policies/{}", at(vhost, name.raw())),
             Self::CloseConnection { name, .. } => format!("connections/{}", encoded(name.raw())),
             Self::CloseUser { user, .. } => {
@@ -229,7 +235,7 @@ impl ApiCall {
             | Self::RestartShovel { .. }
             | Self::RestartLink { .. } => return None,
             Self::Import { file, .. } => return Some(format!("@{file}")),
-            Self::StartVhost { .. } => json!({}),
+            Self::EnableFlag { .. } | Self::StartVhost { .. } => json!({}),
             Self::LimitConnections { limit, .. } => json!({ "value": (*limit)? }),
             Self::SyncQueue { .. } => json!({ "action": "sync" }),
         };

@@ -7,6 +7,7 @@ use super::cookie::CookieVerb;
 use super::ctl::{self, CtlVerb, QueuesVerb, UpgradeVerb};
 use super::firewall::RuleSet;
 use super::messages::{AmqpAddress, MessageCall};
+use super::release::ReleaseChange;
 use super::{ServiceVerb, data, drill, files, haproxy, packages, user};
 use crate::model::firewall::Opening;
 use crate::model::name::{DataPath, NodeName, ServiceName, Stamp};
@@ -143,6 +144,8 @@ pub enum Change {
         /// Distinguishes this copy from others.
         stamp: Stamp,
     },
+    /// A command of a member's upgrade.
+    Release(Box<ReleaseChange>),
 }
 
 impl Change {
@@ -174,6 +177,7 @@ impl Change {
             | Self::EnableApi { .. }
             | Self::ForceStandalone { .. }
             | Self::SetAside { .. }
+            | Self::Release(_)
             | Self::Install { .. }
             | Self::Service {
                 verb: ServiceVerb::Kill,
@@ -210,6 +214,7 @@ impl Change {
             Self::Api { call, at } => call.argv(at),
             Self::Messages { call, .. } => call.argv(),
             Self::Haproxy(set) => set.argv(),
+            Self::Release(change) => change.argv(),
             Self::ShutSessions(shut) => shut.argv(),
             Self::Cookie { verb } => verb.argv(),
             Self::Drill { verb } => verb.argv(),

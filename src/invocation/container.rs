@@ -69,7 +69,8 @@ impl Containers {
             | Change::MakeUser { .. }
             | Change::Install { .. }
             | Change::Firewall { .. }
-            | Change::SetAside { .. } => Seat::Host,
+            | Change::SetAside { .. }
+            | Change::Release(_) => Seat::Host,
         };
         let is_of_broker = seat == Seat::Inside(Program::Broker)
             || matches!(
@@ -78,6 +79,7 @@ impl Containers {
                     | Change::Cookie { .. }
                     | Change::MakeUser { .. }
                     | Change::SetAside { .. }
+                    | Change::Release(_)
             );
         let argv = self.seated(change.argv(), seat);
         if is_of_broker {
@@ -237,6 +239,7 @@ fn seat_of(read: &Read) -> Seat {
         | Read::Contents { .. }
         | Read::Health { .. }
         | Read::Streams { .. }
+        | Read::NodeRelease { .. }
         | Read::Definitions { .. }
         | Read::Ping { .. }
         | Read::Users { .. }

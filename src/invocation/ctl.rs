@@ -2,7 +2,9 @@
 
 use super::Argv;
 use crate::model::broker::NodeType;
+use crate::model::name::VhostName;
 use crate::model::name::{ClusterName, NodeName};
+use crate::scripts::change::QUIET_VHOST;
 use crate::scripts::change::{CLOSE_CONNECTIONS, FORCE_STANDALONE, STREAMS_GROW, STREAMS_SHRINK};
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
@@ -82,6 +84,15 @@ pub enum CtlVerb {
         /// The node.
         off: NodeName,
     },
+    /// Lists the classic queues that are in use, after closing a virtual host's connections if asked to.
+    QuietVhost {
+        /// The virtual host.
+        vhost: VhostName,
+        /// The client's name for a connection that stays.
+        spared: String,
+        /// Whether the others are closed.
+        closes: bool,
+    },
 }
 
 /// Which queues or streams get a replica on a member.
@@ -107,6 +118,17 @@ impl CtlVerb {
     pub(super) fn words(&self) -> Vec<Cow<'_, str>> {
         let eval = |text: String| vec!["eval".into(), text.into()];
         let words = match self {
+            Self::QuietVhost {
+                vhost,
+                spared,
+                closes,
+            } => {
+                let [vhost, spared] = [vhost.0.raw(), spared]
+                    .map(|it| format!("list_to_binary({:?})", it.as_bytes()));
+                return eval(format!(
+                    "Vhost = {vhost}, Spared = {spared}, Closes = {closes}, {QUIET_VHOST}"
+                ));
+            }
             Self::CloseConnections { count } => {
                 return eval(format!("Count = {count}, {CLOSE_CONNECTIONS}"));
             }

@@ -56,6 +56,8 @@ impl UnitName {
             [
                 "--quiet",
                 &format!("--unit={}", self.0),
+                // The default is the command, whose line breaks spoil the unit when systemd reloads.
+                "--description=rmqtop",
                 "--uid=root",
                 "--service-type=oneshot",
                 "--remain-after-exit",

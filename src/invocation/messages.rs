@@ -2,6 +2,7 @@
 //! deleting it if it has none.
 
 use super::Argv;
+use super::migration::Migration;
 use crate::model::message::Start;
 use crate::model::name::{MessageDigest, QueueName, VhostName};
 use crate::model::queue::Condition;
@@ -38,6 +39,8 @@ pub enum MessageCall {
     Look(MessageLook),
     /// Asks a queue itself for its messages and consumers, and deletes it if the conditions hold.
     Delete(CheckedDelete),
+    /// Turns classic queues into quorum queues.
+    Migrate(Migration),
 }
 
 /// A request to delete a queue whose type does not check conditions itself.
@@ -172,6 +175,7 @@ impl MessageCall {
             Self::Move(call) => &call.vhost,
             Self::Look(call) => &call.vhost,
             Self::Delete(call) => &call.vhost,
+            Self::Migrate(call) => &call.vhost,
         }
     }
 
@@ -181,6 +185,7 @@ impl MessageCall {
             |name: &str, value: &dyn fmt::Display| vec![format!("--{name}"), value.to_string()];
         let vhost = option("vhost", &self.vhost().0.raw());
         let (runbook, queue, options) = match self {
+            Self::Migrate(call) => return call.argv(),
             Self::Move(call) => {
                 let (runbook, to) = match &call.to {
                     Destination::Queue(to) => ("queue-move", option("to", &to.0.raw())),
@@ -221,6 +226,10 @@ impl MessageCall {
             Self::Move(_) => {
                 "rmqtop moves them itself, over AMQP. By hand: a shovel with ack-mode on-confirm \
                  and src-delete-after queue-length."
+            }
+            Self::Migrate(_) => {
+                "rmqtop does this itself. By hand: stop the clients, shovel each queue to another one, \
+                 declare and bind it anew, and shovel back."
             }
             Self::Look(_) => {
                 "rmqtop reads them itself, over AMQP. By hand: `Get messages` in the management UI, \

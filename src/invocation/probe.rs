@@ -136,6 +136,7 @@ fn name_of(read: &Read) -> Option<String> {
         Read::Contents { .. } => "contents",
         Read::Health { .. } => "health",
         Read::Streams { .. } => "streams",
+        Read::NodeRelease { .. } => "node_release",
         Read::StartLog { .. } => "start_log",
         Read::Peers { .. } => "peers",
         Read::Journals { of: None } => "journals",
@@ -185,6 +186,7 @@ fn reads(inventory: &Inventory, host: &HostEntry) -> Vec<Read> {
             Read::Contents { node: node.clone() },
             Read::Health { node: node.clone() },
             Read::Streams { node: node.clone() },
+            Read::NodeRelease { node: node.clone() },
             Read::StartLog {
                 node: node.clone(),
                 service: services.broker.clone(),

@@ -137,7 +137,7 @@ rules! {
         from "RabbitMQ documentation, Deprecated Features.";
     FLAGS "L23" Warning "feature flags that are not enabled"
         => "A later release requires them: its nodes do not start until the whole cluster has them. Enable them before and \
-            after each upgrade, by name: `rabbitmqctl enable_feature_flag NAME`. khepri_db migrates the metadata \
+            after each upgrade, by name: `rmqtop run feature-enable`. khepri_db migrates the metadata \
             to Khepri, with no way back; only 4.3 requires it."
         from "RabbitMQ documentation, Feature Flags.";
     TOO_MANY_RIGHTS "L24" Info "a user with more rights than it needs"

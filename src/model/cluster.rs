@@ -5,6 +5,7 @@ pub mod boot_faults;
 pub mod capability;
 pub mod data_directory;
 pub mod node;
+pub(crate) mod node_release;
 pub mod partition;
 pub mod refused_logins;
 pub(crate) mod releases;

@@ -8,6 +8,7 @@ pub mod message;
 pub(crate) mod message_loss;
 pub mod policy;
 pub mod queue;
+pub(crate) mod quorum_advice;
 pub mod resource;
 pub(crate) mod streams;
 pub(crate) mod vhost;

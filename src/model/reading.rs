@@ -29,11 +29,15 @@ pub type ByHost<T> = BTreeMap<HostName, Reading<T>>;
 
 /// The readings about the last `MOST` subjects queried individually; older ones are dropped.
 #[derive(Debug, Clone)]
-pub struct OfFew<T, const MOST: usize>(BTreeMap<Option<Subject>, Reading<T>>);
+pub struct OfFew<T, const MOST: usize>(
+    BTreeMap<Option<Subject>, Reading<T>>,
+    /// How many are kept.
+    usize,
+);
 
 impl<T, const MOST: usize> Default for OfFew<T, MOST> {
     fn default() -> Self {
-        Self(BTreeMap::new())
+        Self(BTreeMap::new(), MOST)
     }
 }
 
@@ -43,6 +47,11 @@ impl<T, const MOST: usize> OfFew<T, MOST> {
         self.0.get(&Some(thing.clone()))
     }
 
+    /// Lifts the limit, for a model that lives as long as one plan.
+    pub(crate) fn keep_all(&mut self) {
+        self.1 = usize::MAX;
+    }
+
     /// All readings that are kept.
     pub(super) fn all_mut(&mut self) -> impl Iterator<Item = &mut Reading<T>> {
         self.0.values_mut()
@@ -50,7 +59,7 @@ impl<T, const MOST: usize> OfFew<T, MOST> {
 
     /// The reading to which an answer about `thing` belongs.
     pub(super) fn turn_to(&mut self, thing: Option<Subject>) -> &mut Reading<T> {
-        if !self.0.contains_key(&thing) && self.0.len() >= MOST {
+        if !self.0.contains_key(&thing) && self.0.len() >= self.1 {
             let last = |reading: &Reading<T>| reading.seen_at().max(reading.failed_at());
             let oldest = self.0.iter().min_by_key(|(_, reading)| last(reading));
             if let Some(oldest) = oldest.map(|(thing, _)| thing.clone()) {

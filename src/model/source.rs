@@ -48,6 +48,8 @@ use crate::model::haproxy_counters::Counters;
 use crate::model::limits::LimitReport;
 use crate::model::links::LinkReport;
 use crate::model::name::NodeName;
+use crate::model::node_release::{DataSpace, NodeRelease};
+use crate::scripts::read::DATA_SPACE;
 use adverts::Advert;
 use config_check::ConfigCheck;
 use config_files::ConfigFiles;
@@ -186,6 +188,10 @@ pub enum Payload {
     HaproxyCounters(Counters),
     /// The names of the nodes that really run on a host, over SSH.
     RunningNodes(Vec<NodeName>),
+    /// What a node says about its release.
+    NodeRelease(NodeRelease),
+    /// The room for a copy of a node's data.
+    DataSpace(DataSpace),
 }
 
 /// Every source; add new ones here.
@@ -451,6 +457,17 @@ static SOURCES: [SourceSpec; SourceKind::COUNT] = [
         kind: SourceKind::RunningNodes, demand: Demand::Looking, cost: Cost::Little, silence: None,
         script: Some(running_nodes::SCRIPT),
         keep: |known, seen| seen.keep(&mut known.running_nodes, Payload::try_as_running_nodes),
+        ..SSH
+    },
+    SourceSpec {
+        kind: SourceKind::NodeRelease, limit: secs(15), fresh: secs(60), silence: None,
+        keep: |known, seen| seen.keep(&mut known.node_releases, Payload::try_as_node_release),
+        ..SSH
+    },
+    SourceSpec {
+        kind: SourceKind::DataSpace, limit: secs(60), fresh: secs(120), silence: None,
+        script: Some(Script { text: DATA_SPACE, read: |text| DataSpace::parse(text).map(Payload::DataSpace) }),
+        keep: |known, seen| seen.keep(&mut known.data_spaces, Payload::try_as_data_space),
         ..SSH
     },
 ];

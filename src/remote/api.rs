@@ -1,6 +1,10 @@
 //! Owns writes to a management API: one request under a permit, sent once, and its outcome. The
 //! client that pollers hold can only read.
 
+mod session;
+
+pub(super) use session::{Session, SessionError};
+
 use super::http;
 use super::outcome::{CommandOutcome, RemoteError, Response};
 use super::password::password;
@@ -108,6 +112,16 @@ impl Writer {
             Ok(outcome) => outcome,
             Err(_elapsed) => CommandOutcome::TimedOut,
         }
+    }
+
+    /// Logs in for several requests.
+    pub(super) async fn session(&self, _permit: &Permit) -> Result<Session<'_>, RemoteError> {
+        let (client, password) = self.ready().await?;
+        Ok(Session {
+            writer: self,
+            client,
+            password,
+        })
     }
 
     async fn ready(&self) -> Result<(Client, SecretString), RemoteError> {

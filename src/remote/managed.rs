@@ -14,6 +14,7 @@ use crate::guard::Permit;
 use crate::invocation::files::FileVerb;
 use crate::invocation::journals::JournalPart;
 use crate::invocation::keep::{HostLock, UnitName};
+use crate::invocation::messages::MessageCall;
 use crate::invocation::user::Account;
 use crate::invocation::{Argv, Change, Read, user};
 use crate::model::name::DataPath;
@@ -186,7 +187,8 @@ impl Operate for ManagedHost {
             | Change::Cookie { .. }
             | Change::EnableApi { .. }
             | Change::ForceStandalone { .. }
-            | Change::SetAside { .. } => self.link.change(permit, change, limit),
+            | Change::SetAside { .. }
+            | Change::Release(_) => self.link.change(permit, change, limit),
         }
     }
 
@@ -210,7 +212,19 @@ impl Operate for ManagedHost {
         printed: &'a Printed,
         watch: Watch,
     ) -> BoxFuture<'a, CommandOutcome> {
-        if let (Change::Messages { call, at }, Some(courier)) = (change, &self.courier) {
+        if let (
+            Change::Messages {
+                call: MessageCall::Migrate(call),
+                at,
+            },
+            Some(courier),
+            Some(api),
+        ) = (change, &self.courier, &self.api)
+        {
+            courier
+                .migrate(permit, (call, at), (api, &*self.link), (printed, watch))
+                .boxed()
+        } else if let (Change::Messages { call, at }, Some(courier)) = (change, &self.courier) {
             courier
                 .send(permit, call, at, limit, (printed, watch))
                 .boxed()

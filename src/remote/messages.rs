@@ -3,6 +3,8 @@
 
 mod destinations;
 mod looking;
+mod migration;
+mod parking;
 mod passing;
 mod properties;
 mod publisher;
@@ -104,7 +106,8 @@ impl Courier {
             kind,
             message: Shown::new(words),
         };
-        let connection = match timeout(CONNECT, self.connect(call.vhost(), at, &stand_ins)).await {
+        let connecting = self.connect((call.vhost(), "rmqtop"), at, &stand_ins);
+        let connection = match timeout(CONNECT, connecting).await {
             Ok(Ok(connection)) => connection,
             Ok(Err((kind, words))) => return CommandOutcome::NotSent(fault(kind, &words)),
             Err(_elapsed) => {
@@ -126,6 +129,7 @@ impl Courier {
                     looking::at_queue(&connection, source.insert(opened), call).await
                 }
                 .map(CommandOutcome::Looked),
+                MessageCall::Migrate(_) => Err(Ended::Refused("it needs the API".to_owned())),
                 MessageCall::Delete(call) => {
                     let channel = channel.insert(connection.create_channel().await?);
                     delete(&connection, channel, call)
@@ -160,7 +164,7 @@ impl Courier {
 
     async fn connect(
         &self,
-        vhost: &VhostName,
+        (vhost, name): (&VhostName, &str),
         at: &AmqpAddress,
         stand_ins: &Arc<StandIns>,
     ) -> Result<Connection, (FailureKind, String)> {
@@ -194,7 +198,7 @@ impl Courier {
             vhost: vhost.0.raw().to_owned(),
             query: AMQPQueryString::default(),
         };
-        let name = ConnectionProperties::default().with_connection_name("rmqtop".into());
+        let name = ConnectionProperties::default().with_connection_name(name.into());
         let trace = Trace::begin(|| format!("AMQP login of {} to {vhost}", at.user));
         let connection = Connection::connect_uri(uri, name).await;
         trace.end(connection.as_ref().map(|_| "connected"));

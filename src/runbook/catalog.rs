@@ -5,6 +5,7 @@ mod cluster;
 mod front;
 mod node;
 mod queue;
+mod upgrade;
 mod vhost;
 
 use super::loss::Consent;
@@ -12,10 +13,7 @@ use super::plan::{Plan, Refusal};
 use super::spec::RunbookSpec;
 use super::target::Asked;
 use crate::action::{Action, Runbook};
-use cluster::{
-    bootstrap, recover_partition, rename_cluster, rolling_restart, stop_start_cluster,
-    upgrade_advice,
-};
+use cluster::{bootstrap, recover_partition, rename_cluster, rolling_restart, stop_start_cluster};
 use front::{
     clients_rebalance, lb_deploy, lb_server, logs_setup, service, vip_deploy, vip_drill, vip_move,
 };
@@ -23,11 +21,12 @@ use node::{alarm_relief, cookie_align, join, leave, node_type, start_stop, wipe}
 use queue::{
     connection_close, mirror, policy, purge_delete, queue_look, queue_move, queue_replay, replicas,
 };
+use upgrade::{feature_enable, quorum_advice, quorum_migrate, rolling_upgrade, upgrade_advice};
 use vhost::{connection_limit, definitions_restore, link_restart, vhost_start};
 
 /// Generates `Runbook::spec` and `planner` from lines of `Action { fields }: its row, its planner;`.
 macro_rules! runbooks {
-    ($asked:ident, $consent:ident; $($name:ident $({ $($field:ident),* })?: $spec:path, $planner:expr;)*) => {
+    ($asked:ident, $consent:ident; $($name:ident $({ $($field:tt)* })?: $spec:path, $planner:expr;)*) => {
         impl Runbook {
             /// The runbook's spec.
             pub fn spec(self) -> &'static RunbookSpec {
@@ -36,7 +35,7 @@ macro_rules! runbooks {
         }
 
         pub(super) fn planner($asked: Asked<'_>, $consent: Consent) -> Result<Plan, Refusal> {
-            match $asked.action { $(Action::$name $({ $($field),* })? => $planner,)* }
+            match $asked.action { $(Action::$name $({ $($field)* })? => $planner,)* }
         }
     };
 }
@@ -112,4 +111,9 @@ runbooks! { asked, consent;
     ConnectionLimit { limit, owner }: connection_limit::LIMIT, connection_limit::plan(asked.anywhere()?, owner, limit);
     DefinitionsRestore { from }: definitions_restore::RESTORE,
         definitions_restore::plan(asked.anywhere()?, from, consent);
+    QuorumAdvice { vhost, .. }: quorum_advice::ADVICE, quorum_advice::plan(asked.anywhere()?, vhost.as_ref());
+    QuorumMigrate { queues, vhost, pause, ready }: quorum_migrate::MIGRATE,
+        quorum_migrate::plan(asked.anywhere()?, (vhost, queues), (pause.is_some(), ready.is_some()), consent);
+    FeatureEnable { flags }: feature_enable::ENABLE, feature_enable::plan(asked.anywhere()?, flags);
+    Upgrade { to, install_command, only }: rolling_upgrade::UPGRADE, rolling_upgrade::plan(asked, to, install_command, only);
 }

@@ -11,6 +11,7 @@ pub use made::Checks;
 pub(in crate::runbook) use made::NOT_RUNNING;
 
 use super::answer::{Answer, unknown};
+use super::judge::upgrade;
 use super::judge::{balancers, cluster, disk, fresh, joining, leaving, queues, rule};
 use super::plan::{Preflight, Verdict};
 use super::question::Question;
@@ -30,6 +31,14 @@ pub struct Check {
 }
 
 impl Check {
+    /// The same check, whose failure refuses the plan.
+    pub(super) fn forbidding(self) -> Self {
+        Self {
+            severity: Severity::Forbids,
+            ..self
+        }
+    }
+
     /// A copy of this check that only warns.
     pub(super) fn advising(self) -> Self {
         let severity = Severity::Warns;
@@ -150,6 +159,11 @@ checks! {
         => |target| rule::rights(target, POLICYMAKERS);
     MAY_SYNCHRONISE "P38" Forbids "the user may synchronise mirrors"
         => |target| rule::rights(target, ADMINISTRATORS);
+    CONVERTIBLE "P99" Forbids "the queues can be quorum queues, and their clients can go on" => by_runbook;
+    QUEUES_IDLE "P100" Forbids "nobody uses the queues meanwhile" => by_runbook;
+    COPY_FITS "P101" Forbids "the disks have room for the copies" => by_runbook;
+    NEW_DEFAULTS "P102" Warns "no new default drops messages or refuses clients" => by_runbook;
+    ONE_RELEASE "P103" Forbids "all members run the same series" => upgrade::one_series;
     POLICY_RELEASE "P39" Forbids "this release accepts the policy" => by_runbook;
     POLICY_PATTERN "P40" Forbids "the policy's pattern is valid and has no common mistakes"
         => by_runbook;

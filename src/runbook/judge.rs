@@ -24,4 +24,5 @@ pub(super) mod queue;
 pub(super) mod queues;
 pub(super) mod rule;
 pub(super) mod streams;
+pub(super) mod upgrade;
 pub(super) mod vhost;

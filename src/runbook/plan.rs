@@ -8,6 +8,7 @@ use super::question::Question;
 use crate::action::{Action, Tier};
 use crate::invocation::haproxy::ServerState;
 use crate::invocation::messages::{AmqpAddress, MessageCall, MessageMove};
+use crate::invocation::migration::Migration;
 use crate::invocation::{Argv, Change, CtlVerb, QueuesVerb, UpgradeVerb};
 use crate::model::name::{HostName, NodeName};
 use crate::model::shutdown::WholeStop;
@@ -226,6 +227,18 @@ pub struct Step {
 }
 
 impl Step {
+    /// The queues that it migrates.
+    pub(crate) fn migrates(&self) -> Option<&Migration> {
+        let Some(Change::Messages {
+            call: MessageCall::Migrate(call),
+            ..
+        }) = &self.change
+        else {
+            return None;
+        };
+        Some(call)
+    }
+
     /// The messages that it moves, and the broker through which they go.
     pub fn moves(&self) -> Option<(&MessageMove, &AmqpAddress)> {
         let Some(Change::Messages {

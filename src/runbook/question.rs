@@ -15,6 +15,7 @@ pub use needs::Needs;
 use super::answer::{Answer, unknown};
 use super::checks::{ALARMS, BALANCERS, COOKIE, PUBLISHING, QUORUM};
 use super::judge::balancers::Admission;
+use super::judge::upgrade;
 use super::judge::vhost;
 use super::judge::{
     alarms, balancers, boot, canary, clients, cluster, config, disk, fate, front, members, network,
@@ -394,6 +395,21 @@ questions! { model, now;
     AllDefined as all_defined { objects: Vec<Defined> }
         ("the cluster exports {} as saved", count(objects.len(), "definition"))
         about [], needs &[SourceKind::Definitions], vhost::defined(model, objects, now)?;
+    VhostKnown as vhost_known { vhost: VhostName }
+        ("the queues and bindings of vhost {vhost} are known") into [Subject::Vhost(vhost.clone())]
+        about [], needs SETTINGS, fate::room_known(model, vhost, &Subject::Vhost(vhost.clone()), now);
+    Migrated as migrated { vhost: VhostName, queues: Vec<QueueName> }
+        ("each is a quorum queue, and no holding queue is left")
+        about [], needs &[SourceKind::Definitions], upgrade::migrated(model, vhost, queues, now)?;
+    FlagEnabled as flag_enabled { flag: Shown }
+        ("the feature flag {flag} is enabled") into [Subject::Resources(ListedKind::Flags)]
+        about [], needs ALONE, upgrade::flag_enabled(model, flag)?;
+    BesideData as beside_data { node: NodeName, path: String }
+        ("{path} exists") from [Subject::Node(node.clone())]
+        about [node], needs &[SourceKind::Data], upgrade::beside_data(disk::data(model, node, now)?, path);
+    RunsRelease as runs_release { node: NodeName, release: Shown, members: Vec<NodeName> }
+        ("{node} itself reports RabbitMQ {release}, and all members") from [Subject::Node(node.clone())]
+        about [node], needs &[SourceKind::NodeRelease], upgrade::runs_release(model, node, release, members, now)?;
 }
 
 impl Question {

@@ -77,6 +77,17 @@ pub fn tags(group: Group) -> &'static [(&'static [Runbook], &'static [&'static s
         ],
         // Mirrors synchronise before the next member stops.
         Group::Cluster => &[(&[Runbook::RollingRestart], ADMINISTRATORS)],
+        Group::Upgrades => &[
+            (
+                &[
+                    Runbook::FeatureEnable,
+                    Runbook::QuorumMigrate,
+                    Runbook::Upgrade,
+                ],
+                ADMINISTRATORS,
+            ),
+            (&[Runbook::QuorumMigrate], POLICYMAKERS),
+        ],
         Group::Definitions => &[
             (
                 &[
@@ -172,6 +183,7 @@ fn changes(group: Group, host: &HostEntry) -> Vec<Change> {
             | Group::Queues
             | Group::Policies
             | Group::Definitions
+            | Group::Upgrades
             | Group::Clients
             | Group::Alarms => Vec::new(),
         };
@@ -199,6 +211,7 @@ fn changes(group: Group, host: &HostEntry) -> Vec<Change> {
         Group::Front => vec![ctl(), service()],
         Group::Service => vec![service(), upgrade()],
         Group::Replicas => vec![ctl(), queues()],
+        Group::Upgrades => vec![ctl(), service(), upgrade(), queues()],
         Group::Queues | Group::Policies | Group::Definitions | Group::Clients => Vec::new(),
         Group::Cluster => {
             let plugins = Change::EnableApi {

@@ -117,6 +117,8 @@ pub enum Group {
     Front,
     /// Virtual hosts, links, limits and definitions.
     Definitions,
+    /// Quorum queues, feature flags and newer releases.
+    Upgrades,
 }
 
 impl Group {
@@ -131,6 +133,7 @@ impl Group {
             Self::Policies => "Policies and mirrors",
             Self::Clients => "Clients",
             Self::Alarms => "Alarms",
+            Self::Upgrades => "Migration and upgrade",
             Self::Definitions => "Virtual hosts, links and definitions",
             Self::Front => "Load balancers and VIP",
             Self::Cluster => "The whole cluster",

@@ -55,3 +55,21 @@ fn policy_outcome<'a>(
         None
     }
 }
+
+/// The virtual hosts that a plan for the whole cluster reads.
+pub(crate) fn all_vhosts(action: &Action, model: &Model) -> Vec<Subject> {
+    let reads = matches!(
+        action,
+        Action::QuorumAdvice { vhost: None, .. }
+            | Action::UpgradeAdvice { .. }
+            | Action::Upgrade { .. }
+    );
+    reads
+        .then(|| model.vhosts_with_queues())
+        .flatten()
+        .into_iter()
+        .flatten()
+        .cloned()
+        .map(Subject::Vhost)
+        .collect()
+}

@@ -178,7 +178,7 @@ fn get(world: &World, at: usize, path: &[&str], query: &str) -> Answer {
     let release = world.release();
     match path {
         ["whoami"] => Answer::of(&json::whoami()),
-        ["version"] if release.has_version_alone() => Answer::of(&json!(release.version())),
+        ["version"] if release.has_version_alone() => Answer::of(&json!(world.version_on(at))),
         ["cluster-name"] => Answer::of(&json!({ "name": world.name() })),
         ["overview"] if query.contains("lengths_age=") => {
             Answer::of(&samples::added(json::overview(world, at, Stats::On), query))
@@ -213,7 +213,7 @@ fn get(world: &World, at: usize, path: &[&str], query: &str) -> Answer {
         ["queues", "/", name, "bindings"] => Answer::of(&queues::bindings(name)),
         ["auth", "attempts", _] => Answer::of(&json::attempts()),
         ["policies"] => Answer::of(&json::policies(world)),
-        ["feature-flags"] => Answer::of(&json::flags(release)),
+        ["feature-flags"] => Answer::of(&json::flags(world)),
         ["deprecated-features"] if !release.has_mirrors() => Answer::of(&listed::deprecated()),
         ["exchanges"] | ["exchanges", "/"] => Answer::of(&listed::exchanges(world).into()),
         ["bindings"] | ["bindings", "/"] => listed::bindings(world),

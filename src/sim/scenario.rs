@@ -1,5 +1,6 @@
 //! Owns the scenarios of the demo: what goes wrong in each, and the finding that identifies it.
 
+use super::world::Kind;
 use super::world::{Air, Event, MEMORY_LIMIT, Release, Script, Size, Unit, World};
 use std::time::Duration;
 use strum::EnumMessage;
@@ -45,6 +46,8 @@ pub enum Scenario {
     Busy,
     /// A ten-minute incident in which one fault leads to the next
     Incident,
+    /// Every queue is classic: try quorum-advice and quorum-migrate.
+    Migration,
 }
 
 impl Scenario {
@@ -56,7 +59,7 @@ impl Scenario {
     /// The finding that identifies it; `None` for a healthy cluster.
     pub fn mark(self) -> Option<&'static str> {
         match self {
-            Self::Healthy | Self::Busy => None,
+            Self::Healthy | Self::Migration | Self::Busy => None,
             Self::NodeDown | Self::AppStopped | Self::HungNode => Some("N1"),
             Self::SplitVip => Some("D18"),
             Self::NoStandby => Some("V1"),
@@ -74,6 +77,7 @@ impl Scenario {
             Self::LostLastNode if release.is_khepri() => &["N1", "N1", "N1", "V3"],
             Self::LostLastNode => &["N1", "N1", "N1"],
             Self::Healthy
+            | Self::Migration
             | Self::NodeDown
             | Self::AppStopped
             | Self::HungNode
@@ -96,6 +100,7 @@ impl Scenario {
                 clients: 4000,
             },
             Self::Healthy
+            | Self::Migration
             | Self::NodeDown
             | Self::AppStopped
             | Self::HungNode
@@ -117,6 +122,9 @@ impl Scenario {
     /// effect, and schedules the later events.
     pub fn world(self, release: Release, size: Size, seed: u64) -> World {
         let mut world = World::new(release, size, seed);
+        if self == Self::Migration {
+            world.set_queue_kinds(Kind::Classic, |_| true);
+        }
         for (at, event) in self.beginning(release) {
             world.pass(at);
             world.happen(&event);
@@ -131,7 +139,7 @@ impl Scenario {
         let at = Duration::from_millis;
         let now = at(0);
         match self {
-            Self::Healthy | Self::Incident => Vec::new(),
+            Self::Healthy | Self::Migration | Self::Incident => Vec::new(),
             Self::Busy => vec![(now, Event::Bypass(2, 12))],
             Self::NodeDown => vec![(now, Event::BrokerDies(2))],
             Self::AppStopped => vec![(now, Event::AppStops(2))],

@@ -56,6 +56,7 @@ pub(super) fn answer(world: &World, at: usize, read: &Read) -> Said {
         Read::Streams { .. } => {
             Reply::says(r#"{"coordinating":[],"absent":[],"listed":[],"streams":[]}"#)
         }
+        Read::NodeRelease { .. } => world.node_release(at),
         Read::Health { .. } => return Said::Nothing,
         Read::Rights { .. } => Reply::says("login 0 root\nend\n"),
         // A simulated cluster is declared, so discovery is never needed.
@@ -75,7 +76,10 @@ pub(super) fn answer(world: &World, at: usize, read: &Read) -> Said {
 type Script = fn(&World, usize, &ScriptCall) -> String;
 
 /// The SSH script sources that the demo supports.
-const SCRIPTS: [(SourceKind, Script); 9] = [
+const SCRIPTS: [(SourceKind, Script); 10] = [
+    (SourceKind::DataSpace, |_, _, _| {
+        "81200 18443212\n".to_owned()
+    }),
     (SourceKind::Firewall, |_, _, _| "end\n".to_owned()),
     (SourceKind::NodeFiles, |world, at, _| disc::files(world, at)),
     (SourceKind::Cookie, |world, at, call| {

@@ -19,6 +19,7 @@ mod queue;
 mod release;
 mod removal;
 mod seats;
+mod upgrade;
 mod vrrp;
 
 pub use broker::{Broker, By, DISK_LIMIT, Data, Life, MEMORY_LIMIT, StartTrouble};
@@ -152,6 +153,10 @@ pub struct World {
     pub(super) limits: BTreeMap<(String, String), u64>,
     /// How often the federation link was restarted.
     pub(super) link_restarts: u64,
+    /// What was installed since the start, by host.
+    pub(super) installed: BTreeMap<usize, String>,
+    /// The feature flags that were enabled since the start.
+    pub(super) enabled_flags: Vec<String>,
 }
 
 impl World {
@@ -190,6 +195,8 @@ impl World {
             clock: CLOCK,
             limits: BTreeMap::new(),
             link_restarts: 0,
+            installed: BTreeMap::new(),
+            enabled_flags: Vec::new(),
         };
         world.policies = look::first_policies(release);
         world.declare(size.queues);

@@ -24,6 +24,7 @@ use super::management::{
 use super::names::NamesOnHost;
 use super::poller;
 use super::script::{Capture, Scripted};
+use super::status::ReleaseOfNode;
 use super::status::{ContentsOfNode, StatusOfNode, StreamsOfNode};
 use super::sudo::Sudo;
 use super::vip::Addresses;
@@ -154,6 +155,7 @@ impl Site<'_> {
             }),
             SourceKind::Contents => Arc::new(ContentsOfNode { reach, node }),
             SourceKind::Streams => Arc::new(StreamsOfNode { reach, node }),
+            SourceKind::NodeRelease => Arc::new(ReleaseOfNode { reach, node }),
             SourceKind::Data => Arc::new(DataOnHost { reach, service }),
             _ => return None,
         })

@@ -279,6 +279,30 @@ fn names(value: Option<&Value>) -> Vec<NodeName> {
         .collect()
 }
 
+/// Asks a node for its release.
+#[derive(Debug)]
+pub(crate) struct ReleaseOfNode {
+    pub(crate) reach: HostAccess,
+    pub(crate) node: NodeName,
+}
+
+impl AskOne for ReleaseOfNode {
+    fn source(&self) -> SourceId {
+        self.reach.source(SourceKind::NodeRelease)
+    }
+
+    async fn ask(&self) -> Result<Payload, SourceFailure> {
+        let read = Read::NodeRelease {
+            node: self.node.clone(),
+        };
+        evaluated(
+            &self.reach.read(SourceKind::NodeRelease, &read).await?,
+            &self.node,
+        )
+        .map(Payload::NodeRelease)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::{contents, parse};

@@ -284,8 +284,24 @@ def policy(random: Random, vhost: Vhost) -> Trial:
     return replace(result, accepts_loss=random.random() < 0.6)
 
 
+def migrate(random: Random, vhost: Vhost) -> Trial:
+    content = shapes(random, random.randint(1, 30), cc="idle")
+    case = random.choice(["plain", "full", "ttl", "shadowed", "held"])
+    settings = {"full": {"max-length": len(content)}, "ttl": {"message-ttl": HOUR}}.get(case, {})
+    if case == "shadowed":
+        vhost.policy("lazy", "^source$", {"queue-mode": "lazy"}, 9)
+        vhost.policy("low", "source", {"max-length": 0})
+    fill_source(random, vhost, "classic", settings, content)
+    bystander(vhost)
+    if case == "held":
+        vhost.consume("source", 1)
+    return Trial(["quorum-migrate", "source", "--clients-ready"], Answer.REFUSED if case == "held" else Answer.SAFE,
+                 done=lambda: vhost.statistics("source")["type"] == "quorum", keeps=("routing key",))
+
+
 WEIGHTS: dict[Callable[[Random, Vhost], Trial], int] = {
     move: 26, replay: 26, replay_of_two_queues: 5, killed: 4, look: 9, purge_or_delete: 8, policy: 22,
+    migrate: 8,
 }
 
 

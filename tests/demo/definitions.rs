@@ -49,7 +49,7 @@ async fn a_restore_sets_the_protecting_policy_before_the_limit() {
             &file,
             json!({ "vhosts": [], "policies": policies }).to_string(),
         )
-        .unwrap()
+        .unwrap();
     };
     let restore = Action::DefinitionsRestore {
         from: file.path().to_str().unwrap().into(),

@@ -21,6 +21,7 @@ mod runs;
 mod scenarios;
 mod shapes;
 mod story;
+mod upgrade;
 mod via_ssh;
 
 use rmqtop::cli::demo::{Demo, DemoArgs};

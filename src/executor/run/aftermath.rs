@@ -5,6 +5,7 @@ use super::command::{AFTERMATH, COUNTED};
 use super::words::{may_still_run, still_runs};
 use super::{Earlier, Run};
 use crate::executor::event::{RunEventKind, StepOutcome};
+use crate::invocation::api::ApiCall;
 use crate::invocation::haproxy::SetServer;
 use crate::invocation::keep::UnitName;
 use crate::invocation::messages::MessageCall;
@@ -54,6 +55,10 @@ fn is_repeatable(change: &Change) -> bool {
                 | ServiceVerb::RestartByForce,
             ..
         } | Change::Haproxy(SetServer { is_down: true, .. })
+            | Change::Api {
+                call: ApiCall::EnableFlag { .. } | ApiCall::LimitConnections { .. },
+                ..
+            }
     )
 }
 
@@ -85,6 +90,9 @@ impl Run<'_> {
         let (command, may_run) = match leftover {
             Some(Leftover::Ended(output)) => {
                 let outcome = CommandOutcome::Ended(output);
+                if matches!(step.change, Some(Change::Release(_))) {
+                    left = super::command::patience(&outcome, left);
+                }
                 (Some(self.command_ended(index, step, &outcome)), None)
             }
             Some(Leftover::Running) => (None, Some(still_runs(step))),

@@ -42,6 +42,20 @@ pub(super) fn end(change: &Change, outcome: &CommandOutcome) -> Option<StepOutco
             | CommandOutcome::TimedOut => Some(StepOutcome::Unknown { reason: unknown }),
         };
     }
+    if let (
+        Change::Release(release),
+        CommandOutcome::Ended(Output {
+            code: Some(code @ 1..),
+            ..
+        }),
+    ) = (change, outcome)
+    {
+        return failed(format!(
+            "it ended with {code}, and {} stays stopped; its output says why. Remove the cause and resume the run. {}",
+            release.node,
+            release.way_back()
+        ));
+    }
     if did_nothing(change, outcome)
         && let CommandOutcome::Ended(output) = outcome
     {
@@ -78,7 +92,7 @@ fn of_messages(call: &MessageCall, outcome: &CommandOutcome) -> Option<StepOutco
         if *code != Some(0) {
             return failed(stderr.clone());
         }
-        if matches!(call, MessageCall::Delete(_)) {
+        if matches!(call, MessageCall::Delete(_) | MessageCall::Migrate(_)) {
             return None;
         }
         let proof = stdout.lines().last().map_or_else(

@@ -8,6 +8,7 @@ use crate::executor::control::Stop;
 use crate::executor::event::{RunEventKind, StepOutcome};
 use crate::invocation::Change;
 use crate::invocation::messages::{AmqpAddress, Destination, MessageCall, MessageMove};
+use crate::invocation::migration::Migration;
 use crate::model::fate::topology::Topology;
 use crate::model::text::Shown;
 use crate::remote::Watch;
@@ -25,7 +26,8 @@ const REFRESH: Duration = Duration::from_secs(2);
 /// The run's side of the watch on the queues that get the messages of a move.
 #[derive(Debug)]
 pub(super) struct Lookout {
-    call: MessageMove,
+    /// `None` in a migration, which keeps the topology that it began with.
+    call: Option<MessageMove>,
     /// Says what must be read.
     question: Question,
     topology: watch::Sender<Arc<Topology>>,
@@ -42,6 +44,35 @@ impl Lookout {
 }
 
 impl Run<'_> {
+    /// Sends a migration, which finds out for itself what an earlier one has left to do.
+    pub(super) async fn migrate(
+        &mut self,
+        index: usize,
+        step: &Step,
+        call: &Migration,
+        change: &Change,
+    ) -> StepOutcome {
+        if let Some(outcome) = self.check(index, step).await {
+            return outcome;
+        }
+        let question = Question::VhostKnown {
+            vhost: call.vhost.clone(),
+        };
+        let Some(seen) = self.look([&question].into_iter(), &BTreeSet::new()).await else {
+            return not_run(LEFT_BEFORE);
+        };
+        let topology = seen.model.topology(&call.vhost, [], (self.setting.clock)());
+        if !topology.is_whole() {
+            return not_run(&seen.model.vhost_gap(&call.vhost));
+        }
+        let lookout = Lookout {
+            call: None,
+            question,
+            topology: watch::Sender::new(Arc::new(topology)),
+        };
+        self.act(index, step, change, Some(&lookout)).await
+    }
+
     /// Moves the messages, or those that an earlier process has left.
     pub(super) async fn move_messages(
         &mut self,
@@ -78,7 +109,7 @@ impl Run<'_> {
         };
         let (call, at) = (MessageCall::Move(rest.clone()), at.clone());
         let lookout = Lookout {
-            call: rest,
+            call: Some(rest),
             question,
             topology,
         };
@@ -116,6 +147,9 @@ impl Run<'_> {
         lookout: &Lookout,
         mut heard: watch::Receiver<String>,
     ) {
+        let Some(call) = &lookout.call else {
+            return self.listen(index, heard).await;
+        };
         let mut due = Instant::now() + REFRESH;
         loop {
             tokio::select! {
@@ -126,8 +160,7 @@ impl Run<'_> {
                 }
                 () = sleep_until(due) => {}
             }
-            let Some((topology, rest)) = self.topology(&lookout.question, &lookout.call).await
-            else {
+            let Some((topology, rest)) = self.topology(&lookout.question, call).await else {
                 return;
             };
             // If the API is silent, the move goes on with the settings that it has, and its own counts.

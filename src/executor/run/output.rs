@@ -10,6 +10,15 @@ use crate::remote::outcome::CommandOutcome;
 const OUTPUT_LINES: usize = 200;
 
 impl Run<'_> {
+    /// The output of a migration is its record of the queues that are done.
+    fn most_lines(&self, step: usize) -> usize {
+        if self.is_migration(step) {
+            usize::MAX
+        } else {
+            OUTPUT_LINES
+        }
+    }
+
     /// Reports the output that was not reported while the command ran.
     pub(super) fn report_output(&mut self, step: usize, outcome: &CommandOutcome) {
         let CommandOutcome::Ended(output) = outcome else {
@@ -17,7 +26,7 @@ impl Run<'_> {
         };
         let mut lines = shown_lines(&output.stdout);
         lines.extend(shown_lines(&output.stderr));
-        let more = lines.len().saturating_sub(OUTPUT_LINES);
+        let more = lines.len().saturating_sub(self.most_lines(step));
         self.report_lines(step, lines);
         if more > 0 {
             let line = Shown::new(&format!("({more} more lines)"));
@@ -33,7 +42,11 @@ impl Run<'_> {
 
     /// Reports those lines of a command that were not reported yet.
     fn report_lines(&mut self, step: usize, lines: Vec<Shown>) {
-        for line in lines.into_iter().take(OUTPUT_LINES).skip(self.printed) {
+        for line in lines
+            .into_iter()
+            .take(self.most_lines(step))
+            .skip(self.printed)
+        {
             self.printed += 1;
             self.emit(RunEventKind::Output { step, line });
         }

@@ -68,6 +68,9 @@ impl Run<'_> {
         if let Some((call, at)) = step.moves() {
             return self.move_messages(index, step, call, at).await;
         }
+        if let Some((call, change)) = step.migrates().zip(step.change.as_ref()) {
+            return Box::pin(self.migrate(index, step, call, change)).await;
+        }
         if let Some(outcome) = self.aftermath(index, step).await {
             return outcome;
         }
@@ -282,7 +285,7 @@ impl Run<'_> {
             () = control.wanted(Stop::Now) => return None,
             outcome = &mut sending => return Some(outcome),
             // A move may take an hour. It ends cleanly once nobody listens to it.
-            () = control.wanted(Stop::AfterStep), if step.moves().is_some() => {}
+            () = control.wanted(Stop::AfterStep), if lookout.is_some() => {}
             () = Box::pin(observing) => return None,
         }
         tokio::select! {

@@ -31,6 +31,10 @@ features! {
     SafeDrain (3, 8, 12)..LATER;
     /// Streams and their coordinator.
     Streams (3, 9, 0)..LATER;
+    /// Quorum queues know TTLs.
+    QuorumTtl (3, 10, 0)..LATER;
+    /// `relaxed_checks_on_redeclaration` exists.
+    RelaxedRedeclaration (3, 11, 16)..LATER;
     /// The first change of the policy keys that each queue type accepts; see `policy::support`.
     TypedPolicyKeys (3, 11, 0)..LATER;
     /// The management API says which members are in maintenance mode.

@@ -155,6 +155,9 @@ impl From<Series> for String {
     }
 }
 
+/// The feature flag that migrates the metadata to Khepri.
+pub(crate) const KHEPRI_FLAG: &str = "khepri_db";
+
 #[cfg(test)]
 mod tests {
     use super::{Series, UPGRADES, way};

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use pulldown_cmark::{Event, Options, Parser};
 
 const HOSTILE: &str =
-    r#"([ -@\[-`{-~a\n\r\t\x00\x1b\u{9b}\u{202e}\u{e0041}é]|&amp;|```|1\. |\x1b\[2J){1,12}"#;
+    r"([ -@\[-`{-~a\n\r\t\x00\x1b\u{9b}\u{202e}\u{e0041}é]|&amp;|```|1\. |\x1b\[2J){1,12}";
 
 /// The text of a document, and how many elements it has.
 fn rendered(document: &str) -> (String, usize) {

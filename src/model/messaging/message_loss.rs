@@ -18,6 +18,7 @@
 //! | a queue that is transient or deletes itself | `transfer` names it |
 
 mod forecast;
+pub(crate) mod migration;
 pub(crate) mod policy;
 pub(crate) mod replay;
 pub(crate) mod requeue;

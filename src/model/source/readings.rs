@@ -26,6 +26,7 @@ use crate::model::links::LinkReport;
 use crate::model::log::Logs;
 use crate::model::name::NodeName;
 use crate::model::name::VhostName;
+use crate::model::node_release::{DataSpace, NodeRelease};
 use crate::model::queue::depths::SweptBy;
 use crate::model::queue::deserted::DesertedQueues;
 use crate::model::queue::looping::LoopingQueues;
@@ -158,4 +159,8 @@ pub struct Readings {
     pub(crate) counters: ByHost<Counters>,
     /// The names of the nodes that really run on a host, over SSH.
     pub(crate) running_nodes: ByHost<Vec<NodeName>>,
+    /// What a node says about its release.
+    pub(crate) node_releases: ByHost<NodeRelease>,
+    /// The room for a copy of a node's data.
+    pub(crate) data_spaces: ByHost<DataSpace>,
 }

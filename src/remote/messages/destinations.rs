@@ -2,6 +2,7 @@
 //! get it. `model::fate` decides; this file asks the queues themselves how much they hold.
 
 use super::looking::history;
+use super::parking::{Leg, park, unpark};
 use super::properties::{copied, hidden, original_ttl, reborn, size, unspent};
 use super::short_strings::{StandIns, readable};
 use super::{count, may_be_mute};
@@ -74,6 +75,8 @@ pub(super) struct Destinations<'a> {
     last_route: Option<(Death, Result<Route, Undeliverable>)>,
     /// The channel for counting. The broker closes it if a queue may not be counted.
     counter: Option<Channel>,
+    /// Set in a migration.
+    pub(super) leg: Option<Leg<'a>>,
 }
 
 impl<'a> Destinations<'a> {
@@ -93,12 +96,48 @@ impl<'a> Destinations<'a> {
             topology,
             receivers: BTreeMap::new(),
             last_route: None,
+            leg: None,
             counter: None,
         }
     }
 
     pub(super) fn topology(&self) -> &Topology {
         &self.topology
+    }
+
+    fn on_leg(&self, direct: Parcel, delivery: &Delivery, history: &Message) -> Parcel {
+        let open = match self.leg {
+            None => return direct,
+            Some(Leg::Out) => {
+                return Parcel {
+                    properties: park(delivery, &direct.properties, self.stand_ins),
+                    ..direct
+                };
+            }
+            Some(Leg::Back(open)) => open,
+        };
+        let (exchange, key, properties) = unpark(delivery, direct.properties, self.stand_ins);
+        let address = (open.get(&exchange).map(String::as_str), readable(&key));
+        match self
+            .topology
+            .route_alone(&direct.own, address, &history.headers)
+        {
+            Route::Direct => Parcel {
+                properties,
+                ..direct
+            },
+            Route::Hidden => Parcel {
+                key,
+                properties: hidden(properties, &direct.own),
+                ..direct
+            },
+            Route::Original(_) => Parcel {
+                exchange,
+                key,
+                properties,
+                ..direct
+            },
+        }
     }
 
     /// Takes up the latest settings and routes; every count is then out of date.
@@ -181,7 +220,9 @@ impl<'a> Destinations<'a> {
         };
         let properties = unspent(&delivery.properties, Some(self.user));
         let audience = match self.to {
-            Destination::Queue(to) => return Ok(direct(to.clone(), properties)),
+            Destination::Queue(to) => {
+                return Ok(self.on_leg(direct(to.clone(), properties), delivery, history));
+            }
             Destination::Exchange => Audience::Bound,
             Destination::OwnQueue => Audience::Own,
         };

@@ -24,7 +24,7 @@ pub(super) fn unspent(properties: &BasicProperties, user: Option<&str>) -> Basic
     let mut kept = without(properties, |name| SPENT.contains(&name));
     let named = kept.user_id().as_ref().map(ShortString::as_str);
     if named.is_some() && named != user {
-        kept = nameless(&kept);
+        kept = all_but(&kept, "user_id");
     }
     kept
 }
@@ -106,7 +106,10 @@ pub(super) fn size(delivery: &Delivery, properties: &BasicProperties) -> Size {
     }
 }
 
-fn without(properties: &BasicProperties, unwanted: impl Fn(&str) -> bool) -> BasicProperties {
+pub(super) fn without(
+    properties: &BasicProperties,
+    unwanted: impl Fn(&str) -> bool,
+) -> BasicProperties {
     let Some(headers) = properties.headers() else {
         return properties.clone();
     };
@@ -119,12 +122,12 @@ fn without(properties: &BasicProperties, unwanted: impl Fn(&str) -> bool) -> Bas
     properties.clone().with_headers(kept)
 }
 
-/// Copies the properties without the user name, because a property cannot be unset.
-fn nameless(from: &BasicProperties) -> BasicProperties {
+/// The library cannot unset a property, so all the others are copied.
+pub(super) fn all_but(from: &BasicProperties, unwanted: &str) -> BasicProperties {
     let mut to = BasicProperties::default();
     macro_rules! keep {
         ($($field:ident => $with:ident),*) => {
-            $(if let Some(value) = from.$field().clone() { to = to.$with(value); })*
+            $(if let Some(value) = from.$field().clone().filter(|_| stringify!($field) != unwanted) { to = to.$with(value); })*
         };
     }
     keep!(
@@ -132,7 +135,7 @@ fn nameless(from: &BasicProperties) -> BasicProperties {
         headers => with_headers, delivery_mode => with_delivery_mode, priority => with_priority,
         correlation_id => with_correlation_id, reply_to => with_reply_to,
         expiration => with_expiration, message_id => with_message_id, timestamp => with_timestamp,
-        kind => with_type, app_id => with_app_id, cluster_id => with_cluster_id
+        kind => with_type, app_id => with_app_id, user_id => with_user_id, cluster_id => with_cluster_id
     );
     to
 }

@@ -5,4 +5,3 @@ pub(super) mod recover_partition;
 pub(super) mod rename_cluster;
 pub(super) mod rolling_restart;
 pub(super) mod stop_start_cluster;
-pub(super) mod upgrade_advice;

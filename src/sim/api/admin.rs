@@ -22,6 +22,7 @@ pub(super) fn answer(world: &mut World, method: &str, path: &[&str], body: &str)
                 "node": world.host(0)?.node, "timestamp": world.clock_at(Duration::from_secs(world.link_restarts)),
             }])));
         }
+        ("PUT", ["feature-flags", name, "enable"]) => world.enabled_flags.push((*name).to_owned()),
         ("DELETE", ["federation-links", .., "restart"]) => world.link_restarts += 1,
         ("PUT" | "DELETE", [list, name, "max-connections"]) => {
             let key = (list.strip_suffix("-limits")?.to_owned(), (*name).to_owned());

@@ -46,7 +46,7 @@ pub(super) fn inside(world: &World, at: usize, name: &str) -> Option<Value> {
 /// What the broker on host `at` reports about itself and its cluster.
 pub(super) fn overview(world: &World, at: usize, stats: Stats) -> Value {
     let release = world.release();
-    let version = release.version();
+    let version = world.version_on(at);
     let node = world.host(at).map(|host| host.node.to_string());
     let own = world.connections(at);
     let seen = world.seen_by(at);
@@ -241,12 +241,15 @@ fn figures(world: &World, at: usize, broker: &Broker) -> Value {
         "uptime": u64::try_from(up.as_millis()).unwrap_or(u64::MAX),
         "run_queue": unrest % 3, "processors": 2, "net_ticktime": 60, "rates_mode": "basic",
         "applications": [
-            { "name": "rabbit", "description": "RabbitMQ", "version": release.version() },
-            { "name": "rabbitmq_management", "description": "RabbitMQ Management Console", "version": release.version() },
+            { "name": "rabbit", "description": "RabbitMQ", "version": world.version_on(at) },
+            { "name": "rabbitmq_management", "description": "RabbitMQ Management Console", "version": world.version_on(at) },
         ],
     });
     if release == Release::R43 {
-        merge(&mut row, json!({ "rabbitmq_version": release.version() }));
+        merge(
+            &mut row,
+            json!({ "rabbitmq_version": world.version_on(at) }),
+        );
     } else {
         merge(&mut row, json!({ "sockets_used": clients }));
     }
@@ -268,8 +271,14 @@ pub(super) fn policies(world: &World) -> Value {
 }
 
 /// The feature flags that differ between releases.
-pub(super) fn flags(release: Release) -> Value {
+pub(super) fn flags(world: &World) -> Value {
+    let release = world.release();
     let flag = |name: &str, state: &str, stability: &str| {
+        let state = if world.enabled_flags.iter().any(|it| it == name) {
+            "enabled"
+        } else {
+            state
+        };
         let mut flag = json!({
             "name": name, "desc": "", "doc_url": "", "state": state, "stability": stability,
             "provided_by": "rabbit"

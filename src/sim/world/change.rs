@@ -89,6 +89,7 @@ impl World {
             }
             Change::Service { name, verb } => self.service(on, name, *verb),
             Change::Reboot => self.reboot(on),
+            Change::Release(change) => self.change_release(on, change),
             Change::Api { call, .. } => self.call(call),
             Change::Messages { call, .. } => self.handle(call),
             Change::Haproxy(set) => self.set_server(on, set),
@@ -396,7 +397,8 @@ impl World {
             | ApiCall::RestartShovel { .. }
             | ApiCall::RestartLink { .. }
             | ApiCall::LimitConnections { .. }
-            | ApiCall::Import { .. } => {}
+            | ApiCall::Import { .. }
+            | ApiCall::EnableFlag { .. } => {}
             ApiCall::DeleteQueue { queue, only, .. } => {
                 removed = self.delete_queue(queue.0.raw(), only);
             }

@@ -53,7 +53,8 @@ impl World {
             CtlVerb::SetMemoryWatermark { .. } | CtlVerb::SetDiskFreeLimit { .. } => {
                 self.limit(at, verb)
             }
-            CtlVerb::QuorumByDefault
+            CtlVerb::QuietVhost { .. }
+            | CtlVerb::QuorumByDefault
             | CtlVerb::GrowStreams { .. }
             | CtlVerb::ShrinkStreams { .. } => self.takes(Reply::done()),
             CtlVerb::Reset => self.reset(at),

@@ -14,6 +14,7 @@ impl World {
         match call {
             MessageCall::Move(call) => self.move_messages(call),
             // The figures that the step has just checked do not lag here.
+            MessageCall::Migrate(call) => self.migrate(call),
             MessageCall::Delete(call) => {
                 Progress::Ended(match self.delete_queue(call.queue.0.raw(), &[]) {
                     Ok(()) => Reply::done(),

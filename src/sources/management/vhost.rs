@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 
 const COUNTS: &str = "vhost,name,type,state,policy,messages,messages_ready,messages_unacknowledged";
 const DETAILS: &str = "arguments,auto_delete,durable,exclusive,operator_policy,\
-    effective_policy_definition,consumers,message_bytes";
+    effective_policy_definition,consumers,message_bytes,message_stats.publish_details";
 
 /// One virtual host.
 #[derive(Debug)]
@@ -79,6 +79,7 @@ fn update(queues: &mut [(QueueName, QueueReport)], counts: &BTreeMap<QueueName, 
         report.figures = QueueFigures {
             bytes: Contents(report.figures).all().part(messages).bytes,
             consumers: report.figures.consumers,
+            published: report.figures.published,
             ..counted.figures
         };
     }

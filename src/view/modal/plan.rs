@@ -59,7 +59,7 @@ pub fn preflight(scene: &Scene<'_>, checks: &[Preflight], columns: usize) -> Lin
         let mark = words::verdict(check.verdict);
         let quiet = matches!(check.verdict, Verdict::Passed | Verdict::NotApplicable);
         let role = if quiet { Role::Dim } else { Role::Text };
-        let id = format!(" {:<4}", check.id);
+        let id = format!(" {:<3} ", check.id);
         let verdict = format!("  {}", mark.words);
         let room = columns.saturating_sub(8 + verdict.len());
         let mut wrapped = text::wrap(&check.title, room.max(20)).into_iter();

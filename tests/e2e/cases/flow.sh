@@ -39,9 +39,7 @@ case_trends_are_seen_by_a_single_check() {
     eventually 60 "the old message" finds T1 'first message of backlog'
     expect "the missing consumer" finds T1 'backlog has 0 consumers'
     expect "the silent exchange" finds T1 'amq.fanout got 0'
-    # The trend itself takes this long.
-    sleep 240
-    eventually 60 "the churn" finds D24 'keep reconnecting'
+    eventually 360 "the churn" finds D24 'keep reconnecting'
     eventually 180 "the backlog" finds Q12 'backlog keeps growing'
 }
 

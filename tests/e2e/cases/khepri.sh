@@ -3,7 +3,7 @@
 # tested here: it is enabled in the running cluster, as an operator would do it.
 
 enable_khepri() {
-    inside rabbit-node1 rabbitmqctl -q enable_feature_flag --experimental khepri_db
+    carry_out feature-enable khepri_db
     eventually 30 "the cluster runs on Khepri" status_shows '.broker.metadata_store == "khepri"'
 }
 

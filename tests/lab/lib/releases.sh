@@ -46,3 +46,15 @@ install_from_conda() { # host release
     sed -i "s|^SYS_PREFIX=.*|SYS_PREFIX=\nexport PATH=$prefix/lib/erlang/bin:\$PATH|" "$lib/$home/sbin/rabbitmq-defaults"
     for file in "$lib/$home"/sbin/*; do ln -sfn "../$home/sbin/${file##*/}" "$lib/bin/"; done
 }
+
+# Gives every host the command /root/install-RELEASE.
+offer_release() { # release
+    local host file
+    prepare_conda "$1"
+    for host in "${LAB_HOSTS[@]}"; do
+        file=$(host_root "$host")/root/install-$1
+        printf '%s\n' '#!/bin/bash -e' "$(declare -p CONDA_OF LAB_CACHE && declare -f conda_prefix install_from_conda)" \
+            'host_root() { :; }' "install_from_conda here $1" 'systemctl daemon-reload' > "$file"
+        chmod +x "$file"
+    done
+}

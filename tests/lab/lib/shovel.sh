@@ -10,9 +10,9 @@ is_counted() { # queue messages
     [[ $(api rabbit-node1 "queues/%2F/$1" | jq .messages_ready) == "$2" ]]
 }
 
-fill_source() { # type messages
+fill_source() { # type messages [type-of-target]
     declare_queue source "$1"
-    declare_queue target "$1"
+    declare_queue target "${3:-$1}"
     numbered fill source "$2"
     eventually 60 "the statistics show the source" is_counted source "$2"
     eventually 60 "the statistics show the target" is_counted target 0

@@ -27,7 +27,8 @@ pub(super) fn take_effect(cluster: &mut Cluster, call: &ApiCall) {
         | ApiCall::RestartShovel { .. }
         | ApiCall::RestartLink { .. }
         | ApiCall::LimitConnections { .. }
-        | ApiCall::Import { .. } => {}
+        | ApiCall::Import { .. }
+        | ApiCall::EnableFlag { .. } => {}
         ApiCall::SyncQueue { queue, .. } => {
             let name = queue.0.raw();
             cluster.lagging.retain(|lagging| lagging != name);

@@ -40,7 +40,9 @@ pub(super) fn take_effect(cluster: &mut Cluster, at: usize, verb: &CtlVerb) {
         CtlVerb::GrowStreams { .. } | CtlVerb::ShrinkStreams { .. } => {
             panic!("streams are tested on real clusters")
         }
-        CtlVerb::QuorumByDefault => panic!("no test of this cluster declares queues"),
+        CtlVerb::QuietVhost { .. } | CtlVerb::QuorumByDefault => {
+            panic!("no test of this cluster declares queues")
+        }
         CtlVerb::SetDiskFreeLimit { .. } => panic!("no disk of this cluster is full"),
         CtlVerb::SetClusterName { name } => name.as_str().clone_into(&mut cluster.name),
     }

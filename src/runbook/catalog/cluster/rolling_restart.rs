@@ -79,22 +79,32 @@ pub(in crate::runbook) fn plan(
         RestartManner::Service => Vec::new(),
         RestartManner::Reboot => reboot::machines(&mut checks, &targets)?,
     };
+    let steps = one_by_one(&targets, &machines, |target| vec![target.start_node()]);
+    checks.plan(first, blast_radius(&targets, &machines), steps)
+}
+
+/// The steps for all members. `start` brings back one whose service was stopped.
+pub(in crate::runbook) fn one_by_one(
+    targets: &[Target<'_>],
+    machines: &[Machine<'_>],
+    mut start: impl FnMut(Target<'_>) -> Vec<Step>,
+) -> Vec<Step> {
+    let Some(first @ Target { model, now, .. }) = targets.first().copied() else {
+        return Vec::new();
+    };
     let by_hand = synchronised_by_hand(model, now).filter(|_| targets.len() > 1);
     let by_hand = by_hand.unwrap_or_default();
     let steps = targets.iter().enumerate();
-    let steps = steps.flat_map(|(at, target)| member(*target, &by_hand, machines.get(at)));
-    let synchronised = mirror::sync_steps(first, "sync-first", &behind(&targets));
+    let steps =
+        steps.flat_map(|(at, target)| member(*target, &by_hand, machines.get(at), start(*target)));
+    let synchronised = mirror::sync_steps(first, "sync-first", &behind(targets));
     let spread = model.all_queues(now).is_ok();
     let spread = spread.then(|| replicas::rebalance_step(first).going_on());
-    checks.plan(
-        first,
-        blast_radius(&targets, &machines),
-        synchronised
-            .into_iter()
-            .chain(steps)
-            .chain(spread)
-            .collect(),
-    )
+    synchronised
+        .into_iter()
+        .chain(steps)
+        .chain(spread)
+        .collect()
 }
 
 /// The mirrored queues of these members that are not in sync now. Nothing else would synchronise them, and
@@ -131,7 +141,7 @@ pub(in crate::runbook) fn order(model: &Model, only: &[NodeName], now: Moment) -
     nodes
 }
 
-fn check(
+pub(in crate::runbook) fn check(
     checks: &mut Checks<'_>,
     first: Target<'_>,
     targets: &[Target<'_>],
@@ -177,7 +187,10 @@ fn check(
 }
 
 /// `machines` are the hosts that reboot.
-fn blast_radius(targets: &[Target<'_>], machines: &[Machine<'_>]) -> Vec<String> {
+pub(in crate::runbook) fn blast_radius(
+    targets: &[Target<'_>],
+    machines: &[Machine<'_>],
+) -> Vec<String> {
     let (things, restarts, names): (_, _, Vec<&str>) = if machines.is_empty() {
         let names = targets.iter().map(|target| target.node.as_str());
         ("member", "restarted", names.collect())
@@ -206,7 +219,12 @@ fn blast_radius(targets: &[Target<'_>], machines: &[Machine<'_>]) -> Vec<String>
 
 /// The steps that restart one member and then synchronise the mirrors of these queues. If `machine`
 /// is given, it is rebooted instead.
-fn member(target: Target<'_>, by_hand: &[&QueueRow], machine: Option<&Machine<'_>>) -> Vec<Step> {
+fn member(
+    target: Target<'_>,
+    by_hand: &[&QueueRow],
+    machine: Option<&Machine<'_>>,
+    start: Vec<Step>,
+) -> Vec<Step> {
     let (node, orders) = (target.node, rotation::drains(target));
     let mut drain = if target.lacks_safe_drain() {
         target.stop_app()
@@ -222,7 +240,8 @@ fn member(target: Target<'_>, by_hand: &[&QueueRow], machine: Option<&Machine<'_
         steps.extend(machine.rebooted(drains, drained));
     } else {
         steps.extend(rotation::drained(target, &orders, drain));
-        steps.extend([target.stop_node().only_if(drained), target.start_node()]);
+        steps.push(target.stop_node().only_if(drained));
+        steps.extend(start);
     }
     steps.push(caught_up(target));
     steps.extend(mirror::sync_steps(target, "sync", by_hand));

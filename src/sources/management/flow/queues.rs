@@ -96,7 +96,11 @@ pub(super) async fn of_many(
     }
     report.queues.sort_by_key(QueueFlow::subject);
     report.queues.dedup_by_key(|it| it.subject());
-    report.omitted.push("with this many queues, a full or growing one is found only if a threshold names it, or the total grows".into());
+    report.omitted.push(
+        "with this many queues, a full or growing one is found only if a \
+                 threshold names it, or the total grows"
+            .into(),
+    );
     Ok(())
 }
 

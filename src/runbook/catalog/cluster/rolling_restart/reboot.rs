@@ -16,7 +16,7 @@ const BOOTED: Duration = Duration::from_secs(900);
 const BACK: Duration = Duration::from_secs(360);
 
 /// The host of a member, which reboots.
-pub(super) struct Machine<'a> {
+pub(in crate::runbook) struct Machine<'a> {
     target: Target<'a>,
     /// The host's boot id at planning time.
     boot: Shown,

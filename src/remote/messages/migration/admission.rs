@@ -1,0 +1,177 @@
+//! Keeps clients out of a virtual host, with a connection limit of 0. That keeps rmqtop out too, so it
+//! connects first. A resumed run has to lift the limit for a moment; meanwhile the users' permissions match
+//! nothing, so that a client that slips in cannot publish ahead of older messages.
+
+use super::super::CONNECT;
+use super::{Ended, Migrator};
+use crate::invocation::{Change, CtlVerb};
+use crate::model::name::QueueName;
+use crate::model::words::some;
+use crate::remote::outcome::CommandOutcome;
+use lapin::Connection;
+use reqwest::Method;
+use serde::Deserialize;
+use serde_json::json;
+use std::collections::BTreeSet;
+use std::time::Duration;
+use tokio::time::timeout;
+
+/// Wraps a permission's pattern so that it matches nothing, and can be restored from the broker alone.
+const MUTED: &str = "(?!)(?:";
+const QUIET_WITHIN: Duration = Duration::from_secs(120);
+
+#[derive(Deserialize)]
+struct Permission {
+    user: String,
+    configure: String,
+    write: String,
+    read: String,
+}
+
+fn pattern(present: &str, is_muted: bool) -> String {
+    let own = present
+        .strip_prefix(MUTED)
+        .and_then(|it| it.strip_suffix(')'))
+        .unwrap_or(present);
+    if is_muted {
+        format!("{MUTED}{own})")
+    } else {
+        own.to_owned()
+    }
+}
+
+impl Migrator<'_> {
+    pub(super) async fn limit(&self, limit: Option<u64>) -> Result<(), Ended> {
+        let method = if limit.is_some() {
+            Method::PUT
+        } else {
+            Method::DELETE
+        };
+        self.api
+            .send(
+                method,
+                &["vhost-limits", self.vhost(), "max-connections"],
+                limit.map(|it| json!({ "value": it })),
+            )
+            .await?;
+        Ok(())
+    }
+
+    pub(super) async fn mute(&self, is_muted: bool) -> Result<(), Ended> {
+        let all: Option<Vec<Permission>> = self
+            .api
+            .get(&["vhosts", self.vhost(), "permissions"])
+            .await?;
+        for it in all.into_iter().flatten() {
+            let [configure, write, read] =
+                [&it.configure, &it.write, &it.read].map(|it| pattern(it, is_muted));
+            if write != it.write {
+                let body = json!({ "configure": configure, "write": write, "read": read });
+                self.api
+                    .send(
+                        Method::PUT,
+                        &["permissions", self.vhost(), &it.user],
+                        Some(body),
+                    )
+                    .await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn connect(&self) -> Result<Connection, Ended> {
+        let connecting =
+            self.courier
+                .connect((&self.call.vhost, &self.name), self.at, &self.stand_ins);
+        timeout(CONNECT, connecting)
+            .await
+            .map_err(|_elapsed| Ended::Refused("no AMQP connection in time".to_owned()))?
+            .map_err(|(_, words)| Ended::Refused(words))
+    }
+
+    pub(super) async fn enter(&self) -> Result<Connection, Ended> {
+        match self.connect().await {
+            Err(Ended::Refused(words))
+                if self.call.pause.is_some() && words.contains("connection limit") =>
+            {
+                self.mute(true).await?;
+                self.limit(None).await?;
+                let connection = self.connect().await;
+                self.limit(Some(0)).await?;
+                connection
+            }
+            connection => connection,
+        }
+    }
+
+    /// Pauses the clients if asked to, and makes sure that none uses the queues: a delete would take
+    /// unacknowledged messages with it, and AMQP does not count those.
+    pub(super) async fn quiet(&self) -> Result<(), Ended> {
+        let closes = self.call.pause.is_some();
+        if closes {
+            self.limit(Some(0)).await?;
+            self.say(&format!(
+                "clients are kept out of vhost {}",
+                self.call.vhost
+            ));
+        }
+        let verb = CtlVerb::QuietVhost {
+            vhost: self.call.vhost.clone(),
+            spared: self.name.clone(),
+            closes,
+        };
+        let change = Change::Ctl {
+            node: self.call.node.clone(),
+            verb,
+            limit: QUIET_WITHIN,
+        };
+        let mut busy = self.busy(&change).await?;
+        if !busy.is_empty() {
+            busy = self.busy(&change).await?;
+        }
+        if busy.is_empty() {
+            self.mute(false).await
+        } else {
+            Err(Ended::Refused(format!("in use: {}", some(busy))))
+        }
+    }
+
+    async fn busy(&self, change: &Change) -> Result<Vec<&QueueName>, Ended> {
+        let unknown = |why: &str| {
+            Ended::Refused(format!(
+                "{} did not say which queues are in use: {why}",
+                self.call.node
+            ))
+        };
+        let CommandOutcome::Ended(output) =
+            self.host.change(self.permit, change, QUIET_WITHIN).await
+        else {
+            return Err(unknown("no answer over SSH"));
+        };
+        let listed = output
+            .stdout
+            .lines()
+            .find_map(|line| serde_json::from_str::<BTreeSet<Vec<u8>>>(line).ok());
+        let listed = listed.ok_or_else(|| unknown(output.stderr.trim()))?;
+        Ok(self
+            .call
+            .queues
+            .iter()
+            .map(|it| &it.name)
+            .filter(|it| listed.contains(it.0.raw().as_bytes()))
+            .collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::pattern;
+
+    #[test]
+    fn a_muted_permission_comes_back_as_it_was() {
+        for own in ["", ".*", "^(a|b)$", "a|(?!)(?:b)"] {
+            assert_ne!(pattern(own, true), own);
+            assert_eq!(pattern(&pattern(&pattern(own, true), true), false), own);
+        }
+    }
+}

@@ -1,0 +1,9 @@
+//! The runbooks that lead to quorum queues and to newer releases.
+
+pub(super) mod feature_enable;
+mod migration_policies;
+mod obstacles;
+pub(super) mod quorum_advice;
+pub(super) mod quorum_migrate;
+pub(super) mod rolling_upgrade;
+pub(super) mod upgrade_advice;

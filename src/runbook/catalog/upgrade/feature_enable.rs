@@ -1,0 +1,100 @@
+//! `feature-enable`: enables feature flags, each by its name.
+
+use super::super::queue::policy::asks;
+use super::super::vhost::administering;
+use super::obstacles::disabled_flags;
+use crate::invocation::api::ApiCall;
+use crate::model::policy::given_name;
+use crate::model::resource::{Resource, stable_flags};
+use crate::model::series::KHEPRI_FLAG;
+use crate::runbook::judge::upgrade::{flag_enabled, flags};
+use crate::runbook::prelude::*;
+
+pub(in crate::runbook) static ENABLE: RunbookSpec = RunbookSpec {
+    name: "feature-enable",
+    known_as: &["enable_feature_flag"],
+    group: Group::Upgrades,
+    words: "enable feature flags; none can be disabled again",
+    details: "khepri_db is enabled only if it is named.",
+    args: &[Arg {
+        key: "flags",
+        place: Place::Words,
+        takes: Takes::Text(|text| fault(given_name(text, "a flag"))),
+        value: "FLAG",
+        help: "by default, every stable flag but khepri_db",
+        ..OPTION
+    }],
+    tier: |action| {
+        if action.enables_khepri() {
+            Tier::Destroy
+        } else {
+            Tier::Disrupt
+        }
+    },
+    forbids: no_member_runs,
+    asks: &[Ask::Of(SourceKind::User), Ask::Maintenance],
+    looks_into: |_| vec![Subject::Resources(Resource::Flags)],
+    ..USUAL
+};
+
+const DEADLINE: Duration = Duration::from_secs(900);
+
+pub(in crate::runbook) fn plan(target: Target<'_>, named: &[Shown]) -> Result<Plan, Refusal> {
+    let Target {
+        model, now, action, ..
+    } = target;
+    let mut checks = administering(target, [])?;
+    checks.make_all([&WHOLE, &ALARMS, &ONE_RELEASE], target);
+    let page = flags(model).map_err(|why| checks.refused(why))?;
+    let mut chosen: Vec<Shown> = if named.is_empty() {
+        disabled_flags(page).into_iter().map(Shown::new).collect()
+    } else {
+        named.to_vec()
+    };
+    chosen.sort_by_key(|it| (it.raw() == KHEPRI_FLAG, it.clone()));
+    chosen.dedup();
+    let mut effects = vec![if chosen.is_empty() {
+        "nothing: no stable flag is disabled, khepri_db aside".to_owned()
+    } else {
+        format!(
+            "enabled for good, so that no node without them can join or return: {}",
+            and(&chosen)
+        )
+    }];
+    for flag in &chosen {
+        match flag_enabled(model, flag) {
+            Err(why) => {
+                return checks.refuse(why, "name flags that `rmqtop list flags` shows, or none");
+            }
+            Ok(state) if !state.holds() && !stable_flags(page).1.contains(&flag.raw()) => {
+                effects.push(format!("{flag} is experimental in this release"));
+            }
+            Ok(_) => {}
+        }
+    }
+    if action.enables_khepri() {
+        if model.capability(now).has_mirroring() != Some(false) {
+            return checks.refuse(
+                "a cluster that enables Khepri on 3.13 can never be upgraded",
+                "upgrade to 4.2 first",
+            );
+        }
+        effects.push("the metadata moves to Khepri, with no way back; from then on the cluster works only while a majority of \
+             its members runs".to_owned());
+    }
+    let steps = chosen.iter().map(|flag| {
+        asks(
+            target,
+            &format!("enable {flag}"),
+            format!("enable {flag}"),
+            DEADLINE,
+            ApiCall::EnableFlag { flag: flag.clone() },
+        )
+        .proved_by([Question::flag_enabled(flag)])
+    });
+    Ok(checks
+        .plan(target, effects, steps.collect())?
+        .copying(Vec::from_iter(
+            action.enables_khepri().then(|| target.node.clone()),
+        )))
+}

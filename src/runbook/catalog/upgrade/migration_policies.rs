@@ -1,0 +1,164 @@
+//! The policies that a migration sets. A policy with a single key for classic queues does not apply to a
+//! quorum queue at all, so its other keys go into a new one, which names exactly the migrated queues.
+
+use super::super::queue::policy::asks;
+use crate::invocation::api::ApiCall;
+use crate::model::definitions::digest;
+use crate::model::fate::migration::HOLDING;
+use crate::model::policy::effect::Policies;
+use crate::model::policy::{ApplyTo, Definition, PolicyName, PolicyRule, Support};
+use crate::model::queue::settings::Keys;
+use crate::model::quorum_advice::Candidate;
+use crate::model::releases::Feature;
+use crate::runbook::prelude::*;
+use std::collections::BTreeMap;
+
+const DEADLINE: Duration = Duration::from_secs(30);
+/// The broker limits the size of a compiled pattern.
+const NAMES_IN_A_PATTERN: usize = 100;
+
+#[derive(Default)]
+pub(super) struct PolicySteps {
+    pub(super) before: Vec<Step>,
+    pub(super) after: Vec<Step>,
+    pub(super) effects: Vec<String>,
+}
+
+pub(super) fn steps(
+    target: Target<'_>,
+    vhost: &VhostName,
+    chosen: &[Candidate<'_>],
+) -> PolicySteps {
+    let Target { model, now, .. } = target;
+    let present = Policies::of(
+        model.policies.last().map_or(&[], Vec::as_slice),
+        vhost,
+        Support::of(model, now),
+    );
+    let is_typed = is_typed(target);
+
+    let rule = |name: &str, pattern: &str, keys: &Keys| {
+        topmost(target, (vhost, &present), (name, pattern), keys)
+    };
+
+    let (mut steps, groups) = (PolicySteps::default(), groups(chosen));
+
+    for ((origin, definition), queues) in &groups {
+        for queues in queues.chunks(NAMES_IN_A_PATTERN) {
+            let pattern = format!(
+                "^({})$",
+                queues
+                    .iter()
+                    .map(|it| regex::escape(it.0.raw()))
+                    .collect::<Vec<_>>()
+                    .join("|")
+            );
+            let rule = rule(
+                &format!("{origin}-quorum-{:.6}", digest(&pattern)),
+                &pattern,
+                &definition.keys(),
+            );
+            steps.effects.push(format!(
+                "the new policy {} gives {} to {}",
+                rule.name,
+                Shown::new(rule.definition.as_str()),
+                some(queues)
+            ));
+            steps.before.push(set(target, &rule));
+        }
+    }
+    if !is_typed && !groups.is_empty() {
+        steps.effects.push(
+            "before 3.12 such a policy also applies to the classic queue, \
+                 which has no mirror until its turn"
+                .to_owned(),
+        );
+    }
+    if chosen.iter().any(|it| {
+        present.candidates(&it.queue.quorum_row(it.conversion.migration.holding())) != [None]
+    }) {
+        let shield = rule(
+            "rmqtop-holding",
+            &format!("^{}", regex::escape(HOLDING)),
+            &Keys::new(),
+        );
+
+        steps.before.push(set(target, &shield));
+        steps.after.push(clear(target, &shield));
+    }
+    steps
+}
+
+fn is_typed(Target { model, now, .. }: Target<'_>) -> bool {
+    model
+        .series(now)
+        .is_some_and(|it| Feature::TypedPolicies.is_in(it))
+}
+
+/// A policy that takes precedence over the present ones.
+fn topmost(
+    target: Target<'_>,
+    (vhost, present): (&VhostName, &Policies),
+    (name, pattern): (&str, &str),
+    keys: &Keys,
+) -> PolicyRule {
+    let priority = present
+        .ready
+        .iter()
+        .map(|it| it.rule.priority)
+        .max()
+        .unwrap_or(0)
+        .saturating_add(1);
+    // A policy cannot be empty; this key repeats the default.
+    let neutral = Keys::from([("dead-letter-strategy".to_owned(), "at-most-once".into())]);
+    PolicyRule {
+        vhost: vhost.clone(),
+        name: PolicyName(Shown::new(name)),
+        pattern: Shown::new(pattern),
+        priority,
+        apply_to: if is_typed(target) {
+            ApplyTo::QuorumQueues
+        } else {
+            ApplyTo::Queues
+        },
+        definition: Definition::of(if keys.is_empty() { &neutral } else { keys }),
+    }
+}
+
+/// The queues that need a new policy, by their present one and the new definition.
+fn groups<'a>(chosen: &[Candidate<'a>]) -> BTreeMap<(&'a str, Definition), Vec<&'a QueueName>> {
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for it in chosen {
+        if let Some(keys) = &it.conversion.policy {
+            groups
+                .entry((
+                    it.queue.row.policy.as_ref().map_or("migrated", Shown::raw),
+                    Definition::of(keys),
+                ))
+                .or_default()
+                .push(it.queue.name());
+        }
+    }
+    groups
+}
+
+fn set(target: Target<'_>, rule: &PolicyRule) -> Step {
+    let (id, title) = (
+        format!("policy {}", rule.name),
+        format!("set the policy {}", rule.name),
+    );
+    let call = ApiCall::SetPolicy { rule: rule.clone() };
+    asks(target, &id, title, DEADLINE, call).proved_by([Question::policy_is(rule)])
+}
+
+fn clear(target: Target<'_>, PolicyRule { vhost, name, .. }: &PolicyRule) -> Step {
+    let (title, call) = (
+        format!("remove the policy {name}"),
+        ApiCall::ClearPolicy {
+            vhost: vhost.clone(),
+            name: name.clone(),
+        },
+    );
+    asks(target, "clear-policy", title, DEADLINE, call)
+        .proved_by([Question::no_policy(vhost, name)])
+}

@@ -1,0 +1,239 @@
+//! What in this cluster would keep a newer release from booting, lose messages, or lock clients out.
+
+use super::upgrade_advice::series_of;
+use crate::model::broker::Version;
+use crate::model::fate::topology::Queue;
+use crate::model::policy::PolicyRule;
+use crate::model::policy::keys::KEYS;
+use crate::model::resource::{ResourcePage, stable_flags};
+use crate::model::series::{KHEPRI_FLAG, Series};
+use crate::runbook::judge::upgrade;
+use crate::runbook::prelude::*;
+
+/// The default of `max_message_size` before 4.0, and from then on.
+const MESSAGE_SIZE: (u64, u64) = (128 << 20, 16 << 20);
+
+pub(super) fn disabled_flags(page: &ResourcePage) -> Vec<&str> {
+    stable_flags(page)
+        .1
+        .into_iter()
+        .filter(|it| *it != KHEPRI_FLAG)
+        .collect()
+}
+
+pub(super) fn flags(target: Target<'_>) -> Answer {
+    if upgrade::one_series(target).verdict == Verdict::Failed {
+        return moot("a member has booted with the newer release already");
+    }
+    upgrade::flags(target.model).map_or_else(unknown, |page| match disabled_flags(page) {
+        off if off.is_empty() => yes(format!(
+            "{} are enabled",
+            count(stable_flags(page).0.len(), "stable feature flag")
+        )),
+        off => no(format!("not enabled: {}", some(off))).instead("feature-enable"),
+    })
+}
+
+fn named(names: impl IntoIterator<Item = String>) -> Option<String> {
+    Some(names.into_iter().collect::<BTreeSet<_>>())
+        .filter(|it| !it.is_empty())
+        .map(some)
+}
+
+/// Names the queues of all virtual hosts for which `holds` is true, and those that could not be read.
+fn queues(Target { model, now, .. }: Target<'_>, holds: impl Fn(&Queue) -> bool) -> Option<String> {
+    let Some(vhosts) = model.vhosts_with_queues() else {
+        return Some("perhaps queues that could not be listed".to_owned());
+    };
+    named(vhosts.into_iter().flat_map(|vhost| {
+        let topology = model.topology(vhost, [], now);
+        let found = topology
+            .all_queues()
+            .filter(|it| holds(it))
+            .map(|it| format!("{} (vhost {vhost})", it.name()));
+        found
+            .chain(
+                (!topology.is_whole())
+                    .then(|| format!("perhaps queues of vhost {vhost}, which could not be read")),
+            )
+            .collect::<Vec<_>>()
+    }))
+}
+
+/// The obstacles that refuse an upgrade.
+pub(super) fn removed(target: Target<'_>, from: &Version, to: Series) -> Answer {
+    let Target { model, now, .. } = target;
+    let reaches = |series| series_of(from) < series && series <= to;
+    let (nodes, mut lines) = (model.releases_of_nodes(now).unwrap_or_default(), Vec::new());
+    if reaches(Series(4, 1)) {
+        let users = named(
+            nodes
+                .iter()
+                .flat_map(|it| &it.small_frames)
+                .map(ToString::to_string),
+        );
+        lines
+            .extend(users.map(|it| {
+                format!("4.1 refuses a frame_max below 8192, which clients of {it} use")
+            }));
+    }
+    if reaches(Series(4, 3)) {
+        let channels = model.channels.last().into_iter().flat_map(|it| &it.rows);
+        let uses = [
+            (
+                "transient_nonexcl_queues",
+                queues(target, |it| {
+                    it.row.durable == Some(false) && it.row.exclusive != Some(true)
+                }),
+            ),
+            (
+                "queue_master_locator",
+                queues(target, |it| it.argument("x-queue-master-locator").is_some()),
+            ),
+            (
+                "global_qos",
+                named(
+                    channels
+                        .filter(|it| it.shared_prefetch > Some(0))
+                        .map(|it| it.name.to_string()),
+                ),
+            ),
+        ];
+        let denied = uses.into_iter().filter(|(feature, _)| {
+            nodes.is_empty()
+                || nodes
+                    .iter()
+                    .any(|it| !it.permitted.iter().any(|it| it == feature))
+        });
+        lines.extend(denied.filter_map(|(feature, users)| {
+            Some(format!(
+                "4.3 needs deprecated_features.permit.{feature} = true for {}",
+                users?
+            ))
+        }));
+        lines.extend(
+            (model.capability(now).store != Some(MetadataStore::Khepri))
+                .then(|| "4.3 has no Mnesia: feature-enable khepri_db on 4.2".to_owned()),
+        );
+    }
+    let kept = kept(model, from, to, now).instead(
+        "see quorum-advice and quorum-migrate; then policy-set without those keys, or policy-clear",
+    );
+    Answer::gravest(std::iter::once(kept).chain(lines.into_iter().map(no)))
+}
+
+/// The changes of which rmqtop cannot tell whether they will do harm.
+pub(super) fn new_defaults(target: Target<'_>, from: &Version, to: Series) -> Answer {
+    let model = target.model;
+    let reaches = |series| series_of(from) < series && series <= to;
+    let connections = || model.connections.last().into_iter().flat_map(|it| &it.rows);
+    let seen = |names: Option<String>| match (names, model.connections.last()) {
+        (Some(names), _) => format!("connected now: {names}"),
+        (None, Some(_)) => "none is seen now".to_owned(),
+        (None, None) => "the connections are not known".to_owned(),
+    };
+    let mut lines = Vec::new();
+    if reaches(Series(4, 0)) {
+        lines = defaults_of_4_0(target);
+    }
+    if reaches(Series(4, 1)) {
+        let is_old = |it: &&Shown| {
+            it.raw()
+                .strip_prefix("amqplib ")
+                .is_some_and(|it| Version::parse(it).numbers < (0, 10, 7))
+        };
+        let old = connections().filter_map(|it| {
+            Some(format!(
+                "{} at {}",
+                it.library.as_ref().filter(is_old)?,
+                it.name
+            ))
+        });
+        lines.push(format!(
+            "4.1 refuses amqplib before 0.10.7; {}",
+            seen(named(old))
+        ));
+    }
+    if reaches(Series(4, 3)) {
+        let modern = connections().filter(|it| {
+            it.protocol
+                .as_ref()
+                .is_some_and(|it| it.raw().contains("AMQP 1"))
+        });
+        lines.push(format!(
+            "4.3 denies amqp_address_v1 to AMQP 1.0 clients; {}",
+            seen(named(modern.map(|it| it.name.to_string())))
+        ));
+        lines.push(
+            "4.3 denies global_qos, queue_master_locator and \
+                 transient_nonexcl_queues, also to clients that rmqtop cannot see \
+                 now"
+            .to_owned(),
+        );
+    }
+    if lines.is_empty() {
+        yes("none is known between these releases")
+    } else {
+        no(lines)
+    }
+}
+
+/// The features that the cluster uses but the target release no longer has.
+fn kept(model: &Model, version: &Version, to: Series, now: Moment) -> Answer {
+    let later = Version::parse(&to.to_string());
+    let mut gone = Vec::new();
+    let operators = model.operator_policies.last().into_iter().flatten();
+    for policy in model.policies.last().into_iter().flatten().chain(operators) {
+        let keys = PolicyRule::of(policy).map(|rule| rule.definition.keys());
+        let is_lost = |name: &String| {
+            let mut known = KEYS.iter().filter(|key| key.name == name);
+            known.any(|key| key.exists_in(Some(version)) && !key.exists_in(Some(&later)))
+        };
+        let keys = keys.into_iter().flatten().map(|(name, _)| name);
+        let lost: Vec<String> = keys.filter(is_lost).collect();
+        if !lost.is_empty() {
+            let (lost, name) = (and(lost), &policy.name);
+            gone.push(format!("{to} has no {lost}, which the policy {name} sets"));
+        }
+    }
+    let ram = model.nodes(now).into_iter();
+    let ram = ram.filter(|view| view.node_type == Some(NodeType::Ram));
+    let ram: Vec<_> = ram.map(|view| view.name).collect();
+    if !ram.is_empty() && to >= Series(4, 3) {
+        gone.push(format!("{to} has no RAM members: {}", and(ram)));
+    }
+    if !gone.is_empty() {
+        return no(gone);
+    }
+    match model.policies.last() {
+        None => unknown("the policies are not known"),
+        Some(_) => yes("no policy visible to this user uses a removed key"),
+    }
+}
+
+fn defaults_of_4_0(target @ Target { model, now, .. }: Target<'_>) -> Vec<String> {
+    let mut lines = Vec::new();
+    let exposed = queues(target, |it| {
+        it.row.queue_type == Some(QueueType::Quorum)
+            && it.settings.delivery_limit.is_none()
+            && it.settings.dead_letter.is_none()
+    });
+    lines.push(format!("from 4.0 on, a quorum queue drops a message after 20 redeliveries, unless it has a dead-letter exchange or \
+             its own delivery-limit; without either: {}", exposed.as_deref().unwrap_or("none yet")));
+    if model.releases_of_nodes(now).is_none_or(|all| {
+        all.iter()
+            .any(|it| it.max_message_size.is_none_or(|it| it == MESSAGE_SIZE.0))
+    }) {
+        let large = queues(target, |it| {
+            it.contents().all().part(1).bytes > Some(MESSAGE_SIZE.1)
+        });
+        lines.push(format!(
+            "4.0 refuses messages above 16 MiB instead of 128, unless max_message_size is set; {}",
+            large.map_or_else(
+                || "single sizes cannot be seen".to_owned(),
+                |it| format!("larger ones wait in {it}")
+            )
+        ));
+    }
+    lines
+}

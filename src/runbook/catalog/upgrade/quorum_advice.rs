@@ -1,0 +1,90 @@
+//! `quorum-advice`: which classic queues can become quorum queues.
+
+use super::super::queue::policy::VHOST;
+use crate::model::quorum_advice::{QueueAdvice, Readiness};
+use crate::model::resource::Resource;
+use crate::runbook::prelude::*;
+
+pub(in crate::runbook) static ADVICE: RunbookSpec = RunbookSpec {
+    name: "quorum-advice",
+    group: Group::Upgrades,
+    words: "find queues fit for quorum; changes nothing",
+    details: "Each classic queue is ready, needs a client change, or stays classic.",
+    args: &[Arg {
+        default: None,
+        help: "only this virtual host",
+        ..VHOST
+    }],
+    tier: |_| Tier::Change,
+    forbids: no_member_runs,
+    asks: &[
+        Ask::Queues,
+        Ask::Of(SourceKind::User),
+        Ask::Of(SourceKind::OperatorPolicies),
+        Ask::Of(SourceKind::Channels),
+        Ask::Of(SourceKind::NodeRelease),
+    ],
+    is_advice: true,
+    looks_into,
+    ..USUAL
+};
+
+pub(super) fn looks_into(action: &Action) -> Vec<Subject> {
+    let mut subjects = [Resource::Vhosts, Resource::Consumers]
+        .map(Subject::Resources)
+        .to_vec();
+    if let Action::QuorumMigrate { vhost, .. }
+    | Action::QuorumAdvice {
+        vhost: Some(vhost), ..
+    } = action
+    {
+        subjects.push(Subject::Vhost(vhost.clone()));
+    }
+    subjects
+}
+
+const UNSEEN: &str = "not visible to rmqtop: what clients will declare, clients that are not connected now, global QoS \
+    on 4.x, and the TTLs of single messages";
+
+pub(in crate::runbook) fn plan(
+    target: Target<'_>,
+    only: Option<&VhostName>,
+) -> Result<Plan, Refusal> {
+    let Target { model, now, .. } = target;
+    let mut checks = Checks::new(target.action);
+    checks.make(&CAPABILITY, target);
+    checks.advise(&ONE_RELEASE, target);
+    checks.advise(&MAY_ADMINISTER, target);
+    let vhosts = only
+        .map(|it| BTreeSet::from([it]))
+        .or_else(|| model.vhosts_with_queues());
+    let (mut queues, mut gaps): (Vec<QueueAdvice>, _) = (Vec::new(), Vec::new());
+    for vhost in vhosts.ok_or_else(|| checks.refused("the queues are not known"))? {
+        match model.candidates(vhost, &model.topology(vhost, [], now), now) {
+            Ok(found) => queues.extend(found.into_iter().map(|it| it.advice)),
+            Err(gap) => gaps.push(gap),
+        }
+    }
+    if let Some(gap) = gaps.first().filter(|_| queues.is_empty()) {
+        return Err(checks.refused(gap));
+    }
+    queues.sort();
+    let ready = queues
+        .iter()
+        .filter(|it| it.verdict == Readiness::Ready)
+        .count();
+    let mut lines = vec![format!(
+        "ready for quorum-migrate: {ready} of {}",
+        count(queues.len(), "classic queue")
+    )];
+    lines.extend(gaps);
+    lines.extend(queues.iter().map(ToString::to_string));
+    lines.push(UNSEEN.to_owned());
+    Ok(Plan {
+        action: Action::QuorumAdvice {
+            vhost: only.cloned(),
+            queues,
+        },
+        ..checks.plan(target, lines, Vec::new())?
+    })
+}

@@ -1,0 +1,186 @@
+//! Owns `upgrade-advice`: the upgrade path from the cluster's release to a newer one, step by step.
+//! It sends nothing: whoever manages the hosts installs the packages.
+
+use super::super::cluster::rolling_restart;
+use super::obstacles;
+use crate::model::broker::Version;
+use crate::model::resource::Resource;
+use crate::model::series::{NEWEST, Series, UPGRADES, Upgrade, way};
+use crate::runbook::judge::upgrade::releases;
+use crate::runbook::prelude::*;
+
+pub(in crate::runbook) static UPGRADE_ADVICE: RunbookSpec = RunbookSpec {
+    name: "upgrade-advice",
+    known_as: &["apt list --upgradable"],
+    words: "show the upgrade path; changes nothing",
+    details: "Lists the releases in between, the Erlang version for each, any obstacles, and the \
+        order in which to upgrade the members.",
+    args: &[Arg {
+        key: "to",
+        takes: Takes::Text(|text| fault(text.parse::<Series>())),
+        value: "VERSION",
+        help: "the target release; by default the newest that rmqtop knows",
+        ask: Some(|_| {
+            let series = UPGRADES.iter().rev().map(|upgrade| upgrade.to.to_string());
+            Prompt::pick(series.map(|it| Choice::new(&it, &it)).collect())
+        }),
+        ..OPTION
+    }],
+    tier: |_| Tier::Change,
+    forbids: no_member_runs,
+    asks: &[
+        Ask::Of(SourceKind::Policies),
+        Ask::Of(SourceKind::OperatorPolicies),
+        Ask::Maintenance,
+        Ask::Queues,
+        Ask::Of(SourceKind::Connections),
+        Ask::Of(SourceKind::Channels),
+        Ask::Of(SourceKind::NodeRelease),
+    ],
+    is_advice: true,
+    looks_into: |_| vec![Subject::Resources(Resource::Flags)],
+    ..USUAL
+};
+
+/// The oldest release that a member runs, and the upgrades from there. A mixed cluster first finishes the one
+/// that has begun.
+pub(super) fn path(
+    checks: &mut Checks<'_>,
+    Target { model, now, .. }: Target<'_>,
+    to: Option<Series>,
+) -> Result<(Version, Series, Vec<&'static Upgrade>), Refusal> {
+    const ELSEWHERE: &str = "set up another cluster, and move the clients there";
+    let releases = releases(model, now);
+    let (Some((oldest, _)), Some((newest, _))) = (releases.first(), releases.last()) else {
+        return checks.refuse(
+            "the release of the cluster is not known",
+            "see rmqtop status",
+        );
+    };
+    let (here, ahead) = (series_of(oldest), series_of(newest));
+    let to = to.unwrap_or_else(|| NEWEST.max(ahead));
+    if to < ahead {
+        return checks.refuse(
+            format!("the cluster runs {newest}, and RabbitMQ cannot be downgraded to {to}"),
+            ELSEWHERE,
+        );
+    }
+    let Some(steps) = way(here, ahead)
+        .zip(way(ahead, to))
+        .map(|(begun, rest)| [begun, rest].concat())
+    else {
+        return checks.refuse(
+            format!("rmqtop knows no upgrade path from {here} to {to}"),
+            "see rabbitmq.com/docs/upgrade",
+        );
+    };
+    if here == MIRRORS_LAST
+        && model.capability(now).store == Some(MetadataStore::Khepri)
+        && !steps.is_empty()
+    {
+        return checks.refuse("Khepri of RabbitMQ 3.13 cannot be upgraded", ELSEWHERE);
+    }
+    let names: Vec<String> = std::iter::once(here)
+        .chain(steps.iter().map(|it| it.to))
+        .map(String::from)
+        .collect();
+    checks.found(&UPGRADE_WAY, yes(names.join(" → ")));
+    Ok((oldest.clone(), to, steps))
+}
+
+pub(super) fn series_of(version: &Version) -> Series {
+    Series(version.numbers.0, version.numbers.1)
+}
+
+pub(in crate::runbook) fn plan(target: Target<'_>, to: Option<Series>) -> Result<Plan, Refusal> {
+    let mut checks = Checks::new(target.action);
+    let (version, to, steps) = path(&mut checks, target, to)?;
+    for check in [&PARTITION, &ALARMS, &WHOLE, &ONE_RELEASE] {
+        checks.advise(check, target);
+    }
+    checks.found(&FLAGS_ENABLED, obstacles::flags(target));
+    checks.found(&KEPT_BY_UPGRADE, obstacles::removed(target, &version, to));
+    checks.found(&NEW_DEFAULTS, obstacles::new_defaults(target, &version, to));
+    checks.plan(target, advice(target, &version, &steps), Vec::new())
+}
+
+/// The last series with mirrored queues. Its Khepri was an experiment.
+const MIRRORS_LAST: Series = Series(3, 13);
+
+/// The manual steps, in order.
+fn advice(target: Target<'_>, version: &Version, steps: &[&Upgrade]) -> Vec<String> {
+    let mut lines = vec![
+        "enable each stable feature flag by name first (feature-enable): a newer node \
+         does not start if a required flag is disabled. Leave out khepri_db until \
+         4.2: it migrates the metadata to Khepri, with no way back"
+            .to_owned(),
+    ];
+    lines.extend(stages(version, steps));
+    let order = and(rolling_restart::order(target.model, &[], target.now));
+    lines.push(format!(
+        "for each release, one node at a time ({order}): upgrade --to VERSION --install-command CMD, \
+         which copies its data first"
+    ));
+    lines.push("after each release, enable its feature flags: the next one needs them".to_owned());
+    lines.push("the copies are the only way back: RabbitMQ cannot be downgraded".to_owned());
+    lines
+}
+
+/// The upgrades, one per line.
+fn stages(version: &Version, steps: &[&Upgrade]) -> Vec<String> {
+    let (major, minor) = version.series();
+    let mut before = Series(major, minor);
+    if steps.is_empty() {
+        return vec![format!("upgrade to the latest {before}")];
+    }
+    let mut patch = version.numbers.2;
+    let mut lines = Vec::new();
+    for step in steps {
+        let lowest = step.lowest(before).unwrap_or(0);
+        if patch < lowest {
+            lines.push(format!("upgrade to {before}.{lowest} or a later {before}"));
+        }
+        if before == MIRRORS_LAST {
+            lines.push(
+                "replace mirrored queues with quorum queues (quorum-advice), and remove ha-mode from every policy: \
+                 RabbitMQ 4.0 and later does not start while any policy sets it"
+                    .to_owned(),
+            );
+        }
+        if !step.first.is_empty() {
+            lines.push(format!("before {}: {}", step.to, step.first));
+        }
+        lines.push(format!(
+            "upgrade to the latest {}, with Erlang {}",
+            step.to, step.erlang
+        ));
+        // Assume that the latest patch release gets installed.
+        (before, patch) = (step.to, u16::MAX);
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::stages;
+    use crate::model::broker::Version;
+    use crate::model::series::{NEWEST, Series, way};
+
+    #[test]
+    fn each_intermediate_release_is_listed_with_its_requirements() {
+        let advice = |from: &str| {
+            let version = Version::parse(from);
+            let (major, minor) = version.series();
+            stages(&version, &way(Series(major, minor), NEWEST).unwrap())
+        };
+        let lines = advice("3.11.5");
+        assert_eq!(lines[0], "upgrade to 3.11.18 or a later 3.11");
+        assert_eq!(lines[1], "upgrade to the latest 3.12, with Erlang 25 or 26");
+        assert!(lines[3].contains("ha-mode"), "{lines:#?}");
+        assert_eq!(lines[4], "upgrade to the latest 4.2, with Erlang 27");
+        assert!(lines[5].contains("khepri_db"), "{lines:#?}");
+        assert_eq!(lines.len(), 7);
+        assert!(!advice("4.0.5").concat().contains("ha-mode"));
+        assert_eq!(advice("4.3.1"), ["upgrade to the latest 4.3"]);
+    }
+}

@@ -1,0 +1,130 @@
+//! Judges releases, feature flags, and the results of an upgrade or a migration.
+
+use super::disk::own_word;
+use crate::model::broker::Version;
+use crate::model::data::DataReport;
+use crate::model::definitions::Part;
+use crate::model::fate::migration::holding;
+use crate::model::resource::{Resource, ResourcePage};
+use crate::runbook::prelude::*;
+use serde_json::Value;
+
+/// The running members whose release is known, the oldest first.
+pub(crate) fn releases(model: &Model, now: Moment) -> Vec<(Version, NodeName)> {
+    let running = model
+        .nodes(now)
+        .into_iter()
+        .filter(|it| it.state == NodeState::Running && it.member != Some(false));
+    let mut releases: Vec<_> = running
+        .filter_map(|it| Some((it.version?.clone(), it.name)))
+        .collect();
+    releases.sort();
+    releases
+}
+
+pub(crate) fn one_series(Target { model, now, .. }: Target<'_>) -> Answer {
+    let all = releases(model, now);
+    match all.first().zip(all.last()) {
+        None => unknown("the releases of the members are not known"),
+        Some(((old, _), (new, _))) if old.series() == new.series() => {
+            yes(format!("the oldest runs {old}"))
+        }
+        Some(((old, behind), (new, ahead))) => {
+            no(format!("{behind} runs {old}, and {ahead} runs {new}"))
+                .instead(format!("finish the upgrade to {new} first"))
+        }
+    }
+}
+
+/// Whether a version is the release, or of the series, that an operator has named.
+pub(crate) fn is_named(version: &Version, name: &Shown) -> bool {
+    let (major, minor, patch) = version.numbers;
+    format!("{major}.{minor}.{patch}.").starts_with(&format!("{name}."))
+}
+
+pub(crate) fn runs_release(
+    model: &Model,
+    node: &NodeName,
+    release: &Shown,
+    members: &[NodeName],
+    now: Moment,
+) -> Result<Answer, String> {
+    let own = own_word(
+        model,
+        node,
+        &model.node_releases,
+        SourceKind::NodeRelease,
+        now,
+    )?;
+    let holds = is_named(&Version::parse(own.version.raw()), release)
+        && members.iter().all(|it| own.members.contains(it));
+    Ok(so(
+        holds,
+        format!(
+            "{node} reports RabbitMQ {}, and the members {}",
+            own.version,
+            and(&own.members)
+        ),
+    ))
+}
+
+pub(crate) fn beside_data(data: &DataReport, path: &str) -> Answer {
+    if data.aside.iter().any(|it| it.raw() == path) {
+        yes(format!("{path} exists"))
+    } else {
+        no(format!("there is no {path}"))
+    }
+}
+
+pub(crate) fn flags(model: &Model) -> Result<&ResourcePage, String> {
+    model
+        .resources
+        .of(&Subject::Resources(Resource::Flags))
+        .and_then(|it| it.last())
+        .ok_or_else(|| "the feature flags could not be listed".to_owned())
+}
+
+pub(crate) fn flag_enabled(model: &Model, flag: &Shown) -> Result<Answer, String> {
+    let row = flags(model)?
+        .rows
+        .iter()
+        .find(|it| it.cell(0).word() == flag.raw());
+    let state = row
+        .ok_or_else(|| format!("the broker lists no feature flag {flag}"))?
+        .cell(1)
+        .word();
+    Ok(so(state == "enabled", format!("{flag} is {state}")))
+}
+
+pub(crate) fn migrated(
+    model: &Model,
+    vhost: &VhostName,
+    queues: &[QueueName],
+    now: Moment,
+) -> Result<Answer, String> {
+    let all = model
+        .definitions
+        .known(SourceKind::Definitions, now)?
+        .of(Part::Queues);
+    let is_quorum = |fields: &Value| {
+        fields
+            .pointer("/arguments/x-queue-type")
+            .is_some_and(|it| it == "quorum")
+    };
+    let quorum: BTreeSet<&str> = all
+        .filter(|it| it.text("vhost") == vhost.0.raw() && is_quorum(&it.fields))
+        .map(|it| it.text("name"))
+        .collect();
+    let left: Vec<_> = queues
+        .iter()
+        .filter(|it| !quorum.contains(it.0.raw()) || quorum.contains(holding(it).0.raw()))
+        .collect();
+    Ok(if left.is_empty() {
+        yes(format!(
+            "{}, and no holding queue",
+            count(queues.len(), "quorum queue")
+        ))
+    } else {
+        no(format!("not migrated: {}", some(left)))
+    })
+}

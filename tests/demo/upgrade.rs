@@ -1,0 +1,119 @@
+//! The migration to quorum queues, feature flags, and upgrades.
+
+use crate::begin;
+use crate::runs::{again, done};
+use rmqtop::action::Action;
+use rmqtop::model::name::VhostName;
+use rmqtop::sim::scenario::Scenario;
+use rmqtop::sim::world::Release;
+use serde_json::json;
+
+fn migrate(pause: bool, ready: bool) -> Action {
+    Action::QuorumMigrate {
+        queues: Vec::new(),
+        vhost: VhostName::new("/"),
+        pause: pause.then(|| "pause-clients".into()),
+        ready: ready.then(|| "clients-ready".into()),
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn queues_are_migrated_once_their_clients_are_ready_and_paused() {
+    let demo = begin(Scenario::Migration, Release::R310).await;
+    let advice = Action::QuorumAdvice {
+        vhost: None,
+        queues: Vec::new(),
+    };
+    let plan = json!(demo.engine().plan(&advice).await.unwrap());
+    assert_eq!(
+        plan["action"]["queues"][23]["verdict"],
+        "needs_client_change"
+    );
+    for (action, why) in [
+        (migrate(true, false), "relaxed_checks_on_redeclaration"),
+        (migrate(false, true), "is in use"),
+    ] {
+        let refusal = demo.engine().plan(&action).await.unwrap_err();
+        assert!(refusal.reason.contains(why), "{refusal}");
+    }
+    done(&demo, migrate(true, true)).await;
+    assert_eq!(
+        json!(demo.engine().plan(&advice).await.unwrap())["action"]["queues"],
+        json!([])
+    );
+    again(&demo, migrate(true, true)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_upgrade_takes_one_hop_and_goes_on_in_a_mixed_cluster() {
+    let demo = begin(Scenario::Healthy, Release::R40).await;
+    let upgrade = |to: &str, only| Action::Upgrade {
+        to: to.into(),
+        install_command: "true".into(),
+        only,
+    };
+    for (to, why) in [
+        ("4.3", "in one hop"),
+        ("3.13", "downgraded"),
+        ("4.0.1", "downgraded"),
+        ("9.9", "no upgrade path"),
+    ] {
+        let refusal = demo
+            .engine()
+            .plan(&upgrade(to, Vec::new()))
+            .await
+            .unwrap_err();
+        assert!(refusal.reason.contains(why), "{refusal}");
+    }
+    done(&demo, upgrade("4.1", vec![crate::runs::node(2)])).await;
+    let advice = demo
+        .engine()
+        .plan(&Action::UpgradeAdvice { to: None })
+        .await
+        .unwrap();
+    assert_eq!(advice.preflight[0].evidence, ["4.0 → 4.1 → 4.2 → 4.3"]);
+    assert!(
+        demo.engine()
+            .plan(&upgrade("4.2", Vec::new()))
+            .await
+            .is_err()
+    );
+    assert!(
+        demo.engine()
+            .plan(&Action::FeatureEnable { flags: Vec::new() })
+            .await
+            .is_err()
+    );
+    let rest = demo
+        .engine()
+        .plan(&upgrade("4.1", Vec::new()))
+        .await
+        .unwrap();
+    assert_eq!(
+        rest.steps
+            .iter()
+            .filter(|it| it.id.starts_with("install"))
+            .count(),
+        2
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn khepri_is_enabled_only_by_name() {
+    let demo = begin(Scenario::Healthy, Release::R40).await;
+    let enable = |names: &[&str]| Action::FeatureEnable {
+        flags: names.iter().map(|it| (*it).into()).collect(),
+    };
+    assert!(
+        demo.engine()
+            .plan(&enable(&[]))
+            .await
+            .unwrap()
+            .steps
+            .is_empty()
+    );
+    assert!(demo.engine().plan(&enable(&["all"])).await.is_err());
+    assert_eq!(enable(&["khepri_db"]).tier(), rmqtop::action::Tier::Destroy);
+    done(&demo, enable(&["khepri_db"])).await;
+    again(&demo, enable(&["khepri_db"])).await;
+}

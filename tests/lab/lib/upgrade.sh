@@ -1,0 +1,69 @@
+# shellcheck shell=bash disable=SC2034,SC2154
+# How `measure` compares quorum-migrate with two shovel passes, and upgrade with a bare script.
+
+timed_into() { # file command...
+    local begun
+    begun=$(now_us)
+    "${@:2}"
+    echo $(($(now_us) - begun)) >> "$1"
+}
+
+ratio_of_sums() { # ours theirs goal
+    awk -v goal="$3" '{ sum[NR == FNR] += $1 / 1e6 }
+        END { printf "  %.1f s against %.1f s in all: ratio %.2f (goal %s)\n", sum[1], sum[0], sum[1] / sum[0], goal }' "$1" "$2"
+}
+
+figures_of_migrate() {
+    local i type
+    config_file > /dev/null
+    each shovel_plugin enable -- "${LAB_HOSTS[@]}"
+    for ((i = 0; i < MOVE_ROUNDS; i++)); do
+        fill_source classic "$MESSAGES"
+        RUN_SECONDS=900 timed_into "$CASE_DIR/migrate" \
+            rmqtop run quorum-migrate source --pause-clients --clients-ready --execute --confirm source
+        expect_code 0
+        numbered count source "$MESSAGES"
+        delete_queues
+        for type in classic quorum; do
+            fill_source "$type" "$MESSAGES" quorum
+            move_by_shovel "$CASE_DIR/passes"
+            count_and_clear "$MESSAGES"
+        done
+    done
+    each shovel_plugin disable -- "${LAB_HOSTS[@]}"
+    echo "quorum-migrate of $MESSAGES messages of 1 kB, the whole command, against two shovel passes:"
+    ratio_of_sums "$CASE_DIR/migrate" "$CASE_DIR/passes" 1.5
+}
+
+upgrade_by_script() {
+    local node host
+    for node in node2 node3 node1; do
+        inside "rabbit-$node" rabbitmq-upgrade -q await_online_quorum_plus_one
+        for host in "${LAB_BALANCERS[@]}"; do tell_haproxy "$host" "mq-$node" drain; done
+        inside "rabbit-$node" sh -ec 'rabbitmq-upgrade -q drain; systemctl stop rabbitmq-server
+            cp -a /var/lib/rabbitmq/mnesia /var/lib/rabbitmq/copy; /root/install-4.2
+            systemctl start rabbitmq-server; rabbitmqctl -q await_online_nodes 3'
+        for host in "${LAB_BALANCERS[@]}"; do tell_haproxy "$host" "mq-$node" ready; done
+        eventually 60 "the member gets clients again" servers_up rabbit-node1
+    done > /dev/null
+    inside rabbit-node1 rabbitmq-queues -q rebalance all > /dev/null
+}
+
+upgrade_by_rmqtop() {
+    RUN_SECONDS=900 rmqtop run upgrade --to 4.2 --install-command /root/install-4.2 --execute --confirm lab
+    expect_code 0
+}
+
+# Each gets a new lab.
+figures_of_upgrade() {
+    local by
+    for by in script rmqtop; do
+        { "$LAB" down && "$LAB" up 3.13; } > /dev/null
+        offer_release 4.2
+        fill_source quorum 1000
+        timed_into "$CASE_DIR/$by" "upgrade_by_$by"
+        numbered count source 1000
+    done
+    echo "upgrade of three members from 3.13 to 4.2, against a bare script:"
+    ratio_of_sums "$CASE_DIR/rmqtop" "$CASE_DIR/script" 1.2
+}
