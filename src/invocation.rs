@@ -1,7 +1,7 @@
 //! Owns the commands that may be run on a host, as typed argv. `Read` and `Change` are different
 //! types, so that a poller can never hold a command that changes anything.
 //!
-//! There is no constructor from free text. Many commands are `sh` scripts from `scripts/`;
+//! Only the install command of `upgrade` is free text. Many commands are `sh` scripts from `scripts/`;
 //! values reach them as arguments or on standard input. The types cannot see into a script: that a
 //! `Read` script only reads rests on review and tests.
 

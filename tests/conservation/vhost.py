@@ -132,7 +132,7 @@ class Vhost:
             return None
 
     def statistics(self, queue: str) -> dict[str, Any]:
-        columns = "messages,messages_ready,messages_unacknowledged,message_bytes,consumers"
+        columns = "type,messages,messages_ready,messages_unacknowledged,message_bytes,consumers"
         return dict(self.broker.api("GET", f"queues/{self.name}/{queue}?columns={columns}"))
 
     def policies(self) -> dict[str, Settings]:

@@ -279,7 +279,8 @@ fn concerns(spec: &RunbookSpec, thing: Option<&Subject>, has_node: bool) -> bool
         Some(Subject::Host(_)) if spec.name == "service" => true,
         _ if has_node => spec.is_on_node(),
         Some(Subject::Queue { .. }) => {
-            spec.group == Group::Queues || matches!(spec.name, "policy-set" | "mirror-sync")
+            spec.group == Group::Queues
+                || matches!(spec.name, "policy-set" | "mirror-sync" | "quorum-migrate")
         }
         Some(Subject::Policy { .. }) => spec.group == Group::Policies,
         Some(Subject::Connection(_) | Subject::Channel(_)) => spec.name.starts_with("connection-"),
@@ -290,7 +291,9 @@ fn concerns(spec: &RunbookSpec, thing: Option<&Subject>, has_node: bool) -> bool
             | Subject::Server { .. }
             | Subject::Host(_),
         ) => spec.group == Group::Front,
-        Some(Subject::Resource { .. }) => spec.group == Group::Definitions,
+        Some(Subject::Resource { .. }) => {
+            spec.group == Group::Definitions || spec.name == "feature-enable"
+        }
         _ => !spec.is_on_node() && spec.group != Group::Queues,
     }
 }

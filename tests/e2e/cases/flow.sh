@@ -150,7 +150,7 @@ case_a_renamed_host_is_named() {
     inside rabbit-node3 sh -c 'systemctl stop rabbitmq-server && echo "127.0.1.1 renamed" >> /etc/hosts &&
         hostname renamed && systemctl start rabbitmq-server'
     eventually 60 "the other name" is_the_only 'rabbit@renamed runs on rabbit-node3'
-    expect "the remedy" shows '.findings[0].runbook == "lb-server mq-node3 maint"'
+    eventually 30 "the remedy, once HAProxy uses the server" status_shows '.findings[0].runbook == "lb-server mq-node3 maint"'
     rmqtop run lb-server mq-node3 maint --execute --confirm mq-node3
     expect_code 0
     expect "the server is out" is_on_both mq-node3 MAINT

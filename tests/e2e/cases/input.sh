@@ -101,10 +101,12 @@ case_a_changed_host_key_is_reported_and_nothing_is_sent() {
 }
 
 case_lint_reports_what_the_programs_refuse() {
-    local root
+    local root host
+    use_up_lab
+    # keepalived 2.2 refuses an interval of 0.
+    for host in "${LAB_BALANCERS[@]}"; do sed -i '/vrrp_g.*_interval/d' "$(host_root "$host")/etc/keepalived/keepalived.conf"; done
     rmqtop lint --format json
     expect "no verdict on good files" shows '.unread == [] and all(.lints[]; .id | IN("LN1", "LN23", "LN47", "LN48") | not)'
-    use_up_lab
     root=$(host_root rabbit-node2)
     printf '  no-such-keyword hunter22\n  ops:hunter22\n' >> "$root/etc/haproxy/haproxy.cfg"
     sed -i "s|$LAB_VIP|<VIP>|" "$root/etc/keepalived/keepalived.conf"

@@ -84,6 +84,8 @@ pub(in crate::runbook) static MIGRATE: RunbookSpec = RunbookSpec {
         Ask::Of(SourceKind::Definitions),
     ],
     looks_into: quorum_advice::looks_into,
+    // The rate of a publisher that has stopped takes this long to reach 0.
+    patience: Duration::from_secs(20),
     ..USUAL
 };
 
@@ -170,9 +172,10 @@ fn idle(model: &Model, vhost: &VhostName, chosen: &[Candidate<'_>]) -> Answer {
             .map(|(_, what)| format!("{} is in use: it has {what}", it.queue.name()))
     });
     match busy.collect::<Vec<_>>() {
-        busy if !busy.is_empty() => no(busy)
-            .instead("stop its clients, or add --pause-clients")
-            .passing(),
+        busy if !busy.is_empty() => Answer {
+            may_pass: clients == Some(0) || !chosen.iter().any(|it| it.queue.has_consumers()),
+            ..no(busy).instead("stop its clients, or add --pause-clients")
+        },
         _ if clients == Some(0) => yes(format!("no client is connected to vhost {vhost}")),
         _ => warning(
             "clients stay connected: a message sent to a queue by name while \
@@ -201,7 +204,7 @@ fn lost_in_a_pause(topology: &Topology) -> Answer {
     if lines.is_empty() {
         yes("no temporary queue has messages, as last counted")
     } else {
-        no(lines).instead("wait until they are consumed").passing()
+        no(lines).instead("wait until they are consumed")
     }
 }
 
