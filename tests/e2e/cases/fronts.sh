@@ -10,6 +10,7 @@ is_on_both() { # server status
 case_a_server_is_drained_while_a_client_publishes() {
     local before
     cp "$E2E_DIR/lib/publish.escript" "$(host_root "$PUBLISHER")/root/"
+    declare_sink orders
     start client client
     eventually 60 "a client is connected" lists connections 'length == 1'
     before=$(api rabbit-node1 connections | jq -r '.[0].name')

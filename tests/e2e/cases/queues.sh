@@ -362,6 +362,7 @@ put_message_again() { # queue
 
 case_connections_are_closed() {
     cp "$E2E_DIR/lib/publish.escript" "$(host_root rabbit-node3)/root/"
+    declare_sink orders
     start client client
     eventually 60 "a client is connected" lists connections 'length == 1'
     local before

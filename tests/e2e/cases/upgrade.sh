@@ -56,7 +56,7 @@ killed_at() { # pattern argument...
         kill -0 "$pid" 2> /dev/null || return 1
         sleep 0.02
     done
-    kill -KILL -- "-$pid" 2> /dev/null || true
+    kill "-${SIGNAL:-KILL}" -- "-$pid" 2> /dev/null || true
     wait "$pid" 2> /dev/null || true
 }
 
@@ -97,6 +97,28 @@ case_an_abandoned_migration_is_finished_by_another() {
     expect "how clients get back in" says 'connection-limit none --vhost /'
     carry_out quorum-migrate --pause-clients
     carry_out connection-limit none --vhost /
+    close_shop
+}
+
+# A kill cannot be aimed at the moment when both queues are bound, so the case puts the broker into that state.
+case_a_migration_resumes_with_both_queues_bound() {
+    use_up_lab
+    ready_for_migration
+    expect "the run gets there" killed_at 'from rmqtop.holding.orders' run quorum-migrate --pause-clients
+    api rabbit-node1 bindings/%2F/e/shop/q/rmqtop.holding.orders -d '{"routing_key":"order.#"}'
+    eventually 40 "the hosts are free again" resumed "$(the_run)"
+    expect_code 0
+    close_shop
+}
+
+case_an_interrupted_migration_lets_clients_in() {
+    use_up_lab
+    ready_for_migration
+    SIGNAL=INT expect "the run gets there" killed_at 'from orders to' run quorum-migrate --pause-clients
+    eventually 60 "the client is back" has_grown "$(wc -l < "$CASE_DIR/shop.out")"
+    expect "the last queue is left" grep -q '^retry.classic' <(ctl node1 list_queues name type)
+    eventually 40 "the hosts are free again" resumed "$(the_run)"
+    expect_code 0
     close_shop
 }
 

@@ -168,6 +168,8 @@ make_whole() {
     # A member that was away for longer than the net tick stays cut off: rebuilding such a cluster
     # is quicker than repairing it.
     no_partition || return 1
+    # The samples would show them to the next case.
+    routed_everything || return 1
     delete_policies || return 1
     delete_queues || return 1
     for host in "${LAB_HOSTS[@]}"; do
@@ -188,4 +190,13 @@ await_alarm_in_statistics() { # node
 
 has_alarm_in_statistics() { # node
     api rabbit-node1 "nodes/rabbit@$(host "$1")" | jq -e .mem_alarm
+}
+
+# Takes a client's messages, which would otherwise be reported as unroutable or as a backlog.
+declare_sink() { # name
+    api rabbit-node1 "queues/%2F/$1" -X PUT -d '{"durable":true,"arguments":{"x-queue-type":"quorum","x-message-ttl":0}}'
+}
+
+routed_everything() {
+    api rabbit-node1 overview | jq -e '[.message_stats | objects | .drop_unroutable, .return_unroutable] | add // 0 | . == 0' > /dev/null
 }

@@ -264,14 +264,19 @@ impl Topology {
         (exchange, key): (Option<&str>, &str),
         headers: &Map<String, Value>,
     ) -> Route {
-        let back = |exchange, audience| {
-            self.route_back(own, (exchange, &[key.to_owned()]), headers, audience)
-                .ok()
+        let keys = [key.to_owned()];
+        // A resumed run may have read the bindings while the holding queue had them.
+        let both = [own.clone(), holding(own)];
+        let is_alone = |exchange| {
+            both.iter().any(|queue| {
+                let route = self.route_back(queue, (exchange, &keys), headers, Audience::Bound);
+                matches!(route, Ok(Route::Original(all)) if all.iter().all(|it| both.contains(it)))
+            })
         };
-        let original = exchange.and_then(|it| back(it, Audience::Bound));
-        original
-            .filter(|it| *it == Route::Original(vec![own.clone()]))
-            .or_else(|| back("", Audience::Own))
+        if exchange.is_some_and(is_alone) {
+            return Route::Original(Vec::new());
+        }
+        self.route_back(own, ("", &keys), headers, Audience::Own)
             .unwrap_or(Route::Direct)
     }
 }
