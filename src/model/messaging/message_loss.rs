@@ -19,6 +19,7 @@
 
 mod forecast;
 pub(crate) mod migration;
+mod pause;
 pub(crate) mod policy;
 pub(crate) mod replay;
 pub(crate) mod requeue;

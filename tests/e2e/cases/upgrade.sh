@@ -122,6 +122,20 @@ case_an_interrupted_migration_lets_clients_in() {
     close_shop
 }
 
+case_a_pause_that_would_let_messages_expire_is_refused() {
+    declare_queue kept classic
+    put queues/%2F/perishable '{"durable":true,"arguments":{"x-message-ttl":240000}}'
+    numbered fill perishable 20
+    traffic stalling
+    eventually 30 "the queue has its consumer" has_one_consumer perishable
+    refused_for '20 messages may be dropped from perishable' quorum-migrate kept --pause-clients --clients-ready
+    rmqtop plan quorum-migrate kept --pause-clients --clients-ready --accept-loss
+    expect_code 0
+    expect "the plan names the risk" says 'those in perishable'
+}
+
+has_one_consumer() { [[ $(api rabbit-node1 "queues/%2F/$1" | jq .consumers) == 1 ]]; } # queue
+
 case_a_member_is_upgraded() {
     [[ $RELEASE == 4.0 ]] || skip "this hop starts at 4.0"
     ! lacks_conda 4.1 || skip "no micromamba on the PATH"

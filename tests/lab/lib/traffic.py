@@ -8,7 +8,7 @@ from collections.abc import Callable
 import pika
 from pika.adapters.blocking_connection import BlockingChannel
 
-USAGE = "usage: traffic.py ADDRESS:PORT faulty|growing|churning|pinning|healthy"
+USAGE = "usage: traffic.py ADDRESS:PORT faulty|growing|churning|pinning|stalling|consuming|healthy"
 QUORUM = {"x-queue-type": "quorum"}
 PERSISTENT = pika.BasicProperties(delivery_mode=2)
 
@@ -66,6 +66,18 @@ def pinning(channel: BlockingChannel) -> None:
     channel.connection.sleep(3600)
 
 
+def stalling(channel: BlockingChannel) -> None:
+    """Takes one message, and never acknowledges it."""
+    channel.basic_qos(prefetch_count=1)
+    channel.basic_consume("perishable", lambda *_: None)
+    channel.start_consuming()
+
+
+def consuming(channel: BlockingChannel) -> None:
+    channel.basic_consume("orders", lambda own, delivery, *_: own.basic_ack(delivery.delivery_tag))
+    channel.start_consuming()
+
+
 def healthy(channel: BlockingChannel) -> None:
     """Work that is retried through delay queues, and requests with a reply queue each."""
     channel.queue_declare("work", durable=True, arguments=QUORUM)
@@ -82,7 +94,7 @@ def healthy(channel: BlockingChannel) -> None:
 
 
 def main() -> None:
-    clients: list[Callable[[BlockingChannel], None]] = [faulty, growing, churning, pinning, healthy]
+    clients: list[Callable[[BlockingChannel], None]] = [faulty, growing, churning, pinning, stalling, consuming, healthy]
     chosen = [client for client in clients if [client.__name__] == sys.argv[2:]]
     if not chosen:
         sys.exit(USAGE)

@@ -304,3 +304,36 @@ fn the_room_of_a_queue_shrinks_with_our_messages_and_with_those_of_others() {
     room.recount(&to, 0);
     assert_eq!(room.fits(&to, size), Ok(()));
 }
+
+/// `work` has a consumer and five messages. `retry` has ten, which expire into it. Those of `stale` expire
+/// with or without a pause.
+#[rstest]
+#[case::no_limit(json!({}), &[], "of their own")]
+#[case::a_ttl(json!({"x-message-ttl": 600_000}), &[("work", Unknown, 5)], "those in work")]
+#[case::a_long_ttl(json!({"x-message-ttl": 7_200_000}), &[], "those in work")]
+#[case::dead_lettered(json!({"x-message-ttl": 50, "x-dead-letter-exchange": "fanout"}), &[], "those in work")]
+#[case::filled_by_retries(json!({"x-max-length": 12}), &[("work", Dropped, 3)], "of their own")]
+#[case::expires_soon(json!({"x-expires": 600_000}), &[("work", Dropped, 5)], "sent to them: work")]
+#[case::expires_late(json!({"x-expires": 7_200_000}), &[], "deletes work")]
+fn a_pause_of_the_clients(
+    #[case] arguments: Value,
+    #[case] lost: &[(&str, Fate, u64)],
+    #[case] risk: &str,
+) {
+    let mut work = queue("work", Classic, 5, arguments);
+    work.row = work.row.clone().counted(QueueFigures {
+        consumers: Some(1),
+        ..work.row.figures()
+    });
+    let delay = json!({"x-message-ttl": 50, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "work"});
+    let queues = [
+        work,
+        queue("retry", Classic, 10, delay),
+        queue("stale", Classic, 7, json!({"x-message-ttl": 50})),
+        queue("park", Classic, 0, json!({})),
+    ];
+    let topology = vhost(queues, &[("fanout", "", "park")]);
+    assert_eq!(departures(&topology.lost_in_a_pause()), lost);
+    let risks = topology.risks_of_a_pause().join("\n");
+    assert!(risks.contains(risk) && !risks.contains("stale"), "{risks}");
+}

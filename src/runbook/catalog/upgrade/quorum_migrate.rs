@@ -9,7 +9,7 @@ use crate::invocation::messages::MessageCall;
 use crate::invocation::messages::window;
 use crate::invocation::migration::{Migration, Pause};
 use crate::model::definitions::Part;
-use crate::model::fate::migration::{HOLDING, SHORT_EXPIRY};
+use crate::model::fate::migration::HOLDING;
 use crate::model::fate::settings::Kind;
 use crate::model::fate::topology::Topology;
 use crate::model::fate::transfer::REPUBLISHING;
@@ -92,6 +92,11 @@ pub(in crate::runbook) static MIGRATE: RunbookSpec = RunbookSpec {
 const DEADLINE: Duration = Duration::from_secs(24 * 3600);
 /// What a message takes on disk beside its body, generously.
 const OVERHEAD: u64 = 512;
+const GENERAL_EFFECTS: [&str; 2] = [
+    "a message gets the default exchange if its own would lead to other queues too, and then \
+     another routing key if a queue has that name",
+    "after a kill, `resume` loses nothing, but the messages that were on their way arrive twice",
+];
 
 /// The queues to migrate, in their order, and a line about those that stay classic.
 fn choose<'a>(
@@ -185,27 +190,11 @@ fn idle(model: &Model, vhost: &VhostName, chosen: &[Candidate<'_>]) -> Answer {
 }
 
 fn lost_in_a_pause(topology: &Topology) -> Answer {
-    let doomed = topology.all_queues().filter(|it| {
-        it.row.exclusive == Some(true)
-            || it.has_consumers()
-                && (it.auto_delete == Some(true)
-                    || it.settings.expires.is_some_and(|it| it < SHORT_EXPIRY))
-    });
-    let lines: Vec<String> = doomed
-        .filter_map(|it| {
-            let messages = it.row.figures().messages.filter(|it| *it > 0)?;
-            Some(format!(
-                "{} will be dropped from {}, which is deleted when its clients go",
-                count(messages, "message"),
-                it.name()
-            ))
-        })
-        .collect();
-    if lines.is_empty() {
-        yes("no temporary queue has messages, as last counted")
-    } else {
-        no(lines).instead("wait until they are consumed")
-    }
+    loss::answer(
+        topology.lost_in_a_pause().losses(),
+        "no message is in a temporary queue or about to expire, as last counted".to_owned(),
+        "stop their publishers, and wait until they are consumed",
+    )
 }
 
 /// Every member may get a replica of each queue, and of one holding queue.
@@ -283,7 +272,25 @@ fn open_exchanges(
         .collect())
 }
 
-fn effects(vhost: &VhostName, chosen: &[Candidate<'_>], pause: Option<Pause>) -> Vec<String> {
+fn pause_effects(vhost: &VhostName, topology: &Topology, pause: Pause) -> Vec<String> {
+    let mut lines = vec![format!(
+        "every client of vhost {vhost} is disconnected and kept out until the end, also if \
+         rmqtop is killed"
+    )];
+    if pause.limit == Some(0) {
+        let line = "the connection limit is 0 already, and stays so: lift it with connection-limit";
+        lines.push(line.to_owned());
+    }
+    lines.extend(loss::effects(&topology.lost_in_a_pause()));
+    lines.extend(topology.risks_of_a_pause());
+    lines
+}
+
+fn effects(
+    (vhost, topology): (&VhostName, &Topology),
+    chosen: &[Candidate<'_>],
+    pause: Option<Pause>,
+) -> Vec<String> {
     let messages: u64 = chosen
         .iter()
         .filter_map(|it| it.queue.row.figures().messages)
@@ -300,28 +307,46 @@ fn effects(vhost: &VhostName, chosen: &[Candidate<'_>], pause: Option<Pause>) ->
         .map(some)
     };
     let lost: BTreeSet<&Shown> = chosen.iter().flat_map(|it| &it.advice.loses).collect();
+    let first = those(|_| true).map(|it| {
+        let messages = count(messages, "message");
+        format!("{it} become quorum queues, one at a time, with {messages}")
+    });
+    let limited = those(|it| {
+        let settings = &it.conversion.settings;
+        settings.delivery_limit.is_some() && settings.dead_letter.is_none()
+    });
     let lines = [
-        those(|_| true).map(|it| format!("{it} become quorum queues, one at a time, with {}", count(messages, "message"))),
-        pause.map(|_| format!("every client of vhost {vhost} is disconnected and kept out until \
-                 the end, also if rmqtop is killed")),
-        pause.filter(|it| it.limit == Some(0)).map(|_| "the connection limit is 0 already, and stays so: lift it with \
-                 connection-limit".to_owned()),
         (!lost.is_empty()).then(|| format!("they lose {}", and(lost))),
-        those(|it| it.conversion.settings.delivery_limit.is_some() && it.conversion.settings.dead_letter.is_none()).map(|it| format!("from then on, a message of {it} is dropped at its delivery limit, \
-                 which is 20 by default")),
-        those(|it| it.conversion.migration.feeders.iter().any(|it| !it.has_ttl)).map(|it| format!("a message whose own TTL ends in a quorum queue is lost if it is \
-                 dead-lettered by name while {it} is replaced")),
-        those(lacks_headroom).map(|it| format!("{it}: after a kill, max-length may leave no room for the last \
-                 messages, which then stay in the holding queue; raise it first")),
-        Some("a message gets the default exchange if its own would lead to \
-                 other queues too, and then another routing key if a queue has that \
-                 name".to_owned()),
-        Some("after a kill, `resume` loses nothing, but the messages that were on their way arrive twice".to_owned()),
+        limited.map(|it| {
+            format!(
+                "from then on, a message of {it} is dropped at its delivery limit, \
+                 which is 20 by default"
+            )
+        }),
+        those(|it| it.conversion.migration.feeders.iter().any(|it| !it.has_ttl)).map(|it| {
+            format!(
+                "a message whose own TTL ends in a quorum queue is lost if it is \
+                 dead-lettered by name while {it} is replaced"
+            )
+        }),
+        those(lacks_headroom).map(|it| {
+            format!(
+                "{it}: after a kill, max-length may leave no room for the last \
+                 messages, which then stay in the holding queue; raise it first"
+            )
+        }),
     ];
-    lines
+    let paused = pause.map(|it| pause_effects(vhost, topology, it));
+    first
         .into_iter()
-        .flatten()
-        .chain(REPUBLISHING.map(str::to_owned))
+        .chain(paused.into_iter().flatten())
+        .chain(lines.into_iter().flatten())
+        .chain(
+            GENERAL_EFFECTS
+                .into_iter()
+                .chain(REPUBLISHING)
+                .map(str::to_owned),
+        )
         .collect()
 }
 
@@ -364,7 +389,7 @@ pub(in crate::runbook) fn plan(
     let pause = pauses.then_some(Pause { limit });
     let policies = migration_policies::steps(target, vhost, &chosen);
     let effects = [
-        effects(vhost, &chosen, pause),
+        effects((vhost, &topology), &chosen, pause),
         policies.effects,
         left.clone(),
     ]

@@ -1,0 +1,81 @@
+//! What becomes of the messages of a virtual host while its clients are kept out.
+
+use super::forecast::{Excess, Flow, Forecast, span};
+use super::migration::SHORT_EXPIRY;
+use super::routes::Key;
+use super::topology::{Queue, Topology};
+use super::{Fate, Outcome};
+use crate::model::words::some;
+
+impl Queue {
+    fn goes_with_its_clients(&self) -> bool {
+        let expires_soon = self.settings.expires.is_some_and(|it| it < SHORT_EXPIRY);
+        self.row.exclusive == Some(true)
+            || self.has_consumers() && (self.auto_delete == Some(true) || expires_soon)
+    }
+}
+
+impl Topology {
+    /// What a pause of up to `SHORT_EXPIRY` can lose of the messages that are there now. What would expire
+    /// without a pause too is left out.
+    pub(crate) fn lost_in_a_pause(&self) -> Outcome {
+        let (mut forecast, mut lost) = (Forecast::new(self), Vec::new());
+        for queue in self.all_queues() {
+            let load = queue.contents().all();
+            if load.messages == Some(0) {
+                continue;
+            }
+            if queue.goes_with_its_clients() {
+                let excess = Excess {
+                    load,
+                    key: "auto-delete",
+                    cause: "it is deleted when its clients go".to_owned(),
+                    is_certain: load.messages.is_some(),
+                };
+                forecast.record(queue, Fate::Dropped, excess);
+            } else if queue.settings.ttl.is_some_and(|it| it < SHORT_EXPIRY) {
+                forecast.expire(queue, &Flow::new(load, Key::Any));
+            }
+            let is_served = |it: &Queue| it.has_consumers() || it.goes_with_its_clients();
+            lost.extend(forecast.outcome.0.drain(..).filter(|it| {
+                it.fate.is_loss()
+                    && (is_served(queue) || self.queue(&it.queue).is_some_and(is_served))
+            }));
+        }
+        Outcome(lost)
+    }
+
+    /// What threatens messages that arrive later, or in a longer pause.
+    pub(crate) fn risks_of_a_pause(&self) -> Vec<String> {
+        let (temporary, lasting): (Vec<&Queue>, Vec<&Queue>) =
+            self.all_queues().partition(|it| it.goes_with_its_clients());
+        let shortest = |mut times: Vec<_>| {
+            times.sort();
+            let (time, _) = times.first()?;
+            Some((span(*time), some(times.iter().map(|(_, name)| *name))))
+        };
+        let ttls = lasting
+            .iter()
+            .filter(|it| it.has_consumers())
+            .filter_map(|it| Some((it.settings.ttl?, it.name())));
+        let expiries = lasting
+            .iter()
+            .filter_map(|it| Some((it.settings.expires?, it.name())));
+        let ttls = shortest(ttls.collect())
+            .map(|(time, names)| format!(", and those in {names} (shortest TTL: {time})"))
+            .unwrap_or_default();
+        let mut lines = vec![format!(
+            "nobody consumes meanwhile, so messages with a TTL of their own can expire{ttls}"
+        )];
+        lines.extend(shortest(expiries.collect()).map(|(time, names)| {
+            format!("a long pause deletes {names}, messages included (shortest expires: {time})")
+        }));
+        if !temporary.is_empty() {
+            let names = some(temporary.iter().map(|it| it.name()));
+            lines.push(format!(
+                "temporary queues go with their clients, as does what is sent to them: {names}"
+            ));
+        }
+        lines
+    }
+}
