@@ -195,6 +195,19 @@ fn typing_a_full_name_and_enter_opens_the_runbook() {
 }
 
 #[test]
+fn a_full_name_is_selected_before_names_that_begin_with_it() {
+    let stage = third_is(|_| ());
+    for name in Runbook::iter().map(|it| it.spec().name) {
+        let mut stage = stage.clone();
+        stage.types(&format!("a{name}"));
+        let Some(Modal::Actions(menu)) = stage.app.modals.last() else {
+            panic!("no menu");
+        };
+        assert_eq!(menu.selected().map(|offer| offer.spec.name), Some(name));
+    }
+}
+
+#[test]
 fn the_join_form_asks_for_the_member_and_the_node_type() {
     let alone = |cluster: &mut Scene| {
         cluster.model.brokers.clear();

@@ -91,7 +91,7 @@ impl ActionMenu {
             })
             .filter_map(|offer| Some((offer.spec.rank(&wanted)?, offer)))
             .collect();
-        found.sort_by_key(|(rank, _)| *rank);
+        found.sort_by_key(|(rank, offer)| (*rank, offer.spec.name != wanted));
         found.into_iter().map(|(_, offer)| offer).collect()
     }
 
