@@ -157,7 +157,8 @@ fn command(source: &Document, code: &Code<'_>) -> Option<Defect> {
                 .better(better),
         );
     }
-    let is_alone = matches!(code.commands.as_slice(), [only] if line.trim().starts_with(only.first().map_or("", String::as_str)));
+    let is_alone = matches!(code.commands.as_slice(), [only]
+        if line.trim().starts_with(only.first().map_or("", String::as_str)));
     let indent = " ".repeat(line.len() - line.trim_start().len());
     let changed = |better: &str, defect: Defect| {
         if is_alone {
@@ -182,7 +183,10 @@ fn command(source: &Document, code: &Code<'_>) -> Option<Defect> {
             "a check must not start HAProxy: systemd does, and the two get in each other's way";
         return Some(source.defect(&BAD_CHECK, number, line.trim(), words));
     }
-    let removes_address = |words: &Vec<String>| matches!(words.as_slice(), [tool, object, verb, ..] if name(tool) == "ip" && "address".starts_with(object.as_str()) && verb.starts_with("del"));
+    let removes_address = |words: &Vec<String>| {
+        matches!(words.as_slice(), [tool, object, verb, ..]
+        if name(tool) == "ip" && "address".starts_with(object.as_str()) && verb.starts_with("del"))
+    };
     if code.commands.iter().any(removes_address) {
         return Some(source.defect(
             &BAD_CHECK,

@@ -26,6 +26,17 @@ pub const ASKS: [SourceKind; 3] = [
     SourceKind::Machine,
 ];
 
+/// Sources that a stopped program or a login with few rights cannot answer; the files are linted without them.
+const OPTIONAL: [SourceKind; 7] = [
+    SourceKind::Management,
+    SourceKind::Policies,
+    SourceKind::Queues,
+    SourceKind::Deprecated,
+    SourceKind::Keepalived,
+    SourceKind::Firewall,
+    SourceKind::Adverts,
+];
+
 /// The defects, and the parts that could not be checked.
 #[derive(Debug, Clone, Default)]
 pub struct Linted {
@@ -98,6 +109,7 @@ impl Linted {
             .unread
             .extend(coverage::gaps(&documents, &kinds_of(&documents)));
         linted.add_verdicts(model);
+        linted.add_failed_sources(model);
         for files in joined {
             files.split(&mut linted.sources, &mut linted.defects);
         }
@@ -189,6 +201,28 @@ impl Linted {
             None => self
                 .unread
                 .push(format!("the settings of {name} could not be read")),
+        }
+    }
+
+    /// Names the sources other than files that gave no answer, so that silence does not pass for health.
+    fn add_failed_sources(&mut self, model: &Model) {
+        for status in model.sources.values() {
+            let Some(failure) = status
+                .failure
+                .as_ref()
+                .filter(|_| status.answered_at.is_none())
+            else {
+                continue;
+            };
+            let line = format!(
+                "the rules that need {} were skipped: {failure}",
+                status.source
+            );
+            if status.source.kind == SourceKind::Machine {
+                self.unread.push(line);
+            } else if OPTIONAL.contains(&status.source.kind) {
+                self.hints.push(line);
+            }
         }
     }
 

@@ -6,7 +6,7 @@ use rmqtop::blueprint::{haproxy, keepalived, rabbitmq};
 use rmqtop::lint::cluster::Linted;
 use rmqtop::lint::{Kind, Source};
 use rmqtop::model::name::{DataPath, Digest};
-use rmqtop::model::observation::Payload;
+use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
 use rmqtop::model::source::config_files::{ConfigFile, ConfigFiles, ConfigKind, Content};
 use rmqtop::model::source::machine::MachineReport;
 use rmqtop::model::source::settings::{CookieFile, Selinux, SettingsReport};
@@ -171,6 +171,18 @@ fn hosts_that_do_not_answer_have_no_defects() {
     let about_third = linted.unread.iter().filter(|it| it.contains("node3"));
     // Its /etc/hosts, and its settings.
     assert_eq!(about_third.count(), 2, "{:?}", linted.unread);
+}
+
+#[test]
+fn a_source_that_fails_is_named() {
+    let mut scene = Scene::unseen();
+    scene.fails(1, SourceKind::Machine, FailureKind::Server);
+    scene.fails(1, SourceKind::Firewall, FailureKind::Server);
+    let Linted { unread, hints, .. } = Linted::of(&scene.model, scene.now);
+    for (lines, kind) in [(unread, SourceKind::Machine), (hints, SourceKind::Firewall)] {
+        let why = format!("were skipped: {kind} of node2");
+        assert!(lines.iter().any(|it| it.contains(&why)), "{lines:?}");
+    }
 }
 
 #[test]
