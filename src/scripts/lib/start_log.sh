@@ -15,6 +15,9 @@ start_log() {
     [ -f "$log" ] || return 0
     tail -c 262144 "$log" | awk '
         / Starting RabbitMQ [0-9]/ { n = waits = open = 0 }
+        # A start can wait or fail before that banner. Only the lines of a failed start still matter then.
+        /Server startup complete/ { ran = 1 }
+        ran && /log handlers are now ACTIVE/ { ran = n = waits = open = 0 }
         # The cause of a failed start is on the lines after its first one, until the braces are closed.
         open > 0 && ++more < 12 {
             sub(/^[0-9-]+ [^>]*> /, "")
