@@ -57,7 +57,8 @@ impl Migration {
                          other queue named like the second", open.name, open.holding()),
                 format!("if {} is missing, or permissions begin with (?!), restore them first: rmqtop run \
                          definitions-restore {run}", open.name),
-                format!("to finish it: rmqtop run quorum-migrate {} --vhost {vhost}{}", quoted(open.name.0.as_str()), self.pause.map_or("", |_| " --pause-clients")),
+                format!("to finish it: rmqtop run quorum-migrate {} --vhost {vhost}{}",
+                    quoted(open.name.0.as_str()), self.pause.map_or("", |_| " --pause-clients")),
             ]),
         }
         lines.extend(self.pause.map(|Pause { limit }| {

@@ -271,6 +271,8 @@ table inet closed {
     chain input {
         type filter hook input priority 0;
         ip saddr { 192.168.0.12, 192.168.0.14 } tcp dport 15672 reject
+        # Where the new check speaks AMQP. The old one only connects, and still passes.
+        ip saddr { 192.168.0.12, 192.168.0.14 } tcp dport 5672 tcp flags & psh == psh reject with tcp reset
     }
 }
 NFT

@@ -5,12 +5,14 @@ SCRIPTS=$(readlink -f -- "$E2E_DIR/../../src/scripts")
 
 # Runs a script on rabbit-node1 under strace, and prints each system call that changed a file, and each
 # systemctl that did more than show. Its input stays open for a second, for those that stream.
+# `haproxy -c` makes and removes a shared memory object for its own messages.
 changes_of_script() { # script argument...
     local calls='open|openat|creat|unlink.*|rename.*|mkdir.*|rmdir|.*chmod.*|.*chown.*|(sym)?link(at)?|truncate|utime.*|mount'
     sleep 1 | strace -f -z -qq --seccomp-bpf -e "trace=/^($calls|execve)\$" -e signal=none -o "$CASE_DIR/calls" \
         nsenter --target "$(host_init rabbit-node1)" --all -- env -i -C /root/scripts PATH=/usr/sbin:/usr/bin sh "$@" \
         > "$CASE_DIR/answer" 2> "$CASE_DIR/complaint" || echo "it ended with $?: $(< "$CASE_DIR/complaint")"
     awk '/ execve\(/ { if (/\["systemctl", / && !/"show"/) print; next }
+        /"\/dev\/shm\/haproxy_startup_logs_[0-9]+"/ { next }
         / open(at)?\(/ && (!/O_WRONLY|O_RDWR|O_CREAT|O_TRUNC/ || /O_TMPFILE|"\/dev\/(null|tty)"|"\/proc\/self\//) { next }
         /\(/' "$CASE_DIR/calls"
 }
@@ -45,6 +47,7 @@ case_no_read_script_changes_anything() {
         [[ $name == watch_* || $name == start_log ]] || expect "an answer of read/$name.sh" test -s "$CASE_DIR/answer"
     done
     expect_same "processes, addresses and firewall" "$before" "$(state_of_node1)"
+    expect_same "what HAProxy's check leaves" '' "$(inside rabbit-node1 find /dev/shm -name 'haproxy*')"
     rm -r "$copy"
 }
 

@@ -167,7 +167,7 @@ way_to_khepri() { # runner [command-before-4.2]
     done
     refused_for 'in one hop' upgrade --to 4.2 --install-command false
     carry_out feature-enable
-    "$1" ': copy the data;upgrade_step' upgrade --to 3.13 \
+    "$1" ': copy the data;[$] .*/root/install' upgrade --to 3.13 \
         --install-command '/root/install-3.13 && systemctl start rabbitmq-server'
     "$1" 'step 2 of' feature-enable
     refused_for ha-mode upgrade --to 4.2 --install-command false

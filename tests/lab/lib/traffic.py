@@ -74,8 +74,15 @@ def stalling(channel: BlockingChannel) -> None:
 
 
 def consuming(channel: BlockingChannel) -> None:
-    channel.basic_consume("orders", lambda own, delivery, *_: own.basic_ack(delivery.delivery_tag))
-    channel.start_consuming()
+    """Keeps `orders` empty, and reconnects after a fault."""
+    while True:
+        try:
+            if not channel.is_open:
+                channel = connect("consuming").channel()
+            channel.basic_consume("orders", lambda own, delivery, *_: own.basic_ack(delivery.delivery_tag))
+            channel.start_consuming()
+        except (pika.exceptions.AMQPError, pika.adapters.utils.connection_workflow.AMQPConnectorException):
+            time.sleep(1)
 
 
 def healthy(channel: BlockingChannel) -> None:
