@@ -43,14 +43,17 @@ impl ClusterLine {
     /// Summarises a cluster.
     pub fn of(model: &Model, findings: &[Finding], now: Moment) -> Self {
         let (running, members) = model.strength(now);
-        let found: Vec<&Finding> = findings.iter().filter(|finding| finding.counts()).collect();
+        let found: Vec<&Finding> = findings
+            .iter()
+            .filter(|finding| finding.counts() && !finding.is_note())
+            .collect();
         let vips = model.vips(now);
         let version = model.capability(now).version;
         Self {
             cluster: model.inventory.cluster.clone(),
             name: model.cluster_name().cloned(),
             version: version.map(|version| version.to_string()),
-            severity: findings::worst(findings),
+            severity: findings::worst(findings).filter(|_| !found.is_empty()),
             count: found.len(),
             worst: found.first().map(|finding| finding.title.clone()),
             members,
