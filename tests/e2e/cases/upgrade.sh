@@ -124,7 +124,9 @@ case_an_interrupted_migration_lets_clients_in() {
 
 case_a_pause_that_would_let_messages_expire_is_refused() {
     declare_queue kept classic
-    put queues/%2F/perishable '{"durable":true,"arguments":{"x-message-ttl":240000}}'
+    put queues/%2F/perishable '{"durable":true,"arguments":{"x-message-ttl":240000,"x-max-length":50}}'
+    put queues/%2F/delayed \
+        '{"durable":true,"arguments":{"x-dead-letter-exchange":"","x-dead-letter-routing-key":"perishable"}}'
     numbered fill perishable 20
     traffic stalling
     eventually 30 "the queue has its consumer" has_one_consumer perishable
@@ -132,6 +134,7 @@ case_a_pause_that_would_let_messages_expire_is_refused() {
     rmqtop plan quorum-migrate kept --pause-clients --clients-ready --accept-loss
     expect_code 0
     expect "the plan names the risk" says 'those in perishable'
+    expect "and the limit that dead letters can exceed" says 'length limit of perishable'
 }
 
 has_one_consumer() { [[ $(api rabbit-node1 "queues/%2F/$1" | jq .consumers) == 1 ]]; } # queue

@@ -2,10 +2,11 @@
 
 use super::forecast::{Excess, Flow, Forecast, span};
 use super::migration::SHORT_EXPIRY;
-use super::routes::Key;
+use super::routes::{Key, Reach};
 use super::topology::{Queue, Topology};
 use super::{Fate, Outcome};
 use crate::model::words::some;
+use std::collections::BTreeSet;
 
 impl Queue {
     fn goes_with_its_clients(&self) -> bool {
@@ -45,6 +46,46 @@ impl Topology {
         Outcome(lost)
     }
 
+    /// The queues that dead letters may reach; `None` if that could be any.
+    fn dead_letter_targets(&self) -> Option<Reach> {
+        let addresses: BTreeSet<(&str, Key<'_>)> = self
+            .all_queues()
+            .filter_map(|it| it.settings.dead_letter.as_ref())
+            .map(|it| {
+                (
+                    it.exchange.as_str(),
+                    it.key.as_deref().map_or(Key::Any, Key::Exact),
+                )
+            })
+            .collect();
+        let mut targets = Reach::new();
+        for (exchange, key) in addresses {
+            if exchange.is_empty() && key == Key::Any {
+                return None;
+            }
+            targets.extend(self.routes.as_ref()?.route(exchange, &[key], None));
+        }
+        Some(targets)
+    }
+
+    /// The queues that only their consumers keep below a length limit. Any message may be about to expire,
+    /// because neither its age nor its own TTL is known.
+    fn overflow_risk(&self, queues: &[&Queue]) -> Option<String> {
+        let mut limited = queues.to_vec();
+        limited.retain(|it| {
+            it.has_consumers() && it.settings.max_length.or(it.settings.max_bytes).is_some()
+        });
+        if !limited.is_empty()
+            && let Some(targets) = self.dead_letter_targets()
+        {
+            limited.retain(|it| targets.contains_key(it.name()));
+        }
+        (!limited.is_empty()).then(|| {
+            let names = some(limited.iter().map(|it| it.name()));
+            format!("dead letters keep arriving, and what exceeds the length limit of {names} can be dropped")
+        })
+    }
+
     /// What threatens messages that arrive later, or in a longer pause.
     pub(crate) fn risks_of_a_pause(&self) -> Vec<String> {
         let (temporary, lasting): (Vec<&Queue>, Vec<&Queue>) =
@@ -70,6 +111,7 @@ impl Topology {
         lines.extend(shortest(expiries.collect()).map(|(time, names)| {
             format!("a long pause deletes {names}, messages included (shortest expires: {time})")
         }));
+        lines.extend(self.overflow_risk(&lasting));
         if !temporary.is_empty() {
             let names = some(temporary.iter().map(|it| it.name()));
             lines.push(format!(

@@ -337,3 +337,28 @@ fn a_pause_of_the_clients(
     let risks = topology.risks_of_a_pause().join("\n");
     assert!(risks.contains(risk) && !risks.contains("stale"), "{risks}");
 }
+
+/// Nothing is lost within an hour as far as the queues tell, but what waits in `delay` can be due any moment.
+#[rstest]
+#[case::own_ttls("x-max-length", json!({"x-dead-letter-exchange": "fanout"}), true)]
+#[case::bytes("x-max-length-bytes", json!({"x-dead-letter-exchange": "fanout"}), true)]
+#[case::a_long_ttl("x-max-length", json!({"x-message-ttl": 7_200_000, "x-dead-letter-exchange": "fanout"}), true)]
+#[case::own_keys("x-max-length", json!({"x-dead-letter-exchange": ""}), true)]
+#[case::elsewhere("x-max-length", json!({"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "park"}), false)]
+#[case::no_dead_letters("x-max-length", json!({}), false)]
+#[case::no_limit("x-max-priority", json!({"x-dead-letter-exchange": "fanout"}), false)]
+fn a_pause_names_the_limits_that_dead_letters_can_exceed(
+    #[case] limit: &str,
+    #[case] delay: Value,
+    #[case] is_named: bool,
+) {
+    let mut work = queue("work", Classic, 0, json!({limit: 5}));
+    work.row = work.row.clone().counted(QueueFigures {
+        consumers: Some(1),
+        ..work.row.figures()
+    });
+    let queues = [work, queue("delay", Classic, 10, delay)];
+    let risks = vhost(queues, &[("fanout", "", "work")]).risks_of_a_pause();
+    let found = risks.iter().any(|it| it.contains("length limit of work"));
+    assert_eq!(found, is_named, "{risks:?}");
+}
