@@ -172,23 +172,13 @@ mod tests {
         }
     }
 
-    #[test]
-    fn the_cause_of_a_failed_boot_is_quoted_whole() {
+    /// What the script `START_LOG` prints for a log with these lines.
+    fn start_log(lines: &[&str]) -> String {
         let log = tempfile::NamedTempFile::new().unwrap();
-        let lines = [
-            "BOOT FAILED",
-            "Error during startup: {error,",
-            "    {failed_to_deny_deprecated_features,",
-            "        [classic_queue_mirroring]}}",
-            "other",
-        ];
-        fs::write(
-            &log,
-            lines
-                .map(|it| format!("2026-12-29 03:00:00.1+00:00 [error] <0.2.0> {it}\n"))
-                .concat(),
-        )
-        .unwrap();
+        let dated = lines
+            .iter()
+            .map(|it| format!("2026-12-29 03:00:00.1+00:00 [error] <0.2.0> {it}\n"));
+        fs::write(&log, dated.collect::<Vec<_>>().concat()).unwrap();
         let host = format!(
             "id() {{ echo 0; }}; systemctl() {{ echo Environment=RABBITMQ_LOGS={}; }}\n",
             log.path().display()
@@ -205,8 +195,35 @@ mod tests {
             .output()
             .unwrap()
             .stdout;
+        String::from_utf8(said).unwrap()
+    }
+
+    #[test]
+    fn the_cause_of_a_failed_boot_is_quoted_whole() {
+        let said = start_log(&[
+            "BOOT FAILED",
+            "Error during startup: {error,",
+            "    {failed_to_deny_deprecated_features,",
+            "        [classic_queue_mirroring]}}",
+            "other",
+        ]);
         let whole = "{error, {failed_to_deny_deprecated_features, [classic_queue_mirroring]}}\n";
-        assert!(said.ends_with(whole.as_bytes()), "{}", said.escape_ascii());
+        assert!(said.ends_with(whole), "{said}");
+    }
+
+    #[test]
+    fn a_start_is_not_blamed_for_the_run_before_it() {
+        let (start, wait) = ("log handlers are now ACTIVE", "waiting for the leader");
+        let (done, stranger) = ("Server startup complete", "Invalid challenge reply");
+        // The start of a long run has left the end of the log.
+        for before in [&[start, done, stranger][..], &[stranger]] {
+            let said = start_log(&[before, &[start, wait]].concat());
+            assert_eq!(said, format!("log={wait}\n"));
+        }
+        for before in [&[start, stranger][..], &[stranger]] {
+            let said = start_log(&[before, &["BOOT FAILED", start]].concat());
+            assert!(said.contains(stranger), "{said}");
+        }
     }
 
     /// A quick guard. The proof is the end-to-end case that runs each of them under strace.

@@ -16,6 +16,9 @@ start_log() {
     tail -c 262144 "$log" | awk '
         / Starting RabbitMQ [0-9]/ { n = waits = open = 0 }
         # A start can wait or fail before that banner. Only the lines of a failed start still matter then.
+        # A run that began before these lines counts as started, unless they show that it failed.
+        BEGIN { ran = "presumably" }
+        ran == "presumably" && /BOOT FAILED|Error during startup/ { ran = 0 }
         /Server startup complete/ { ran = 1 }
         ran && /log handlers are now ACTIVE/ { ran = n = waits = open = 0 }
         # The cause of a failed start is on the lines after its first one, until the braces are closed.
