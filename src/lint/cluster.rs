@@ -14,8 +14,10 @@ use crate::model::front::Front;
 use crate::model::inventory::{Access, HostEntry, Keepalived};
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
+use crate::model::resource::Resource;
 use crate::model::source::config_check::Fit;
 use crate::model::source::config_files::{ConfigFile, ConfigKind};
+use crate::model::subject::Subject;
 use crate::model::words::some;
 use jiff::tz::TimeZone;
 
@@ -27,8 +29,11 @@ pub const ASKS: [SourceKind; 3] = [
 ];
 
 /// Sources that a stopped program or a login with few rights cannot answer; the files are linted without them.
-const OPTIONAL: [SourceKind; 7] = [
+const OPTIONAL: [SourceKind; 10] = [
     SourceKind::Management,
+    SourceKind::MetadataStore,
+    SourceKind::Names,
+    SourceKind::Vip,
     SourceKind::Policies,
     SourceKind::Queues,
     SourceKind::Deprecated,
@@ -68,24 +73,40 @@ impl Linted {
 
     /// Checks a cluster from the collected data: its hosts, and what its members report.
     pub fn of(model: &Model, now: Moment) -> Self {
-        let mut linted = Self::read(model, now);
-        linted.defects.extend(members::lint(model, now));
-        linted.defects.extend(vrrp::lint(model, now));
-        linted.accepting(model, now)
+        Self::with_members(model, now).accepting(model, now)
     }
 
     /// Like `of`, but for a read-only configuration.
     pub fn of_watched(model: &Model, now: Moment) -> Self {
-        let mut linted = Self::read(model, now);
-        linted.defects.extend(members::lint(model, now));
-        linted.defects.extend(vrrp::lint(model, now));
+        let mut linted = Self::with_members(model, now);
         linted.defects.extend(members::rights(model));
+        if model.user.last().is_none() {
+            linted.add_skipped("the user's tags");
+        }
         linted.accepting(model, now)
     }
 
     /// Checks only the hosts and their files.
     pub fn of_hosts(model: &Model, now: Moment) -> Self {
         Self::read(model, now).accepting(model, now)
+    }
+
+    fn with_members(model: &Model, now: Moment) -> Self {
+        let mut linted = Self::read(model, now);
+        linted.defects.extend(members::lint(model, now));
+        linted.defects.extend(vrrp::lint(model, now));
+        let flags = model.resources.of(&Subject::Resources(Resource::Flags));
+        if flags.and_then(|it| it.last()).is_none() {
+            linted.add_skipped("the feature flags");
+        }
+        linted
+    }
+
+    /// Names a missing answer whose failure the model does not keep.
+    fn add_skipped(&mut self, what: &str) {
+        self.hints.push(format!(
+            "the rules that need {what} were skipped: no member reported them"
+        ));
     }
 
     fn read(model: &Model, now: Moment) -> Self {

@@ -177,9 +177,21 @@ fn hosts_that_do_not_answer_have_no_defects() {
 fn a_source_that_fails_is_named() {
     let mut scene = Scene::unseen();
     scene.fails(1, SourceKind::Machine, FailureKind::Server);
-    scene.fails(1, SourceKind::Firewall, FailureKind::Server);
-    let Linted { unread, hints, .. } = Linted::of(&scene.model, scene.now);
-    for (lines, kind) in [(unread, SourceKind::Machine), (hints, SourceKind::Firewall)] {
+    let optional = [
+        SourceKind::Firewall,
+        SourceKind::Names,
+        SourceKind::MetadataStore,
+        SourceKind::Vip,
+    ];
+    for kind in optional {
+        scene.fails(1, kind, FailureKind::Server);
+    }
+    let Linted { unread, hints, .. } = Linted::of_watched(&scene.model, scene.now);
+    for what in ["feature flags", "user's tags"] {
+        assert!(hints.concat().contains(what), "{hints:?}");
+    }
+    let optional = optional.into_iter().map(|kind| (&hints, kind));
+    for (lines, kind) in optional.chain([(&unread, SourceKind::Machine)]) {
         let why = format!("were skipped: {kind} of node2");
         assert!(lines.iter().any(|it| it.contains(&why)), "{lines:?}");
     }
