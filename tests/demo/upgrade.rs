@@ -117,3 +117,13 @@ async fn khepri_is_enabled_only_by_name() {
     done(&demo, enable(&["khepri_db"])).await;
     again(&demo, enable(&["khepri_db"])).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_a_cluster_without_khepri_is_warned_of_it() {
+    for (release, is_warned) in [(Release::R40, true), (Release::R43, false)] {
+        let demo = begin(Scenario::Healthy, release).await;
+        let advice = Action::UpgradeAdvice { to: None };
+        let plan = json!(demo.engine().plan(&advice).await.unwrap()).to_string();
+        assert_eq!(plan.contains("Leave out khepri_db"), is_warned, "{plan}");
+    }
+}

@@ -109,12 +109,16 @@ const MIRRORS_LAST: Series = Series(3, 13);
 
 /// The manual steps, in order.
 fn advice(target: Target<'_>, version: &Version, steps: &[&Upgrade]) -> Vec<String> {
-    let mut lines = vec![
+    let khepri = match target.model.capability(target.now).store {
+        Some(MetadataStore::Khepri) => "",
+        _ => {
+            ". Leave out khepri_db until 4.2: it migrates the metadata to Khepri, with no way back"
+        }
+    };
+    let mut lines = vec![format!(
         "enable each stable feature flag by name first (feature-enable): a newer node \
-         does not start if a required flag is disabled. Leave out khepri_db until \
-         4.2: it migrates the metadata to Khepri, with no way back"
-            .to_owned(),
-    ];
+         does not start if a required flag is disabled{khepri}"
+    )];
     lines.extend(stages(version, steps));
     let order = and(rolling_restart::order(target.model, &[], target.now));
     lines.push(format!(
