@@ -17,6 +17,12 @@ case_the_deepest_of_very_many_queues_is_found() {
     expect "names and messages alone need no list" lists queues \
         'length == 2011 and (.[0] | keys == ["queue", "ready"] and .ready == 7)' --columns queue,ready --sort ready
     expect "a chosen column gets its figures" lists queues 'map(.consumers) | unique == [0]' --columns consumers
+    # The plugin of 3.10 does not escape names, so the API counts as long as one has a quote.
+    if [[ $RELEASE == 3.10 ]]; then
+        ctl node1 delete_queue "$odd"
+        declare_queue 'zz ,} ä' quorum
+        put_numbers 'zz ,} ä' 7
+    fi
     open_console monitor
     press 3
     eventually 40 "the rows on screen have figures without a sweep" on_screen 'orders\.1001 .* 0 B'

@@ -70,7 +70,7 @@ case_containers_are_read_inside_and_their_commands_outlive_the_connection() {
 
     rmqtop lint
     expect "a defect in its own file and line" says 'rabbit-node2:/etc/kolla/services.d/mq.cfg:4:5: L5'
-    expect "the broker's file" says 'rabbit-node2:/etc/rabbitmq/rabbitmq.conf:1:'
+    expect "the broker's file" says 'the same at rabbit-node2:/etc/rabbitmq/rabbitmq.conf:1,'
     expect "keepalived's file, whose priority its peer is compared with" says 'keeps priority 100, and the other has 60'
     expect_not "something was left out" grep -E 'not checked|could not be read' "$out" "$err"
     expect "the logs of all three" log_has '.host == "rabbit-node2" and .program == "broker"'
