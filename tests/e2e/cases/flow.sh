@@ -1,7 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # Faults that stop messages or clients while every member runs, and their remedies.
 
-may_take 900 trends_are_seen_by_a_single_check
 may_take 2000 a_busy_cluster_raises_no_warning
 
 traffic() { start "$1" in_operator /usr/bin/python3 "$LAB_DIR/lib/traffic.py" "$LAB_VIP:5671" "$1"; }

@@ -1,8 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 # Programs that do not come from packages: the article's HAProxy, and the generic Unix build of RabbitMQ.
 
-may_take 1200 the_articles_haproxy_is_adopted_and_operated
-
 init_as_lab() {
     RMQTOP_PASSWORD=$(< "$LAB_STATE/password")
     export RMQTOP_PASSWORD

@@ -4,8 +4,6 @@
 # recorded beside it. This case compares the real cluster with the recording; tests/demo/story.rs
 # compares the simulated one. RMQTOP_BLESS=1 updates the recording.
 
-may_take 1200 the_simulated_cluster_behaves_like_a_real_one
-
 STORY=$(readlink -f -- "$E2E_DIR/../fixtures/story.txt")
 # How long a cluster may take to come to rest after a line.
 REST_SECONDS=90
