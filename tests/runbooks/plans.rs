@@ -237,6 +237,29 @@ fn a_member_without_management_does_not_block_other_restarts(#[case] kind: Failu
     assert_eq!(verdicts(&refusal)["P1"], Verdict::Failed);
 }
 
+/// A busy host gets a second chance. A refused login and a costly list do not.
+#[rstest]
+#[case(SourceKind::Services, FailureKind::Timeout, true)]
+#[case(SourceKind::Services, FailureKind::Unauthorized, false)]
+#[case(SourceKind::Queues, FailureKind::Timeout, false)]
+fn only_a_late_answer_is_requested_again(
+    #[case] source: SourceKind,
+    #[case] why: FailureKind,
+    #[case] again: bool,
+) {
+    let (cluster, now) = (Cluster::healthy(), Moment::ORIGIN);
+    let mut model = cluster.model(now);
+    for mut observation in cluster.look(&crate::cluster::EVERYTHING, now) {
+        if observation.source.kind == source {
+            observation.outcome = Err(SourceFailure::new(why, "as it is"));
+            model.apply(observation);
+        }
+    }
+    let refusal = runbook::plan(&restart(2), &model, now).unwrap_err();
+    assert_eq!(verdicts(&refusal)["P1"], Verdict::Failed);
+    assert_eq!(refusal.may_pass, again, "{refusal}");
+}
+
 #[test]
 fn no_answer_is_expected_from_a_member_that_is_down() {
     let plan = plan(&Cluster::healthy().with_life(2, Life::HostDead), 1).unwrap();

@@ -1,12 +1,20 @@
 //! Checks whether the observations behind a plan are current, or missing for a known reason.
 
 use super::power::seen_by_all;
+use crate::model::observation::FailureKind;
 use crate::model::reading::Reading;
 use crate::runbook::prelude::*;
 use crate::runbook::reads_queues;
 
 /// The age of a source as text, or its error.
-type Source = Result<String, String>;
+type Source = Result<String, Gap>;
+
+/// Why a source is not current.
+struct Gap {
+    words: String,
+    /// It only timed out, as on a busy host, and is cheap enough to ask again.
+    may_pass: bool,
+}
 
 /// Whether the data is current enough to change the target.
 pub(crate) fn around(target: Target<'_>) -> Answer {
@@ -41,10 +49,14 @@ pub(crate) fn front(model: &Model, host: &HostName, program: Front, now: Moment)
 
 fn judged(sources: impl Iterator<Item = Source>) -> Answer {
     let (mut good, mut bad) = (Vec::new(), Vec::new());
+    let mut may_pass = true;
     for source in sources {
         match source {
             Ok(line) => good.push(line),
-            Err(line) => bad.push(line),
+            Err(gap) => {
+                may_pass &= gap.may_pass;
+                bad.push(gap.words);
+            }
         }
     }
     let is_fresh = bad.is_empty();
@@ -52,7 +64,8 @@ fn judged(sources: impl Iterator<Item = Source>) -> Answer {
     if is_fresh {
         return answer;
     }
-    answer.instead("check the sources (`rmqtop status`) and try again when they answer")
+    Answer { may_pass, ..answer }
+        .instead("check the sources (`rmqtop status`) and try again when they answer")
 }
 
 fn of_target(target: Target<'_>) -> impl Iterator<Item = Source> {
@@ -153,18 +166,26 @@ fn management(
 
 fn age<T>(subject: &str, reading: Option<&Reading<T>>, kind: SourceKind, now: Moment) -> Source {
     let Some(reading) = reading else {
-        return Err(format!("{subject} was never requested"));
+        return Err(Gap {
+            words: format!("{subject} was never requested"),
+            may_pass: false,
+        });
     };
     let old = reading.age(now).map(words);
     if reading.current(now, freshness_limit(kind)).is_some() {
         return Ok(format!("{subject} is {} old", old.unwrap_or_default()));
     }
-    Err(match (old, reading.failure()) {
+    let words = match (old, reading.failure()) {
         (Some(old), Some(failure)) => format!("{subject} is {old} old, and now fails: {failure}"),
         (Some(old), None) => format!("{subject} is {old} old"),
         (None, Some(failure)) => format!("{subject} fails: {failure}"),
         (None, None) => format!("{subject} has not arrived yet"),
-    })
+    };
+    let is_late = reading
+        .failure()
+        .is_some_and(|it| it.kind == FailureKind::Timeout);
+    let may_pass = is_late && !kind.is_listing();
+    Err(Gap { words, may_pass })
 }
 
 fn words(age: Duration) -> String {
