@@ -74,7 +74,10 @@ print_file() { # title file
     if jq -c -L "$E2E_DIR/lib" 'include "status"; digest' "$2" > "$CASE_DIR/digest" 2> /dev/null; then
         set -- "$1" "$CASE_DIR/digest"
     fi
-    head -c 12000 "$2" | cat -v
+    # A long plan must not hide where its run stopped.
+    head -c 8000 "$2" | cat -v
+    (($(wc -c < "$2") <= 12000)) || printf '\n[...]\n'
+    tail -c +8001 "$2" | tail -c 4000 | cat -v
 }
 
 # Ends a case that cannot run here; it counts as skipped.
