@@ -371,7 +371,11 @@ fn a_member_is_kept_while_the_replicas_of_a_stream_are_unknown(#[case] name: &st
     assert_eq!(refusal.reason, "the replicas of new are not known");
     assert!(refusal.may_pass);
     let plain = Cluster::healthy().with_queue("old", QueueType::Stream, &[0, 1]);
-    assert!(runbook::plan(&action(name), &plain.model(now), now).is_ok());
+    let steps = runbook::plan(&action(name), &plain.model(now), now)
+        .unwrap()
+        .steps;
+    // The list may not show a replica that the member has just got.
+    assert!(steps.iter().any(|step| step.id == "shrink-streams"));
 }
 
 /// 4.3 cannot remove replicas from a member whose app is stopped, so `leave` is refused up front

@@ -231,6 +231,7 @@ pub(in crate::runbook) fn removing(target: Target<'_>) -> Vec<Step> {
 pub(super) fn shrink(target: Target<'_>) -> Vec<Step> {
     let impact = target.model.removal_impact(target.node, target.now);
     let queues = (!impact.quorum.is_empty()).then(|| shrink_off(target, target.node));
-    let streams = (!impact.streams.is_empty()).then(|| shrink_streams(target));
+    // The API lists a stream's new replicas late. The step asks the broker, and is skipped if there are none.
+    let streams = target.model.has_streams().then(|| shrink_streams(target));
     queues.into_iter().chain(streams).collect()
 }
