@@ -15,7 +15,8 @@ use std::collections::BTreeMap;
 
 const COUNTS: &str = "vhost,name,type,state,policy,messages,messages_ready,messages_unacknowledged";
 const DETAILS: &str = "arguments,auto_delete,durable,exclusive,operator_policy,\
-    effective_policy_definition,consumers,message_bytes,message_stats.publish_details";
+    effective_policy_definition,consumers,message_bytes,message_stats.publish_details,\
+    message_stats.deliver_get";
 
 /// One virtual host.
 #[derive(Debug)]
@@ -80,6 +81,7 @@ fn update(queues: &mut [(QueueName, QueueReport)], counts: &BTreeMap<QueueName, 
             bytes: Contents(report.figures).all().part(messages).bytes,
             consumers: report.figures.consumers,
             published: report.figures.published,
+            deliveries: report.figures.deliveries,
             ..counted.figures
         };
     }

@@ -137,6 +137,19 @@ case_a_pause_that_would_let_messages_expire_is_refused() {
     expect "and the limit that dead letters can exceed" says 'length limit of perishable'
 }
 
+case_a_pause_that_would_let_polled_messages_expire_is_refused() {
+    declare_queue kept classic
+    put queues/%2F/polled '{"durable":true,"arguments":{"x-message-ttl":900000}}'
+    numbered fill polled 20
+    rmqtop plan quorum-migrate kept --pause-clients --clients-ready
+    expect_code 0
+    expect "a queue without a known reader is named" says 'if a client polls polled'
+    api rabbit-node1 queues/%2F/polled/get -X POST -d '{"count":1,"ackmode":"ack_requeue_false","encoding":"auto"}'
+    eventually 30 "the statistics show the delivery" has_delivered polled
+    refused_for '19 messages may be dropped from polled' quorum-migrate kept --pause-clients --clients-ready
+}
+
+has_delivered() { api rabbit-node1 "queues/%2F/$1" | jq -e '.message_stats.deliver_get > 0'; } # queue
 has_one_consumer() { [[ $(api rabbit-node1 "queues/%2F/$1" | jq .consumers) == 1 ]]; } # queue
 
 case_a_member_is_upgraded() {
@@ -195,7 +208,7 @@ way_to_khepri() { # runner [command-before-4.2]
 fail_and_go_back() {
     local command back conf=/etc/rabbitmq/rabbitmq.conf
     for command in 'echo no such package; exit 100' "/root/install-4.2 && echo listeners.tcp.x = 22 >> $conf"; do
-        RUN_SECONDS=400 rmqtop run upgrade --to 4.2 --install-command "$command" --execute --confirm lab
+        rmqtop run upgrade --to 4.2 --install-command "$command" --execute --confirm lab
         expect_code 1
         expect "the cause" grep -qE '\| .*(no such package|eaddrinuse|eacces)' "$out"
         expect_not "systemd tries again" inside rabbit-node2 pgrep beam

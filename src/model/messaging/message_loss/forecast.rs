@@ -175,7 +175,7 @@ impl<'a> Forecast<'a> {
             load: flow.load,
             key,
             cause: format!("they expire after {ttl} ({key})"),
-            is_certain: !queue.has_consumers() && !is_stream,
+            is_certain: !queue.has_readers() && !is_stream,
         };
         self.overflow(queue, excess, flow.clone());
     }

@@ -12,7 +12,8 @@ impl Queue {
     fn goes_with_its_clients(&self) -> bool {
         let expires_soon = self.settings.expires.is_some_and(|it| it < SHORT_EXPIRY);
         self.row.exclusive == Some(true)
-            || self.has_consumers() && (self.auto_delete == Some(true) || expires_soon)
+            || self.has_consumers() && self.auto_delete == Some(true)
+            || self.has_readers() && expires_soon
     }
 }
 
@@ -37,7 +38,7 @@ impl Topology {
             } else if queue.settings.ttl.is_some_and(|it| it < SHORT_EXPIRY) {
                 forecast.expire(queue, &Flow::new(load, Key::Any));
             }
-            let is_served = |it: &Queue| it.has_consumers() || it.goes_with_its_clients();
+            let is_served = |it: &Queue| it.has_readers() || it.goes_with_its_clients();
             lost.extend(forecast.outcome.0.drain(..).filter(|it| {
                 it.fate.is_loss()
                     && (is_served(queue) || self.queue(&it.queue).is_some_and(is_served))
@@ -68,13 +69,11 @@ impl Topology {
         Some(targets)
     }
 
-    /// The queues that only their consumers keep below a length limit. Any message may be about to expire,
+    /// The queues that dead letters can fill beyond a length limit. Any message may be about to expire,
     /// because neither its age nor its own TTL is known.
     fn overflow_risk(&self, queues: &[&Queue]) -> Option<String> {
         let mut limited = queues.to_vec();
-        limited.retain(|it| {
-            it.has_consumers() && it.settings.max_length.or(it.settings.max_bytes).is_some()
-        });
+        limited.retain(|it| it.settings.max_length.or(it.settings.max_bytes).is_some());
         if !limited.is_empty()
             && let Some(targets) = self.dead_letter_targets()
         {
@@ -95,19 +94,28 @@ impl Topology {
             let (time, _) = times.first()?;
             Some((span(*time), some(times.iter().map(|(_, name)| *name))))
         };
-        let ttls = lasting
-            .iter()
-            .filter(|it| it.has_consumers())
-            .filter_map(|it| Some((it.settings.ttl?, it.name())));
+        let ttls_of = |are_read: bool| {
+            let queues = lasting.iter().filter(|it| it.has_readers() == are_read);
+            shortest(
+                queues
+                    .filter_map(|it| Some((it.settings.ttl?, it.name())))
+                    .collect(),
+            )
+        };
         let expiries = lasting
             .iter()
             .filter_map(|it| Some((it.settings.expires?, it.name())));
-        let ttls = shortest(ttls.collect())
+        let ttls = ttls_of(true)
             .map(|(time, names)| format!(", and those in {names} (shortest TTL: {time})"))
             .unwrap_or_default();
         let mut lines = vec![format!(
             "nobody consumes meanwhile, so messages with a TTL of their own can expire{ttls}"
         )];
+        lines.extend(ttls_of(false).map(|(time, names)| {
+            format!(
+                "if a client polls {names}, it misses what expires there (shortest TTL: {time})"
+            )
+        }));
         lines.extend(shortest(expiries.collect()).map(|(time, names)| {
             format!("a long pause deletes {names}, messages included (shortest expires: {time})")
         }));

@@ -305,8 +305,8 @@ fn the_room_of_a_queue_shrinks_with_our_messages_and_with_those_of_others() {
     assert_eq!(room.fits(&to, size), Ok(()));
 }
 
-/// `work` has a consumer and five messages. `retry` has ten, which expire into it. Those of `stale` expire
-/// with or without a pause.
+/// `work` has five messages, and a client that consumes or polls. `retry` has ten, which expire into it.
+/// Nobody is known to read `stale`.
 #[rstest]
 #[case::no_limit(json!({}), &[], "of their own")]
 #[case::a_ttl(json!({"x-message-ttl": 600_000}), &[("work", Unknown, 5)], "those in work")]
@@ -319,10 +319,12 @@ fn a_pause_of_the_clients(
     #[case] arguments: Value,
     #[case] lost: &[(&str, Fate, u64)],
     #[case] risk: &str,
+    #[values(false, true)] is_polled: bool,
 ) {
     let mut work = queue("work", Classic, 5, arguments);
     work.row = work.row.clone().counted(QueueFigures {
-        consumers: Some(1),
+        consumers: Some(u64::from(!is_polled)),
+        deliveries: is_polled.then_some(1),
         ..work.row.figures()
     });
     let delay = json!({"x-message-ttl": 50, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "work"});
@@ -334,8 +336,16 @@ fn a_pause_of_the_clients(
     ];
     let topology = vhost(queues, &[("fanout", "", "park")]);
     assert_eq!(departures(&topology.lost_in_a_pause()), lost);
-    let risks = topology.risks_of_a_pause().join("\n");
+    let (unread, risks): (Vec<_>, Vec<_>) = topology
+        .risks_of_a_pause()
+        .into_iter()
+        .partition(|it| it.contains("if a client polls"));
+    let (unread, risks) = (unread.join("\n"), risks.join("\n"));
     assert!(risks.contains(risk) && !risks.contains("stale"), "{risks}");
+    assert!(
+        unread.contains("stale") && !unread.contains("work"),
+        "{unread}"
+    );
 }
 
 /// Nothing is lost within an hour as far as the queues tell, but what waits in `delay` can be due any moment.
@@ -352,11 +362,7 @@ fn a_pause_names_the_limits_that_dead_letters_can_exceed(
     #[case] delay: Value,
     #[case] is_named: bool,
 ) {
-    let mut work = queue("work", Classic, 0, json!({limit: 5}));
-    work.row = work.row.clone().counted(QueueFigures {
-        consumers: Some(1),
-        ..work.row.figures()
-    });
+    let work = queue("work", Classic, 0, json!({limit: 5}));
     let queues = [work, queue("delay", Classic, 10, delay)];
     let risks = vhost(queues, &[("fanout", "", "work")]).risks_of_a_pause();
     let found = risks.iter().any(|it| it.contains("length limit of work"));

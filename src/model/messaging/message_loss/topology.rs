@@ -115,6 +115,12 @@ impl Queue {
         self.row.figures().consumers > Some(0)
     }
 
+    /// A client that polls with `basic.get` is no consumer, and shows only in the statistics.
+    pub(super) fn has_readers(&self) -> bool {
+        let figures = self.row.figures();
+        self.has_consumers() || figures.deliveries > Some(0) || figures.unacknowledged > Some(0)
+    }
+
     /// The same queue under another policy.
     pub(super) fn under(&self, policy: Option<&PolicyRule>, series: Series) -> Self {
         let keys = merged(&keys_of(policy), &self.imposed);
