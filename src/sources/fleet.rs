@@ -36,6 +36,7 @@ use crate::model::broker::QueuePage;
 use crate::model::inventory::{HostEntry, Inventory};
 use crate::model::name::{HostName, NodeName};
 use crate::model::observation::{FailureKind, Observation, SourceFailure, SourceId, SourceKind};
+use crate::model::source::System;
 use crate::model::subject::Subject;
 use crate::remote::Observe;
 use crate::remote::way::Way;
@@ -244,7 +245,8 @@ impl Fleet {
     /// Polls all sources of these kinds concurrently. Answers that aged while waiting for a long
     /// queue listing or a hung node are then fetched again, so that none is stale when the last one
     /// arrives. A cluster-wide query that timed out while the broker built such a listing is also
-    /// retried, because our own request caused the delay. However many hosts are dead or slow, the
+    /// retried, because our own request caused the delay, as is a quick script that timed out beside a
+    /// costly one that its host answered. However many hosts are dead or slow, the
     /// survey ends within four seconds, unless: there are many queues to list; the nodes are
     /// queried directly, which starts an Erlang VM on their hosts; or a node or HAProxy accepts the
     /// request but does not respond, which takes ten seconds to confirm.
@@ -256,6 +258,7 @@ impl Fleet {
     pub async fn survey_of(&self, wanted: impl Fn(&SourceId) -> bool) -> Vec<Observation> {
         let all = self.sources.iter();
         let sources: Vec<_> = all.filter(|source| wanted(&source.id())).collect();
+        let _survey = self.api.surveys.begin();
         let begun = Instant::now();
         let asked = join_all(sources.iter().map(|it| ask_until_sure(it, &self.api))).await;
         let over = Instant::now();
@@ -263,11 +266,18 @@ impl Fleet {
             let is_late = asked.at.duration_since(begun) > SURVEY_LIMIT;
             is_late && source.id().kind.is_listing() && asked.is_answered()
         });
+        let busy_hosts: Vec<HostName> = sources
+            .iter()
+            .zip(&asked)
+            .filter(|(source, asked)| source.id().kind.is_costly() && asked.is_answered())
+            .map(|(source, _)| source.id().host)
+            .collect();
         let again = sources.iter().zip(&asked).filter(|(source, asked)| {
-            let kind = source.id().kind;
+            let SourceId { kind, host, .. } = source.id();
+            let was_delayed = (made_it_busy && kind.is_of_cluster())
+                || (kind.spec().silence == Some(System::Host) && busy_hosts.contains(&host));
             let is_older = over.duration_since(asked.at) > STILL_NEW;
-            let is_meant = (is_older && asked.is_answered())
-                || (made_it_busy && kind.is_of_cluster() && asked.is_silent());
+            let is_meant = (is_older && asked.is_answered()) || (was_delayed && asked.is_silent());
             is_meant && !self.api.uses_tool(kind) && !kind.is_costly() && !kind.is_listing()
         });
         let again = join_all(again.map(|(source, _)| ask(source, usual(source)))).await;

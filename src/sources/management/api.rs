@@ -48,10 +48,28 @@ pub(crate) struct Api {
     is_monitor: Mutex<Option<bool>>,
     /// How many queues the last list lacked.
     pub(super) hidden_queues: AtomicU64,
+    /// The surveys under way.
+    pub(crate) surveys: Surveys,
     /// How long a node may take before it gets a cheaper query.
     pub(super) patience: Duration,
     /// For the health checks that the API of a release lacks.
     tools: BTreeMap<HostName, HealthTool>,
+}
+
+/// Counts surveys. Plans and runs act on their answers, so a survey may ask more than a poll, whose
+/// errors the next one corrects.
+#[derive(Debug, Default)]
+pub(crate) struct Surveys(Arc<()>);
+
+impl Surveys {
+    /// The survey lasts until the result is dropped.
+    pub(crate) fn begin(&self) -> Arc<()> {
+        Arc::clone(&self.0)
+    }
+
+    pub(super) fn any(&self) -> bool {
+        Arc::strong_count(&self.0) > 1
+    }
 }
 
 impl Api {
@@ -112,6 +130,7 @@ impl Api {
             queues: Mutex::default(),
             is_monitor: Mutex::default(),
             hidden_queues: AtomicU64::new(0),
+            surveys: Surveys::default(),
             patience,
             tools: BTreeMap::new(),
         }

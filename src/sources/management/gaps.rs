@@ -28,7 +28,7 @@ pub(super) struct Gaps {
     streams: Vec<QueueRow>,
     growing: Vec<QueueRow>,
     needs_members: bool,
-    /// The members whose replicas are not online, according to statistics.
+    /// The members whose replicas are absent or not online, according to statistics.
     missing: BTreeSet<NodeName>,
 }
 
@@ -112,8 +112,13 @@ impl Supplement {
 pub(super) async fn fill(page: &mut QueuePage, api: &Api, host: &HostName) {
     let mut gaps = Gaps::default();
     gaps.known.is_short = !page.is_long();
+    let checks_members = gaps.known.is_short && api.surveys.any();
     for row in &page.rows {
         gaps.note(row);
+        if checks_members {
+            gaps.missing
+                .extend(replicas::absent(row, &api.nodes).cloned());
+        }
     }
     gaps.ask(api, host).await.add_to(page);
 }

@@ -1,5 +1,5 @@
-//! Owns the correction of which replicas of a stream are online. Its statistics can be wrong both ways:
-//! they may list a replica that has stopped, or lack one that is back.
+//! Owns the correction of a queue's replicas. Its statistics can be wrong both ways: they may list a
+//! replica that has stopped, or lack one that is back or new.
 
 use super::gaps::{LIMIT, stopped_members};
 use super::{Api, lists, queue};
@@ -9,11 +9,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use tokio::time::timeout;
 
 /// Without statistics, the broker looks the replicas up when it is asked.
-const CURRENT: &str = "disable_stats=true&columns=vhost,name,type,online";
+const CURRENT: &str = "disable_stats=true&columns=vhost,name,type,members,online";
 
-/// The replicas that are online now, by the fingerprint of their queue.
+/// The replicas as they are now, by the fingerprint of their queue.
 #[derive(Debug, Default)]
-pub(super) struct Online(BTreeMap<u64, Vec<NodeName>>);
+pub(super) struct Online(BTreeMap<u64, QueueRow>);
 
 impl Online {
     /// Asks about all queues in one request, unless every `missing` member has `stopped`.
@@ -47,16 +47,24 @@ impl Online {
     }
 
     fn learn(&mut self, rows: &[QueueRow]) {
-        let online = rows
-            .iter()
-            .map(|row| (row.fingerprint(), row.online.clone()));
+        let online = rows.iter().map(|row| (row.fingerprint(), row.clone()));
         self.0.extend(online);
     }
 
-    /// Adds the replicas that are back to `row`, and removes those of `stopped` members.
+    /// Adds the replicas that are back or new to `row`, and removes those of `stopped` members.
     pub(super) fn correct(&self, row: &mut QueueRow, stopped: &[NodeName]) {
+        let current = (!self.0.is_empty())
+            .then(|| self.0.get(&row.fingerprint()))
+            .flatten();
+        if let Some(current) = current
+            && absent(row, &current.members).next().is_some()
+        {
+            let is_online = |it: &&NodeName| row.online.contains(it) || !row.members.contains(it);
+            row.facts_mut().online = current.online.iter().filter(is_online).cloned().collect();
+            row.facts_mut().members.clone_from(&current.members);
+        }
         if (may_have_grown(row) || missing(row).next().is_some())
-            && let Some(online) = self.0.get(&row.fingerprint())
+            && let Some(online) = current.map(|it| &it.online)
             && online.len() > row.online.len()
         {
             row.facts_mut().online.clone_from(online);
@@ -77,6 +85,19 @@ pub(super) fn missing(row: &QueueRow) -> impl Iterator<Item = &NodeName> {
     let is_stream = row.queue_type == Some(QueueType::Stream);
     let members = row.members.iter();
     members.filter(move |node| is_stream && !row.online.contains(node))
+}
+
+/// Those of `nodes` that have no replica according to `row`. Statistics list a new one some seconds late
+/// (seen on 3.10.8 and 4.3.6).
+pub(super) fn absent<'a>(
+    row: &QueueRow,
+    nodes: impl IntoIterator<Item = &'a NodeName>,
+) -> impl Iterator<Item = &'a NodeName> {
+    let is_placed = matches!(row.queue_type, Some(QueueType::Quorum | QueueType::Stream))
+        && !row.members.is_empty();
+    nodes
+        .into_iter()
+        .filter(move |node| is_placed && !row.members.contains(node))
 }
 
 /// The statistics of a former leader also lack a replica that was added since (seen on 4.1.3).

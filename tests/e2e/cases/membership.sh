@@ -205,3 +205,24 @@ case_a_kicked_out_node_is_wiped_and_joins() {
     expect_code 0
     expect_members "$THREE" node1 node2 node3
 }
+
+statistics_list_two_members() { api rabbit-node1 'queues?columns=members,memory' | grep -E '"members":\[[^],]+,[^],]+]'; }
+statistics_list_only_two_members() { statistics_list_two_members | grep memory | grep -vF "$THIRD"; }
+
+# Statistics lag by seconds. Here they are frozen, which leaves nothing to chance.
+case_a_replica_that_statistics_lack_leaves_with_its_member() {
+    use_up_lab
+    declare_queue orders quorum
+    eventually 30 "the queue has its replicas" queue_on_three_nodes orders
+    inside rabbit-node1 rabbitmq-queues -q delete_member orders "$THIRD"
+    eventually 30 "the statistics follow" statistics_list_only_two_members
+    ctl node1 eval 'sys:suspend(queue_metrics_metrics_collector).'
+    inside rabbit-node1 rabbitmq-queues -q add_member orders "$THIRD"
+    expect "the statistics are outdated" statistics_list_two_members
+    rmqtop plan leave "$THIRD"
+    expect "the plan has the step" says "remove all quorum queue replicas from $THIRD"
+    destroy leave "$THIRD"
+    expect_code 0
+    expect_same "the members of the queue, by rabbitmqctl" 2 \
+        "$(ctl node1 --formatter json list_queues members | jq '.[0].members | length')"
+}

@@ -17,14 +17,14 @@ install_probes() {
 as_watcher() { inside rabbit-node1 su "$OPERATOR" -c "$1" 2>&1; } # command
 
 case_a_login_with_only_the_probe_watches_like_root() {
-    local as_root host name cookie
+    local host name cookie
     # Only root can read them.
     for host in "${LAB_BALANCERS[@]}"; do chmod 600 "$(vrrp_config_of "$host")" "$(config_of "$host")"; done
     eventually 30 "check ends with 0" check_ends_with 0
-    as_root=$(knowledge)
-    expect "root knows keepalived.conf" grep -q L15 <<< "$as_root"
+    eventually 120 "every source answers root" note_knowledge "$CASE_DIR/as-root"
+    expect "root knows keepalived.conf" grep -q L15 "$CASE_DIR/as-root"
     install_probes
-    expect_same "what it knows" "$as_root" "$(knowledge)"
+    expect_knowledge_of_root
     expect_not "a right for watching is missing" misses_a_right_for watching
     expect "its sudoers line" says "$OPERATOR ALL=(root) NOPASSWD: $PROBE"
     rmqtop logs --format json

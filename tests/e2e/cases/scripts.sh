@@ -71,25 +71,42 @@ END
     inside "$1" usermod --shell "/opt/$2/login" "$OPERATOR"
 }
 
-# What rmqtop knows from the hosts, without ages.
-knowledge() {
+# Writes what rmqtop knows from the hosts, without ages. Fails unless every source has answered and nothing
+# is wrong, which a busy machine may not manage at once.
+note_knowledge() { # file
     rmqtop lint --format json
-    jq -c 'del(.observed_at)' "$out"
-    rmqtop status --format json
-    jq -c -L "$E2E_DIR/lib" 'include "status"; [.nodes[].state], [.vips[] | .verdict, .holders, .expected], [.sources[] | .source, .error], [faults[].id]' "$out"
+    shows '.unread == [] and (tostring | contains("no answer within") | not)' || return
+    jq -c 'del(.observed_at)' "$out" > "$1"
+    status_shows 'faults == [] and all(.sources[]; .error == null)' || return
+    jq -c '[.nodes[].state], [.vips[] | .verdict, .holders, .expected], [.sources[].source]' "$out" >> "$1"
+}
+
+expect_knowledge_of_root() {
+    eventually 120 "every source answers the operator" note_knowledge "$CASE_DIR/as-operator"
+    expect_same "how their knowledge differs" '' "$(diff <(jq . "$CASE_DIR/as-root") <(jq . "$CASE_DIR/as-operator") | xargs -d '\n')"
+}
+
+case_a_script_that_is_late_beside_costly_ones_is_run_again() {
+    local slow
+    slow=$(host_root rabbit-node1)/usr/local/bin/nproc
+    printf '#!/bin/sh\nrm /usr/local/bin/nproc\nsleep 6\nexec /usr/bin/nproc\n' > "$slow"
+    chmod 755 "$slow"
+    rmqtop lint --format json
+    expect_not "the delay was never met" test -e "$slow"
+    expect "nothing is skipped" shows '.unread == []'
 }
 
 case_scripts_arrive_under_fish_and_tcsh_with_a_noisy_profile() {
-    local host as_root
+    local host
     eventually 30 "check ends with 0" check_ends_with 0
-    as_root=$(knowledge)
-    expect "root knows keepalived.conf" grep -q L15 <<< "$as_root"
+    eventually 120 "every source answers root" note_knowledge "$CASE_DIR/as-root"
+    expect "root knows keepalived.conf" grep -q L15 "$CASE_DIR/as-root"
     for host in "${LAB_HOSTS[@]}"; do admit_operator "$host" "$OPERATOR ALL=(root) NOPASSWD: ALL"; done
     lend_shell rabbit-node1 fish
     lend_shell rabbit-node2 tcsh
     lend_shell rabbit-node3 bash
     as_that_operator
-    expect_same "what it knows" "$as_root" "$(knowledge)"
+    expect_knowledge_of_root
     rmqtop run lb-server mq-node3 drain --execute --confirm mq-node3
     expect_code 0
     expect "drained on both load balancers" is_on_both mq-node3 DRAIN
