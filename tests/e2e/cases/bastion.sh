@@ -83,7 +83,7 @@ case_members_leave_join_and_restart_through_ssh_alone() {
         "$(ctl node1 cluster_status --formatter json | jq '.disk_nodes | length')"
     destroy join "$THIRD"
     expect_code 0
-    RUN_SECONDS=240 rmqtop run rolling-restart --execute --confirm lab
+    rmqtop run rolling-restart --execute --confirm lab
     expect_code 0
     each allow_all -- "${LAB_HOSTS[@]}"
     expect "three running members" all_nodes_run rabbit-node1

@@ -32,7 +32,7 @@ case_programs_in_containers_are_found_watched_and_changed() {
     inside rabbit-node2 podman stop -t 2 balancer
     rmqtop run service rabbit-node2 haproxy start --execute
     expect_code 0
-    RUN_SECONDS=240 rmqtop run rolling-restart --execute --confirm lab
+    rmqtop run rolling-restart --execute --confirm lab
     expect_code 0
     expect "three running members" all_nodes_run rabbit-node1
     eventually 20 "check ends with 0" check_ends_with 0

@@ -28,7 +28,7 @@ expect_calm_console() { # members
 }
 
 expect_done() { # runbook argument...
-    RUN_SECONDS=$((RUN_SECONDS > 300 ? RUN_SECONDS : 300)) rmqtop run "$@" --execute
+    rmqtop run "$@" --execute
     expect_code 0
 }
 

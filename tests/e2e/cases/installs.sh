@@ -28,7 +28,6 @@ connection_names() { ctl node1 list_connections --no-table-headers name | sort |
 case_the_articles_haproxy_is_adopted_and_operated() {
     local before
     use_up_lab
-    RUN_SECONDS=400
     each as_the_article -- "${LAB_BALANCERS[@]}"
     eventually 30 "rabbit-node1 holds the VIP" holder_is node1
     init_as_lab
@@ -74,7 +73,6 @@ move_to_opt() {
 
 case_a_broker_under_opt_is_found_and_operated() {
     use_up_lab
-    RUN_SECONDS=300
     move_to_opt
     eventually 60 "check ends with 0" check_ends_with 0
     rmqtop lint

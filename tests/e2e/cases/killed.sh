@@ -49,7 +49,7 @@ case_a_member_leaves_and_joins_though_its_operator_is_killed() {
     sends_nothing destroy leave "$THIRD"
 
     begin first join "$THIRD"
-    eventually 60 "join_cluster is sent" sent_by first join_cluster
+    while_running "join_cluster is sent" sent_by first join_cluster
     kill_rmqtop
     id=$(newest_run)
     eventually 30 "the host is free again" member_resumed "$id"
@@ -126,7 +126,7 @@ case_a_member_joins_though_its_runtime_is_killed() {
     destroy leave "$THIRD"
     expect_code 0
     begin first join "$THIRD"
-    eventually 60 "join_cluster is sent" sent_by first join_cluster
+    while_running "join_cluster is sent" sent_by first join_cluster
     inside rabbit-node3 systemctl kill --signal=KILL rabbitmq-server
     revive_runtime node3
     eventually 330 "the run is over" gone "${background[-1]}"
@@ -144,7 +144,7 @@ case_a_member_joins_though_its_runtime_is_killed() {
 case_a_colleague_finishes_the_run_of_a_machine_that_is_gone() {
     local id
     begin first restart-app "$THIRD"
-    eventually 60 "stop_app is sent" sent_by first stop_app
+    while_running "stop_app is sent" sent_by first stop_app
     kill_rmqtop
     id=$(newest_run)
     mv "$CASE_DIR/state" "$CASE_DIR/first-machine"
@@ -170,7 +170,7 @@ case_a_colleague_finishes_the_run_of_a_machine_that_is_gone() {
 case_a_run_whose_host_has_no_power_names_the_way_out() {
     local id
     begin first restart-app "$THIRD"
-    eventually 60 "stop_app is sent" sent_by first stop_app
+    while_running "stop_app is sent" sent_by first stop_app
     kill_rmqtop
     id=$(newest_run)
     use_up_lab

@@ -26,7 +26,7 @@ case_a_cluster_with_long_names_is_found_and_changed() {
     expect_same "members" 2 "$(api rabbit-node1 nodes | jq length)"
     destroy join "$THIRD"
     expect_code 0
-    RUN_SECONDS=240 rmqtop run rolling-restart --execute --confirm lab
+    rmqtop run rolling-restart --execute --confirm lab
     expect_code 0
     expect "three running members" all_nodes_run rabbit-node1
     eventually 20 "check ends with 0" check_ends_with 0

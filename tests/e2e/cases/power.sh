@@ -62,8 +62,6 @@ case_the_member_that_stopped_last_is_lost() {
         rmqtop plan forget-offline rabbit-node1 --on rabbit-node1
         expect_code 2
     fi
-    # First the tool looks for the lost member for half a minute.
-    export RUN_SECONDS=240
     rmqtop run recover-lost-node --execute --confirm lab
     expect_code 0
     for node in node2 node3; do
@@ -81,7 +79,7 @@ case_a_lost_member_is_forgotten_on_the_disk_of_a_survivor() {
     inside rabbit-node3 systemctl stop rabbitmq-server
     inside rabbit-node2 systemctl stop rabbitmq-server
     "$LAB" kill rabbit-node1
-    RUN_SECONDS=240 rmqtop run forget-offline rabbit@rabbit-node1 --on rabbit-node2 --execute \
+    rmqtop run forget-offline rabbit@rabbit-node1 --on rabbit-node2 --execute \
         --confirm rabbit@rabbit-node1 --confirm lab
     expect_code 0
     # Without it, this start would wait five minutes for the lost member.

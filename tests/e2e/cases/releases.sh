@@ -47,7 +47,6 @@ expect_whole() { # [members]
 case_a_cluster_with_every_type_of_queue_stays_whole() {
     local queue replicated
     use_up_lab
-    RUN_SECONDS=600
     fill_every_type
     init_as_lab
     eventually 30 "check ends with 0" check_ends_with 0
@@ -131,7 +130,7 @@ case_a_member_that_came_back_blank_is_critical_and_rejoins() {
     eventually 30 "it is the first finding" status_shows '.findings[0] | [.id, .severity, .runbook] == ["N10", "critical", "rejoin"]'
     rmqtop plan forget "$THIRD"
     expect_code 0
-    RUN_SECONDS=300 destroy rejoin "$THIRD"
+    destroy rejoin "$THIRD"
     expect_code 0
     inside rabbit-node3 systemctl restart rabbitmq-server
     expect_members "$THREE" node1 node3

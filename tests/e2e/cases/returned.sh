@@ -42,7 +42,6 @@ case_a_forgotten_member_comes_back_and_rejoins() {
     expect "its data stays beside it" says "$data.bak-"
     # Until now; joining it stops the app of a blank node.
     expect_not "node3 was called stopped or well meanwhile" called_otherwise
-    export RUN_SECONDS=400
     destroy rejoin "$THIRD"
     expect_code 0
     expect_members "$THREE" node1 node2 node3
@@ -65,7 +64,6 @@ case_a_member_forgotten_while_it_was_cut_off_rejoins() {
         expect_code 2
         expect "what answers it instead of $runbook" says "rejoin $THIRD"
     done
-    export RUN_SECONDS=400
     destroy rejoin "$THIRD"
     expect_code 0
     expect_members "$THREE" node1 node2 node3

@@ -77,8 +77,8 @@ case_every_member_is_restarted_while_a_client_publishes() {
 
     start first rmqtop_raw run rolling-restart --execute --confirm lab --format jsonl
     killed=${background[-1]}
-    eventually 20 "the plan is announced" announced
-    eventually 120 "the second member is stopped" stopping "stop-node $NODE3"
+    while_running "the plan is announced" announced
+    while_running "the second member is stopped" stopping "stop-node $NODE3"
     kill -KILL -- "-$killed"
     wait "$killed" 2> /dev/null || true
     id=$(the_run)
@@ -138,7 +138,7 @@ case_hosts_reboot_while_a_client_publishes() {
     eventually 40 "the client publishes" has_published
 
     start reboots rmqtop_raw run rolling-restart --reboot --only rabbit-node1 --only rabbit-node2 --execute --confirm lab
-    eventually 300 "the run has ended" gone "${background[-1]}"
+    eventually "$RUN_SECONDS" "the run has ended" gone "${background[-1]}"
     rmqtop runs "$(the_run)" --format json
     expect "done" shows '.run.outcome.outcome == "done"'
     expect "whoever holds the VIP rebooted last, each once" shows \
@@ -148,7 +148,7 @@ case_hosts_reboot_while_a_client_publishes() {
     figure "two reboots under load: longest without a confirmation:" \
         "$(inside "$PUBLISHER" sed -n 's/^longest //p' "$NOTES") ms"
 
-    RUN_SECONDS=200 rmqtop run rolling-restart --reboot --only "$NODE3" --execute --confirm "$NODE3"
+    rmqtop run rolling-restart --reboot --only "$NODE3" --execute --confirm "$NODE3"
     expect_code 0
     for node in node1 node2 node3; do after+=("$(boot_of "$node")"); done
     for node in 0 1 2; do

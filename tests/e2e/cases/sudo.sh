@@ -139,7 +139,7 @@ case_the_printed_rights_are_enough_for_membership_and_a_rolling_restart() {
     inside rabbit-node1 rabbitmq-queues -q grow "$THIRD" all
     eventually 30 "the queue has three members again" queue_on_three_nodes orders
     grant_printed_rights rolling-restart
-    RUN_SECONDS=240 rmqtop run rolling-restart --execute --confirm lab
+    rmqtop run rolling-restart --execute --confirm lab
     expect_code 0
     expect "three running members" all_nodes_run rabbit-node1
     dismiss_everywhere

@@ -115,7 +115,7 @@ case_hosts_with_nothing_but_packages_become_a_cluster() {
     rmqtop run bootstrap --install --execute
     expect_code 4
     start boot rmqtop_raw run bootstrap --install --execute --confirm lab --format jsonl
-    eventually 180 "join_cluster is sent" sent_by boot join_cluster
+    while_running "join_cluster is sent" sent_by boot join_cluster
     kill_rmqtop
     id=$(newest_run)
     eventually 30 "the host is free again" member_resumed "$id"
@@ -152,7 +152,7 @@ case_hosts_with_nothing_but_packages_become_a_cluster() {
 resumed_until_done() {
     local id kills=0
     start boot rmqtop_raw run bootstrap --execute --confirm lab --format jsonl
-    eventually 60 "the run is announced" grep -q announced "$CASE_DIR/boot.out"
+    while_running "the run is announced" grep -q announced "$CASE_DIR/boot.out"
     id=$(newest_run)
     while ((kills < 8)); do
         sleep "$((RANDOM % 7 + 1)).$((RANDOM % 10))"
@@ -161,7 +161,7 @@ resumed_until_done() {
         kills=$((kills + 1))
         eventually 60 "the run is resumed" resumes "$id"
     done
-    eventually 300 "the run has ended" gone "${background[-1]}"
+    eventually "$RUN_SECONDS" "the run has ended" gone "${background[-1]}"
     expect "done, and nothing was sent twice" shows_sent_once "$id"
     figure "killed $kills times"
 }
@@ -183,7 +183,7 @@ case_a_bootstrap_is_killed_at_random_and_the_cluster_grows() {
     lab_config | tac | sed '1,/^\[\[/d' | tac > "$CASE_DIR/config.toml"
     resumed_until_done
     lab_config > "$CASE_DIR/config.toml"
-    RUN_SECONDS=300 rmqtop run bootstrap --execute --confirm lab
+    rmqtop run bootstrap --execute --confirm lab
     expect_code 0
     eventually 30 "check ends with 0" check_ends_with 0
     expect "three members behind both load balancers" status_shows \

@@ -8,8 +8,8 @@ RMQTOP=$(readlink -f -- "$RMQTOP" || echo "$RMQTOP")
 CASE_DIR=${CASE_DIR:-}
 RELEASE=$(cat "$LAB_STATE/release" 2> /dev/null || true)
 
-# No single run of rmqtop may take longer than this.
-RUN_SECONDS=120
+# Ends a run of rmqtop that hangs. It says nothing of speed: other labs may share the cores.
+RUN_SECONDS=600
 
 # The output of the last rmqtop, and its exit code.
 out=$CASE_DIR/out
@@ -175,6 +175,15 @@ start() {
 
 # Whether the process started last has ended.
 gone() { ! kill -0 "$1" 2> /dev/null; }
+
+# while_running WHAT COMMAND...: waits for the progress of the process started last, and fails if that ends
+# first.
+while_running() {
+    eventually "$RUN_SECONDS" "$1" holds_or_ended "${@:2}"
+    ! gone "${background[-1]}" || expect "$1, before the run ended" "${@:2}"
+}
+
+holds_or_ended() { "$@" || gone "${background[-1]}"; }
 
 stop_background() {
     local pid

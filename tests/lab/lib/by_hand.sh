@@ -51,7 +51,7 @@ bootstrap_by_hand() {
 
 figures_of_bootstrap() {
     blank_hosts
-    RUN_SECONDS=600 timed "$CASE_DIR/ours" rmqtop run bootstrap --execute --confirm lab
+    timed "$CASE_DIR/ours" rmqtop run bootstrap --execute --confirm lab
     expect_code 0
     each keep_built_files -- "${LAB_HOSTS[@]}"
     blank_hosts
