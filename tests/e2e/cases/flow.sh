@@ -75,14 +75,22 @@ case_dead_links_are_named_and_restarted() {
     api rabbit-node1 users/far -X DELETE
 }
 
+# For some minutes after a member boots, it starts stopped virtual hosts on all members (seen on 4.0.5).
+reconcile_vhosts() { # true|false
+    ctl node1 eval "rpc:multicall(application, set_env, [rabbit, vhost_process_reconciliation_enabled, $1])."
+}
+
 case_a_vhost_is_started_and_limited() {
     declare_queue kept classic
+    reconcile_vhosts false
     ctl node2 eval 'rabbit_vhost_sup_sup:stop_and_delete_vhost(<<"/">>).'
     expect_not "node2 takes clients" can_connect rabbit-node2
     eventually 20 "the finding offers the runbook" finds Q6 'vhost-start / --on rabbit@rabbit-node2'
-    rmqtop run vhost-start / --execute
+    rmqtop run vhost-start / --execute --format jsonl
     expect_code 0
+    expect "it was rmqtop that started it" any_line '.what.event == "sending"' < "$out"
     expect "node2 takes clients again" can_connect rabbit-node2
+    reconcile_vhosts true
     local owner
     for owner in --vhost=/ --user=guest; do
         rmqtop run connection-limit 0 "$owner" --execute --confirm lab --confirm guest

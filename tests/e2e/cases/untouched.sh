@@ -145,7 +145,8 @@ case_hosts_with_nothing_but_packages_become_a_cluster() {
     eventually 60 "12 clients are connected" twelve_clients
     "$LAB" kill rabbit-node1
     eventually 15 "rabbit-node2 holds the VIP" holds_vip rabbit-node2
-    eventually 90 "12 clients are connected again" twelve_clients
+    # The members give up the lost one only after the net tick, which takes up to 75 s.
+    eventually 150 "12 clients are connected again" twelve_clients
 }
 
 # Kills the run after one to eight seconds, and resumes it, until it is done.
