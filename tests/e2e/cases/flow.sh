@@ -83,6 +83,8 @@ reconcile_vhosts() { # true|false
 case_a_vhost_is_started_and_limited() {
     declare_queue kept classic
     reconcile_vhosts false
+    # A start that is already scheduled, ten seconds after a member came up, happens regardless.
+    sleep 11
     ctl node2 eval 'rabbit_vhost_sup_sup:stop_and_delete_vhost(<<"/">>).'
     expect_not "node2 takes clients" can_connect rabbit-node2
     eventually 20 "the finding offers the runbook" finds Q6 'vhost-start / --on rabbit@rabbit-node2'
