@@ -9,6 +9,7 @@ keepalived_is_stopped() { [[ $(inside "$1" systemctl is-active keepalived) == in
 
 # The article's script gives HAProxy three seconds, and then stops keepalived.
 case_a_check_script_that_stops_keepalived_is_named() {
+    only_watch
     local script=/etc/keepalived/haproxy_check.sh
     keep rabbit-node2 "$script"
     printf '#!/bin/sh\npgrep -x haproxy > /dev/null || { sleep 3; systemctl --no-block stop keepalived; }\n' \
@@ -23,6 +24,7 @@ case_a_check_script_that_stops_keepalived_is_named() {
 }
 
 case_an_expired_certificate_is_critical() {
+    only_watch
     local host file=/etc/haproxy/haproxy.cfg tls=$E2E_DIR/../fixtures/tls
     printf '\n[clusters.lab.canary]\nusername = "%s"\npassword_file = "%s"\ntls_name = "mq.example.org"
 ca_file = "%s"\nbroker_tls = false\n' "$LAB_USER" "$LAB_STATE/password" "$tls/expired.pem" >> "$(config_file)"
@@ -48,6 +50,7 @@ crowd_past_haproxy() {
 }
 
 case_clients_of_the_broker_on_the_vip_are_named() {
+    only_watch
     cp "$E2E_DIR/lib/crowd.escript" "$(host_root rabbit-node3)/root/"
     start crowd crowd_past_haproxy
     eventually 60 "3 clients are connected" lists connections 'length == 3'
@@ -61,6 +64,7 @@ case_clients_of_the_broker_on_the_vip_are_named() {
 
 # No program loads these files, so the cluster is never affected.
 case_lint_reads_conditions_scripts_and_both_peers() {
+    only_watch
     local root path paths=(/etc/haproxy/haproxy.cfg /etc/keepalived/{keepalived.conf,haproxy_check.sh})
     root=$(host_root rabbit-node2)
     for path in "${paths[@]}"; do keep rabbit-node2 "$path"; done
@@ -116,6 +120,7 @@ canary_may() { # configure write read
 no_queue_is_left() { [[ $(api rabbit-node1 'queues?disable_stats=true') == '[]' ]]; }
 
 case_the_canary_sends_a_message() {
+    only_watch
     jq -n --rawfile word "$LAB_STATE/password" '{password: ($word | rtrimstr("\n")), tags: ""}' |
         api rabbit-node1 users/canary -X PUT -H 'content-type: application/json' -d @-
     canary_may '' '' ''
@@ -136,6 +141,7 @@ no_connection_is_left() { [[ $(api rabbit-node1 'connections?disable_stats=true'
 
 # A broker does not read from a blocked connection, so it does not see at once that it was closed.
 case_a_blocked_canary_leaves_nothing_behind() {
+    only_watch
     canary_sends_messages
     ctl node2 set_vm_memory_high_watermark absolute 1MB
     eventually 30 "the message is blocked by the alarm" status_shows \
@@ -148,6 +154,7 @@ case_a_blocked_canary_leaves_nothing_behind() {
 }
 
 case_adverts_show_what_keepalived_really_does() {
+    only_watch
     local file=/etc/keepalived/keepalived.conf
     keep rabbit-node1 "$file"
     sed -i 's/priority 100/priority 150/' "$(host_root rabbit-node1)$file"
@@ -170,6 +177,7 @@ guess_passwords() {
 }
 
 case_refused_logins_are_counted() {
+    only_watch
     start watch rmqtop_raw watch
     eventually 75 "many refused logins are reported" guess_passwords
 }

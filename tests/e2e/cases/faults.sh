@@ -43,6 +43,7 @@ is_well_again() { eventually 120 "check ends with 0" check_ends_with 0; }
 signal_broker() { inside rabbit-node3 pkill "-$1" beam.smp; } # signal
 
 case_faults_of_members_are_named_first() {
+    only_watch
     put_clients_to_work
     ctl node3 stop_app
     named_first critical 'the app on rabbit-node3 is stopped' '' 'rabbit-node3 is not running'
@@ -90,6 +91,7 @@ NFT
 node3_is_down_on_node2() { status_shows 'any(servers("node3")[]; .status | startswith("DOWN"))'; }
 
 case_faults_of_the_fronts_are_named_first() {
+    only_watch
     local file=/etc/haproxy/haproxy.cfg
     put_clients_to_work
     drop_amqp_from_node2
@@ -118,6 +120,7 @@ case_faults_of_the_fronts_are_named_first() {
 }
 
 case_a_healthy_cluster_stays_quiet() {
+    only_watch
     canary_sends_messages
     eventually 60 "there is no finding" status_shows 'faults == []'
     start watch rmqtop_raw watch

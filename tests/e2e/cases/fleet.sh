@@ -2,6 +2,7 @@
 # Several clusters in one configuration, for monitoring systems and scripts.
 
 case_all_clusters_are_checked_and_listed_at_once() {
+    only_watch
     lab_config | sed '/^default_cluster/d; s/clusters\.lab/clusters.twin/' > "$CASE_DIR/twin"
     cat "$CASE_DIR/twin" >> "$(config_file)"
     rmqtop check --all

@@ -16,6 +16,7 @@ add_canary() {
 }
 
 case_messages_that_do_not_flow_are_named() {
+    only_watch
     # The samples remember unroutable messages for minutes.
     use_up_lab
     traffic faulty
@@ -30,6 +31,7 @@ case_messages_that_do_not_flow_are_named() {
 }
 
 case_trends_are_seen_by_a_single_check() {
+    only_watch
     use_up_lab
     printf '[[clusters.lab.thresholds.queues]]\npattern = "^back"\nmin_consumers = 1\noldest_s = 20
 [[clusters.lab.thresholds.exchanges]]\npattern = "fanout"\nmin_per_minute = 1\n' >> "$(config_file)"
@@ -43,6 +45,7 @@ case_trends_are_seen_by_a_single_check() {
 }
 
 case_a_busy_cluster_raises_no_warning() {
+    only_watch
     traffic healthy
     RUN_SECONDS=1800 rmqtop watch
     expect "the clients worked all the time" kill -0 "${background[0]}"
@@ -134,6 +137,7 @@ case_definitions_are_restored_without_a_loss() {
 }
 
 case_a_proxy_protocol_mismatch_is_an_outage() {
+    only_watch
     local host
     use_up_lab
     for host in "${LAB_BALANCERS[@]}"; do
@@ -166,6 +170,7 @@ case_a_renamed_host_is_named() {
 }
 
 case_a_slow_password_command_is_not_the_clusters_fault() {
+    only_watch
     add_canary
     sed -i "s|^password_file = .*|password_command = ['sh', '-c', 'sleep 8; cat $LAB_STATE/password']|" "$(config_file)"
     expect "check ends with 0" check_ends_with 0
@@ -174,6 +179,7 @@ case_a_slow_password_command_is_not_the_clusters_fault() {
 balancers_survive() { status_shows ".redundancy[] | select(.layer == \"load_balancers\").spare == $1"; }
 
 case_a_check_script_counts_for_redundancy() {
+    only_watch
     local host script
     use_up_lab
     for host in "${LAB_BALANCERS[@]}"; do
@@ -190,6 +196,7 @@ case_a_check_script_counts_for_redundancy() {
 }
 
 case_a_flapping_server_is_named() {
+    only_watch
     start watch rmqtop_raw watch
     eventually 20 "watch has begun" test -s "$CASE_DIR/watch.out"
     for _ in 1 2 3 4; do

@@ -421,6 +421,7 @@ case_haproxy_and_keepalived_get_log_files() {
 
 # What is set wrong outside of the files of HAProxy and keepalived costs nothing until the next start.
 case_lint_judges_hosts_and_members() {
+    only_watch
     inside rabbit-node2 systemctl disable haproxy
     inside rabbit-node3 sh -c 'cp -p /etc/rabbitmq/rabbitmq.conf /root/kept.conf
         printf "default_pass = canary\nheartbeat = 3\n" >> /etc/rabbitmq/rabbitmq.conf'

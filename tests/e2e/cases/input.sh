@@ -10,6 +10,7 @@ expect_the_rest() {
 }
 
 case_a_missing_password_is_reported_with_its_variable() {
+    only_watch
     edit_config 's/^password_file = .*/password_env = "E2E_NO_SUCH_VARIABLE"/'
     rmqtop status --format json
     expect "the variable" says E2E_NO_SUCH_VARIABLE
@@ -21,6 +22,7 @@ case_a_missing_password_is_reported_with_its_variable() {
 }
 
 case_a_wrong_password_is_reported_and_not_tried_again() {
+    only_watch
     local asked host
     edit_config 's/^password_file = .*/password_env = "RMQTOP_PASSWORD"/'
     # shellcheck disable=SC2016
@@ -63,6 +65,7 @@ NFT
 }
 
 case_a_refused_api_does_not_hide_the_node() {
+    only_watch
     api_filter node3 "reject with tcp reset"
     eventually 15 "the refusal is reported" status_shows 'source("management"; "node3").error // "" | test("refused")'
     expect "node3 runs by its peers' word" shows 'node("node3").state == "running"'
@@ -74,6 +77,7 @@ case_a_refused_api_does_not_hide_the_node() {
 }
 
 case_a_silent_api_is_bounded() {
+    only_watch
     local t0
     api_filter node3 drop
     t0=$(now_cs)
@@ -85,6 +89,7 @@ case_a_silent_api_is_bounded() {
 }
 
 case_a_changed_host_key_is_reported_and_nothing_is_sent() {
+    only_watch
     sed "s#$LAB_STATE/known_hosts#$CASE_DIR/known_hosts#" "$LAB_STATE/ssh_config" > "$CASE_DIR/ssh_config"
     ssh-keygen -q -t ed25519 -N '' -f "$CASE_DIR/other"
     sed "s#^\(rabbit-node2,[^ ]*\) .*#\1 $(cut -d ' ' -f 1,2 "$CASE_DIR/other.pub")#" "$LAB_STATE/known_hosts" > "$CASE_DIR/known_hosts"
@@ -101,6 +106,7 @@ case_a_changed_host_key_is_reported_and_nothing_is_sent() {
 }
 
 case_lint_reports_what_the_programs_refuse() {
+    only_watch
     local root host
     use_up_lab
     # keepalived 2.2 refuses an interval of 0.

@@ -7,6 +7,7 @@ log_has() { # filter of an array of entries
 }
 
 case_what_happens_to_a_node_is_in_the_logs() {
+    only_watch
     ctl node3 stop_app
     eventually 60 "the others log that node3 is down" log_has \
         '.host != "rabbit-node3" and .program == "broker" and .message == "rabbit on node '"'$NODE3'"' down"'
@@ -22,6 +23,7 @@ case_what_happens_to_a_node_is_in_the_logs() {
 
 # A user who may not read a log is told which permission is missing.
 case_a_log_that_may_not_be_read_is_named() {
+    only_watch
     admit_operator rabbit-node1 "$OPERATOR ALL=(root) NOPASSWD: /bin/false"
     sed -i -E "0,/^ssh = /s/^ssh = \"(root@)?([^\"]*)\"/ssh = \"$OPERATOR@\2\"/" "$(config_file)"
     rmqtop logs --format json

@@ -398,6 +398,7 @@ case_a_queue_that_is_down_is_not_called_absent() {
 }
 
 case_a_consumer_that_acknowledges_nothing_is_reported() {
+    only_watch
     local type
     cp "$E2E_DIR/lib/publish.escript" "$(host_root rabbit-node3)/root/"
     for type in classic quorum; do

@@ -11,6 +11,7 @@ store_of_release() {
 }
 
 case_a_healthy_cluster_is_reported_completely() {
+    only_watch
     local version name
     version=$(ctl node1 version)
     # A node that has just started runs before it reports its figures, which it does every five
@@ -33,13 +34,14 @@ case_a_healthy_cluster_is_reported_completely() {
             "servers(\"$name\") | length == 2 and all(.status == \"UP\" and .match == \"address\" and .node == \"rabbit@rabbit-$name\")"
     done
     expect "the VIP" shows "vip == (vip + {address: \"$LAB_VIP\", verdict: \"ok\", holders: [\"rabbit-node1\"], expected: \"rabbit-node1\"})"
-    expect "no source fails and each is fresh" shows '.sources | length > 0 and all(.error == null and .age_ms < 10000)'
+    expect "no source fails and each is fresh" shows 'readable | length > 0 and all(.error == null and .age_ms < 10000)'
     expect "nothing found" shows 'faults == []'
     rmqtop check
     expect_code 0
 }
 
 case_totals_are_those_of_the_broker() {
+    only_watch
     declare_queue counted classic
     printf '%s' '{"properties":{"delivery_mode":2},"routing_key":"counted","payload":"x","payload_encoding":"string"}' > "$CASE_DIR/message"
     for _ in 1 2 3; do
@@ -51,6 +53,7 @@ case_totals_are_those_of_the_broker() {
 }
 
 case_the_table_says_the_same_without_colour() {
+    only_watch
     local word
     rmqtop status
     expect_code 0
@@ -64,6 +67,7 @@ case_the_table_says_the_same_without_colour() {
 }
 
 case_a_stopped_app_is_distinguished_from_a_dead_node() {
+    only_watch
     ctl node3 stop_app
     eventually 15 "node3 is app_stopped" status_shows 'node("node3").state == "app_stopped"'
     expect "the others run" shows '[node("node1").state, node("node2").state] == ["running", "running"]'
@@ -79,6 +83,7 @@ case_a_stopped_app_is_distinguished_from_a_dead_node() {
 }
 
 case_a_stopped_service_is_down_on_a_living_host() {
+    only_watch
     inside rabbit-node3 systemctl stop rabbitmq-server
     eventually 15 "node3 is down" status_shows 'node("node3").state == "down"'
     check_ends_with 2 || fail "check ends with 2"
@@ -87,6 +92,7 @@ case_a_stopped_service_is_down_on_a_living_host() {
 }
 
 case_a_killed_runtime_is_restarting() {
+    only_watch
     inside rabbit-node2 systemctl kill --signal=KILL rabbitmq-server
     # systemd restarts it after ten seconds.
     eventually 10 "node2 is restarting" status_shows 'node("node2").state == "restarting"'
@@ -94,6 +100,7 @@ case_a_killed_runtime_is_restarting() {
 }
 
 case_a_host_without_power_is_unreachable() {
+    only_watch
     local started
     "$LAB" kill rabbit-node3
     eventually 15 "node3 is unreachable" status_shows 'node("node3").state == "unreachable"'
@@ -108,6 +115,7 @@ case_a_host_without_power_is_unreachable() {
 }
 
 case_a_silent_network_is_unreachable_too() {
+    only_watch
     "$LAB" cut rabbit-node3 --drop
     eventually 15 "node3 is unreachable" status_shows 'node("node3").state == "unreachable"'
     check_ends_with 2 || fail "check ends with 2"
@@ -116,6 +124,7 @@ case_a_silent_network_is_unreachable_too() {
 }
 
 case_a_drained_node_runs() {
+    only_watch
     # The API of 3.10 does not report it, so the node itself is asked.
     inside rabbit-node3 rabbitmq-upgrade -q drain
     eventually 15 "node3 runs and is drained" status_shows \
@@ -130,6 +139,7 @@ case_a_drained_node_runs() {
 }
 
 case_an_alarm_is_critical() {
+    only_watch
     ctl node2 set_vm_memory_high_watermark absolute 1MB
     eventually 30 "a memory alarm of node2" status_shows '.broker.alarms == [{node: "rabbit@rabbit-node2", resource: "memory"}]'
     check_ends_with 2 || fail "check ends with 2"

@@ -47,6 +47,7 @@ watch_in_background() {
 }
 
 case_nothing_is_left_after_a_signal() {
+    only_watch
     local signal
     for signal in TERM INT HUP; do
         watch_in_background
@@ -57,12 +58,14 @@ case_nothing_is_left_after_a_signal() {
 }
 
 case_nothing_is_left_after_a_closed_pipe() {
+    only_watch
     config_file > /dev/null
     rmqtop_raw watch --format jsonl < /dev/null 2> "$err" | head -n 1 > "$out"
     expect_nothing_left 10
 }
 
 case_nothing_is_left_for_long_after_a_kill() {
+    only_watch
     watch_in_background
     kill -KILL "$watch"
     expect_nothing_left 60

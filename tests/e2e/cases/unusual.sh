@@ -40,6 +40,7 @@ restart_haproxy_with() { # sed script
 idlers() { in_operator bash -c 'while :; do exec {_}<> "/dev/tcp/$0/5671"; sleep 0.3; done' "$LAB_VIP"; }
 
 case_limits_that_keep_clients_out_are_named() {
+    only_watch
     local host node
     order_haproxy rabbit-node1 'disable frontend rabbitmq_cluster'
     named_first critical 'rabbit-node1 accepts no clients' 'paused' 'rabbit-node1 accepts no clients'
@@ -75,6 +76,7 @@ freeze() { echo "$2" > "$LAB_CGROUP/$1/payload/cgroup.freeze"; } # host 1|0
 is_the_only() { status_shows "[faults[] | select(.consequence_of == null) | .title] | length == 1 and (.[0] | test(\"$1\"))"; }
 
 case_a_frozen_host_and_a_stopped_sshd_are_one_finding_each() {
+    only_watch
     use_up_lab
     put_clients_to_work
     inside rabbit-node1 systemctl stop ssh
@@ -90,6 +92,7 @@ is_all_down() { check_ends_with 2 && says 'RabbitMQ is probably stopped, or stil
 
 # Only the hosts know why a start fails. Without them the sentence is less exact, but no less severe.
 case_failed_starts_are_named_without_ssh() {
+    only_watch
     local cookie=/var/lib/rabbitmq/.erlang.cookie host
     use_up_lab
     keep rabbit-node3 "$cookie"
@@ -107,6 +110,7 @@ case_failed_starts_are_named_without_ssh() {
 }
 
 case_a_partition_is_named_with_and_without_ssh() {
+    only_watch
     use_up_lab
     put_clients_to_work
     ticktime 8
@@ -116,6 +120,7 @@ case_a_partition_is_named_with_and_without_ssh() {
 }
 
 case_the_canary_shows_its_certificate() {
+    only_watch
     local host file=/etc/haproxy/haproxy.cfg tls=$E2E_DIR/../fixtures/tls without
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=canary -days 2 \
         -keyout "$CASE_DIR/own.key" -out "$CASE_DIR/own.crt" 2> /dev/null
@@ -140,6 +145,7 @@ ca_file = "%s"\nbroker_tls = false\n' "$LAB_USER" "$LAB_STATE/password" "$tls/ce
 }
 
 case_conflicting_policies_and_a_deaf_holder_are_linted() {
+    only_watch
     declare_queue orders classic
     ctl node1 set_policy short '^ord' '{"max-length": 10}'
     ctl node1 set_policy long 'ers$' '{"max-length": 99}'
@@ -165,6 +171,7 @@ has_moved_back() { any_line '.event == "vip_moved" and (.to | tostring | test("n
 
 # D21 is no finding: the timeline tells of the move, and L14 warns of it.
 case_a_watcher_sees_what_one_look_cannot() {
+    only_watch
     use_up_lab
     start watch rmqtop_raw watch
     inside rabbit-node1 systemctl stop keepalived

@@ -18,6 +18,7 @@ NFT
 }
 
 case_without_keepalived_the_vip_moves_and_has_no_standby() {
+    only_watch
     inside rabbit-node1 systemctl stop keepalived
     eventually 10 "the host itself says that node2 holds the VIP" holder_is node2
     eventually 10 "no_standby on node2" verdict_is no_standby node2
@@ -28,6 +29,7 @@ case_without_keepalived_the_vip_moves_and_has_no_standby() {
 }
 
 case_no_keepalived_no_holder() {
+    only_watch
     inside rabbit-node2 systemctl stop keepalived
     eventually 10 "no_standby on node1" verdict_is no_standby node1
     inside rabbit-node1 systemctl stop keepalived
@@ -39,6 +41,7 @@ case_no_keepalived_no_holder() {
 }
 
 case_lost_advertisements_split_the_vip() {
+    only_watch
     deafen node2
     eventually 15 "node2 takes the VIP too" holds_vip rabbit-node2
     eventually 10 "split" verdict_is split node1 node2
@@ -49,6 +52,7 @@ case_lost_advertisements_split_the_vip() {
 }
 
 case_a_dead_haproxy_under_the_vip_is_the_wrong_holder() {
+    only_watch
     inside rabbit-node1 systemctl stop haproxy
     # The weight of the article's check script cannot move the VIP.
     eventually 15 "wrong_holder, the balancer is down" status_shows \
@@ -60,6 +64,7 @@ case_a_dead_haproxy_under_the_vip_is_the_wrong_holder() {
 }
 
 case_a_holder_that_is_cut_off_is_unknown_and_never_absent() {
+    only_watch
     local from
     start watch watch_stamped
     eventually 15 "watch says that node1 holds the VIP" \

@@ -79,6 +79,7 @@ move_vip() { # node
 }
 
 case_a_vip_move_is_reported_within_150_ms() {
+    only_watch
     local i node from happened seen all=() bare=()
     record_addresses node1 node2
     for node in node1 node2; do start "bare-$node" watch_bare "$node"; done
@@ -112,6 +113,7 @@ ms() { # microseconds
 }
 
 case_watch_reports_what_begins_and_what_ends() {
+    only_watch
     start watch watch_stamped
     eventually 15 "watch tells the state of node3" watched '.event == "node" and .node == "rabbit@rabbit-node3" and .to == "running"'
     ctl node3 stop_app
@@ -150,6 +152,7 @@ asked_epmd() { recorded "$1" | grep -c 'epmd -names$' || true; } # host
 polled_one_by_one() { recorded "$1" | awk '$0 == "epmd -names" { n++ } END { exit n < 2 }'; } # host
 
 case_polls_share_open_sessions_unless_a_host_has_too_few() {
+    only_watch
     config_file > /dev/null
     record_commands
     # One for the stream of addresses, two for the polls, and none is left to list the addresses.

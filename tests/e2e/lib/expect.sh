@@ -42,6 +42,14 @@ config_file() {
     printf '%s' "$CASE_DIR/config.toml"
 }
 
+# The first line of a case that runs no runbook: rmqtop logs in as the manual's user for watching.
+only_watch() {
+    LAB_LOGIN=monitor
+    printf '{"password":"%s","tags":"monitoring"}' "$(< "$LAB_STATE/password")" |
+        api rabbit-node1 "users/$LAB_LOGIN" -X PUT --data-binary @-
+    api rabbit-node1 "permissions/%2F/$LAB_LOGIN" -X PUT --data-binary '{"configure":"^$","write":"^$","read":"^$"}'
+}
+
 fail() {
     printf 'not so: %s\n' "$*"
     evidence

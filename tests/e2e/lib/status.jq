@@ -5,6 +5,8 @@ def balancer($h): .load_balancers[] | select(.host == "rabbit-\($h)");
 def servers($n): [.load_balancers[].servers[] | select(.name == "mq-\($n)")];
 # Without the notes on recent restarts, which every lab has.
 def faults: [.findings[] | select(.severity == "info" and (.id | IN("N12", "H4")) | not)];
+# Before 3.13 only an administrator may read the feature flags.
+def readable: [.sources[] | select(.error // "" | contains("feature flags only to administrators") | not)];
 def vip: .vips[0];
 def holders: vip.holders | map(ltrimstr("rabbit-"));
 def source($kind; $h): .sources[] | select(.source == $kind and .host == "rabbit-\($h)");

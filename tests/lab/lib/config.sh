@@ -41,7 +41,7 @@ amqp_port = 5671
 ssh_config = "$LAB_STATE/ssh_config"
 
 [clusters.lab.management]
-username = "$LAB_USER"
+username = "${LAB_LOGIN:-$LAB_USER}"
 password_file = "$LAB_STATE/password"
 port = 15672
 END
