@@ -124,6 +124,20 @@ table! {
     }
 }
 
+/// The opening comment and the code of each long library that only defines things. A probe has them once,
+/// which leaves less to review.
+pub(crate) fn shared_libraries() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let sources = [
+        include_str!("scripts/lib/account.sh"),
+        include_str!("scripts/lib/open_file.sh"),
+        include_str!("scripts/lib/process.sh"),
+        include_str!("scripts/lib/unit.sh"),
+    ];
+    sources
+        .into_iter()
+        .filter_map(|it| Some((it.split_once("\n\n")?.0, it.rsplit_once("\n\n")?.1)))
+}
+
 #[cfg(test)]
 mod tests {
     use super::ALL;

@@ -151,7 +151,11 @@ impl Containers {
 
 /// Runs `argv` where `read` runs.
 pub(super) fn reseated(containers: &Containers, read: &Read, argv: Argv) -> Argv {
-    let seat = seat_of(read);
+    let seat = match (read, &containers.installation, &containers.broker) {
+        // Only `installed` knows where that epmd is, and who may run it.
+        (Read::Runtimes, Some(_), None) => Seat::Host,
+        _ => seat_of(read),
+    };
     let is_of_broker = matches!(seat, Seat::Below | Seat::Inside(Program::Broker))
         && read.wants_root()
         || matches!(read, Read::Runtimes | Read::Programs { .. });

@@ -32,6 +32,7 @@ mod tests {
     }
 
     /// Runs the script on a made-up /proc, in which every unit has the main process 1.
+    /// Processes 6 and 7 belong to an ordinary user.
     #[test]
     fn a_unit_counts_only_if_it_is_made_for_the_program() {
         let root = tempfile::tempdir().unwrap();
@@ -41,10 +42,15 @@ mod tests {
             ("3", "haproxy", "keepalived.service"),
             ("4", "haproxy", "lb.service"),
             ("5", "beam.smp", "session-1.scope"),
+            ("6", "beam.smp", "session-2.scope"),
+            ("7", "beam.smp", "web.service/rabbitmq.service"),
         ] {
             let process = root.path().join(pid);
             std::fs::create_dir(&process).unwrap();
+            std::os::unix::fs::symlink(name, process.join("exe")).unwrap();
+            let uid = if pid > "5" { 54321 } else { 0 };
             for (file, text) in [
+                ("status", format!("Uid:\t{uid}\t{uid}\t{uid}\t{uid}\n")),
                 ("comm", format!("{name}\n")),
                 ("cgroup", format!("0::/system.slice/{cgroup}\n")),
                 ("cmdline", "beam\0-s\0rabbit\0boot\0".to_owned()),

@@ -12,9 +12,9 @@ use crate::model::inventory::{HostEntry, Inventory, Keepalived};
 use crate::model::name::{Digest, HostName};
 use crate::model::source::SourceKind;
 use crate::model::text::Shown;
-use crate::scripts::ScriptFile;
 use crate::scripts::lib::{CONTAINER, PROBE};
 use crate::scripts::read::{ADVERTS, KEEPALIVED_FILES};
+use crate::scripts::{ScriptFile, shared_libraries};
 use std::collections::BTreeSet;
 use strum::IntoEnumIterator;
 
@@ -260,6 +260,7 @@ fn code(commands: &[Command]) -> String {
             header(CONTAINER)
         ));
     }
+    functions.extend(shared_libraries().map(|(header, code)| format!("{header}\n{code}")));
     for Command { name, argv, input } in commands {
         let mut words: Vec<String> = argv.words().map(quoted).collect();
         let text = argv
@@ -268,6 +269,7 @@ fn code(commands: &[Command]) -> String {
             .filter(|_| argv.program == "sh" && !name.contains('@'));
         if let Some(text) = text {
             let body = text.replace(CONTAINER, "containers \"$@\"\nshift 3\n");
+            let body = shared_libraries().fold(body, |body, (_, code)| body.replace(code, ""));
             functions.push(format!(
                 "{}\nread_{name}() (\n{}\n)\n",
                 header(text),
@@ -288,7 +290,7 @@ fn code(commands: &[Command]) -> String {
         ));
     }
     format!(
-        "{}\ncase $1 in\n{}    *) usage ;;\nesac",
+        "{}\nanswer() {{\ncase $1 in\n{}    *) usage ;;\nesac\n}}\nwithout_digests answer \"$1\"",
         functions.join("\n"),
         arms.concat()
     )

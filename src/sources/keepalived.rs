@@ -179,6 +179,7 @@ fn take(output: &Output, files: &mut Files, gaps: &mut Vec<String>) -> Result<()
             // keepalived also skips anything that is not a regular file.
             ("skipped", _) => {}
             ("cut", path) => gaps.push(format!("{path} is too long to be read")),
+            ("closed", path) => gaps.push(format!("a user who cannot read {path} chose it")),
             ("end", _) => is_whole = true,
             _ => return Err("its files could not be parsed".to_owned()),
         }

@@ -32,7 +32,7 @@ impl HostRuns {
             } else if let Some(name) = line.strip_prefix("journal ") {
                 copies.push((RunId::parse(name.trim_end()), String::new()));
             } else if let Some((_, copy)) = copies.last_mut() {
-                copy.push_str(line);
+                copy.push_str(resealed(line).as_deref().unwrap_or(line));
             }
         }
         for (run, mut text) in copies {
@@ -45,6 +45,17 @@ impl HostRuns {
         }
         Some(runs)
     }
+}
+
+/// A line from which a probe has removed digests and the checksum, with a new checksum. Such copies are
+/// only listed: the copy of a single run never comes from a probe.
+fn resealed(text: &str) -> Option<String> {
+    let line: super::Line<'_> = serde_json::from_str(text).ok()?;
+    (line.crc32 == "removed").then(|| {
+        let (seq, body) = (line.seq, line.event.get());
+        let (len, sum) = (body.len(), super::crc32(body.as_bytes()));
+        format!("{{\"seq\":{seq},\"len\":{len},\"crc32\":\"{sum:08x}\",\"event\":{body}}}\n")
+    })
 }
 
 /// A journal copy in which every line is intact.

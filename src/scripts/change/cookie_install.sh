@@ -9,6 +9,7 @@
 . lib/cookie_file.sh
 . lib/broker_stopped.sh
 . lib/broker_tool.sh
+. lib/write_file.sh
 
 set -eu
 umask 077
@@ -19,16 +20,17 @@ elif [ "$(pgrep -c -u "${RMQTOP_USER:-rabbitmq}" -f 'beam.* -s rabbit ')" -gt 1 
     refuse 'another node on this host has the same cookie'
 fi
 [ ! -L "$cookie" ] || refuse 'the cookie is a symbolic link'
-printf %s "$1" | base64 -d |
-    openssl pkeyutl -decrypt -inkey /run/rmqtop/cookie.key -pkeyopt rsa_padding_mode:oaep -out "$new"
-rm -f /run/rmqtop/cookie.key
-[ -s "$new" ]
-chown "${RMQTOP_USER:-rabbitmq}:" "$new"
-chmod 400 "$new"
-sync "$new"
+decrypted() {
+    printf %s "$1" | base64 -d |
+        openssl pkeyutl -decrypt -inkey /run/rmqtop/cookie.key -pkeyopt rsa_padding_mode:oaep -out new &&
+        rm -f /run/rmqtop/cookie.key && [ -s new ] && chmod 400 new && chown "${RMQTOP_USER:-rabbitmq}:" new
+}
+[ -d "${cookie%/*}" ] || refuse "the broker's user has no home"
+enter_folder "${cookie%/*}"
+write_file "${new##*/}" decrypted "$1"
 if [ -n "${3:-}" ]; then
     broker_tool rabbitmqctl "$3" 30 eval \
         "{ok, C} = file:read_file(\"$new\"), erlang:set_cookie(node(), binary_to_atom(string:trim(C), utf8))." > /dev/null
 fi
-if [ -e "$cookie" ]; then ln -f "$cookie" "$cookie.old"; fi
-mv -f "$new" "$cookie"
+if [ -e .erlang.cookie ]; then ln -fT .erlang.cookie .erlang.cookie.old; fi
+mv -fT "${new##*/}" .erlang.cookie

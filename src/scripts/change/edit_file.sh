@@ -14,7 +14,8 @@
 
 . lib/base.sh
 . lib/file_digest.sh
-. lib/unit.sh
+. lib/write_file.sh
+. lib/runner.sh
 . lib/keepalived_check.sh
 
 set -eu
@@ -29,15 +30,22 @@ esac
 
 # Prints the program's messages about the file $1, and fails if it rejects the file.
 check() {
+    case $kind in haproxy | keepalived)
+        set +e
+        find_start "$kind" ''
+        entries='' files=''
+        find_runner "$kind" '' "$1" || { echo "$fault $objection"; return 1; }
+        ;;
+    esac
     case $kind in
-        haproxy) timeout 20 "$(set +e; program_of haproxy '')" -c -f "$1" 2>&1 ;;
+        haproxy) launch timeout 20 "$program" -c -f "$1" 2>&1 ;;
         keepalived)
             # The plan has said so.
-            ! has_no_check keepalived || return 0
+            ! has_no_check launch "$program" || return 0
             # It starts despite errors that it can correct, but would not run a check that it complains about.
             code=0
-            said=$(timeout 20 keepalived -t -f "$1" 2>&1) || code=$?
-            case $code$(keepalived --version 2>&1) in [345]*" v2."[01].*) code=$((code + 1)) ;; esac
+            said=$(launch timeout 20 "$program" -t -f "$1" 2>&1) || code=$?
+            case $code$(launch "$program" --version 2>&1) in [345]*" v2."[01].*) code=$((code + 1)) ;; esac
             ours=$(printf '%s\n' "$said" | grep rmqtop_) || :
             printf '%s\n' "${ours:-$said}"
             case "$ours$code" in 2 | 4 | *rmqtop_*) return 1 ;; esac
@@ -57,23 +65,28 @@ case $text in *'<password>'*)
     [ -n "$text" ] || refuse 'the lines with the password are missing'
     ;;
 esac
-mkdir -p -- "$(dirname -- "$path")"
-if [ -e "$path" ]; then
-    cp -a -- "$path" "$new"
-    [ "$text" = "$5" ] || chmod o= -- "$new"
-fi
-printf '%s\n' "$text" | awk -v at="$3" -v drop=",$4," '
-    function add() { while ((getline line < "/dev/stdin") > 0) print line }
-    FNR == at { add() }
-    index(drop, "," FNR ",") == 0 { print; next }
-    at == 0 && (getline line < "/dev/stdin") > 0 { print line (/\r$/ ? "\r" : "") }
-    END { if (FNR < at) add() }' "$old" > "$new"
-if ! said=$(check "$new") && { [ "$old" = /dev/null ] || (check "$old") > /dev/null; }; then
-    rm -f -- "$new"
+edited() {
+    if [ "$old" != /dev/null ]; then
+        cp -aL -- "$old" new || return
+        [ "$text" = "$5" ] || chmod o= new || return
+    fi
+    printf '%s\n' "$text" | awk -v at="$3" -v drop=",$4," '
+        function add() { while ((getline line < "/dev/stdin") > 0) print line }
+        FNR == at { add() }
+        index(drop, "," FNR ",") == 0 { print; next }
+        at == 0 && (getline line < "/dev/stdin") > 0 { print line (/\r$/ ? "\r" : "") }
+        END { if (FNR < at) add() }' "$old" > new && sha256sum < new | cut -c 1-64
+}
+kept() { if [ "$old" = /dev/null ]; then : > new; else cp -aL -- "$old" new; fi; }
+summed() { echo "$sum" > new; }
+
+enter_folder "$(dirname -- "$path")"
+sum=$(write_file "${new##*/}" edited "$@")
+if ! said=$(check "$new") && { [ "$old" = /dev/null ] || (check "$path") > /dev/null; }; then
+    rm -f -- "${new##*/}"
     refuse "$(printf '%s\n' "$said" | grep -F "$fault" | grep -viE 'pass|secret|token|auth' | head -n 4)"
 fi
-if [ -e "$path" ]; then cp -a -- "$path" "$backup"; else : > "$backup"; fi
-sha256sum < "$new" | cut -c 1-64 > "$(digest_file "$backup")"
-sync -- "$new"
+write_file "${backup##*/}" kept
+write_file "$(digest_file "${backup##*/}")" summed
 need_digest "$path" "$digest"
-mv -f -- "$new" "$path"
+mv -fT -- "${new##*/}" "${path##*/}"

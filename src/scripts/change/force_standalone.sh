@@ -5,6 +5,7 @@
 # Output:     that of rabbitmqctl
 # Exit codes: that of rabbitmqctl
 
+# shellcheck disable=SC2317 # not every shared function is called
 . lib/broker_tool.sh
 
 for _ in $(seq 20); do

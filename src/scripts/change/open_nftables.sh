@@ -8,11 +8,13 @@
 
 . lib/base.sh
 . lib/refuse.sh
+. lib/account.sh
 
 set -e
 file=$1 backup=$2
 shift 2
 if [ -n "$file" ]; then
+    is_roots "$file" "${file%/*}/" || refuse "another user can change $file"
     new=$file.rmqtop~
     cp -aL -- "$file" "$new"
     echo >> "$new"

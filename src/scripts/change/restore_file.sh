@@ -5,15 +5,12 @@
 # Output:     none
 # Exit codes: 0; 70 if it refused, and changed nothing; or that of the command that failed
 
+. lib/base.sh
 . lib/file_digest.sh
+. lib/write_file.sh
 
 set -eu
-need_digest "$1" "$(cat "$(digest_file "$2")")"
-[ -e "$2" ] || refuse "$2 is gone"
-if [ ! -s "$2" ]; then
-    rm -f -- "$1"
-    exit
-fi
-cp -a -- "$2" "$1.rmqtop~"
-sync -- "$1.rmqtop~"
-mv -f -- "$1.rmqtop~" "$1"
+need_digest "$1" "$(text_of "$(digest_file "$2")")"
+open_file "$2" || refuse "$2 is gone"
+enter_folder "$(dirname -- "$1")"
+if [ -s "$opened" ]; then write_file "${1##*/}" cp -aL -- "$opened" new; else rm -f -- "${1##*/}"; fi

@@ -5,15 +5,17 @@
 # Output:     none
 # Exit codes: 0; 70 if it refused, and changed nothing; or that of the command that failed
 
+path=$1 aside=$2
+set -- '' "$3"
 . lib/broker_stopped.sh
+. lib/broker_data.sh
 
 set -eu
-need_stopped "$3"
-if [ "$(realpath -- "$1")" != "$1" ] || mountpoint -q -- "$1" || [ ! -d "$1" ]; then
+need_stopped "$service"
+if [ "$(realpath -- "$path")" != "$path" ] || mountpoint -q -- "$path" || [ ! -d "$path" ]; then
     refuse 'it is not a plain directory'
 fi
-[ ! -e "$2" ] || refuse "$2 exists already"
-mv -T -- "$1" "$2"
-mkdir -m 700 -- "$1"
-chown --reference="$2" -- "$1"
-chmod --reference="$2" -- "$1"
+[ ! -e "$aside" ] || refuse "$aside exists already"
+enter_above_data "$path"
+mv -T -- "$data" "${aside##*/}"
+make_data_folder "$data" || exit 1

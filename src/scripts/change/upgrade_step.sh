@@ -5,23 +5,28 @@
 # Output:     the end of the command's output; after a failure, what the broker said about its start
 # Exit codes: 0 (and then MARKER exists), or that of the command
 
+# shellcheck disable=SC2317 # not every shared function is called
 . lib/broker_env.sh
+. lib/broker_user.sh
+. lib/write_file.sh
 
 began=$(date +%s)
-logged=$(wc -c 2> /dev/null < "$log" || echo 0)
+logged=$(open_broker_file "$log" && wc -c < "$opened" || echo 0)
 said=$(mktemp)
+if [ -n "${RMQTOP_PATH:-}" ] && is_roots_installation; then PATH=$RMQTOP_PATH:$PATH; fi
 sh -c "${3:-systemctl reset-failed $service 2> /dev/null; systemctl start $service}" > "$said" 2>&1 < /dev/null
 code=$?
 tail -n 40 "$said"
 rm -f "$said"
 if [ "$code" = 0 ]; then
-    [ -z "${4:-}" ] || touch -- "$4"
+    [ -z "${4:-}" ] || (enter_folder "$(dirname -- "$4")" && write_file "${4##*/}" touch new) || exit 1
     exit
 fi
 systemctl stop "$service"
 errors() { sed -nE '/BOOT FAILED|\[(error|critical)\]|[Ee]rror/,$p' | grep -viE 'cookie|\[(info|notice|debug)\]' | head -n 120 | grep .; }
-tail -c "+$((logged + 1))" "$log" 2> /dev/null | errors || {
-    find "$logs" -maxdepth 1 \( -name "$service*.log" -o -name 'startup_*' \) -newermt "@$began" -exec tail -qn 60 {} +
+{ open_broker_file "$log" && tail -c "+$((logged + 1))" "$opened"; } | errors || {
+    find "$logs" -maxdepth 1 \( -name "$service*.log" -o -name 'startup_*' \) -newermt "@$began" |
+        while read -r file; do ! open_broker_file "$file" || tail -n 60 "$opened"; done
     journalctl --unit="$service" --since="@$began" --output=cat --no-pager
 } 2> /dev/null | errors
 exit "$code"

@@ -5,7 +5,9 @@
 # Output:     none
 # Exit codes: does not exit
 
+. lib/open_file.sh
+
 prefix_of() {
-    sed -n 's/^SYS_PREFIX=//p' "$1/sbin/rabbitmq-defaults" 2> /dev/null | tail -n 1 | tr -d "\"'{}" |
-        sed "s|\\\$RABBITMQ_HOME|$1|"
+    text_of "$1/sbin/rabbitmq-defaults" | sed -n 's/^SYS_PREFIX=//p' | tail -n 1 | tr -d "\"'{}" |
+        home=$1 awk '{ print sub(/^\$RABBITMQ_HOME/, "") ? ENVIRON["home"] $0 : $0 }'
 }

@@ -83,6 +83,14 @@ command_of() {
         return
     done
 }
+# The processes with the name $2 in the container $1.
+processes_in() (
+    set +f
+    find_engine "$1" && spaces=$(readlink "/proc/$pid/ns/mnt") || exit
+    grep -lsx "$2" /proc/[0-9]*/comm | while read -r comm; do
+        [ "$(readlink "${comm%/comm}/ns/mnt")" != "$spaces" ] || echo "${comm%/comm}"
+    done
+) 2> /dev/null
 after_boot() {
     at=$(date -d "$(echo "$1" | tr -d '"')" +%s 2> /dev/null) || at=0
     read -r up _ < /proc/uptime

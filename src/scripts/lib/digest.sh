@@ -1,5 +1,5 @@
 # `digest SALT` prints 64 digits by which the secret on its input can be compared. The salt `short` leaves 16
-# bits of them, too few to test guesses against: a probe's caller must not learn the secret.
+# bits of them, too few to find a random cookie by: a probe's caller must not learn it.
 #
 # Arguments:  none
 # Output:     none

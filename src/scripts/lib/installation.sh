@@ -8,7 +8,8 @@
 RMQTOP_USER=${3:-rabbitmq}
 RMQTOP_HOME=${4:-$(getent passwd "$RMQTOP_USER" | cut -d : -f 6)}
 export RMQTOP_ROOT="$1" RMQTOP_USER RMQTOP_HOME RMQTOP_CONFIG="$5" RMQTOP_DATA="$6"
-export PATH="$1/sbin${2:+:$2}:$PATH:/usr/sbin:/sbin"
+# The broker's user may own these folders, so they stay out of root's PATH.
+export RMQTOP_PATH="$1/sbin${2:+:$2}" PATH="$PATH:/usr/sbin:/sbin"
 shift 6
 . lib/broker_user.sh
-case $1 in rabbitmq*) as_broker "$@" ;; *) exec "$@" ;; esac
+case $1 in rabbitmq* | epmd) as_broker "$@" ;; *) exec "$@" ;; esac

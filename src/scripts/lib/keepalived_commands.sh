@@ -1,4 +1,4 @@
-# `related FILE UNIT` prints what belongs to keepalived.conf but is never edited: its commands, the scripts
+# `related FILE UNIT WRITERS` prints what belongs to keepalived.conf but is never edited: its commands, the scripts
 # that they name, and keepalived's options. A script may hold any secret, so only words from a fixed list
 # leave the host; every other word becomes `…`, and the rest of a line after an open quote `……`.
 #
@@ -8,6 +8,7 @@
 # Exit codes: does not exit
 
 . lib/property.sh
+. lib/open_file.sh
 
 harmless='
     BEGIN {
@@ -63,16 +64,16 @@ related() {
     # The programs of the system are not checks that somebody wrote.
     printf '%s\n' "$commands" | sed -n 's|^[^"]*"\(/[^ "]*\).*|\1|p' | sort -u |
         grep -vE '^(/usr)?/s?bin/|/init\.d/' | while read -r file; do
-        { [ -f "$root$file" ] && grep -Iqs . "$root$file"; } || continue
+        { open_file "$root$file" "${3:-}" && grep -Iqs . "$opened"; } || continue
         awk -v file="$file" "$harmless"'
             NR == 1 && /^#!/ && !/[\/ ](ba|da)?sh( |$)/ { exit }
             NR == 1 { print "related " file }
             { print "+" (NR == 1 && /^#!/ ? "#!" safe(substr($0, 3)) : safe($0) accepted) }
-            NR == 1 && crlf { print "crlf" }' "$root$file"
+            NR == 1 && crlf { print "crlf" }' "$opened"
     done
     [ -z "$root" ] || return 0
     property "$2" EnvironmentFiles | sed 's/ (.*//' | while read -r file; do
-        { [ -f "$file" ] && [ -r "$file" ]; } || continue
+        open_file "$file" || continue
         echo "related $file"
         awk '{
             name = match($0, /^(KEEPALIVED_OPTIONS|DAEMON_ARGS)=/) ? substr($0, 1, RLENGTH) : ""
@@ -80,6 +81,6 @@ related() {
             sub(/#.*/, "")
             facility = match($0, /(-S|--log-facility) +[0-7]/) ? substr($0, RSTART, RLENGTH) : ""
             print "+" (name == "" ? accepted : name "\"… " facility "\"")
-        }' "$file"
+        }' "$opened"
     done
 }

@@ -7,9 +7,9 @@
 . lib/property.sh
 
 # The unit of the process $1, if it is made for the program $2. What cron, rc.local, sshd or a check script
-# starts is in their unit.
+# starts is in their unit. Below a unit, its owner may name the groups.
 unit_of() {
-    unit=$(sed -n -e '/\/user@/d' -e 's#.*/\([^/]*\)\.service$#\1#p' "$1/cgroup" 2> /dev/null | head -n 1)
+    unit=$(sed -n -e '/\/user@/d' -e 's#^[^/]*\(/[^/]*\.slice\)*/\([^/]*\)\.service$#\2#p' "$1/cgroup" 2> /dev/null | head -n 1)
     [ -n "$unit" ] || return 0
     word=$2
     [ "$2" != beam.smp ] || word=rabbit

@@ -7,13 +7,13 @@
 
 . lib/broker_env.sh
 
-if [ "$(id -u)" != 0 ]; then
+if [ "$me" != 0 ]; then
     echo "only root may look into the data directory" >&2
     exit 77
 fi
 start_log() {
-    [ -f "$log" ] || return 0
-    tail -c 262144 "$log" | awk '
+    open_broker_file "$log" || return 0
+    tail -c 262144 "$opened" | awk '
         / Starting RabbitMQ [0-9]/ { n = waits = open = 0 }
         # A start can wait or fail before that banner. Only the lines of a failed start still matter then.
         # A run that began before these lines counts as started, unless they show that it failed.

@@ -1,39 +1,33 @@
 # Says how HAProxy or keepalived is started. The unit decides, unless the program was started by hand.
 #
-# `variables_of UNIT` prints its variables, `program_of PROGRAM UNIT` its path, and `files_of PROGRAM UNIT`
-# its configuration files, one on each line. `$root` is where the host sees the files of a container.
+# `find_start PROGRAM UNIT` sets `$program`, its `$files` (one on each line) and `$variables`, the `$process` if
+# it was started by hand, and the `$choosers` besides root who could have named those files.
 #
 # Arguments:  none
 # Output:     none
 # Exit codes: does not exit
 
 . lib/process.sh
-. lib/process_unit.sh
+. lib/open_file.sh
 
+variable_files() { property "$1" EnvironmentFiles | sed 's/ (.*//'; }
 variables_of() {
     {
         property "$1" Environment | tr ' ' '\n'
-        property "$1" EnvironmentFiles | sed 's/ (.*//' | while read -r file; do
-            [ ! -r "$file" ] || cat "$file"
-        done
+        variable_files "$1" | while read -r file; do text_of "$file"; done
     } | tr -d "\"'" | grep '^[A-Za-z_][A-Za-z0-9_]*='
 }
-# The newest process of the program $1 that has no unit of its own; without the unit $2, any.
+# The newest process of the program $1 that has no unit of its own; without the unit $2, any. Root's come first.
 started_by_hand() {
     [ -z "$2" ] || [ "$(property "$2" ActiveState)" != active ] || return 1
-    for process in $(processes_of "$1"); do
+    set +f
+    for process in /proc/[0-9]*; do
+        stands_for "$process" "$1" "$2" || continue
         [ -z "$2" ] || [ -z "$(unit_of "$process" "$1")" ] || continue
-        awk -v process="$process" '$3 != "Z" { print $22, process }' "$process/stat" 2> /dev/null
-    done | sort -k 1n -k 2.8n | tail -n 1 | cut -d ' ' -f 2 | grep .
-}
-# Where the process $1 was started; a daemon has left that folder since.
-start_folder() { tr '\0' '\n' < "$1/environ" | sed -n 's/^PWD=//p'; } 2> /dev/null
-program_of() {
-    if process=$(started_by_hand "$1" "$2"); then
-        readlink "$process/exe" | sed 's/ (deleted)$//'
-    else
-        property "$2" ExecStart | sed -n 's/.*path=\([^ ;]*\) ;.*/\1/p' | tail -n 1
-    fi | grep . || command -v "$1"
+        # It only checks files, perhaps for us.
+        ! tr '\0' '\n' < "$process/cmdline" | grep -qxE -e '-[ctv]|--version' || continue
+        awk -v process="$process" -v account="$account" '$3 != "Z" { print account == 0, $22, process }' "$process/stat"
+    done 2> /dev/null | sort -k 1,1n -k 2,2n -k 3.8n | tail -n 1 | cut -d ' ' -f 3 | grep .
 }
 unit_arguments() {
     property "$1" ExecStart | sed 's/.*argv\[\]=\([^;]*\);.*/\1/' | tr ' ' '\n' | while read -r word; do
@@ -46,21 +40,32 @@ unit_arguments() {
         esac
     done
 }
-files_of() {
-    process=$(started_by_hand "$1" "$2")
-    if [ -n "$process" ]; then tr '\0' '\n' < "$process/cmdline"; else unit_arguments "$2"; fi |
-        awk -v folder="${process:+$(start_folder "$process")}" '
-            function found() { print (/^\// || folder == "" ? "" : folder "/") $0; want = 0 }
-            want || rest && NF { found(); next }
-            /haproxy$/ { is_haproxy = 1 }
-            is_haproxy && /^--$/ { rest = 1; next }
-            /^(-f|--use-file)$/ { want = 1; next }
-            sub(/^(-f|--use-file=)/, "") && $0 != "" { found() }' |
-        while read -r entry; do
-            if [ -d "${root:-}$entry" ]; then
-                find "${root:-}$entry" -maxdepth 1 -name '[!.]*.cfg' | sort | sed "s:^${root:-}::"
-            else
-                printf '%s\n' "$entry"
-            fi
-        done
+# shellcheck disable=SC2034 # for lib/runner.sh
+find_start() {
+    variables='' sources='' choosers='' is_boxed=''
+    if process=$(started_by_hand "$1" "$2") && read_process "$1" "$2"; then
+        [ "$account" = 0 ] || choosers=$account
+    else
+        process='' folder='' words=$(unit_arguments "$2")
+        find_files
+        # The processes of a container choose its command line. lib/container.sh runs the program inside.
+        if [ "$(command -v "$1")" = "$1" ]; then
+            program=$1 is_boxed=yes
+            return
+        fi
+        account=$(uid_of "$(property "$2" User)") || account=0
+        program=$(property "$2" ExecStart | sed -n 's/.*path=\([^ ;]*\) ;.*/\1/p' | tail -n 1)
+    fi
+    case $program in /*) ;; *) program=$(command -v "${program:-$1}") ;; esac
+    [ -z "$choosers" ] || return 0
+    variables=$(variables_of "$2") sources=$(variable_files "$2")
+    [ -n "$process" ] || choosers=$(writers_of "$sources")
+}
+read_process() {
+    # A master has kept the rights with which it was started.
+    parent=/proc/$(sed -n 's/^PPid:[^0-9]*//p' "$process/status")
+    if stands_for "$parent" "$@"; then process=$parent; else stands_for "$process" "$@" || return 1; fi
+    [ -n "$words" ] || read_arguments "$process" "$1"
+    # Another user's process may have got its number meanwhile.
+    [ "$uid" = "$(read_uid "$process" && echo "$uid")" ]
 }

@@ -1,7 +1,7 @@
 # Lets HAProxy and keepalived check their own files, with the program, files and variables of a real start. A
 # quoted part of a file may hold a secret, and is left out unless it looks like a keyword.
-# The code is -1 for a release that has no such check. `connects keepalived 0|1` says whether SELinux lets its
-# scripts connect to any port.
+# The code is -1 for a release that has no such check, and 77 if no account may run it. `connects keepalived 0|1`
+# says whether SELinux lets its scripts connect to any port.
 #
 # Arguments:  NODE BROKER_UNIT SALT HAPROXY_UNIT KEEPALIVED_UNIT
 # Output:     `checked PROGRAM CODE` and `said PROGRAM TEXT` for each program that is installed; `end` proves
@@ -9,7 +9,7 @@
 # Exit codes: 0
 
 . lib/base.sh
-. lib/unit.sh
+. lib/runner.sh
 . lib/keepalived_check.sh
 
 haproxy=${box_haproxy:-$4}
@@ -17,30 +17,28 @@ keepalived=${box_keepalived:-$5}
 check() {
     name=$1
     unit=$2
-    usual=$3
+    default=$3
     shift 3
-    program=$(program_of "$name" "$unit")
+    find_start "$name" "$unit"
     command -v "$program" > /dev/null || return
-    if [ "$name" = keepalived ] && has_no_check "$program"; then
+    if ! find_runner "$name" "$unit" "${files:-/etc/$name/$default}"; then
+        printf 'checked %s 77\nsaid %s %s\n' "$name" "$name" "$(printf %s "$objection" | tr '\n' ' ')"
+        return
+    fi
+    if [ "$name" = keepalived ] && has_no_check launch "$program"; then
         echo "checked $name -1"
         return
     fi
-    for file in $(files_of "$name" "$unit"); do
-        usual=
-        set -- "$@" -f "$file"
-    done
-    [ -z "$usual" ] || set -- "$@" -f "$usual"
-    said=$(
-        while read -r variable; do
-            [ -z "$variable" ] || export "${variable?}"
-        done << VARIABLES
-$(variables_of "$unit")
-VARIABLES
-        "$program" "$@" 2>&1
-    )
+    [ "$name" != haproxy ] || files=${files:-/etc/$name/$default}
+    while IFS= read -r file; do [ -z "$file" ] || set -- "$@" -f "$file"; done << END
+$files
+END
+    said=$(launch "$program" "$@" 2>&1)
     code=$?
+    # A real start may have rights that this check lacks.
+    case $runner:$code:$said in [!0]*:[124]:*'ermission denied'* | [!0]*:1:*'annot open'* | [!0]*:1:*'nable to load'*) code=77 ;; esac
     # keepalived 2.0 and 2.1 count one less (`lib/scheduler.h`).
-    case $name$code$("$program" --version 2>&1) in
+    case $name$code$(launch "$program" --version 2>&1) in
         keepalived[345]*" v2."[01].*) code=$((code + 1)) ;;
     esac
     echo "checked $name $code"
@@ -50,8 +48,8 @@ VARIABLES
 }
 set -f
 lines='/^\[ALERT\]/p'
-check haproxy "$haproxy" /etc/haproxy/haproxy.cfg -c
+check haproxy "$haproxy" haproxy.cfg -c
 lines='/[^ ]/p'
-check keepalived "$keepalived" '' -t
+check keepalived "$keepalived" keepalived.conf -t
 sed 's/^\(.\).*/connects keepalived \1/' /sys/fs/selinux/booleans/keepalived_connect_any 2> /dev/null | grep .
 echo end

@@ -7,6 +7,7 @@
 #             any link, `digest DIGITS`, `absent`, `unread` if it changed since its program read it, whole
 #             lines after `|`, others after `~`, and `secret DIGITS` for each password in our part. For
 #             several: `related PATH` and its lines, each after `+`. `end` proves that it is complete
+#             A probe prints no `secret`, and its `digest` does not depend on what the file holds.
 # Exit codes: 0
 
 . lib/base.sh
@@ -19,11 +20,12 @@ set -f
 salt=$3
 now=$(date +%s)
 show() {
+    kind=$1
     echo "of $1"
     printf '%s\n' "$2" | sed 's/^/file /'
     [ "$(printf '%s\n' "$2" | wc -l)" = 1 ] || { [ "$1" != haproxy ] || parts "$2" "$4"; return; }
     content "$2" "$3" "$4"
-    [ ! -r "$path" ] || [ "$1" = hosts ] || secrets "$1"
+    [ -z "$path" ] || [ "$1" = hosts ] || [ -n "${RMQTOP_PROBE:-}" ] || secrets "$1"
 }
 # Of what a program gets as an argument, everybody on the host could read it.
 secrets() {
@@ -39,38 +41,47 @@ secrets() {
 }
 # `$root` is where the host sees the files of a container.
 content() {
-    path=$root$1
-    if [ -e "$path" ]; then
-        [ -f "$path" ] && [ -r "$path" ] || return
-        [ -n "$root" ] || path=$(readlink -f -- "$path")
-    fi
-    echo "at ${path#"$root"}"
-    if [ ! -e "$path" ]; then
-        echo "digest $(sha256sum < /dev/null | cut -c 1-64)"
-        echo absent
+    path=
+    if [ ! -e "$root$1" ]; then
+        [ -z "$choosers" ] || return
+        printf 'at %s\ndigest %s\nabsent\n' "$1" "$(sha256sum < /dev/null | cut -c 1-64)"
         return
     fi
-    echo "digest $(sha256sum < "$path" | cut -c 1-64)"
-    [ -z "$2" ] || [ $((now - $(stat -c %Z -- "$path"))) -ge $(($2 - 1)) ] || echo unread
+    open_file "$root$1" "$choosers" || return
+    # Runbooks write to this path, so nobody may point it at a file that is not theirs, or HAProxy's.
+    for chooser in $linkers $choosers; do
+        writers_of "$real" | grep -qx -e "$chooser" -e any ||
+            { [ "$kind" = haproxy ] && grep -qE '^[[:space:]]*(listen|frontend)[[:space:]]' "$opened"; } || return
+    done
+    case $real in *[[:cntrl:]]*) return ;; esac
+    path=$opened
+    [ -z "$root" ] || real=$1
+    printf 'at %s\n' "$real"
+    # Most of a file is shown, so its digest would confirm a guess of the rest.
+    echo "digest $(if [ -n "${RMQTOP_PROBE:-}" ]; then stat -L -c '%i %z' "$path"; else cat "$path"; fi | sha256sum | cut -c 1-64)"
+    [ -z "$2" ] || [ $((now - $(stat -L -c %Z -- "$path"))) -ge $(($2 - 1)) ] || echo unread
     awk -v sections="$sections" "$3" "$path"
 }
 parts() {
     printf '%s\n' "$1" | while read -r file; do
-        { [ -f "$root$file" ] && [ -r "$root$file" ]; } || continue
-        echo "related $file"
-        awk -v sections="$sections" "$2" "$root$file" | sed 's/^./+/'
+        open_file "$root$file" "$choosers" || continue
+        printf 'related %s\n' "$file"
+        awk -v sections="$sections" "$2" "$opened" | sed 's/^./+/'
     done
 }
 said_by_others() {
     find "$1.conf" "$1.d" -type f ! -name '*rmqtop*' -exec grep -hsv '^[[:space:]]*#' {} + 2> /dev/null |
         grep -oE 'imudp|/var/log/[^]["'"'"' ;,{}()]+' | sort -u | sed 's/^/file /'
 }
-youngest() { ps -o etimes= -C "$1" 2> /dev/null | sort -n | head -n 1 | tr -d ' '; }
+youngest() {
+    if [ -n "$root" ]; then processes_in "$2" "$1"; else processes_of "$1" "${2:-}"; fi | sed 's|.*/||' |
+        xargs -r ps -o etimes= -p 2> /dev/null | sort -n | head -n 1 | tr -d ' '
+}
 
 root=${box_haproxy:+$(root_of "$box_haproxy")}
 [ -e "$root/" ] || root=
-given=$(files_of haproxy "${box_haproxy:-$4}")
-show haproxy "${given:-/etc/haproxy/haproxy.cfg}" "$(youngest haproxy)" '
+find_start haproxy "${box_haproxy:-$4}"
+show haproxy "${files:-/etc/haproxy/haproxy.cfg}" "$(youngest haproxy "${box_haproxy:-$4}")" '
     /^[ \t]*# rmqtop: begin / { ours = 1 }
     {
         line = $0
@@ -100,13 +111,13 @@ show haproxy "${given:-/etc/haproxy/haproxy.cfg}" "$(youngest haproxy)" '
 
 root=${box_keepalived:+$(root_of "$box_keepalived")}
 [ -e "$root/" ] || root=
-given=$(files_of keepalived "${box_keepalived:-$5}")
-since=$(youngest keepalived)
+find_start keepalived "${box_keepalived:-$5}"
+since=$(youngest keepalived "${box_keepalived:-$5}")
 renewed=$(property "$5" ExecReload | sed -n 's/.*start_time=\[\([A-Z][^]]*\)\].*/\1/p' | tail -n 1)
 renewed=${renewed:+$((now - $(date -d "$renewed" +%s)))}
 [ -z "$since" ] || [ -z "$renewed" ] || [ "$renewed" -ge "$since" ] || since=$renewed
 path=
-show keepalived "${given:-/etc/keepalived/keepalived.conf}" "$since" '
+show keepalived "${files:-/etc/keepalived/keepalived.conf}" "$since" '
     /^[ \t]*# rmqtop: begin / { ours = 1 }
     {
         line = $0
@@ -140,9 +151,9 @@ show keepalived "${given:-/etc/keepalived/keepalived.conf}" "$since" '
         goes_on = line ~ /\\[ \t]*$/
     }
     /^[ \t]*# rmqtop: end / { ours = 0 }'
-if [ -f "$path" ] && [ -r "$path" ]; then related "$path" "$5"; fi
+[ -z "$path" ] || related "$path" "$5" "$(writers_of "$real")"
 
-root=
+root='' choosers=''
 show hosts /etc/hosts '' '{ sub(/\r$/, ""); print "|" $0 }'
 echo 'of broker'
 content /etc/rabbitmq/conf.d/20-rmqtop.conf '' '/^# rmqtop: begin / { ours = 1 } { print ours ? "|" $0 : "~" } /^# rmqtop: end / { ours = 0 }'

@@ -14,6 +14,6 @@ command -v openssl > /dev/null && echo openssl
 sets_cookie && echo overridden
 if [ -d "${cookie%/*}" ] && [ ! -x "${cookie%/*}" ]; then exit 77; fi
 [ -s "$cookie" ] || { echo none; exit 0; }
-[ -r "$cookie" ] || exit 77
+open_file "$cookie" || exit 77
 stat -c 'file %U %a %F' "$cookie" | sed "s/^file ${RMQTOP_USER:-rabbitmq} /file rabbitmq /"
-echo "digest $(tr -d '[:space:]' < "$cookie" | digest "$3")"
+echo "digest $(tr -d '[:space:]' < "$opened" | digest "$3")"

@@ -8,6 +8,8 @@ set -- "" "$1"
 . lib/broker_env.sh
 
 echo "Base=$(data_base)"
-grep -HsE '^[[:space:]]*(export[[:space:]]+)?(RABBITMQ_)?(MNESIA|DATA)_(BASE|DIR)=' \
-    "$etc/rabbitmq-env.conf" /etc/default/rabbitmq-server
+for file in "$etc/rabbitmq-env.conf" /etc/default/rabbitmq-server; do
+    text_of "$file" | grep -E '^[[:space:]]*(export[[:space:]]+)?(RABBITMQ_)?(MNESIA|DATA)_(BASE|DIR)=' |
+        while IFS= read -r line; do printf '%s:%s\n' "$file" "$line"; done
+done
 systemctl show "$service" --property=Environment

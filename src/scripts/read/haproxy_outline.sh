@@ -10,9 +10,10 @@
 . lib/unit.sh
 . lib/haproxy_sections.sh
 
-given=$(files_of haproxy "")
+find_start haproxy ""
+given=$files
 printf '%s\n' "${given:-/etc/haproxy/haproxy.cfg}" | while read -r file; do
-    if [ ! -r "$file" ] || [ "$(wc -c < "$file")" -gt 1048576 ]; then
+    if ! open_file "$file" "$choosers" || [ "$(wc -c < "$opened")" -gt 1048576 ]; then
         echo "missing $file"
         continue
     fi
@@ -40,6 +41,6 @@ printf '%s\n' "${given:-/etc/haproxy/haproxy.cfg}" | while read -r file; do
         }
         sub(/ +$/, "", out)
         print "|" out
-    }' "$file"
+    }' "$opened"
 done
 echo end

@@ -6,15 +6,17 @@
 #             files of these includes; or `--with-includes` for the main file and all that it includes
 # Output:     `id NAME`; `main PATH`; `pattern PATTERN` before the files that match it; `file PATH` and its
 #             lines, each after `|`; `skipped PATH` if keepalived would not read it either; `cut PATH` if it
-#             is too long; `end` proves that it is complete
+#             is too long; `closed PATH` if a user who cannot read it chose it; `end` proves that it is complete
 # Exit codes: 0
 
 . lib/base.sh
 . lib/process.sh
+. lib/open_file.sh
 
 main=/etc/keepalived/keepalived.conf
 id=$(uname -n)
 id=${id%%.*}
+chooser=
 for process in $(processes_of keepalived); do
     [ "$(readlink "$process/root")" = / ] || continue
     given=$(tr '\0' '\n' < "$process/cmdline" | awk '
@@ -23,10 +25,18 @@ for process in $(processes_of keepalived); do
         /^(-i|--config-id)$/ { want = "id" }
         sub(/^(-f|--use-file=)/, "") && $0 != "" { print "main " $0 }
         sub(/^(-i|--config-id=)/, "") && $0 != "" { print "id " $0 }')
+    stands_for "$process" keepalived || continue
+    chooser=$account
     main=$(printf '%s\n' "$given" | sed -n 's/^main \(\/\)/\1/p' | grep . || echo "$main")
     id=$(printf '%s\n' "$given" | sed -n 's/^id //p' | grep . || echo "$id")
     break
 done
+# Whoever can change the main file chooses what it includes from other folders.
+authors=$(writers_of "$main")
+open_part() {
+    open_file "$1" "$chooser" || return 1
+    case $real in "${main%/*}"/*) ;; *) [ -n "${BOX_FACTS:-}" ] || is_readable_by "$authors" ;; esac
+}
 # The absolute patterns that the files on its input include, with definitions and braces expanded.
 includes() {
     awk '
@@ -59,7 +69,7 @@ with_main=
 if [ "${1:-}" = --with-includes ]; then
     with_main=yes patterns=
     for _ in 1 2 3 4 5 6 7 8; do
-        found=$(for path in "$main" $patterns; do [ ! -f "$path" ] || echo "$path"; done | includes | sort -u | head -n 128)
+        found=$(for path in "$main" $patterns; do ! open_part "$path" || echo "$path"; done | includes | sort -u | head -n 128)
         [ "$found" != "$patterns" ] || break
         patterns=$found
     done
@@ -81,7 +91,8 @@ print_file() {
         echo "skipped $1"
         return
     fi
-    [ "$(wc -c < "$1")" -le 262144 ] || { echo "cut $1"; return; }
+    open_part "$1" || { echo "closed $1"; return; }
+    [ "$(wc -c < "$opened")" -le 262144 ] || { echo "cut $1"; return; }
     echo "file $1"
     awk -v named="$named " -v links=" $links" '
     function harmless(value) {
@@ -224,7 +235,7 @@ print_file() {
             part = part c
         }
         print "|" out rule(part) note
-    }' "$1"
+    }' "$opened"
 }
 echo "id $id"
 if [ -n "$with_main" ]; then

@@ -10,10 +10,11 @@
 . lib/process.sh
 
 systemctl show "$1" --property=LoadState --property=ActiveState --property=SubState --property=StateChangeTimestampMonotonic || exit
-count=0
-for process in $(processes_of keepalived); do
+count=0 own=
+for process in $(processes_of keepalived "$1"); do
     [ "$(readlink "$process/root" 2> /dev/null || echo /)" = / ] || continue
     count=$((count + 1))
+    ! read_uid "$process" || own=$uid
     { read -r _ _ state _ < "$process/stat"; } 2> /dev/null && [ "$state" = T ] && echo frozen
 done
 echo "processes=$count"
@@ -22,7 +23,7 @@ for link in /sys/class/net/*; do
     [ $((flags & 1)) = 1 ] || state=down
     echo "link=${link##*/} $state"
 done
-journalctl -q -t Keepalived_vrrp -n 100 -o cat 2> /dev/null |
+journalctl -q -t Keepalived_vrrp -n 100 -o cat _UID=0 ${own:+"_UID=$own"} 2> /dev/null |
     grep -E 'Entering .* STATE|VRRP_Script\(|effective priority|now returning|is down|Netlink reports|permanent error|FAULT' |
     tail -n 18 | sed 's/^/log=/'
 echo end

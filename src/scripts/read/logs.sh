@@ -26,16 +26,21 @@ added() {
         return
     fi
     if [ ! -f "$2" ]; then return; fi
+    if [ "$1" = broker ]; then open_broker_file "$2"; else open_file "$2"; fi || { closed "$2"; return; }
+    set -- "$1" "$opened" "$3"
     inode=$(stat -L -c %i "$2")
     size=$(stat -L -c %s "$2")
     from=0
-    if [ "${3%:*}" = "$inode" ] && [ "${3#*:}" -le "$size" ]; then from=${3#*:}; fi
+    if [ "${3%:*}" = "$inode" ] && [ "${3#*:}" -le "$size" ]; then from=$((${3#*:})); fi
+    [ "$from" -ge 0 ] || from=0
     cut='cat'
     if [ -z "$3" ] || [ $((size - from)) -gt $most ]; then
         if [ -n "$3" ]; then echo "gap $1"; fi
         cut='tail -n 200'
         if [ "$size" -gt $most ]; then from=$((size - most)); fi
     fi
+    # The rest of a line would get past `quiet`.
+    [ "$from" = 0 ] || from=$((from - 1 + $(tail -c "+$from" "$2" | head -n 1 | wc -c)))
     part() { tail -c +$((from + 1)) "$1" | head -c $((size - from)); }
     if [ "$size" -gt "$from" ]; then
         whole=$(part "$2" | wc -l)

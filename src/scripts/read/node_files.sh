@@ -3,7 +3,7 @@
 #
 # Arguments:  NODE BROKER_UNIT
 # Output:     `KEY=VALUE` lines
-# Exit codes: 0; 77 for anyone but root
+# Exit codes: 0; 77 for anyone but root, or for a file that is not the broker's
 
 . lib/start_log.sh
 
@@ -21,11 +21,12 @@ data=${data:-$(data_base)/$1}
 if [ -d "$data" ]; then echo "data=$data"; fi
 for name in nodes_running_at_shutdown cluster_nodes.config; do
     if [ -f "$data/$name" ]; then
-        echo "$name=$(head -c 65536 "$data/$name" | tr '\n' ' ')"
+        open_broker_file "$data/$name" || { echo "the broker's user cannot read $data/$name" >&2; exit 77; }
+        echo "$name=$(head -c 65536 "$opened" | tr '\n' ' ')"
     fi
 done
 if [ -f "$data/schema.DAT" ]; then echo mnesia=yes; fi
 if [ -f "$data/force_load" ]; then echo force_load=yes; fi
-if grep -qw khepri_db "$data-feature_flags" 2>/dev/null; then echo khepri=yes; fi
+if text_of "$data-feature_flags" | grep -qw khepri_db; then echo khepri=yes; fi
 start_log
 exit 0

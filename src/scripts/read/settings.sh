@@ -23,13 +23,13 @@ if [ -f "$cookie" ] && ! sets_cookie; then
 fi
 show() {
     if [ ! -f "$1" ]; then return; fi
-    if [ ! -r "$1" ]; then exit 77; fi
+    open_broker_file "$1" || exit 77
     echo "file ${1#"$box_root"}"
-    awk -v undecodable=" $(LC_ALL=C.UTF-8 grep -naxv '.*' "$1" | cut -d : -f 1 | tr '\n' ' ')" "$2" "$1"
+    awk -v undecodable=" $(LC_ALL=C.UTF-8 grep -naxv '.*' "$opened" | cut -d : -f 1 | tr '\n' ' ')" "$2" "$opened"
 }
 # The environment overrides the files for AMQP, and they override it for Erlang.
 set_in_files() {
-    cat "$box_root$new" "$box_root${others:-$etc/conf.d}"/*.conf 2> /dev/null |
+    for file in "$box_root$new" "$box_root${others:-$etc/conf.d}"/*.conf; do ! open_broker_file "$file" || cat "$opened"; done |
         sed -n "s/^[[:space:]]*$1[[:space:]]*=[[:space:]]*\([^#[:space:]]*\).*/\1/p" | tail -n 1 | sed 's/.*://' | grep .
 }
 main=$(set_to CONFIG_FILE)

@@ -10,7 +10,7 @@
 start_log | grep . && exit 0
 {
     for said in "$service.log" "$service.error.log" startup_log startup_err; do
-        if [ -f "$logs/$said" ]; then tail -n 60 "$logs/$said"; fi
+        if open_broker_file "$logs/$said"; then tail -n 60 "$opened"; fi
     done
     journalctl --unit="$service" --output=cat --lines=60 --no-pager
 } 2>/dev/null | grep -E 'BOOT FAILED|inconsistent_cluster|[Ii]nvalid challenge|enospc|[Nn]o space left|duplicate_node_name|already running on|eaddrinuse|[Ee]rror' |

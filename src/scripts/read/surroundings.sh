@@ -10,12 +10,11 @@
 # Exit codes: 0
 
 . lib/base.sh
-. lib/process_unit.sh
+. lib/process.sh
 . lib/broker_prefix.sh
 
-echo "uid $(id -u)"
-as=
-[ "$(id -u)" = 0 ] || { sudo -n true 2> /dev/null && echo sudo && as='sudo -n'; }
+echo "uid $me"
+[ "$me" = 0 ] || { sudo -n true 2> /dev/null && echo sudo && as='sudo -n'; }
 echo "name $(uname -n)"
 fqdn=$(hostname -f 2> /dev/null) && echo "fqdn $fqdn"
 epmd -names 2> /dev/null | sed -n 's/^name \([^ ]*\) at port .*/runtime \1/p'
@@ -47,16 +46,22 @@ nodes() { tr '\0' '\n' | tr -d "\"'" | sed -n 's/^\(export \)\{0,1\}\(RABBITMQ_\
 # Where the broker with the process $1 is installed, unless it comes from a package.
 installation() {
     variables=$($as cat "$1/environ" 2> /dev/null | tr '\0' '\n')
-    variable() { printf '%s\n' "$variables" | sed -n "s/^$1=//p" | grep .; }
-    root=$(variable ERL_LIBS | sed 's/:.*//; s|/plugins$||')
-    [ -n "$root" ] && $as test -x "$root/sbin/rabbitmqctl" || return 0
-    prefix=$(prefix_of "$root")
-    [ -n "$prefix" ] || ! command -v rabbitmqctl > /dev/null || return 0
+    variable() { printf '%s\n' "$variables" | sed -n "s/^$1=//p" | head -n 1 | grep .; }
+    release=$(variable ERL_LIBS | sed 's/:.*//; s|/plugins$||')
     erts=$(variable BINDIR)
-    $as "$erts/epmd" -names 2> /dev/null | sed -n 's/^name \([^ ]*\) at port .*/runtime \1/p'
+    [ "$account" = "$(read_uid "$1" && echo "$uid")" ] || return 0
+    [ -n "$release" ] && as_account "$account" test -x "$release/sbin/rabbitmqctl" || return 0
+    prefix=$(prefix_of "$release")
+    [ -n "$prefix" ] || ! command -v rabbitmqctl > /dev/null || return 0
+    runner=$account
+    [ "$account" != 0 ] || is_roots "$erts/epmd" || runner=any
+    as_account "$runner" timeout 5 "$erts/epmd" -names < /dev/null 2> /dev/null | sed -n 's/^name \([^ ]*\) at port .*/runtime \1/p'
     config=$(variable RABBITMQ_CONFIG_FILE || variable RABBITMQ_CONF_ENV_FILE || echo "$prefix/etc/rabbitmq/")
-    printf 'install %s %s\n' root "$root" erlang "${erts%/erts-*}/bin" home "$(variable HOME)" \
-        user "$(id -un "$(awk '$1 == "Uid:" { print $2 }' "$1/status")")" config "${config%/*}" \
+    # Root will put cookies there.
+    home=$(variable HOME)
+    as_account "$account" test -O "$home" -o -O "$home/.erlang.cookie" || home=
+    printf 'install %s %s\n' root "$release" erlang "${erts%/erts-*}/bin" home "$home" \
+        user "$(id -un "$account")" config "${config%/*}" \
         data "$(variable RABBITMQ_MNESIA_BASE || echo "$prefix/var/lib/rabbitmq/mnesia")"
 }
 for process in /proc/[0-9]*; do
@@ -69,9 +74,12 @@ for process in /proc/[0-9]*; do
         *) continue ;;
     esac
     box=$(box_of "${process#/proc/}")
-    # It belongs to a guest of this machine.
-    [ -z "$box" ] && grep -qs '^NSpid:.*[0-9][[:space:]][[:space:]]*[0-9]' "$process/status" && continue
-    [ "$name" != beam.smp ] || $as cat "$process/environ" "$process/root/etc/rabbitmq/rabbitmq-env.conf" 2> /dev/null | nodes
+    [ -n "$box" ] || stands_for "$process" "$name" || continue
+    [ "$name" != beam.smp ] || {
+        $as cat "$process/environ"
+        if [ -n "$box" ]; then set -- "${box% *}" exec "${box#* }"; account=0; else set --; fi
+        as_account "$account" "$@" cat /etc/rabbitmq/rabbitmq-env.conf
+    } 2> /dev/null | nodes
     if [ -n "$box" ]; then
         echo "container $name ${box#* }"
         unit=$(printf '%s\n' "$keepers" | sed -n "s/^${box#* } //p" | head -n 1)

@@ -29,7 +29,14 @@ impl Outlines {
             let (id, host, limit) = (&step.id, &step.host, step.deadline.as_secs());
             writeln!(self.0, "{id} on {host}, {limit} s").unwrap();
             if let Some(change) = &step.change {
-                writeln!(self.0, "  sends {}", change.argv()).unwrap();
+                let mut argv = change.argv();
+                // A long script is shown by its first line, which names its file.
+                for word in &mut argv.args {
+                    if word.starts_with("# change/") {
+                        word.truncate(word.find('\n').unwrap());
+                    }
+                }
+                writeln!(self.0, "  sends {argv}").unwrap();
             }
             let conditions = [
                 ("skipped if", &step.already),
