@@ -246,7 +246,7 @@ IFS=
 for pattern; do
     echo "pattern $pattern"
     for path in $pattern; do
-        [ ! -e "$path" ] || print_file "$path"
+        [ ! -e "$path" ] || (unset IFS; print_file "$path")
     done
 done
 echo end
