@@ -229,8 +229,10 @@ fn reason(
     }
     let host = &source.host;
     let entry = model.inventory.host(host);
+    // The releases that hide their feature flags from a monitoring user have only one metadata store.
     let is_barred = kind == FailureKind::NotConfigured
-        && entry.is_some_and(|entry| entry.access == Access::None);
+        && (source.kind == SourceKind::MetadataStore
+            || entry.is_some_and(|entry| entry.access == Access::None));
     let is_reported =
         system == System::Haproxy && crate::findings::front::balancer::tells(model, host, now);
     if is_barred || is_reported || crate::findings::front::canary::tells(model, source, now) {

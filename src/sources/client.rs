@@ -2,6 +2,7 @@
 //! so the password goes only to the configured address, and it caps the size of a response.
 
 mod arriving;
+mod denial;
 mod fault;
 mod forwarded;
 mod proof;
@@ -30,7 +31,7 @@ use tokio::sync::mpsc::Sender;
 use tokio::time::Instant;
 use url::{names_a_user, origin, subject};
 
-/// How long to stop sending requests to a node after a 401: more attempts could lock the account.
+/// How long to stop sending requests to a node that rejects the login: more attempts could lock the account.
 const REJECTED_PAUSE: Duration = Duration::from_secs(60);
 /// How long a token is used. Most are valid for five minutes or more; one that expires earlier is
 /// replaced when it is rejected.
@@ -81,6 +82,8 @@ struct State {
     ready: Option<Arc<Ready>>,
     /// Keyed by scheme, host and port, because a node that left its cluster has its own users.
     rejected: BTreeMap<String, (SourceFailure, Instant)>,
+    /// Keyed by URL. The broker logs each denial, and counts it as a refused login.
+    forbidden: BTreeMap<String, (SourceFailure, Instant)>,
 }
 
 #[derive(Debug)]
@@ -195,17 +198,12 @@ impl Client {
             return Err(self.why_closed(url).await.unwrap_or(failure));
         }
         let ready = self.ready().await?;
-        if let Some(path) = &self.whoami {
-            let whoami = format!("{}{path}", origin(url));
-            let attempt = || async {
-                self.check_rejected(url)?;
-                self.fetch(&ready, &whoami, self.limits.time, Body::Short)
-                    .await
-                    .map(drop)
-            };
-            self.proofs.wait(origin(url), attempt).await?;
+        self.log_in(&ready, url).await?;
+        let answer = self.fetch(&ready, url, limit, body).await?;
+        if answer.status == StatusCode::UNAUTHORIZED {
+            return Err(Box::pin(self.denial(&ready, url, &answer)).await);
         }
-        self.fetch(&ready, url, limit, body).await
+        Ok(answer)
     }
 
     /// Sends the request with the password, whether or not it has been verified.
@@ -249,34 +247,11 @@ impl Client {
         }
         let body = String::from_utf8(body)
             .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned());
-        let answer = Answer {
+        Ok(Answer {
             status,
             body,
             subject,
-        };
-        if status != StatusCode::UNAUTHORIZED {
-            return Ok(answer);
-        }
-        // Only the management API gives a reason; a missing tag means that the password is right.
-        match reason(&answer.body).filter(|_| self.whoami.is_some()) {
-            Some(reason) if is_missing_tag(&reason) => {
-                let login = self.login.as_ref();
-                let user = login.map_or("", |login| login.username.as_str());
-                let who = if self.has_token() {
-                    "the user of the token".to_owned()
-                } else {
-                    format!("the user {}", Shown::new(user))
-                };
-                let text = format!("{}: 401: {who} lacks a tag: {reason}", answer.subject);
-                Err(SourceFailure::new(FailureKind::Forbidden, text))
-            }
-            // The password is right here too.
-            Some(reason) if reason.raw().contains("to access virtual host") => {
-                let text = format!("{}: 401: {reason}", answer.subject);
-                Err(SourceFailure::new(FailureKind::Forbidden, text))
-            }
-            reason => Err(self.reject(url, &answer, reason.as_ref())),
-        }
+        })
     }
 
     /// Sends the request and waits for the response headers.
@@ -324,12 +299,15 @@ impl Client {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Fails during the pause after the node of `url` rejected the password.
+    /// Fails during the pause after the node of `url` rejected the password, or denied this URL.
     fn check_rejected(&self, url: &str) -> Result<(), SourceFailure> {
-        match self.state().rejected.get(origin(url)) {
-            Some((failure, until)) if Instant::now() < *until => Err(failure.clone()),
-            Some(_) | None => Ok(()),
-        }
+        let state = self.state();
+        let pauses = [state.rejected.get(origin(url)), state.forbidden.get(url)];
+        let pause = pauses
+            .into_iter()
+            .flatten()
+            .find(|(_, until)| Instant::now() < *until);
+        pause.map_or(Ok(()), |(failure, _)| Err(failure.clone()))
     }
 
     /// Records a 401. The password is read again after the pause, because it may have been
@@ -448,19 +426,6 @@ async fn http_client(
             Err(SourceFailure::new(FailureKind::Local, text))
         }
     }
-}
-
-/// The reason for a 401 of the management API: `{"error":"not_authorised","reason":"Not monitor
-/// user"}`.
-fn reason(body: &str) -> Option<Shown> {
-    let body: serde_json::Value = serde_json::from_str(body).ok()?;
-    Some(Shown::new(body.get("reason")?.as_str()?))
-}
-
-/// `Not monitor user`, `Not management user`, `Not administrator user` (`rabbit_mgmt_util`).
-fn is_missing_tag(reason: &Shown) -> bool {
-    let words = reason.raw();
-    words.starts_with("Not ") && words.ends_with(" user")
 }
 
 impl From<HttpFault> for SourceFailure {

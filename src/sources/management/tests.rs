@@ -4,6 +4,7 @@
 mod answers;
 mod clients;
 mod company;
+mod denials;
 mod pages;
 mod prefix;
 mod replicas;

@@ -131,5 +131,5 @@ case_a_healthy_cluster_stays_quiet() {
     expect_not "watch has ended" gone "${background[0]}"
     expect "watch reports" any_line '.event == "node"' < "$CASE_DIR/watch.out"
     # The note about recent starts is true of a new lab.
-    expect_not "a finding" any_line '.event == "finding_opened" and .finding.id != "N12"' < "$CASE_DIR/watch.out"
+    expect_not "a finding" any_line '.event == "finding_opened" and (.finding | .id != "N12" and (hides_shovels | not))' < "$CASE_DIR/watch.out"
 }

@@ -44,10 +44,13 @@ config_file() {
 
 # The first line of a case that runs no runbook: rmqtop logs in as the manual's user for watching.
 only_watch() {
+    local vhost
     LAB_LOGIN=monitor
     printf '{"password":"%s","tags":"monitoring"}' "$(< "$LAB_STATE/password")" |
         api rabbit-node1 "users/$LAB_LOGIN" -X PUT --data-binary @-
-    api rabbit-node1 "permissions/%2F/$LAB_LOGIN" -X PUT --data-binary '{"configure":"^$","write":"^$","read":"^$"}'
+    for vhost in $(api rabbit-node1 'vhosts?columns=name' | jq -r '.[].name | @uri'); do
+        api rabbit-node1 "permissions/$vhost/$LAB_LOGIN" -X PUT --data-binary '{"configure":"^$","write":"^$","read":"^$"}'
+    done
 }
 
 fail() {
@@ -151,7 +154,7 @@ shows() { # filter
 
 # Whether any of the JSON lines on standard input satisfies a filter.
 any_line() { # filter
-    jq -ne "any(inputs; $1)" 2> /dev/null
+    jq -ne -L "$E2E_DIR/lib" "include \"status\"; any(inputs; $1)" 2> /dev/null
 }
 
 status_shows() { # filter
