@@ -2,6 +2,7 @@
 //! `runbook` plans it, `guard` permits it, `executor` runs it.
 
 mod manner;
+pub(crate) mod restore_source;
 mod target;
 
 pub use manner::{
@@ -362,7 +363,8 @@ pub enum Action {
     },
     /// Restores what a saved export has and the cluster lacks.
     DefinitionsRestore {
-        /// A run that saved definitions, or a file.
+        /// A run that saved definitions, or a file; for `--vhost`, followed by a NUL and the virtual host.
+        #[serde(flatten, with = "restore_source")]
         from: Shown,
     },
     /// Says which classic queues can become quorum queues.

@@ -1,10 +1,11 @@
 //! Reads the export that a plan restores, and the virtual hosts whose messages it may affect.
 
-use super::Engine;
+use super::{Engine, STATISTICS};
 use crate::action::Action;
+use crate::action::restore_source::RestoreSource;
 use crate::input::{self, EXPORT_MB, Text};
 use crate::model::Model;
-use crate::model::definitions::{Definitions, Part, SavedDefinitions, digest};
+use crate::model::definitions::{Export, Part, SavedDefinitions, digest};
 use crate::model::name::VhostName;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
@@ -17,20 +18,36 @@ impl Engine {
         let Action::DefinitionsRestore { from } = action else {
             return;
         };
-        let saved = self.locate(from.raw()).and_then(|path| read(&path));
+        let RestoreSource { from, vhost } = RestoreSource::of(from);
+        let saved = self
+            .locate(&from)
+            .and_then(|path| self.read_export(&path, vhost.as_deref()));
         if let Some((saved, live)) = saved.as_ref().ok().zip(model.definitions.last()) {
             let rules = saved
                 .definitions
                 .of(Part::Policies)
                 .chain(saved.definitions.of(Part::Parameters));
-            let changed =
-                rules.filter(|it| live.find(&it.id).is_none_or(|present| !present.is_like(it)));
-            let vhosts = changed
-                .map(|it| it.text("vhost"))
-                .filter(|it| live.has_vhost(it));
-            let vhosts: BTreeSet<Subject> = vhosts
+            let changed: Vec<_> = rules
+                .filter(|it| live.find(&it.id).is_none_or(|present| !present.is_like(it)))
+                .collect();
+            let vhosts: BTreeSet<Subject> = live
+                .of(Part::Vhosts)
+                .map(|it| it.text("name"))
+                .filter(|name| {
+                    changed
+                        .iter()
+                        .any(|it| it.text("vhost") == *name || it.reads_vhost(name))
+                })
                 .map(|it| Subject::Vhost(VhostName::new(it)))
                 .collect();
+            // A queue that looks short enough may have filled just before the operator asked.
+            if changed
+                .iter()
+                .any(|it| it.is_operator_policy() && live.has_vhost(it.text("vhost")))
+            {
+                tokio::time::sleep(STATISTICS).await;
+                *model = self.survey_for(action).await;
+            }
             self.look_into(&vhosts, model).await;
         }
         model.saved_definitions = Some(saved);
@@ -63,17 +80,20 @@ impl Engine {
             )),
         }
     }
-}
 
-fn read(path: &Path) -> Result<SavedDefinitions, String> {
-    let text = input::read(path, EXPORT_MB)
-        .and_then(Text::exact)
-        .map_err(|error| format!("cannot read {}: {error}", path.display()))?;
-    let definitions = Definitions::parse(&text)
-        .map_err(|error| format!("cannot restore {}: {error}", path.display()))?;
-    Ok(SavedDefinitions {
-        path: path.to_string_lossy().into_owned(),
-        digest: digest(&text),
-        definitions,
-    })
+    fn read_export(&self, path: &Path, vhost: Option<&str>) -> Result<SavedDefinitions, String> {
+        let text = input::read(path, EXPORT_MB)
+            .and_then(Text::exact)
+            .map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+        let definitions = Export::parse(&text)
+            .and_then(|it| it.definitions(vhost))
+            .map_err(|error| format!("cannot restore {}: {error}", path.display()))?;
+        let state = self.state.open();
+        Ok(SavedDefinitions {
+            is_own: state.is_ok_and(|it| path.starts_with(it.definitions())),
+            path: path.to_string_lossy().into_owned(),
+            digest: digest(&text),
+            definitions,
+        })
+    }
 }

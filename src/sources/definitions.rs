@@ -3,7 +3,9 @@
 //! observation: nothing that is displayed or kept in the model may contain secrets.
 
 use super::HostAccess;
+use super::management::{Api, internal_exchanges};
 use crate::invocation::Read;
+use crate::model::definitions::Export;
 use crate::model::name::NodeName;
 use crate::model::observation::{FailureKind, SourceFailure};
 use secrecy::SecretString;
@@ -22,13 +24,48 @@ pub(super) struct DefinitionsOf {
 }
 
 impl DefinitionsOf {
+    /// The export with the internal exchanges. A node whose API does not answer must remain repairable, so its
+    /// copy goes without them; a restore then names their bindings as skipped.
+    async fn completed(&self, api: &Api, json: &str) -> String {
+        let listed = Box::pin(internal_exchanges(api, &self.reach.host)).await;
+        let mut internal = listed.unwrap_or_default();
+        internal.retain(|it| {
+            it["name"]
+                .as_str()
+                .is_some_and(|name| !name.starts_with("amq."))
+        });
+        if !internal.is_empty()
+            && let Ok(mut export) = Export::parse(json)
+        {
+            export.add_exchanges(internal);
+            return export.into_json();
+        }
+        json.to_owned()
+    }
+
     /// The JSON for `rabbitmqctl import_definitions`.
-    pub(super) async fn fetch(&self) -> Result<SecretString, SourceFailure> {
+    pub(super) async fn fetch(&self, api: &Api) -> Result<SecretString, SourceFailure> {
         let node = self.node.clone();
         let read = Read::Definitions { node };
         let output = self.reach.link()?.read(&read, LIMIT).await?;
         match whole(&output.stdout) {
-            Some(json) if output.code == Some(0) => Ok(json.to_owned().into()),
+            Some(json) if output.code == Some(0) => Ok(self.completed(api, json).await.into()),
+            // Older releases crash on a federation upstream set (seen on 3.10.8), but their API does not.
+            None if [&output.stdout, &output.stderr]
+                .iter()
+                .any(|it| it.contains("runtime_parameter_definition")) =>
+            {
+                let answer =
+                    Box::pin(api.get_within(&self.reach.host, "definitions", LIMIT, None)).await?;
+                let json = whole(&answer.body).ok_or_else(|| {
+                    let text = format!(
+                        "neither rabbitmqctl nor the API exports the definitions of {}",
+                        self.node
+                    );
+                    SourceFailure::new(FailureKind::Server, text)
+                })?;
+                Ok(json.to_owned().into())
+            }
             _ => {
                 // Do not quote its output: it may contain password hashes.
                 let words = output.stderr.lines().find(|line| {

@@ -1,14 +1,21 @@
 //! An export of definitions as a set of named objects, so that two exports can be compared. Of what may
 //! hold a secret, only a digest is kept.
 
+mod admission;
+mod export;
+mod rules;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use admission::{Admission, Extensions};
+pub(crate) use export::{Export, excerpt};
+pub(crate) use rules::Rejection;
+
 use crate::model::name::VhostName;
 use crate::model::policy::{ApplyTo, Definition, PolicyName, PolicyRule};
 use crate::model::text::Shown;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
-use serde_json::{Map, json};
-use std::collections::BTreeSet;
-use strum::IntoEnumIterator;
+use serde_json::{Value, json};
 
 /// A list of an export.
 #[derive(
@@ -45,7 +52,11 @@ pub(crate) enum Part {
 pub struct Defined {
     pub(crate) part: Part,
     pub(crate) key: Vec<String>,
-    digest: u16,
+    /// `None` for a user without a password hash: the broker makes its own.
+    digest: Option<u16>,
+    /// The `x-queue-type` with which a queue is imported.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    queue_type: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -54,28 +65,31 @@ pub(crate) struct Object {
     digest: String,
     /// Its fields, as far as they cannot be secret.
     pub(crate) fields: Value,
+    /// What is wrong with the fields that are not kept.
+    #[serde(skip)]
+    rejection: Option<Rejection>,
+    /// For a shovel, the digests of the paths in its source URIs: that of a malformed one may hold a password.
+    #[serde(skip)]
+    source_vhosts: Vec<String>,
 }
 
 /// The objects of an export, in the order of their ids.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub struct Definitions(pub(crate) Vec<Object>);
+#[serde(transparent)]
+pub struct Definitions {
+    pub(crate) objects: Vec<Object>,
+    #[serde(skip)]
+    pub(crate) extensions: Extensions,
+}
 
 /// An export in a file on this machine.
 #[derive(Debug, Clone)]
 pub(crate) struct SavedDefinitions {
     pub(crate) path: String,
+    /// Whether rmqtop saved it.
+    pub(crate) is_own: bool,
     pub(crate) digest: String,
     pub(crate) definitions: Definitions,
-}
-
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum ExportError {
-    #[error("it is not JSON: see line {0}, column {1}")]
-    Syntax(usize, usize),
-    #[error("it is not an export of a whole cluster: it has no list `vhosts`")]
-    NoVhosts,
-    #[error("an entry of `{0}` has no `{1}`")]
-    Unnamed(&'static str, &'static str),
 }
 
 impl Part {
@@ -111,6 +125,16 @@ impl Part {
         }
     }
 
+    /// What names an entry, or the field that fails to.
+    fn key(self, row: &Value) -> Result<Vec<String>, &'static str> {
+        let (naming, _) = self.fields();
+        let key = naming.iter().map(|field| match *field {
+            "arguments" => Ok(normalised(row, field).to_string()),
+            _ => row[field].as_str().map(str::to_owned).ok_or(*field),
+        });
+        key.collect()
+    }
+
     pub(crate) fn words(self) -> String {
         <&str>::from(self).replace('_', " ")
     }
@@ -127,16 +151,44 @@ pub(crate) fn digest(text: &str) -> String {
 /// A field as every release and tool would write it.
 fn normalised(row: &Value, field: &str) -> Value {
     match (field, row.get(field).cloned().unwrap_or_default()) {
-        ("tags", Value::String(tags)) => tags.split(',').filter(|it| !it.is_empty()).collect(),
+        ("tags", Value::String(tags)) => tags
+            .split(',')
+            .map(str::trim)
+            .filter(|it| !it.is_empty())
+            .collect(),
         ("arguments", Value::Object(mut arguments)) => {
             arguments.retain(|key, value| key != "x-queue-type" || value != "classic");
             arguments.into()
         }
         ("arguments", _) => json!({}),
-        // Older releases export an empty table as a list.
-        ("value", Value::Array(list)) if list.is_empty() => json!({}),
+        ("value", value) => without_empty_lists(value),
         (_, value) => value,
     }
+}
+
+/// Older releases export an empty table as a list.
+fn without_empty_lists(value: Value) -> Value {
+    if let Value::Object(table) = value {
+        let fields = table.into_iter();
+        return fields
+            .map(|(key, it)| (key, without_empty_lists(it)))
+            .collect();
+    }
+    if value == json!([]) { json!({}) } else { value }
+}
+
+/// The virtual host of an AMQP URI.
+fn vhost_in(uri: &str) -> Option<String> {
+    let (_, rest) = uri.split('?').next()?.split_once("://")?;
+    let path = rest.split_once('/').map(|(_, path)| path);
+    let mut pieces = path.filter(|it| !it.is_empty()).unwrap_or("/").split('%');
+    let mut bytes = pieces.next()?.as_bytes().to_vec();
+    for piece in pieces {
+        let (code, text) = piece.split_at_checked(2)?;
+        bytes.push(u8::from_str_radix(code, 16).ok()?);
+        bytes.extend(text.bytes());
+    }
+    String::from_utf8(bytes).ok()
 }
 
 fn public_fields(part: Part, row: &Value) -> Value {
@@ -145,7 +197,7 @@ fn public_fields(part: Part, row: &Value) -> Value {
     if matches!(
         part,
         Part::Users | Part::GlobalParameters | Part::Parameters
-    ) && component != Some("operator_policy")
+    ) && !matches!(component, Some("operator_policy" | "vhost-limits"))
     {
         fields.retain(|key, _| matches!(key.as_str(), "name" | "vhost" | "component"));
         for key in ["src-queue", "dest-queue"] {
@@ -159,17 +211,8 @@ fn public_fields(part: Part, row: &Value) -> Value {
 }
 
 impl Object {
-    fn of(part: Part, row: &Value) -> Result<Self, ExportError> {
-        let (naming, compared) = part.fields();
-        let key = naming.iter().map(|field| {
-            let value = normalised(row, field);
-            if value.is_null() {
-                return Err(ExportError::Unnamed(part.into(), field));
-            }
-            Ok(value
-                .as_str()
-                .map_or_else(|| value.to_string(), str::to_owned))
-        });
+    fn of(part: Part, key: Vec<String>, row: &Value) -> Self {
+        let (_, compared) = part.fields();
         let digest = digest(
             &compared
                 .iter()
@@ -178,15 +221,54 @@ impl Object {
                 .to_string(),
         );
         let short = u16::from_str_radix(digest.get(..4).unwrap_or_default(), 16).unwrap_or(0);
-        Ok(Self {
+        let is_comparable = part != Part::Users || row.get("password_hash").is_some();
+        let rejection = if part == Part::Users {
+            rules::user(row).err()
+        } else if matches!(part, Part::Parameters | Part::GlobalParameters) {
+            rules::parameter(row).err()
+        } else {
+            None
+        };
+        let uris = row
+            .pointer("/value/src-uri")
+            .into_iter()
+            .flat_map(rules::one_or_several);
+        let vhosts = uris.filter_map(|it| vhost_in(it.as_str()?));
+        Self {
             id: Defined {
                 part,
-                key: key.collect::<Result<_, _>>()?,
-                digest: short,
+                key,
+                digest: is_comparable.then_some(short),
+                queue_type: None,
             },
             digest,
             fields: public_fields(part, row),
-        })
+            rejection,
+            source_vhosts: vhosts.map(|it| self::digest(&it)).collect(),
+        }
+    }
+
+    pub(crate) fn queue_type(&self) -> &str {
+        let kind = self.fields.pointer("/arguments/x-queue-type");
+        kind.and_then(Value::as_str).unwrap_or("classic")
+    }
+
+    /// Its id for an import that would give a queue the default type of its virtual host.
+    pub(crate) fn typed_id(&self) -> Defined {
+        Defined {
+            queue_type: (self.id.part == Part::Queues).then(|| self.queue_type().to_owned()),
+            ..self.id.clone()
+        }
+    }
+
+    pub(crate) fn is_operator_policy(&self) -> bool {
+        self.id.part == Part::Parameters && self.text("component") == "operator_policy"
+    }
+
+    /// Whether it is a shovel that may consume in this virtual host. Any address may lead to this cluster.
+    pub(crate) fn reads_vhost(&self, vhost: &str) -> bool {
+        self.text("component") == "shovel"
+            && (self.text("vhost") == vhost || self.source_vhosts.contains(&digest(vhost)))
     }
 
     /// A field that holds text; empty if it is missing.
@@ -201,26 +283,35 @@ impl Object {
         self.digest == other.digest
     }
 
+    /// The rule of a policy or an operator policy.
     pub(crate) fn policy(&self) -> Option<PolicyRule> {
+        let rule = if self.is_operator_policy() {
+            self.fields.get("value")?
+        } else {
+            Some(&self.fields).filter(|_| self.id.part == Part::Policies)?
+        };
         Some(PolicyRule {
             vhost: VhostName::new(self.text("vhost")),
             name: PolicyName(self.text("name").into()),
-            pattern: self.text("pattern").into(),
-            apply_to: match self.text("apply-to") {
-                "" => ApplyTo::All,
-                text => ApplyTo::parse(text).ok()?,
-            },
-            priority: self
-                .fields
-                .get("priority")
-                .and_then(Value::as_i64)
-                .unwrap_or(0),
-            definition: Definition::parse(&self.fields.get("definition")?.to_string()).ok()?,
+            pattern: rule["pattern"].as_str()?.into(),
+            apply_to: ApplyTo::parse(rule["apply-to"].as_str().unwrap_or("all")).ok()?,
+            priority: rule["priority"].as_i64().unwrap_or(0),
+            definition: Definition::parse(&rule["definition"].to_string()).ok()?,
         })
     }
 }
 
 impl Defined {
+    /// The virtual host that it is, or belongs to.
+    pub(crate) fn vhost(&self) -> Option<&str> {
+        let is_global = matches!(self.part, Part::Users | Part::GlobalParameters);
+        self.key.first().filter(|_| !is_global).map(String::as_str)
+    }
+
+    pub(crate) fn is_comparable(&self) -> bool {
+        self.digest.is_some()
+    }
+
     pub(crate) fn name(&self) -> Shown {
         let (vhost, name) = match self.key.as_slice() {
             [vhost, source, _, destination, key, _] => {
@@ -237,78 +328,34 @@ impl Defined {
     }
 }
 
-fn export(json: &str) -> Result<Value, ExportError> {
-    let export: Value =
-        serde_json::from_str(json).map_err(|it| ExportError::Syntax(it.line(), it.column()))?;
-    Some(export)
-        .filter(|it| it.get("vhosts").is_some_and(Value::is_array))
-        .ok_or(ExportError::NoVhosts)
-}
-
-fn rows(export: &Value, part: Part) -> impl Iterator<Item = &Value> {
-    export
-        .get(<&str>::from(part))
-        .and_then(Value::as_array)
-        .into_iter()
-        .flatten()
-}
-
 impl Definitions {
-    pub(crate) fn parse(json: &str) -> Result<Self, ExportError> {
-        let export = export(json)?;
-        let objects =
-            Part::iter().flat_map(|part| rows(&export, part).map(move |row| Object::of(part, row)));
-        let mut objects: Vec<Object> = objects.collect::<Result<_, _>>()?;
-        objects.sort_by(|one, other| one.id.cmp(&other.id));
-        Ok(Self(objects))
+    pub(crate) fn named<T: AsRef<str>>(&self, part: Part, key: &[T]) -> Option<&Object> {
+        let at = self.objects.binary_search_by(|it| {
+            let own = it.id.key.iter().map(String::as_str);
+            it.id
+                .part
+                .cmp(&part)
+                .then_with(|| own.cmp(key.iter().map(AsRef::as_ref)))
+        });
+        self.objects.get(at.ok()?)
     }
 
     /// The object of the same name, in whichever version.
     pub(crate) fn find(&self, id: &Defined) -> Option<&Object> {
-        self.0.get(
-            self.0
-                .binary_search_by_key(&(id.part, &id.key), |it| (it.id.part, &it.id.key))
-                .ok()?,
-        )
+        self.named(id.part, &id.key)
+    }
+
+    /// Whether it has the object in this version.
+    pub(crate) fn has(&self, id: &Defined) -> bool {
+        self.find(id)
+            .is_some_and(|it| !id.is_comparable() || it.id.digest == id.digest)
     }
 
     pub(crate) fn has_vhost(&self, name: &str) -> bool {
-        self.find(&Defined {
-            part: Part::Vhosts,
-            key: vec![name.to_owned()],
-            digest: 0,
-        })
-        .is_some()
+        self.named(Part::Vhosts, &[name]).is_some()
     }
 
     pub(crate) fn of(&self, part: Part) -> impl Iterator<Item = &Object> {
-        self.0.iter().filter(move |it| it.id.part == part)
-    }
-}
-
-/// An export with only these objects, secrets included.
-pub(crate) fn excerpt(json: &str, only: &[Defined]) -> Result<String, ExportError> {
-    let (export, only) = (export(json)?, only.iter().collect::<BTreeSet<_>>());
-    let parts = Part::iter().map(|part| {
-        let chosen = rows(&export, part)
-            .filter(|row| Object::of(part, row).is_ok_and(|it| only.contains(&it.id)));
-        (<&str>::from(part).to_owned(), chosen.cloned().collect())
-    });
-    Ok(Value::from(parts.collect::<Map<_, _>>()).to_string())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn secrets_reach_the_excerpt_but_not_the_model() {
-        let json = json!({ "vhosts": [{ "name": "/" }], "users": [{ "name": "a", "password_hash": "hunter22" }],
-      "parameters": [{ "vhost": "/", "component": "shovel", "name": "s", "value": { "src-uri": "hunter23" } }] }).to_string();
-        let parsed = Definitions::parse(&json).unwrap();
-        assert!(!format!("{parsed:?}").contains("hunter"));
-        let users: Vec<_> = parsed.of(Part::Users).map(|it| it.id.clone()).collect();
-        let sent = excerpt(&json, &users).unwrap();
-        assert!(sent.contains("hunter22") && !sent.contains("hunter23"));
+        self.objects.iter().filter(move |it| it.id.part == part)
     }
 }

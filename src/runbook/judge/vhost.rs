@@ -1,6 +1,6 @@
 //! Judges virtual hosts and what is defined in them.
 
-use crate::model::definitions::{Defined, Part};
+use crate::model::definitions::Defined;
 use crate::model::limits::LimitOwner;
 use crate::model::links::Link;
 use crate::runbook::prelude::*;
@@ -62,14 +62,9 @@ pub(crate) fn limit_is(
 
 pub(crate) fn defined(model: &Model, objects: &[Defined], now: Moment) -> Result<Answer, String> {
     let live = model.definitions.known(SourceKind::Definitions, now)?;
-    // The broker adds its default type to a queue's arguments.
-    let is_there = |id: &Defined| {
-        live.find(id)
-            .is_some_and(|it| it.id == *id || id.part == Part::Queues)
-    };
     let missing: Vec<Shown> = objects
         .iter()
-        .filter(|it| !is_there(it))
+        .filter(|it| !live.has(it))
         .map(Defined::name)
         .collect();
     Ok(if missing.is_empty() {

@@ -356,7 +356,7 @@ impl Api {
     }
 
     /// Like `get`, for slow queries; the body of a successful response is streamed to `into`.
-    pub(super) async fn get_within(
+    pub(crate) async fn get_within(
         &self,
         host: &HostName,
         path: &str,

@@ -147,6 +147,9 @@ impl ClusterView {
     }
 
     async fn ask(&self, host: &HostName, call: &Call) -> Result<Payload, SourceFailure> {
+        if call.kind == SourceKind::MetadataStore {
+            Box::pin(super::tags::check_flags(&self.api, host)).await?;
+        }
         let answer = self.api.get(host, call.path).await?;
         (call.read)(&call.accepts(answer)?)
     }
@@ -322,7 +325,7 @@ impl ClusterView {
             Ok(_) if self.kind == SourceKind::Limits => super::limits::all(&self.api, &host)
                 .await
                 .map(Payload::Limits),
-            Ok(_) => super::limits::definitions(&self.api, &host)
+            Ok(_) => super::definitions::all(&self.api, &host)
                 .await
                 .map(Payload::Definitions),
         };

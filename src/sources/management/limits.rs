@@ -1,11 +1,10 @@
-//! The queries for what administrators have defined: connection limits, and the export of everything.
+//! The query for the connection limits of users and virtual hosts.
 
+use super::Api;
 use super::wire::{count_at, text_at};
-use super::{Api, expect_ok, parse_aside};
-use crate::model::definitions::Definitions;
 use crate::model::limits::{LimitOwner, LimitReport};
 use crate::model::name::{HostName, VhostName};
-use crate::model::observation::{FailureKind, SourceFailure, SourceKind};
+use crate::model::observation::SourceFailure;
 use crate::model::text::Shown;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -37,24 +36,4 @@ pub(super) async fn all(api: &Api, host: &HostName) -> Result<LimitReport, Sourc
             .extend(all.into_iter().map(|(name, limit)| (owner(name), limit)));
     }
     Ok(report)
-}
-
-pub(super) async fn definitions(api: &Api, host: &HostName) -> Result<Definitions, SourceFailure> {
-    let answer = api
-        .get_within(
-            host,
-            "definitions",
-            SourceKind::Definitions.spec().limit,
-            None,
-        )
-        .await?;
-    parse_aside(expect_ok(answer)?, |answer| {
-        Definitions::parse(&answer.body).map_err(|error| {
-            SourceFailure::new(
-                FailureKind::Malformed,
-                format!("{}: {error}", answer.subject),
-            )
-        })
-    })
-    .await
 }

@@ -45,6 +45,29 @@ impl PolicyChange<'_> {
 
     /// The outcome for the queues of `topology`.
     pub(crate) fn outcome(self, topology: &Topology) -> PolicyOutcome {
+        self.compare(topology, |was, rule| vec![was.under(rule, topology.series)])
+    }
+
+    /// The outcome if this changes the operator policies, and the ordinary ones are `policies` by then.
+    pub(crate) fn operator_outcome(
+        self,
+        topology: &Topology,
+        policies: &Policies,
+    ) -> PolicyOutcome {
+        self.compare(topology, |was, rule| {
+            let mut is = was.clone();
+            is.imposed = rule.map(|it| it.definition.keys()).unwrap_or_default();
+            let candidates = policies.candidates(&was.row).into_iter();
+            candidates.map(|it| is.under(it, topology.series)).collect()
+        })
+    }
+
+    /// `under` gives what a queue may become under a rule.
+    fn compare(
+        self,
+        topology: &Topology,
+        under: impl Fn(&Queue, Option<&PolicyRule>) -> Vec<Queue>,
+    ) -> PolicyOutcome {
         let policies = match self.rule {
             Some(rule) => self.before.with(rule),
             None => self.before.without(self.name),
@@ -59,7 +82,7 @@ impl PolicyChange<'_> {
             // If the broker chooses among several policies, the worst one counts.
             let each = candidates
                 .into_iter()
-                .map(|rule| (rule, was.under(rule, topology.series)));
+                .flat_map(|rule| under(was, rule).into_iter().map(move |is| (rule, is)));
             let Some((rule, is)) = each.max_by_key(|(_, is)| harm(topology, was, is)) else {
                 continue;
             };

@@ -1,0 +1,328 @@
+//! Owns whether one cluster would import an entry: that depends on its release, its plugins and what it
+//! has already. An import stops at the first bad entry and keeps those before, so a plan must know.
+
+use super::rules::{INTEGER, POSITIVE, Rejection, Rule, ensure, keys, not_both};
+use super::{Definitions, Object, Part};
+use crate::model::broker::Version;
+use crate::model::policy::ApplyTo;
+use crate::model::policy::keys::{KEYS, Takes};
+use crate::model::releases::Feature;
+use serde_json::Value;
+use std::collections::BTreeSet;
+
+/// Ten years (`rabbit_misc:check_expiry`).
+const LONGEST_MS: i64 = 315_360_000_000;
+/// Later releases split it into applications whose names begin so.
+const FEDERATION: &str = "rabbitmq_federation";
+/// How the names begin of the plugins that come with RabbitMQ, and whose settings are all known here.
+const BUNDLED: &str = "amqp auth aws consistent_hash event exchange_federation federation jms management mqtt \
+    peer_discovery prelaunch prometheus queue_federation random recent_history shovel stomp stream top \
+    tracing trust web";
+
+/// What plugins and settings add to a release or take from it; `None` where the broker does not say.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(crate) struct Extensions {
+    pub(crate) applications: Option<BTreeSet<String>>,
+    pub(crate) exchange_types: Option<BTreeSet<String>>,
+    pub(crate) denied_features: BTreeSet<String>,
+}
+
+/// A cluster, and the export that is restored to it.
+#[derive(Clone, Copy)]
+pub(crate) struct Admission<'a> {
+    pub(crate) live: &'a Definitions,
+    pub(crate) saved: &'a Definitions,
+    pub(crate) version: Option<&'a Version>,
+}
+
+impl<'a> Admission<'a> {
+    pub(crate) fn has(self, feature: Feature) -> bool {
+        self.version.is_none_or(|it| it.has(feature))
+    }
+
+    pub(crate) fn denies(self, feature: &str) -> bool {
+        self.live.extensions.denied_features.contains(feature)
+    }
+
+    fn find(self, part: Part, key: &[&str]) -> Option<&'a Object> {
+        self.live
+            .named(part, key)
+            .or_else(|| self.saved.named(part, key))
+    }
+
+    pub(crate) fn check(self, object: &Object) -> Result<(), Rejection> {
+        let exists = |part, field| {
+            let name = object.text(field);
+            ensure(self.find(part, &[name]).is_some(), || {
+                Rejection::Absent(field, name.into())
+            })
+        };
+        let (part, row) = (object.id.part, &object.fields);
+        if part != Part::Vhosts && object.id.vhost().is_some() {
+            exists(Part::Vhosts, "vhost")?;
+        }
+        match &object.rejection {
+            Some(Rejection::Unknown(..)) if !self.has(Feature::Tested) => {}
+            Some(rejection) => return Err(rejection.clone()),
+            None => {}
+        }
+        if matches!(part, Part::Queues | Part::Exchanges) {
+            Rule::Arguments.required(row, "arguments")?;
+            Rule::Boolean.required(row, "durable")?;
+            Rule::Boolean.required(row, "auto_delete")?;
+        }
+        match part {
+            Part::Users | Part::GlobalParameters => Ok(()),
+            Part::Vhosts => {
+                Rule::Table.optional(row, "metadata")?;
+                let default = row
+                    .pointer("/metadata/default_queue_type")
+                    .and_then(Value::as_str);
+                default.map_or(Ok(()), |it| self.queue_type(it))
+            }
+            Part::Permissions | Part::TopicPermissions => {
+                exists(Part::Users, "user")?;
+                let (_, patterns) = part.fields();
+                patterns
+                    .iter()
+                    .try_for_each(|it| Rule::Regex.required(row, it))
+            }
+            Part::Parameters => self.parameter(object.text("component"), &row["value"]),
+            Part::Policies => self.policy(row),
+            Part::Queues => self.queue(object),
+            Part::Exchanges => self.exchange(object),
+            Part::Bindings => self.binding(object),
+        }
+    }
+
+    fn plugin(self, name: &'static str) -> Result<(), Rejection> {
+        let running = self.live.extensions.applications.as_ref();
+        ensure(
+            running.is_none_or(|all| all.iter().any(|it| it.starts_with(name))),
+            || Rejection::Plugin(name),
+        )
+    }
+
+    /// Rejects a name that is not known here, unless a plugin or a later release may have added it.
+    fn unknown(self, kind: &'static str, name: &str) -> Result<(), Rejection> {
+        let running = self.live.extensions.applications.as_ref();
+        let has_others = running.is_none_or(|all| {
+            let mut plugins = all.iter().filter_map(|it| it.strip_prefix("rabbitmq_"));
+            plugins.any(|it| !BUNDLED.split(' ').any(|known| it.starts_with(known)))
+        });
+        ensure(has_others || !self.has(Feature::Tested), || {
+            Rejection::Unknown(kind, name.into())
+        })
+    }
+
+    fn master_locator(self) -> Result<(), Rejection> {
+        const FEATURE: &str = "queue_master_locator";
+        ensure(!self.denies(FEATURE), || Rejection::Deprecated(FEATURE))
+    }
+
+    fn queue_type(self, name: &str) -> Result<(), Rejection> {
+        match name
+            .trim_start_matches("rabbit_")
+            .trim_end_matches("_queue")
+        {
+            "classic" | "quorum" => Ok(()),
+            "stream" if self.has(Feature::Streams) => Ok(()),
+            _ => Err(Rejection::Unknown("queue type", name.into())),
+        }
+    }
+
+    /// The queue types that take an argument (`capabilities` of each); `None` if the broker ignores it.
+    fn types_taking(self, key: &str) -> Option<&'static [&'static str]> {
+        let is_revised = self.has(Feature::RevisedArguments);
+        Some(match key {
+            "queue-leader-locator" if !self.has(Feature::ClassicLeaderLocator) => {
+                &["quorum", "stream"]
+            }
+            "max-length-bytes" | "queue-leader-locator" => &["classic", "quorum", "stream"],
+            "expires"
+            | "message-ttl"
+            | "dead-letter-exchange"
+            | "dead-letter-routing-key"
+            | "max-length"
+            | "overflow"
+            | "single-active-consumer" => &["classic", "quorum"],
+            "max-priority" | "queue-mode" | "queue-version" | "queue-master-locator" => {
+                &["classic"]
+            }
+            "dead-letter-strategy"
+            | "max-in-memory-length"
+            | "max-in-memory-bytes"
+            | "delivery-limit"
+            | "quorum-initial-group-size" => &["quorum"],
+            "max-age" | "stream-max-segment-size-bytes" | "initial-cluster-size" => &["stream"],
+            "consumer-timeout"
+            | "consumer-disconnected-timeout"
+            | "delayed-retry-type"
+            | "delayed-retry-min"
+            | "delayed-retry-max"
+                if is_revised =>
+            {
+                &["quorum"]
+            }
+            "stream-filter-size-bytes" if is_revised => &["stream"],
+            _ => return None,
+        })
+    }
+
+    /// After `rabbit_amqqueue:check_declare_arguments`, and `declare` of each type.
+    fn queue(self, queue: &Object) -> Result<(), Rejection> {
+        let (row, kind) = (&queue.fields, queue.queue_type());
+        let arguments = &row["arguments"];
+        let unfit = |what: &str| Rejection::QueueType(kind.into(), what.into());
+        Rule::Text.optional(arguments, "x-queue-type")?;
+        self.queue_type(kind)?;
+        if kind != "classic" {
+            ensure(row["durable"] == true, || unfit("durable: false"))?;
+            ensure(row["auto_delete"] == false, || unfit("auto_delete: true"))?;
+        }
+        for (name, key) in keys(arguments).filter_map(|it| Some((it, it.strip_prefix("x-")?))) {
+            let Some(types) = self.types_taking(key) else {
+                continue;
+            };
+            ensure(
+                types.contains(&kind) || !self.has(Feature::TypedArguments),
+                || unfit(name),
+            )?;
+            let rule = match key {
+                "expires" => Some(Rule::Between(1, LONGEST_MS)),
+                "message-ttl" => Some(Rule::Between(0, LONGEST_MS)),
+                "initial-cluster-size" => Some(POSITIVE),
+                "queue-version" if self.has(Feature::RevisedArguments) => Some(Rule::Between(2, 2)),
+                "queue-mode" if self.has(Feature::RevisedArguments) => None,
+                "queue-leader-locator"
+                    if self.has(Feature::ClassicLeaderLocator)
+                        && arguments[name] == "min-masters" =>
+                {
+                    None
+                }
+                "queue-master-locator" => self.master_locator().map(|()| None)?,
+                "dead-letter-routing-key" if arguments.get("x-dead-letter-exchange").is_none() => {
+                    return Err(Rejection::Missing(
+                        "x-dead-letter-exchange for its routing key",
+                    ));
+                }
+                _ => Rule::of_setting(key),
+            };
+            rule.map_or(Ok(()), |it| it.required(arguments, name))?;
+        }
+        Ok(())
+    }
+
+    fn exchange(self, exchange: &Object) -> Result<(), Rejection> {
+        let (row, kind) = (&exchange.fields, exchange.text("type"));
+        Rule::Text.required(row, "type")?;
+        Rule::Boolean.optional(row, "internal")?;
+        let types = self.live.extensions.exchange_types.as_ref();
+        ensure(types.is_none_or(|it| it.contains(kind)), || {
+            Rejection::Unknown("exchange type", kind.into())
+        })?;
+        if kind == "x-delayed-message" {
+            Rule::Text.required(&row["arguments"], "x-delayed-type")?;
+        }
+        Ok(())
+    }
+
+    /// After `validate_binding` of each exchange type.
+    fn binding(self, binding: &Object) -> Result<(), Rejection> {
+        let (row, source) = (&binding.fields, binding.text("source"));
+        Rule::OneOf(&["queue", "exchange"]).required(row, "destination_type")?;
+        Rule::Arguments.required(row, "arguments")?;
+        let exchange = self.find(Part::Exchanges, &[binding.text("vhost"), source]);
+        match (source, exchange.map(|it| it.text("type"))) {
+            ("amq.headers" | "amq.match", _) | (_, Some("headers")) => {
+                Rule::OneOf(&["all", "any", "all-with-x", "any-with-x"])
+                    .optional(&row["arguments"], "x-match")
+            }
+            (_, Some("x-consistent-hash")) => {
+                let weight = binding.text("routing_key").parse::<u64>();
+                ensure(weight.is_ok_and(|it| it > 0), || {
+                    Rejection::Value("routing_key".into(), POSITIVE)
+                })
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn parameter(self, component: &str, value: &Value) -> Result<(), Rejection> {
+        match component {
+            "vhost-limits" => Ok(()),
+            "shovel" => self.plugin("rabbitmq_shovel"),
+            "federation-upstream" | "federation-upstream-set" => self.plugin(FEDERATION),
+            "operator_policy" => {
+                self.policy(value)?;
+                let other = keys(&value["definition"]).find(|key| !self.is_for_operators(key));
+                other.map_or(Ok(()), |key| self.unknown("operator policy key", key))
+            }
+            _ => self.unknown("component", component),
+        }
+    }
+
+    fn is_for_operators(self, key: &str) -> bool {
+        match key {
+            "expires"
+            | "message-ttl"
+            | "max-length"
+            | "max-length-bytes"
+            | "max-in-memory-length"
+            | "max-in-memory-bytes"
+            | "delivery-limit" => true,
+            "overflow"
+            | "queue-version"
+            | "queue-master-locator"
+            | "target-group-size"
+            | "ha-mode"
+            | "ha-params"
+            | "ha-sync-mode" => self.has(Feature::WiderOperatorPolicies),
+            _ => key.starts_with("delayed-retry-"),
+        }
+    }
+
+    /// After `rabbit_policy:policy_validation`.
+    fn policy(self, row: &Value) -> Result<(), Rejection> {
+        Rule::Regex.required(row, "pattern")?;
+        INTEGER.required(row, "priority")?;
+        Rule::Text.optional(row, "apply-to")?;
+        let apply_to = row["apply-to"].as_str().unwrap_or("all");
+        let exists = ApplyTo::parse(apply_to)
+            .is_ok_and(|it| self.version.is_none_or(|version| it.exists_in(version)));
+        ensure(exists, || Rejection::Unknown("apply-to", apply_to.into()))?;
+        let definition = &row["definition"];
+        ensure(keys(definition).next().is_some(), || {
+            Rejection::Missing("a definition")
+        })?;
+        keys(definition).try_for_each(|key| self.policy_key(definition, key))?;
+        not_both(definition, "federation-upstream", "federation-upstream-set")?;
+        match definition["ha-mode"].as_str() {
+            Some("exactly") => POSITIVE.required(definition, "ha-params"),
+            Some("nodes") => Rule::List.required(definition, "ha-params"),
+            Some(_) => not_both(definition, "ha-mode", "ha-params"),
+            None => ensure(!keys(definition).any(|it| it.starts_with("ha-")), || {
+                Rejection::Missing("ha-mode")
+            }),
+        }
+    }
+
+    fn policy_key(self, definition: &Value, name: &str) -> Result<(), Rejection> {
+        let key = KEYS.iter().find(|it| it.name == name);
+        match name {
+            "federation-upstream" | "federation-upstream-set" | "federation-upstream-pattern" => {
+                self.plugin(FEDERATION)?
+            }
+            "queue-master-locator" => self.master_locator()?,
+            _ if key.is_some_and(|it| it.exists_in(self.version)) => {}
+            _ => return self.unknown("policy key", name),
+        }
+        let rule = Rule::of_setting(name).or_else(|| match key?.takes {
+            Takes::Number => Some(INTEGER),
+            Takes::Text => Some(Rule::Text),
+            Takes::OneOf(words) => Some(Rule::OneOf(words)),
+            Takes::Any => None,
+        });
+        rule.map_or(Ok(()), |it| it.required(definition, name))
+    }
+}

@@ -1,0 +1,244 @@
+//! What a restore does with each saved object: it adds, overwrites or skips it, or the broker would
+//! reject it.
+
+use crate::model::definitions::{Admission, Definitions, Object, Part, Rejection};
+use crate::model::releases::Feature;
+use crate::runbook::prelude::*;
+use std::collections::BTreeMap;
+
+/// How many rejected or skipped entries of a kind are named.
+const NAMED: usize = 20;
+/// The exchanges that every virtual host has, and that can be bound.
+const BUILT_IN: [&str; 6] = [
+    "amq.direct",
+    "amq.fanout",
+    "amq.headers",
+    "amq.match",
+    "amq.topic",
+    "amq.rabbitmq.trace",
+];
+
+/// What a restore does with an object that is missing or differs.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Treatment {
+    Overwrite,
+    Add,
+    Skip(&'static str),
+}
+
+pub(super) struct Changes<'a> {
+    cluster: Admission<'a>,
+    treatments: Vec<(Treatment, &'a Object)>,
+    /// How many queues the virtual hosts will have that get any.
+    queues: BTreeMap<&'a str, usize>,
+}
+
+impl<'a> Changes<'a> {
+    pub(super) fn of(target: Target<'_>, cluster: Admission<'a>) -> Self {
+        let saved = cluster.saved.objects.iter();
+        let treatments: Vec<_> = saved
+            .filter_map(|it| Some((treatment(target, cluster, it)?, it)))
+            .collect();
+        let mut queues = BTreeMap::new();
+        for (treatment, object) in &treatments {
+            if (*treatment, object.id.part) == (Treatment::Add, Part::Queues) {
+                *queues.entry(object.text("vhost")).or_default() += 1;
+            }
+        }
+        for queue in cluster.live.of(Part::Queues) {
+            queues.entry(queue.text("vhost")).and_modify(|it| *it += 1);
+        }
+        Self {
+            cluster,
+            treatments,
+            queues,
+        }
+    }
+
+    /// A broker keeps and exports what a client declared while its virtual host was being deleted (seen on
+    /// 3.10.8). In a file that somebody may have edited, such an entry is more likely a mistake.
+    pub(super) fn skip_orphans(&mut self) {
+        for (treatment, object) in &mut self.treatments {
+            if let Err(Rejection::Absent(..)) = self.cluster.check(object) {
+                *treatment = Treatment::Skip("their vhost or user is gone");
+            }
+        }
+    }
+
+    pub(super) fn restored(&self) -> impl Iterator<Item = &'a Object> {
+        let all = self.treatments.iter();
+        all.filter(|(it, _)| !matches!(it, Treatment::Skip(_)))
+            .map(|(_, it)| *it)
+    }
+
+    /// The limit in `definitions` that the restored queues of `vhost` would exceed.
+    fn exceeded(&self, definitions: &Definitions, vhost: &str) -> Option<Rejection> {
+        let limit = limits(definitions, vhost)?
+            .fields
+            .pointer("/value/max-queues")?;
+        let (queues, limit) = (
+            *self.queues.get(vhost)?,
+            usize::try_from(limit.as_u64()?).ok()?,
+        );
+        (queues > limit).then_some(Rejection::QueueLimit(queues, limit))
+    }
+
+    /// Whether this is a limit that must be raised before the queues fit.
+    pub(super) fn makes_room(&self, object: &Object) -> bool {
+        object.text("component") == "vhost-limits"
+            && self
+                .exceeded(self.cluster.live, object.text("vhost"))
+                .is_some()
+    }
+
+    fn rejection(&self, object: &Object) -> Option<Rejection> {
+        let (Admission { live, saved, .. }, vhost) = (self.cluster, object.text("vhost"));
+        self.cluster.check(object).err().or_else(|| {
+            let present = self
+                .exceeded(live, vhost)
+                .filter(|_| object.id.part == Part::Queues)?;
+            limits(saved, vhost).map_or(Some(present), |_| self.exceeded(saved, vhost))
+        })
+    }
+
+    /// The entries that the broker would reject, if there are any.
+    pub(super) fn rejections(&self) -> Option<String> {
+        let lines = self.restored().filter_map(|it| {
+            let rejection = self.rejection(it)?;
+            Some(format!(
+                "{}: {}: {rejection}",
+                it.id.part.words(),
+                it.id.name()
+            ))
+        });
+        let lines: Vec<String> = lines.collect();
+        (!lines.is_empty()).then(|| format!("the broker would reject {}", many(lines).join("; ")))
+    }
+
+    pub(super) fn summary(&self) -> Vec<String> {
+        let mut groups: BTreeMap<(Treatment, Part), Vec<String>> = BTreeMap::new();
+        for (treatment, object) in &self.treatments {
+            let names = groups.entry((*treatment, object.id.part)).or_default();
+            names.push(object.id.name().to_string());
+        }
+        let lines =
+            groups.into_iter().map(
+                |((treatment, part), names)| match (treatment, part.words()) {
+                    (Treatment::Overwrite, part) => format!("overwrites {part}: {}", and(names)),
+                    (Treatment::Add, part) => format!("adds {part}: {}", some(names)),
+                    (Treatment::Skip(why), part) => {
+                        format!("skips {part} ({why}): {}", many(names).join(", "))
+                    }
+                },
+            );
+        lines.collect()
+    }
+}
+
+fn many(mut names: Vec<String>) -> Vec<String> {
+    let more = names.len().saturating_sub(NAMED);
+    names.truncate(NAMED);
+    names.extend((more > 0).then(|| format!("and {more} more")));
+    names
+}
+
+fn limits<'a>(definitions: &'a Definitions, vhost: &str) -> Option<&'a Object> {
+    definitions.named(Part::Parameters, &[vhost, "vhost-limits", "limits"])
+}
+
+fn treatment(target: Target<'_>, cluster: Admission<'_>, saved: &Object) -> Option<Treatment> {
+    let Target { model, now, .. } = target;
+    let (part, name, present) = (
+        saved.id.part,
+        saved.text("name"),
+        cluster.live.find(&saved.id),
+    );
+    let is_identity = part == Part::GlobalParameters
+        && matches!(
+            name,
+            "internal_cluster_id"
+                | "cluster_name"
+                | "cluster_tags"
+                | "imported_definition_hash_value"
+        );
+    let is_built_in = part == Part::Exchanges && is_reserved(name);
+    if is_identity || is_built_in || present.is_some_and(|it| it.is_like(saved)) {
+        return None;
+    }
+    let mirrors = saved
+        .policy()
+        .is_some_and(|it| !it.definition.mirroring().is_empty());
+    Some(match present {
+        _ if mirrors && model.capability(now).has_mirroring() == Some(false) => {
+            Treatment::Skip("this release has no mirrored queues")
+        }
+        None => obstacle(cluster, saved).map_or(Treatment::Add, Treatment::Skip),
+        Some(it) if part == Part::Queues && it.queue_type() != saved.queue_type() => {
+            Treatment::Skip("they exist with another type")
+        }
+        Some(_) if matches!(part, Part::Queues | Part::Exchanges) => {
+            Treatment::Skip("they differ, but cannot be changed")
+        }
+        Some(_) if part == Part::Users && name == model.inventory.api.user => {
+            Treatment::Skip("rmqtop would lose its own login")
+        }
+        Some(_) if !saved.id.is_comparable() => {
+            Treatment::Skip("they exist, and the file has no password hash to compare")
+        }
+        Some(_) => Treatment::Overwrite,
+    })
+}
+
+fn is_reserved(name: &str) -> bool {
+    name.is_empty() || name.starts_with("amq.")
+}
+
+/// Why a missing object cannot come back, though a broker may have exported it. An export omits exclusive
+/// queues, for example, but has their bindings.
+fn obstacle(cluster: Admission<'_>, object: &Object) -> Option<&'static str> {
+    let will_exist = |part, field| {
+        let name = object.text(field);
+        let key = [object.text("vhost"), name];
+        (part == Part::Exchanges && BUILT_IN.contains(&name))
+            || cluster.live.named(part, &key).is_some()
+            || cluster
+                .saved
+                .named(part, &key)
+                .is_some_and(|it| obstacle(cluster, it).is_none())
+    };
+    let why = match object.id.part {
+        Part::Queues | Part::Exchanges if is_reserved(object.text("name")) => {
+            Some("only the broker gives such names")
+        }
+        Part::Queues => {
+            let is_transient = object.fields.get("durable").is_some_and(|it| it == false);
+            (is_transient && cluster.denies("transient_nonexcl_queues"))
+                .then_some("this cluster allows no transient queues")
+        }
+        Part::Bindings => {
+            let is_to_queue = object.text("destination_type") == "queue";
+            let part = if is_to_queue {
+                Part::Queues
+            } else {
+                Part::Exchanges
+            };
+            let has_ends = will_exist(Part::Exchanges, "source") && will_exist(part, "destination");
+            (!has_ends).then_some("their queue or exchange is exclusive or missing")
+        }
+        Part::TopicPermissions => {
+            let is_needed = cluster.has(Feature::TopicPermissionNeedsExchange)
+                && !object.text("exchange").is_empty();
+            (is_needed && !will_exist(Part::Exchanges, "exchange"))
+                .then_some("their exchange is missing")
+        }
+        Part::Vhosts
+        | Part::Users
+        | Part::Permissions
+        | Part::GlobalParameters
+        | Part::Parameters
+        | Part::Policies
+        | Part::Exchanges => None,
+    };
+    // A faulty entry is refused, not skipped.
+    why.filter(|_| cluster.check(object).is_ok())
+}
