@@ -53,7 +53,10 @@ is_service_account() {
 # Whether root has installed a unit for it. systemd-run makes one for any command.
 has_own_unit() (unit=$(unit_of "$1" "$2") && [ -n "$unit" ] && [ "$(property "$unit.service" Transient)" != yes ])
 # HAProxy gives up root after its start. A process can forge this record (AT_UID), so it never decides alone.
-began_as_root() { $as od -An -v -tuL "$1/auxv" 2> /dev/null | xargs -n 2 | grep -qx '11 0'; }
+began_as_root() {
+    $as od -An -v -tuL "$1/auxv" 2> /dev/null |
+        awk '$1 == 11 && $2 == 0 || $3 == 11 && $4 == 0 { found = 1 } END { exit !found }'
+}
 is_haproxy_file() {
     $as test -f "$1" &&
         $as awk -v sections="$sections" '$1 ~ sections { found = 1 } $1 ~ /^[^#]/ { text = 1 } END { exit text && !found }' "$1"
