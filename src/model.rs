@@ -61,7 +61,7 @@ pub use messaging::queue;
 pub use messaging::resource;
 pub(crate) use messaging::streams;
 pub(crate) use messaging::vhost;
-pub(crate) use messaging::{definitions, limits, links, quorum_advice};
+pub(crate) use messaging::{census, definitions, exposure, limits, links, quorum_advice};
 pub use metrics::history;
 pub use metrics::totals;
 pub use metrics::trend;

@@ -324,7 +324,7 @@ impl StopImpact {
 /// A classic queue without another copy that may take over: it has none, or only unsynchronised
 /// mirrors, which are not promoted on a controlled shutdown (classic queue mirroring guide,
 /// `ha-promote-on-shutdown`, default `when-synced`).
-fn is_only_copy(row: &QueueRow, gone: &BTreeSet<NodeName>) -> bool {
+pub(super) fn is_only_copy(row: &QueueRow, gone: &BTreeSet<NodeName>) -> bool {
     // If the type is unknown, so are the replicas.
     !matches!(row.queue_type, Some(QueueType::Quorum | QueueType::Stream))
         && !row
@@ -341,7 +341,7 @@ fn others_online(row: &QueueRow, gone: &BTreeSet<NodeName>) -> usize {
 }
 
 /// Going by the members shown: without these nodes, those online would not be a majority.
-fn loses_quorum(row: &QueueRow, gone: &BTreeSet<NodeName>) -> bool {
+pub(super) fn loses_quorum(row: &QueueRow, gone: &BTreeSet<NodeName>) -> bool {
     let replicated = matches!(row.queue_type, Some(QueueType::Quorum | QueueType::Stream));
     if !replicated || !row.members.iter().any(|member| gone.contains(member)) {
         return false;

@@ -1,7 +1,9 @@
 //! What the brokers hold: virtual hosts, queues, messages, policies and connections.
 
+pub(crate) mod census;
 pub mod connections;
 pub(crate) mod definitions;
+pub(crate) mod exposure;
 pub(crate) mod limits;
 pub(crate) mod links;
 pub mod message;

@@ -16,11 +16,11 @@ use super::haproxy::HaproxyCounters;
 use super::haproxy::{Clients, Haproxy, StatsAdmin};
 use super::host::Services;
 use super::keepalived::Keepalived;
-use super::management::Flow;
 use super::management::{
     AllOf, Api, ClusterView, InsideNode, Logins, NodeView, OneNode, OneQueue, PolicyCheck,
     QuorumCheck, SomeQueues, ThingView, VirtualHostCheck, WholeVhost,
 };
+use super::management::{ExposureReader, Flow};
 use super::names::NamesOnHost;
 use super::poller;
 use super::script::{Capture, Scripted};
@@ -338,6 +338,11 @@ impl Fleet {
         }
     }
 
+    /// Finds a member to ask about the side effects of a plan.
+    pub(crate) async fn exposure(&self) -> Result<ExposureReader, SourceFailure> {
+        ExposureReader::open(Arc::clone(&self.api)).await
+    }
+
     /// All queues for reading a page at a time, if there are very many.
     ///
     /// # Errors
@@ -368,7 +373,7 @@ impl Fleet {
             let text = format!("your configuration has no host for {node}");
             SourceFailure::new(FailureKind::NotConfigured, text)
         })?;
-        found.fetch().await
+        found.fetch(&self.api).await
     }
 }
 

@@ -5,7 +5,9 @@ mod api;
 mod checks;
 mod clients;
 mod cluster;
+mod definitions;
 mod export;
+mod exposure;
 #[cfg(test)]
 mod fixtures;
 mod flow;
@@ -22,6 +24,7 @@ mod queue;
 mod replicas;
 mod resource;
 mod rows;
+mod tags;
 #[cfg(test)]
 mod tests;
 mod versions;
@@ -31,7 +34,9 @@ mod wire;
 pub(crate) use api::Api;
 pub(crate) use checks::{QuorumCheck, VirtualHostCheck};
 pub(crate) use cluster::{ClusterView, ThingView};
+pub(crate) use definitions::internal_exchanges;
 pub use export::QueueExport;
+pub(crate) use exposure::ExposureReader;
 pub(crate) use flow::Flow;
 pub(crate) use inside::InsideNode;
 pub(crate) use logins::Logins;

@@ -31,6 +31,10 @@ features! {
     SafeDrain (3, 8, 12)..LATER;
     /// Streams and their coordinator.
     Streams (3, 9, 0)..LATER;
+    /// The durable queues of a stopped member are taken out of routing, so publishes to them are confirmed.
+    UnroutesDownQueues FIRST..(3, 11, 0);
+    /// Maintenance mode stops the member's federation links. Early releases of 4.1 and 4.2 do not yet.
+    DrainStopsFederation (4, 1, 0)..LATER;
     /// Quorum queues know TTLs.
     QuorumTtl (3, 10, 0)..LATER;
     /// `relaxed_checks_on_redeclaration` exists.
@@ -51,6 +55,21 @@ features! {
     RevisedPolicyKeys (3, 12, 7)..LATER;
     /// The metadata store Khepri, and `force_standalone_khepri_boot`.
     Khepri (3, 13, 0)..LATER;
+    /// The feature flags can be read without the tag `administrator`.
+    FlagsForAllUsers (3, 13, 0)..LATER;
+    /// A queue is refused if it has an argument of another queue type.
+    TypedArguments (3, 10, 0)..LATER;
+    /// An import gives a queue without `x-queue-type` the default type of its virtual host.
+    ImportsDefaultType (3, 11, 0)..LATER;
+    /// Classic queues take `x-queue-leader-locator`.
+    ClassicLeaderLocator (4, 0, 0)..LATER;
+    /// Consumer timeouts, delayed retries and filter sizes are arguments of one queue type, `x-queue-version`
+    /// must be 2, and `x-queue-mode` is not checked.
+    RevisedArguments (4, 3, 0)..LATER;
+    /// A topic permission is refused if its exchange does not exist.
+    TopicPermissionNeedsExchange (4, 3, 2)..LATER;
+    /// Operator policies may set more than limits.
+    WiderOperatorPolicies (3, 11, 0)..LATER;
     /// Classic queues can be mirrored.
     Mirroring FIRST..(4, 0, 0);
     /// Mirroring may be switched off, and Khepri has none.

@@ -26,7 +26,7 @@ pub struct LinkReport {
     pub(crate) omitted: Vec<Shown>,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Link {
     pub(crate) kind: LinkKind,
     /// `None` for a shovel from a configuration file.
@@ -42,11 +42,31 @@ pub(crate) struct Link {
     pub(crate) reason: Option<Shown>,
     /// When its state last changed, as the broker writes it.
     pub(crate) since: Option<Shown>,
+    /// The exchange that it reads through a queue of its own, if that queue goes when the link stops.
+    #[serde(default)]
+    pub(crate) buffered_exchange: Option<Shown>,
+    /// Whether it is the definition of an upstream whose links leave their queues behind.
+    #[serde(skip)]
+    pub(crate) keeps_queue: bool,
+    /// The queue to which a shovel publishes.
+    #[serde(default)]
+    pub(crate) destination: Option<Shown>,
 }
 
 impl Link {
     pub(crate) fn runs(&self) -> bool {
         matches!(self.state.raw(), "running" | "flow")
+    }
+
+    /// Whether it consumes from its source, even if it cannot deliver.
+    pub(crate) fn is_connected(&self) -> bool {
+        self.runs() || self.state.raw() == "blocked"
+    }
+
+    /// `shovel orders`, `federation link east of events`.
+    pub(crate) fn title(&self) -> String {
+        let of = self.serves.as_ref().map(|it| format!(" of {it}"));
+        format!("{} {}{}", self.kind, self.name, of.unwrap_or_default())
     }
 
     /// Its state, with the reason.
@@ -59,6 +79,21 @@ impl Link {
 }
 
 impl Model {
+    /// The links as they were last listed.
+    pub(crate) fn all_links(&self) -> impl Iterator<Item = &Link> {
+        self.links.last().into_iter().flat_map(|it| &it.links)
+    }
+
+    /// Why those may not be all.
+    pub(crate) fn link_gaps(&self) -> impl Iterator<Item = String> {
+        let omitted = self.links.last().into_iter().flat_map(|it| &it.omitted);
+        let failure = self
+            .links
+            .failure()
+            .map(|it| format!("the links are not known: {it}"));
+        omitted.map(ToString::to_string).chain(failure)
+    }
+
     /// The shovel of this name, or the links of this upstream.
     pub(crate) fn links_named(
         &self,

@@ -16,7 +16,9 @@
 //! | a purge or a delete, which takes held and delayed messages too | `topology::Contents` |
 //! | a publish that is confirmed though it never reached its queue | `replay`, `room` |
 //! | a queue that is transient or deletes itself | `transfer` names it |
+//! | a connection that closes; a member, a queue or a link that stops | `side_effects`, `pause` |
 
+pub(crate) mod disruption;
 mod forecast;
 pub(crate) mod migration;
 mod pause;
@@ -26,6 +28,7 @@ pub(crate) mod requeue;
 pub(crate) mod room;
 mod routes;
 pub(crate) mod settings;
+pub(crate) mod side_effects;
 #[cfg(test)]
 mod tests;
 pub(crate) mod topology;

@@ -1,8 +1,9 @@
-//! The query for shovels and federation links. Their definitions hold passwords, so only the names of
-//! those are asked for.
+//! The query for shovels and federation links. Their definitions hold passwords, so only their names and
+//! cleanup modes are asked for.
 
-use super::Api;
 use super::wire::text_at;
+use super::{Api, tags};
+use crate::invocation::api::POLICYMAKERS;
 use crate::model::links::{Link, LinkKind, LinkReport};
 use crate::model::name::{HostName, NodeName, VhostName};
 use crate::model::observation::SourceFailure;
@@ -35,10 +36,14 @@ async fn list(api: &Api, host: &HostName) -> Result<LinkReport, SourceFailure> {
             LinkKind::Federation,
             row
         )),
-        api.optional_rows(host, "parameters?columns=component,vhost,name", definition)
+        definitions(api, host)
     )?;
-    let defined = defined.unwrap_or_default().rows;
     let mut report = LinkReport::default();
+    if defined.is_none() && shovels.is_some() {
+        let words = "a shovel that has never started is seen only with the tag policymaker";
+        report.omitted.push(words.into());
+    }
+    let defined = defined.unwrap_or_default();
     for (kind, listed, plugin) in [
         (LinkKind::Shovel, shovels, "shovel"),
         (LinkKind::Federation, federated, "federation"),
@@ -69,7 +74,29 @@ async fn list(api: &Api, host: &HostName) -> Result<LinkReport, SourceFailure> {
         });
         report.links.extend(current.chain(missing).cloned());
     }
+    for upstream in defined.iter().filter(|it| it.keeps_queue) {
+        for link in &mut report.links {
+            if (link.kind, &link.vhost, &link.name)
+                == (upstream.kind, &upstream.vhost, &upstream.name)
+            {
+                link.buffered_exchange = None;
+            }
+        }
+    }
     Ok(report)
+}
+
+/// The links that are defined; `None` if this user may not know.
+async fn definitions(api: &Api, host: &HostName) -> Result<Option<Vec<Link>>, SourceFailure> {
+    if tags::lacks(api, host, POLICYMAKERS).await? {
+        return Ok(None);
+    }
+    let listed = api.optional_rows(
+        host,
+        "parameters?columns=component,vhost,name,value.resource-cleanup-mode",
+        definition,
+    );
+    Ok(listed.await?.map(|page| page.rows))
 }
 
 fn definition(row: &Value) -> Option<Link> {
@@ -95,6 +122,13 @@ fn link(kind: LinkKind, row: &Value) -> Option<Link> {
             .unwrap_or_else(|| MISSING.into()),
         reason: either("/reason", "/error").map(|it| reason(it.raw())),
         since: text_at(row, "/timestamp"),
+        // The queue of a `local` shovel is durable, and stays.
+        buffered_exchange: either("/src_exchange", "/upstream_exchange")
+            .filter(|_| row.get("src_protocol").is_none_or(|it| it != "local")),
+        destination: text_at(row, "/dest_queue"),
+        keeps_queue: row
+            .pointer("/value/resource-cleanup-mode")
+            .is_some_and(|it| it == "never"),
     })
 }
 

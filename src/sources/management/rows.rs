@@ -84,11 +84,11 @@ mod queue;
 mod report;
 mod vhost;
 
-pub(super) use client::{channels, connections};
+pub(super) use client::{channels, connections, ends_by_name};
 pub(super) use exporter::{Exporter, exporters, stopped};
 pub(super) use queue::{Known as KnownQueues, each_queue, queues, single as queue_row};
 pub(super) use report::queue;
-pub(super) use vhost::{bindings, exchanges, vhost_queues};
+pub(super) use vhost::{bindings, exchanges, exposed_queues, vhost_queues};
 
 wire!(Overview {
     node,

@@ -84,6 +84,10 @@ pub(crate) struct Settings {
     pub(crate) has_single_active_consumer: bool,
     /// Whether properties and headers count towards `max_bytes`, besides the body.
     pub(crate) counts_properties: bool,
+    /// Whether an unsynchronised mirror takes over when the leader's node stops.
+    pub(crate) promotes_on_shutdown: bool,
+    /// The same, when that node dies.
+    pub(crate) promotes_on_failure: bool,
 }
 
 impl Settings {
@@ -126,6 +130,7 @@ impl Settings {
         let is_quorum = kind == Kind::Quorum;
         let is_from = |first: (u16, u16)| series.is_none_or(|series| series >= first);
         let overflow = overflow(kind, text("overflow"));
+        let promotes_on_failure = text("ha-promote-on-failure") != Some("when-synced");
         let is_delayed = matches!(text("delayed-retry-type"), Some("all" | "returned"));
         Self {
             kind,
@@ -149,6 +154,9 @@ impl Settings {
             has_single_active_consumer: arguments.get("x-single-active-consumer")
                 == Some(&Value::Bool(true)),
             counts_properties: is_quorum && is_from((3, 13)),
+            promotes_on_shutdown: promotes_on_failure
+                && text("ha-promote-on-shutdown") == Some("always"),
+            promotes_on_failure,
         }
     }
 

@@ -7,6 +7,7 @@
 use super::routes::Routes;
 use super::settings::{Series, Settings, merged};
 use crate::model::broker::{Policy, QueueFigures, QueueRow, Version};
+use crate::model::exposure::Exposure;
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
 use crate::model::observation::SourceKind;
@@ -164,13 +165,7 @@ impl Model {
         queues: impl IntoIterator<Item = &'a QueueName>,
         now: Moment,
     ) -> Topology {
-        let support = Support::of(self, now);
-        let parsed = |all: &Reading<Vec<Policy>>| Some(Policies::of(all.last()?, vhost, support));
-        let layers = Layers {
-            policies: parsed(&self.policies),
-            operators: parsed(&self.operator_policies),
-            series: self.series(now),
-        };
+        let layers = self.layers(vhost, now);
         let whole = self.vhost.of(&Subject::Vhost(vhost.clone()));
         let whole = whole.and_then(|it| it.current(now, freshness_limit(SourceKind::Vhost)));
         let listed = whole.iter().flat_map(|it| &it.queues);
@@ -187,6 +182,48 @@ impl Model {
             routes: whole
                 .map(|it| Routes::new(&it.exchanges, &it.bindings, |row| layers.exchange(row))),
             series: layers.series,
+        }
+    }
+
+    /// Every virtual host of `exposure`, with its routes if those were read.
+    pub(super) fn topologies(
+        &self,
+        exposure: &Exposure,
+        now: Moment,
+    ) -> BTreeMap<VhostName, Topology> {
+        let mut all = BTreeMap::new();
+        for ((vhost, name), queue) in &exposure.queues {
+            let (layers, topology) = all.entry(vhost).or_insert_with(|| {
+                let layers = self.layers(vhost, now);
+                let whole = self
+                    .vhost
+                    .of(&Subject::Vhost(vhost.clone()))
+                    .and_then(Reading::last);
+                let topology = Topology {
+                    queues: BTreeMap::new(),
+                    routes: whole.map(|it| {
+                        Routes::new(&it.exchanges, &it.bindings, |row| layers.exchange(row))
+                    }),
+                    series: layers.series,
+                };
+                (layers, topology)
+            });
+            topology
+                .queues
+                .insert(name.clone(), layers.queue(name, &queue.report));
+        }
+        all.into_iter()
+            .map(|(vhost, (_, topology))| (vhost.clone(), topology))
+            .collect()
+    }
+
+    fn layers(&self, vhost: &VhostName, now: Moment) -> Layers {
+        let support = Support::of(self, now);
+        let parsed = |all: &Reading<Vec<Policy>>| Some(Policies::of(all.last()?, vhost, support));
+        Layers {
+            policies: parsed(&self.policies),
+            operators: parsed(&self.operator_policies),
+            series: self.series(now),
         }
     }
 

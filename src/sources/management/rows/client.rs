@@ -98,7 +98,7 @@ fn ends(row: &Connection<'_>) -> Option<Ends> {
 }
 
 /// Parses both endpoints from a connection's name, their only source without statistics.
-pub(super) fn ends_by_name(name: &str) -> Option<Ends> {
+pub(in crate::sources::management) fn ends_by_name(name: &str) -> Option<Ends> {
     let (client, broker) = name.split_once(" -> ")?;
     let read = |text: &str| {
         let (ip, port) = text.rsplit_once(':')?;

@@ -4,7 +4,9 @@
 use super::super::wire::{self, Raw};
 use super::queue::{Known, listed};
 use super::report::keys;
-use crate::model::broker::QueueFacts;
+use super::{Flow, rate};
+use crate::model::broker::{QueueFacts, QueueType};
+use crate::model::exposure::{ExposedQueue, QueueId};
 use crate::model::name::QueueName;
 use crate::model::observation::{FailureKind, SourceFailure};
 use crate::model::queue::report::QueueReport;
@@ -12,12 +14,15 @@ use crate::model::vhost::{BindingRow, Bound, ExchangeRow};
 use crate::sources::client::Answer;
 use serde::Deserialize;
 use serde::de::{Deserializer, Error as _, IgnoredAny, MapAccess, Visitor};
+use std::collections::BTreeMap;
 use std::fmt;
 
 wire!(Queue {
     arguments,
     effective_policy_definition,
-    auto_delete
+    auto_delete,
+    messages_persistent,
+    message_stats
 });
 wire!(Exchange { name, kind as "type", arguments, policy });
 wire!(Binding {
@@ -46,6 +51,13 @@ fn complete<T>(
 pub(in crate::sources::management) fn vhost_queues(
     answer: &Answer,
 ) -> Result<Vec<(QueueName, QueueReport)>, SourceFailure> {
+    let all = exposed_queues(answer)?.into_iter();
+    Ok(all.map(|((_, name), it)| (name, it.report)).collect())
+}
+
+pub(in crate::sources::management) fn exposed_queues(
+    answer: &Answer,
+) -> Result<BTreeMap<QueueId, ExposedQueue>, SourceFailure> {
     let mut known = Known::default();
     complete(answer, |raw| {
         let (row, more): (_, Queue<'_>) = (listed(raw, &mut known)?, wire::exactly(raw)?);
@@ -55,10 +67,23 @@ pub(in crate::sources::management) fn vhost_queues(
             arguments: keys(more.arguments),
             effective: keys(more.effective_policy_definition),
             auto_delete: wire::flag(more.auto_delete),
+            acknowledged: rate(wire::object::<Flow<'_>>(more.message_stats).ack),
             ..QueueReport::default()
         };
-        Some((row.name, report))
+        // Quorum queues store every message, whatever they report.
+        let persistent = wire::count(more.messages_persistent)
+            .filter(|_| row.queue_type != Some(QueueType::Quorum));
+        let transient = report
+            .figures
+            .messages
+            .zip(persistent)
+            .map_or(0, |(all, it)| all.saturating_sub(it));
+        Some((
+            (row.vhost.clone(), row.name),
+            ExposedQueue { report, transient },
+        ))
     })
+    .map(BTreeMap::from_iter)
 }
 
 pub(in crate::sources::management) fn exchanges(

@@ -1,0 +1,78 @@
+//! The durable queues that a disruptive run must leave working. The list is part of the plan, so that
+//! a resumed run compares with the same one, on any machine.
+
+use crate::model::broker::QueueRow;
+use crate::model::exposure::QueueId;
+use crate::model::name::{QueueName, VhostName};
+use crate::model::queue::is_unavailable;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The fifty journals that a host keeps must fit into one answer.
+const MOST_BYTES: usize = 1 << 20;
+
+/// The durable queues before a run, without those that its plan names.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Census {
+    vhosts: Vec<(VhostName, Vec<QueueName>)>,
+    /// Why queues are missing from it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) gap: Option<String>,
+}
+
+/// The queues of a census that no longer work.
+#[derive(Debug, Default)]
+pub(crate) struct Casualties {
+    pub(crate) gone: Vec<QueueId>,
+    pub(crate) down: Vec<QueueId>,
+}
+
+impl Census {
+    pub(crate) fn add(&mut self, (vhost, name): QueueId) {
+        match self.vhosts.last_mut() {
+            Some((last, names)) if *last == vhost => names.push(name),
+            Some(_) | None => self.vhosts.push((vhost, vec![name])),
+        }
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.vhosts.iter().map(|(_, names)| names.len()).sum()
+    }
+
+    /// Leaves out what a journal has no room for.
+    pub(crate) fn fit_journal(&mut self) {
+        let (all, mut bytes) = (self.len(), 0);
+        for (_, names) in &mut self.vhosts {
+            names.retain(|name| {
+                bytes += name.0.raw().len() + "\"\",".len();
+                bytes <= MOST_BYTES
+            });
+        }
+        if self.len() < all {
+            self.gap = Some(format!(
+                "the journal has room for {} of {all} names",
+                self.len()
+            ));
+        }
+    }
+
+    pub(crate) fn compare(&self, rows: &[QueueRow]) -> Casualties {
+        let present: BTreeMap<_, _> = rows
+            .iter()
+            .map(|row| ((&row.vhost, &row.name), row))
+            .collect();
+        let mut casualties = Casualties::default();
+        for (vhost, names) in &self.vhosts {
+            for name in names {
+                match present.get(&(vhost, name)) {
+                    None => casualties.gone.push((vhost.clone(), name.clone())),
+                    Some(row) if is_unavailable(row) => {
+                        casualties.down.push((vhost.clone(), name.clone()))
+                    }
+                    Some(_) => {}
+                }
+            }
+        }
+        casualties
+    }
+}

@@ -1,0 +1,57 @@
+//! What a plan that disrupts something must know beyond the usual survey: how every queue was
+//! declared, who consumes from it, and which shovels and federation links depend on it.
+
+use crate::model::client::Ends;
+use crate::model::name::{NodeName, QueueName, VhostName};
+use crate::model::queue::report::QueueReport;
+use crate::model::text::Shown;
+use std::collections::BTreeMap;
+
+pub(crate) type QueueId = (VhostName, QueueName);
+
+/// The queues and clients of the whole cluster.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Exposure {
+    pub(crate) queues: BTreeMap<QueueId, ExposedQueue>,
+    /// `None` if the broker does not list them.
+    pub(crate) consumers: Option<BTreeMap<QueueId, Vec<Subscription>>>,
+    /// Each connection of a shovel, with the shovel's name. The shovel may run on another cluster.
+    pub(crate) shovel_connections: Vec<(Shown, Client)>,
+    /// Federation puts it into the names of its queues.
+    pub(crate) cluster_name: Option<Shown>,
+    /// Why `queues` is incomplete.
+    pub(crate) hidden: Option<String>,
+    /// What else could not be read.
+    pub(crate) gaps: Vec<String>,
+}
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct ExposedQueue {
+    pub(crate) report: QueueReport,
+    /// How many of its messages are known not to be persistent.
+    pub(crate) transient: u64,
+}
+
+/// A connection.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Client {
+    pub(crate) name: Option<Shown>,
+    pub(crate) user: Option<Shown>,
+    pub(crate) node: Option<NodeName>,
+    pub(crate) ends: Option<Ends>,
+}
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Subscription {
+    pub(crate) client: Client,
+    pub(crate) acknowledges: bool,
+}
+
+impl Client {
+    /// A plugin's connection inside the broker has no socket, and is named after its Erlang process.
+    pub(crate) fn is_internal(&self) -> bool {
+        self.name
+            .as_ref()
+            .is_some_and(|it| it.raw().starts_with('<'))
+    }
+}

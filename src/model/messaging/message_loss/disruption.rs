@@ -1,0 +1,189 @@
+//! The ways in which a step disturbs a cluster, and which members, clients and links a sequence of
+//! them reaches. `side_effects` works out what that does to messages.
+
+use super::settings::Series;
+use crate::model::Model;
+use crate::model::client::Route;
+use crate::model::exposure::{Client, Exposure};
+use crate::model::links::{Link, LinkKind};
+use crate::model::name::{HostName, NodeName, VhostName};
+use crate::model::releases::Feature;
+use crate::model::text::Shown;
+use std::collections::BTreeSet;
+
+/// What one step disturbs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Disruption {
+    /// Connections close.
+    Disconnect(Clients),
+    /// The clients of a virtual host are kept out for a long time; `pause` has the consequences.
+    Pause(VhostName),
+    /// A member enters maintenance mode.
+    Drain(NodeName),
+    /// A member stops, with its connections, links and queues.
+    Stop(NodeName),
+    /// Like `Stop`, without warning to its peers.
+    Kill(NodeName),
+    /// A member's data is discarded. That is the purpose of its plan, and no side effect.
+    Erase(NodeName),
+    /// A member's queues start from their files.
+    Start(NodeName),
+    /// Mirrored queues restart on one of their mirrors.
+    MoveLeaders,
+    /// A shovel or a federation link stops.
+    StopLink(Box<Link>),
+}
+
+/// The connections that close, or among which some do.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Clients {
+    Named(Shown),
+    OfUser(Shown),
+    OfNode(NodeName),
+    /// Those through a load balancer, to one member or to any.
+    Through(HostName, Option<NodeName>),
+    /// Those that use a VIP of this host.
+    AtVip(HostName),
+}
+
+impl Clients {
+    /// What is not known of a client does not rule it out.
+    fn include(&self, client: &Client, model: &Model) -> bool {
+        let is_on = |node: &NodeName| client.node.as_ref().is_none_or(|it| it == node);
+        let passes = |host: &HostName| {
+            let known = client.ends.zip(client.node.as_ref());
+            let route = known.and_then(|(ends, node)| model.route_between(ends, node));
+            !client.is_internal() && route.is_none_or(|it| it == Route::Through(host.clone()))
+        };
+        match self {
+            Self::Named(name) => client.name.as_ref().is_none_or(|it| it == name),
+            Self::OfUser(user) => client.user.as_ref().is_none_or(|it| it == user),
+            Self::OfNode(node) => is_on(node),
+            Self::Through(host, node) => passes(host) && node.as_ref().is_none_or(is_on),
+            Self::AtVip(host) => {
+                let vips = &model.inventory.vips;
+                client.ends.is_some_and(|it| vips.contains(&it.broker.ip()))
+                    || (model.inventory.balancers().next().is_some() && passes(host))
+            }
+        }
+    }
+}
+
+impl Disruption {
+    /// Whether it takes anything away.
+    pub(crate) fn interrupts(&self) -> bool {
+        !matches!(self, Self::Start(_))
+    }
+
+    /// The member that it stops.
+    pub(crate) fn stopped(&self) -> Option<&NodeName> {
+        let (Self::Stop(node) | Self::Kill(node)) = self else {
+            return None;
+        };
+        Some(node)
+    }
+
+    fn closes(&self, client: &Client, model: &Model) -> bool {
+        let is_on = |node: &NodeName| client.node.as_ref().is_none_or(|it| it == node);
+        match self {
+            Self::Disconnect(clients) => clients.include(client, model),
+            Self::Drain(node) => is_on(node) && !client.is_internal(),
+            Self::Stop(node) | Self::Kill(node) => is_on(node),
+            Self::Pause(_)
+            | Self::Erase(_)
+            | Self::Start(_)
+            | Self::MoveLeaders
+            | Self::StopLink(_) => false,
+        }
+    }
+
+    /// A federation link that is killed, or only loses a connection, has no time to clean up.
+    fn stops(&self, link: &Link, series: Series) -> bool {
+        let is_on = |node: &NodeName| link.node.as_ref() == Some(node);
+        match (self, link.kind) {
+            (Self::StopLink(it), _) => **it == *link,
+            (Self::Stop(node), _) | (Self::Kill(node), LinkKind::Shovel) => is_on(node),
+            (Self::Drain(node), LinkKind::Federation) => {
+                is_on(node) && series.is_none_or(|it| Feature::DrainStopsFederation.is_in(it))
+            }
+            _ => false,
+        }
+    }
+}
+
+/// Everything that the steps of one plan reach.
+#[derive(Debug)]
+pub(super) struct Extent<'a> {
+    pub(super) disruptions: &'a [Disruption],
+    model: &'a Model,
+    /// The members that stop at some point.
+    pub(super) stopped: BTreeSet<&'a NodeName>,
+    /// The members that do not serve at the end.
+    pub(super) left_out: BTreeSet<NodeName>,
+    pub(super) links: Vec<&'a Link>,
+    /// A shovel that stops, or loses one connection, closes all of them.
+    shovel_connections: BTreeSet<&'a Shown>,
+}
+
+impl<'a> Extent<'a> {
+    pub(super) fn of(
+        disruptions: &'a [Disruption],
+        model: &'a Model,
+        exposure: &'a Exposure,
+        series: Series,
+    ) -> Self {
+        let connections = || exposure.shovel_connections.iter();
+        let mut shovels: BTreeSet<&Shown> = connections()
+            .filter(|(_, client)| disruptions.iter().any(|it| it.closes(client, model)))
+            .map(|(shovel, _)| shovel)
+            .collect();
+        let links: Vec<&Link> = model
+            .all_links()
+            .filter(|link| {
+                disruptions.iter().any(|it| it.stops(link, series))
+                    || (link.kind == LinkKind::Shovel && shovels.contains(&link.name))
+            })
+            .collect();
+        shovels.extend(
+            links
+                .iter()
+                .filter(|it| it.kind == LinkKind::Shovel)
+                .map(|it| &it.name),
+        );
+        let mut left_out = BTreeSet::new();
+        for disruption in disruptions {
+            if let Disruption::Start(node) = disruption {
+                left_out.remove(node);
+            } else if let Disruption::Drain(node) = disruption {
+                left_out.insert(node.clone());
+            }
+            left_out.extend(disruption.stopped().cloned());
+        }
+        Self {
+            disruptions,
+            model,
+            stopped: disruptions.iter().filter_map(Disruption::stopped).collect(),
+            left_out,
+            links,
+            shovel_connections: connections()
+                .filter(|(shovel, _)| shovels.contains(shovel))
+                .filter_map(|(_, client)| client.name.as_ref())
+                .collect(),
+        }
+    }
+
+    pub(super) fn closes(&self, client: &Client) -> bool {
+        self.disruptions
+            .iter()
+            .any(|it| it.closes(client, self.model))
+            || client
+                .name
+                .as_ref()
+                .is_some_and(|it| self.shovel_connections.contains(it))
+    }
+
+    /// Whether a step does this to the member.
+    pub(super) fn has(&self, kind: fn(NodeName) -> Disruption, node: Option<&NodeName>) -> bool {
+        node.is_some_and(|it| self.disruptions.contains(&kind(it.clone())))
+    }
+}

@@ -1,0 +1,151 @@
+//! What shovels and federation links lose. One that reads from an exchange keeps its backlog in a
+//! queue of its own: a shovel's is exclusive, and a federation link deletes its queue when it stops
+//! (`rabbit_amqp091_shovel`, `rabbit_federation_exchange_link`).
+
+use super::{Analysis, Risk, SideEffects};
+use crate::model::exposure::QueueId;
+use crate::model::fate::Fate;
+use crate::model::fate::disruption::Disruption;
+use crate::model::fate::topology::{Queue, Topology};
+use crate::model::links::{Link, LinkKind};
+use crate::model::name::QueueName;
+use crate::model::text::Shown;
+use std::collections::{BTreeMap, BTreeSet};
+
+const CATCH_UP: &str =
+    "let the link deliver its backlog first, which needs room and no alarm at its destination";
+const COUNT_AT_SOURCE: &str = "check on the source broker that the link's queue is empty";
+
+impl Analysis<'_> {
+    /// Returns the queues that go with their links.
+    pub(super) fn judge_links(&self, effects: &mut SideEffects) -> BTreeSet<QueueId> {
+        let mut owned: Vec<(String, &Queue)> = self.shovel_queues();
+        for link in self.extent.links.iter().filter(|it| it.is_connected()) {
+            let name = link.title();
+            if link.buffered_exchange.is_none() {
+                effects.risk(Risk::LinkInFlight, &name);
+                continue;
+            }
+            effects.rests_on_statistics = true;
+            owned.extend(self.federation_queues(link).map(|it| (name.clone(), it)));
+            if owned.iter().all(|(owner, _)| *owner != name) {
+                self.judge_remote(link, effects);
+            }
+        }
+        for (name, queue) in &owned {
+            effects.needs_counts = true;
+            if self.has_backlog(queue) {
+                effects.lose(
+                    queue,
+                    Fate::Dropped,
+                    format!("it is the backlog of the {name}, and is deleted when that stops"),
+                    CATCH_UP,
+                );
+            } else {
+                effects.risk(Risk::LinkQueue, name);
+            }
+        }
+        if self.unroutes() {
+            self.judge_destinations(&owned, effects);
+        }
+        owned.iter().map(|(_, queue)| queue.id()).collect()
+    }
+
+    fn queues(&self) -> impl Iterator<Item = &Queue> {
+        self.topologies.values().flat_map(Topology::all_queues)
+    }
+
+    fn has_backlog(&self, queue: &Queue) -> bool {
+        queue.row.figures().messages > Some(0) && !self.is_flowing(queue)
+    }
+
+    /// Each queue from which a shovel consumes, with the shovel, and whether it is disconnected.
+    fn shovel_sources(&self) -> Vec<(&Shown, &Queue, bool)> {
+        let connections = self.exposure.shovel_connections.iter();
+        let shovels: BTreeMap<&Shown, &Shown> = connections
+            .filter_map(|(shovel, client)| Some((client.name.as_ref()?, shovel)))
+            .collect();
+        let consumed = self.exposure.consumers.iter().flatten();
+        consumed
+            .filter_map(|((vhost, name), consumers)| {
+                consumers.iter().find_map(|it| {
+                    let shovel = *shovels.get(it.client.name.as_ref()?)?;
+                    Some((
+                        shovel,
+                        self.topologies.get(vhost)?.queue(name)?,
+                        self.extent.closes(&it.client),
+                    ))
+                })
+            })
+            .collect()
+    }
+
+    fn shovel_queues(&self) -> Vec<(String, &Queue)> {
+        let sources = self.shovel_sources().into_iter();
+        sources
+            .filter(|(_, queue, is_cut)| *is_cut && queue.row.exclusive == Some(true))
+            .map(|(shovel, queue, _)| (format!("{} {shovel}", LinkKind::Shovel), queue))
+            .collect()
+    }
+
+    /// The queue of a link whose upstream is this cluster.
+    fn federation_queues(&self, link: &Link) -> impl Iterator<Item = &Queue> {
+        self.topologies
+            .iter()
+            .filter_map(move |(upstream, topology)| {
+                let source = link.buffered_exchange.as_ref()?.raw();
+                let (vhost, target) = (link.vhost.as_ref()?, link.serves.as_ref()?.raw());
+                let cluster = self.exposure.cluster_name.as_ref()?.raw();
+                let suffix = match (upstream == vhost, source == target) {
+                    (true, true) => String::new(),
+                    (true, false) => format!(":{target}"),
+                    (false, _) => format!(":{}:{target}", vhost.0.raw()),
+                };
+                topology.queue(&QueueName::new(&format!(
+                    "federation: {source} -> {cluster}{suffix}"
+                )))
+            })
+    }
+
+    /// A backlog that cannot be counted from here is presumed if the link is held up, or if it is what
+    /// the plan restarts. Otherwise no member with a link could restart without `--accept-loss`.
+    fn judge_remote(&self, link: &Link, effects: &mut SideEffects) {
+        let is_target = |it: &Disruption| matches!(it, Disruption::StopLink(it) if **it == *link);
+        let is_held_up = link.state.raw() == "blocked";
+        if self.is_repair || !(is_held_up || self.extent.disruptions.iter().any(is_target)) {
+            return effects.risk(Risk::LinkQueue, &link.title());
+        }
+        let queue = QueueName::new(&format!("the queue of the {}", link.title()));
+        let cause = "it is deleted when the link stops, and cannot be counted from here".to_owned();
+        effects.outcome.note(&queue, Fate::Unknown, None, cause);
+        effects.remedies.insert(if is_held_up {
+            CATCH_UP
+        } else {
+            COUNT_AT_SOURCE
+        });
+    }
+
+    /// A shovel takes the confirm for an unroutable message as a delivery, and so empties its source.
+    fn judge_destinations(&self, judged: &[(String, &Queue)], effects: &mut SideEffects) {
+        let down: BTreeSet<&Shown> = self
+            .queues()
+            .filter(|it| self.goes_down(it))
+            .map(|it| &it.name().0)
+            .collect();
+        for (shovel, source, _) in self.shovel_sources() {
+            let mut links = self.model.all_links().filter(|it| it.name == *shovel);
+            let Some(target) =
+                links.find_map(|it| it.destination.as_ref().filter(|it| down.contains(it)))
+            else {
+                continue;
+            };
+            effects.needs_counts = true;
+            if self.has_backlog(source) && judged.iter().all(|(_, it)| it.id() != source.id()) {
+                let cause = format!(
+                    "the shovel {shovel} sends them to {target}, and they are confirmed and dropped while that is down"
+                );
+                effects.lose(source, Fate::Unknown, cause, CATCH_UP);
+            }
+        }
+    }
+}

@@ -1,0 +1,436 @@
+//! What a queue does when its consumers disconnect or its node stops (`rabbit_amqqueue_process`,
+//! `rabbit_fifo`, `rabbit_amqqueue:on_node_down`).
+
+use super::{Analysis, Risk, SideEffects, qualified};
+use crate::model::exposure::{Client, QueueId};
+use crate::model::fate::disruption::Disruption;
+use crate::model::fate::forecast::{Excess, Flow, Forecast, LONG_ENOUGH, excess, span};
+use crate::model::fate::routes::Key;
+use crate::model::fate::settings::{Kind, Overflow};
+use crate::model::fate::topology::{Load, Queue, Topology};
+use crate::model::fate::{Fate, Share};
+use crate::model::impact::{is_only_copy, loses_quorum};
+use crate::model::queue::is_unavailable;
+use crate::model::releases::Feature;
+use std::collections::BTreeSet;
+
+const CONSUME: &str = "wait until the messages are consumed, or move them with queue-move";
+const RAISE: &str = "raise the limit first with policy-set, or move the excess with queue-move";
+const ACKNOWLEDGE: &str = "wait until the consumers have acknowledged their messages";
+const SYNCHRONISE: &str = "synchronise the mirrors first with mirror-sync";
+
+/// Which consumers of a queue are disconnected.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Cut {
+    Nobody,
+    Some,
+    /// Its consumers are not known.
+    PerhapsAll,
+    All,
+}
+
+/// One queue under the plan.
+struct Affected<'a> {
+    id: QueueId,
+    queue: &'a Queue,
+    cut: Cut,
+    /// Whether its process ends, and starts again here or on a mirror.
+    restarts: bool,
+    /// Its persistent messages.
+    load: Load,
+}
+
+impl Queue {
+    fn is_lasting(&self) -> bool {
+        self.row.durable != Some(false) && self.row.exclusive != Some(true)
+    }
+
+    fn expires_soon(&self) -> bool {
+        self.settings.expires.is_some_and(|it| it < LONG_ENOUGH)
+    }
+
+    /// Whether losing its consumers, or a restart, can cost it messages.
+    fn is_fragile(&self) -> bool {
+        let settings = &self.settings;
+        self.is_lasting()
+            && settings.kind != Kind::Stream
+            && (self.auto_delete == Some(true)
+                || self.expires_soon()
+                || settings.is_bounded()
+                || settings.delivery_limit == Some(0))
+    }
+
+    pub(super) fn id(&self) -> QueueId {
+        (self.row.vhost.clone(), self.name().clone())
+    }
+}
+
+impl Analysis<'_> {
+    /// Judges every queue but those that go with a link.
+    pub(super) fn judge_queues(&self, of_links: &BTreeSet<QueueId>, effects: &mut SideEffects) {
+        for topology in self.topologies.values() {
+            // A queue that is down takes no dead letters.
+            let mut serving = topology.clone();
+            serving.queues.retain(|_, it| !self.goes_down(it));
+            let has_outage = serving.queues.len() < topology.queues.len();
+            let mut forecast = Forecast::new(&serving);
+            for queue in topology
+                .all_queues()
+                .filter(|it| !of_links.contains(&it.id()))
+            {
+                if self.is_erased(queue) {
+                    continue;
+                }
+                let it = self.affected(queue);
+                if queue.is_fragile() && self.extent.disruptions.iter().any(Disruption::interrupts)
+                {
+                    effects.needs_counts = true;
+                    effects.rests_on_statistics |=
+                        it.load.messages != Some(0) || queue.settings.kind == Kind::Quorum;
+                }
+                if self.delete(&it, effects) {
+                    continue;
+                }
+                if !self.promote(&it, effects) {
+                    self.trim(&it, (&serving, &mut forecast), effects);
+                }
+                for risk in self
+                    .risks(&it)
+                    .chain(dead_letters(queue).filter(|_| has_outage))
+                {
+                    effects.risk(risk, &qualified(&it.id));
+                }
+                if self.must_remain(&it) {
+                    effects.census.add(it.id);
+                }
+            }
+        }
+    }
+
+    fn affected<'q>(&self, queue: &'q Queue) -> Affected<'q> {
+        let id = queue.id();
+        let all = queue.contents().all();
+        let transient = self.exposure.queues.get(&id).map_or(0, |it| it.transient);
+        Affected {
+            cut: self.cut(queue),
+            restarts: queue.settings.kind == Kind::Classic
+                && (self.is_on_stopped(queue)
+                    || (queue.row.members.len() > 1
+                        && self.extent.disruptions.contains(&Disruption::MoveLeaders))),
+            load: all
+                .messages
+                .map_or(all, |it| all.part(it.saturating_sub(transient))),
+            id,
+            queue,
+        }
+    }
+
+    fn cut(&self, queue: &Queue) -> Cut {
+        let figures = queue.row.figures();
+        let listed = self
+            .exposure
+            .consumers
+            .as_ref()
+            .map(|all| all.get(&queue.id()));
+        if let Some(Some(consumers)) = listed {
+            return match consumers
+                .iter()
+                .filter(|it| self.extent.closes(&it.client))
+                .count()
+            {
+                0 => Cut::Nobody,
+                closed if closed < consumers.len() => Cut::Some,
+                _ => Cut::All,
+            };
+        }
+        // An exclusive queue lives on the node of its connection, which need not consume.
+        let is_owned = queue.row.exclusive == Some(true);
+        let unseen = Client {
+            node: queue.row.leader.clone().filter(|_| is_owned),
+            ..Client::default()
+        };
+        if !self.extent.closes(&unseen) {
+            Cut::Nobody
+        } else if is_owned || listed.is_none() || figures.consumers > Some(0) {
+            Cut::PerhapsAll
+        } else if figures.unacknowledged > Some(0) {
+            // A client that polls holds them.
+            Cut::Some
+        } else {
+            Cut::Nobody
+        }
+    }
+
+    fn is_on_stopped(&self, queue: &Queue) -> bool {
+        queue
+            .row
+            .leader
+            .as_ref()
+            .is_some_and(|it| self.extent.stopped.contains(it))
+    }
+
+    /// Whether no other member serves it while its own is stopped.
+    pub(super) fn goes_down(&self, queue: &Queue) -> bool {
+        let row = &queue.row;
+        let is_mirrored = self.awaits_mirrors && row.members.len() > 1;
+        self.is_on_stopped(queue)
+            && !is_mirrored
+            && is_only_copy(row, &row.leader.iter().cloned().collect())
+    }
+
+    fn is_erased(&self, queue: &Queue) -> bool {
+        let row = &queue.row;
+        row.leader.is_some()
+            && row
+                .leader
+                .iter()
+                .chain(&row.online)
+                .all(|it| self.extent.has(Disruption::Erase, Some(it)))
+    }
+
+    /// Whether it holds only messages that busy consumers are about to acknowledge.
+    pub(super) fn is_flowing(&self, queue: &Queue) -> bool {
+        let rate = self
+            .exposure
+            .queues
+            .get(&queue.id())
+            .and_then(|it| it.report.acknowledged);
+        queue.row.figures().ready == Some(0) && rate > Some(0.0)
+    }
+
+    /// A restart cancels the consumers on other members too.
+    fn is_deserted(&self, it: &Affected<'_>) -> bool {
+        let is_consumed = self
+            .exposure
+            .consumers
+            .as_ref()
+            .is_some_and(|all| all.contains_key(&it.id));
+        it.cut >= Cut::PerhapsAll || (is_consumed && self.goes_down(it.queue))
+    }
+
+    /// Records the loss if the queue deletes itself while messages wait in it.
+    fn delete(&self, it: &Affected<'_>, effects: &mut SideEffects) -> bool {
+        let queue = it.queue;
+        let is_guess = it.cut == Cut::PerhapsAll;
+        if !queue.is_lasting()
+            || it.load.messages <= Some(0)
+            || self.is_flowing(queue)
+            || (is_guess && self.is_repair)
+        {
+            return false;
+        }
+        let (fate, cause) = match (queue.auto_delete, it.cut) {
+            (Some(true), Cut::All) => (
+                Fate::Dropped,
+                "it is auto-delete, and its last consumer is disconnected".to_owned(),
+            ),
+            (Some(true), Cut::PerhapsAll) => (
+                Fate::Unknown,
+                "it is auto-delete, and its consumers are not known".to_owned(),
+            ),
+            _ if queue.expires_soon() && self.is_deserted(it) => {
+                let time = span(queue.settings.expires.unwrap_or_default());
+                (
+                    Fate::Unknown,
+                    format!("it is deleted if its consumers stay away for {time} (expires)"),
+                )
+            }
+            _ => return false,
+        };
+        effects.lose(queue, fate, cause, CONSUME);
+        true
+    }
+
+    /// Records the loss if a mirror that lacks its messages becomes the leader.
+    fn promote(&self, it: &Affected<'_>, effects: &mut SideEffects) -> bool {
+        let queue = it.queue;
+        let is_promoted = if self.extent.has(Disruption::Kill, queue.row.leader.as_ref()) {
+            queue.settings.promotes_on_failure
+        } else {
+            queue.settings.promotes_on_shutdown
+        };
+        if !is_promoted || queue.row.members.len() < 2 || !self.goes_down(queue) {
+            return false;
+        }
+        effects.needs_counts = true;
+        if !queue.is_lasting() || it.load.messages <= Some(0) || self.is_repair {
+            effects.risk(Risk::Promotion, &qualified(&it.id));
+            return false;
+        }
+        let cause = "a mirror that is not synchronised takes over (ha-promote-on-shutdown)";
+        effects.lose(queue, Fate::Dropped, cause.to_owned(), SYNCHRONISE);
+        true
+    }
+
+    /// Records what a limit takes when the queue starts, or when unacknowledged messages return.
+    fn trim<'q>(
+        &self,
+        it: &Affected<'q>,
+        (serving, forecast): (&Topology, &mut Forecast<'q>),
+        effects: &mut SideEffects,
+    ) {
+        let (queue, settings) = (it.queue, &it.queue.settings);
+        let all = queue.contents().all();
+        let returned = queue
+            .row
+            .figures()
+            .unacknowledged
+            .filter(|held| *held > 0 && it.cut > Cut::Nobody);
+        let over = |load: Load| {
+            // An unknown size is a risk, and must not hide a known excess in number.
+            excess(
+                settings,
+                Load {
+                    bytes: load.bytes.or(Some(0)),
+                    ..load
+                },
+            )
+        };
+        if !queue.is_fragile() || it.load.messages <= Some(0) {
+            return;
+        }
+        let mut remedy = RAISE;
+        if let Some(held) =
+            returned.filter(|_| settings.delivery_limit == Some(0) && !self.is_flowing(queue))
+        {
+            let cause =
+                "they are unacknowledged, and have no delivery left (delivery-limit)".to_owned();
+            let spent = Excess {
+                load: all.part(held),
+                key: "delivery-limit",
+                cause,
+                is_certain: it.cut == Cut::All,
+            };
+            forecast.overflow(queue, spent, Flow::new(all, Key::Any));
+            remedy = ACKNOWLEDGE;
+        } else if it.restarts
+            && let Some(mut excess) = over(if self.goes_down(queue) { it.load } else { all })
+        {
+            // Whatever its overflow mode, a queue starts in `drop-head`, and before its peers take dead letters.
+            excess.cause += "; a classic queue drops its excess when it restarts";
+            excess.is_certain &= settings.dead_letter.is_none();
+            forecast.record(queue, Fate::Dropped, excess);
+        } else if returned.is_some()
+            && settings.overflow == Overflow::DropHead
+            && let Some(mut excess) = over(all)
+        {
+            excess.cause += " when its unacknowledged messages return";
+            excess.is_certain &= it.cut == Cut::All;
+            forecast.overflow(queue, excess, Flow::new(all, Key::Any));
+        }
+        for share in forecast.outcome.0.drain(..) {
+            if settings.dead_letter.is_some() && !serving.is_whole() {
+                effects.needs_routes.insert(it.id.0.clone());
+            }
+            let name = qualified(&(it.id.0.clone(), share.queue));
+            if self.is_repair && share.fate == Fate::Unknown {
+                effects.risk(Risk::Unconsumed, &name);
+                continue;
+            }
+            effects
+                .remedies
+                .extend(share.fate.is_loss().then_some(remedy));
+            effects.outcome.0.push(Share {
+                queue: name,
+                ..share
+            });
+        }
+    }
+
+    fn risks(&self, it: &Affected<'_>) -> impl Iterator<Item = Risk> {
+        let (queue, settings) = (it.queue, &it.queue.settings);
+        let is_temporary = queue.row.exclusive == Some(true) || queue.auto_delete == Some(true);
+        // The plan of a stop names the transient queues of its member.
+        let goes_with_node = !queue.is_lasting() && self.goes_down(queue);
+        let goes = goes_with_node || (is_temporary && it.cut >= Cut::PerhapsAll);
+        let is_down = !goes && self.goes_down(queue);
+        let is_deserted = !goes && self.is_deserted(it) && settings.kind != Kind::Stream;
+        let drops = settings.dead_letter.is_none();
+        let overflows = settings.is_bounded() && settings.overflow == Overflow::DropHead;
+        let starts = it.restarts
+            || (is_unavailable(&queue.row)
+                && self
+                    .extent
+                    .has(Disruption::Start, queue.row.leader.as_ref()));
+        let is_uncounted =
+            it.load.messages.is_none() || (settings.max_bytes.is_some() && it.load.bytes.is_none());
+        let mut consumers = self
+            .exposure
+            .consumers
+            .iter()
+            .filter_map(|all| all.get(&it.id))
+            .flatten();
+        let is_unacknowledged =
+            consumers.any(|it| !it.acknowledges && self.extent.closes(&it.client));
+        [
+            (Risk::Temporary, goes && !goes_with_node),
+            (Risk::Expiry, is_deserted && settings.expires.is_some()),
+            (
+                Risk::Unconsumed,
+                is_deserted && drops && (settings.ttl.is_some() || overflows),
+            ),
+            (
+                Risk::Limit,
+                starts && is_uncounted && settings.kind == Kind::Classic && settings.is_bounded(),
+            ),
+            (
+                Risk::DeliveryLimit,
+                it.cut > Cut::Nobody && drops && settings.delivery_limit.is_some(),
+            ),
+            (Risk::AutoAck, !goes && is_unacknowledged),
+            (Risk::Unroutable, is_down && self.unroutes()),
+            (Risk::Unconfirmed, is_down && !self.unroutes()),
+        ]
+        .into_iter()
+        .filter_map(|(risk, applies)| applies.then_some(risk))
+    }
+
+    /// Whether the other members take the queues of a stopped one out of routing.
+    pub(super) fn unroutes(&self) -> bool {
+        self.series
+            .is_none_or(|it| Feature::UnroutesDownQueues.is_in(it))
+    }
+
+    /// Whether neither the plan nor the queue's own settings would explain its absence afterwards.
+    fn must_remain(&self, it: &Affected<'_>) -> bool {
+        let (queue, out) = (it.queue, &self.extent.left_out);
+        let row = &queue.row;
+        let is_paused = |it: &Disruption| matches!(it, Disruption::Pause(_));
+        let is_pause = self.extent.disruptions.iter().all(is_paused);
+        let may_go = queue.settings.expires.is_some()
+            || (queue.auto_delete == Some(true)
+                && (is_pause
+                    || it.cut > Cut::Nobody
+                    || it.restarts
+                    || row.figures().ready <= Some(0)));
+        let stays_down = loses_quorum(row, out)
+            || (row.leader.as_ref().is_some_and(|it| out.contains(it)) && is_only_copy(row, out));
+        // What the losing side of a partition declared goes with it.
+        let stays_down = stays_down || (self.is_partitioned && self.is_on_stopped(queue));
+        let is_in_scope = !is_pause
+            || self
+                .extent
+                .disruptions
+                .contains(&Disruption::Pause(row.vhost.clone()));
+        is_in_scope && queue.is_lasting() && !is_unavailable(row) && !may_go && !stays_down
+    }
+}
+
+/// A dead letter is sent once, whether or not its target runs.
+fn dead_letters(queue: &Queue) -> Option<Risk> {
+    let is_sent_once = !queue.settings.dead_letter.as_ref()?.is_at_least_once;
+    (is_sent_once && queue.settings.ttl.is_some()).then_some(Risk::DeadLetters)
+}
+
+impl SideEffects {
+    /// Everything in `queue` meets this fate.
+    pub(super) fn lose(&mut self, queue: &Queue, fate: Fate, cause: String, remedy: &'static str) {
+        self.outcome.note(
+            &qualified(&queue.id()),
+            fate,
+            queue.row.figures().messages,
+            cause,
+        );
+        self.remedies.insert(remedy);
+    }
+}
