@@ -55,7 +55,9 @@ fn finding(links: &[&Link]) -> Option<Finding> {
     };
     let cause = match (&link.reason, link.state.raw(), &link.node) {
         (Some(reason), ..) => format!("the broker says: {reason}"),
-        (_, "blocked", _) => "its destination has a memory or disk alarm".to_owned(),
+        (_, "blocked", _) => {
+            "its destination has a memory or disk alarm; it continues when that ends".to_owned()
+        }
         (.., Some(node)) => format!("the broker gives no reason; next: the log of {node}"),
         (.., None) => "it is defined, but no member runs it".to_owned(),
     };
@@ -72,7 +74,9 @@ fn finding(links: &[&Link]) -> Option<Finding> {
     )
     .evidence((!served.is_empty()).then(|| format!("it feeds {}", some(served))))
     .causes([cause]);
-    Some(match link.vhost.as_ref().filter(|_| link.node.is_some()) {
+    // A restart ends no alarm, and can delete the backlog of a link that is connected.
+    let may_restart = link.node.is_some() && !links.iter().any(|it| it.is_connected());
+    Some(match link.vhost.as_ref().filter(|_| may_restart) {
         Some(vhost) => finding.answered_with(
             Runbook::LinkRestart,
             format!(
