@@ -9,6 +9,7 @@ mod probes;
 pub mod rights;
 pub mod run;
 mod saved_definitions;
+mod side_effects;
 
 use crate::action::Action;
 use crate::config::Cluster;
@@ -209,7 +210,8 @@ impl Engine {
         }
         self.recall(action, &mut model);
         self.read_definitions(action, &mut model).await;
-        let mut plan = runbook::plan_with(action, consent, &model, crate::clock::now())?;
+        let now = crate::clock::now();
+        let mut plan = runbook::plan_with(action, consent, &model, now)?;
         let sockets = self.try_sockets(&plan).await;
         if !sockets.faults.is_empty() {
             // Replan without the sockets that reject commands: the plan names them but does not use them.
@@ -220,7 +222,7 @@ impl Engine {
         self.check_rights(&mut plan).await?;
         self.check_clients(&mut plan).await?;
         sockets.note(&mut plan);
-        Ok(plan)
+        Box::pin(self.weigh_side_effects(plan, consent, (&mut model, now), begun)).await
     }
 
     /// Determines the remaining steps of `run` from fresh observations of the cluster. Nothing is

@@ -148,7 +148,10 @@ pub fn needs(record: &RunRecord) -> Needs {
     while let Some(earlier) = rests_on(open).min() {
         open = earlier;
     }
-    let probes = steps.iter().skip(open);
+    let probes = steps
+        .iter()
+        .skip(open)
+        .filter(|it| it.comparison().is_none());
     let probes = probes.flat_map(|step| step.before.iter().chain(&step.after));
     let mut needs = Needs::of(probes);
     needs.kinds.extend(fingerprint::NEEDS);
@@ -185,6 +188,7 @@ pub fn left(record: &RunRecord, model: &Model, now: Moment) -> Vec<String> {
                     planned
                         .after
                         .iter()
+                        .filter(|_| planned.comparison().is_none())
                         // A later move compares with figures that the earlier ones have yet to bring about.
                         .filter(|_| planned.moves().is_none() || step.sendings > 0)
                         .map(|probe| format!("     now: {}", probe.ask(model, now).words())),

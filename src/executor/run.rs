@@ -5,6 +5,7 @@
 mod adverts;
 mod aftermath;
 mod command;
+mod comparison;
 mod copies;
 mod moving;
 mod output;
@@ -252,6 +253,7 @@ impl Run<'_> {
             }
             // Clients that a finished migration has paused are let in first.
             if self.setting.control.requested() != Stop::No
+                && step.comparison().is_none()
                 && !index.checked_sub(1).is_some_and(|it| self.is_migration(it))
             {
                 let reason = format!("the operator stopped the run before {}", step.id);

@@ -193,6 +193,8 @@ checks! {
         => by_runbook;
     /// Another policy takes over, a limit is lowered, or dead letters lose their route.
     NO_SIDE_LOSS "P93" Forbids "no message is dropped as a side effect" => by_runbook;
+    /// Follows from what the steps disrupt, whichever runbook they belong to.
+    NO_DISRUPTION_LOSS "P104" Forbids "waiting messages survive the disconnects and stops" => by_runbook;
     /// Shown only with `--accept-loss`; the plan is then confirmed like one that destroys data.
     LOSS_ACCEPTED "P94" Warns "a loss of messages would refuse the plan" => by_runbook;
     /// A subscription would wait behind the active consumer, and a quorum queue allows no other fetch.

@@ -40,6 +40,13 @@ pub(super) const ACCEPT_LOSS: Arg = Arg {
     ..OPTION
 };
 
+/// The same option for runbooks that disrupt. They rarely need it, so the console offers it on their
+/// refusal instead of in a form.
+pub(super) const ACCEPT_SIDE_EFFECTS: Arg = Arg {
+    ask: Some(|_| Prompt::Settled),
+    ..ACCEPT_LOSS
+};
+
 /// How many shares get a sentence of their own.
 const NAMED: usize = 8;
 

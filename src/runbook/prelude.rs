@@ -8,6 +8,7 @@ pub(super) use super::arg::{
 pub(super) use super::blast;
 pub(super) use super::checks::*;
 pub(super) use super::contained::Outside;
+pub(super) use super::loss::ACCEPT_SIDE_EFFECTS;
 pub(super) use super::plan::{Plan, Refusal, Step, Verdict};
 pub(super) use super::question::Question;
 pub(super) use super::spec::{Ask, Down, Group, RunbookSpec, USUAL, no_member_runs};

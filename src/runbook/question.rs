@@ -26,6 +26,7 @@ use crate::invocation::haproxy::ServerState;
 use crate::model::Model;
 use crate::model::alarm::Resource;
 use crate::model::broker::NodeType;
+use crate::model::census::Census;
 use crate::model::definitions::Defined;
 use crate::model::firewall::Opening;
 use crate::model::front::Front;
@@ -410,6 +411,9 @@ questions! { model, now;
     RunsRelease as runs_release { node: NodeName, release: Shown, members: Vec<NodeName> }
         ("{node} itself reports RabbitMQ {release}, and all members") from [Subject::Node(node.clone())]
         about [node], needs &[SourceKind::NodeRelease], upgrade::runs_release(model, node, release, members, now)?;
+    QueuesKept as queues_kept { census: Census }
+        ("no durable queue is gone or down, except those that the plan names")
+        about [], needs if census.len() == 0 { ALONE } else { QUEUES }, super::side_effects::queues_kept(census, model, now)?;
 }
 
 impl Question {

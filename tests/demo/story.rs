@@ -40,8 +40,12 @@ fn word(value: &impl Serialize) -> String {
     word.unwrap().to_owned()
 }
 
+/// Side effects depend on the clients, which differ between the two clusters.
+const SIDE_EFFECTS: &str = "P104";
+const COMPARISON: &str = "compare-queues";
+
 fn checks(preflight: &[Preflight]) -> Vec<String> {
-    let each = preflight.iter();
+    let each = preflight.iter().filter(|it| it.id != SIDE_EFFECTS);
     each.map(|check| format!("{} {}", check.id, word(&check.verdict)))
         .collect()
 }
@@ -80,6 +84,7 @@ fn a_run(plan: &Plan, events: &[RunEvent]) -> Value {
             end = Some(word(outcome));
         }
     }
+    steps.retain(|it| !it.starts_with(COMPARISON));
     json!({"checks": checks(&plan.preflight), "sent": sent, "steps": steps, "outcome": end})
 }
 
@@ -178,7 +183,12 @@ async fn did(demo: &Demo, line: &str) -> Value {
         }
         "plan" => match demo.engine().plan(&action(demo, &words)).await {
             Ok(plan) => {
-                let steps: Vec<&str> = plan.steps.iter().map(|step| step.id.as_str()).collect();
+                let steps: Vec<&str> = plan
+                    .steps
+                    .iter()
+                    .map(|step| step.id.as_str())
+                    .filter(|it| *it != COMPARISON)
+                    .collect();
                 json!({"checks": checks(&plan.preflight), "steps": steps})
             }
             Err(refusal) => json!({"refused": checks(&refusal.preflight)}),

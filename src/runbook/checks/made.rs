@@ -318,7 +318,7 @@ impl<'a> Checks<'a> {
         }
     }
 
-    fn take(&mut self) -> Vec<Preflight> {
+    pub(in crate::runbook) fn take(&mut self) -> Vec<Preflight> {
         let made = std::mem::take(&mut self.made).into_iter();
         made.map(|(check, answer)| check.came_to(answer.verdict, answer.evidence))
             .collect()

@@ -59,7 +59,7 @@ case_a_plan_changes_nothing() {
     rmqtop plan restart-app "$NODE3" --format json
     expect_code 0
     expect "JSON: clients leave, stop, start, the load balancers, each provable" shows \
-        '.schema == 1 and (.plan | [.steps[].id | sub(" .*"; "")] == ["lb-drain", "lb-drain", "stop-app", "start-app", "lb-ready", "lb-ready"] and (.steps | all(.after | length > 0)) and .cluster == "lab")'
+        '.schema == 1 and (.plan | [.steps[].id | sub(" .*"; "")] == ["lb-drain", "lb-drain", "stop-app", "start-app", "lb-ready", "lb-ready", "compare-queues"] and (.steps | all(.after | length > 0)) and .cluster == "lab")'
     expect "JSON: every check came out well or as advice" shows \
         '.plan.preflight | length >= 7 and all(.verdict | IN("passed", "not_applicable", "warning"))'
     rmqtop plan restart-app "$NODE3" --format markdown

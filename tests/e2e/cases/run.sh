@@ -39,7 +39,7 @@ case_an_app_is_restarted_and_the_journal_records_it() {
     expect_code 0
     expect "done, by whom, when, all steps over" shows \
         '.schema == 1 and (.run | .outcome.outcome == "done" and (.who | contains("@")) and (.started | fromdateiso8601? // (sub("\\.[0-9]+"; "") | fromdate) | . > 1e9)
-         and (.steps | length == 6 and all(.state.state == "over" and (.state.result.outcome | IN("done", "already_so")))))'
+         and (.steps | length == 7 and all(.state.state == "over" and (.state.result.outcome | IN("done", "already_so")))))'
     expect "the plan with its checks" shows '.run.plan.preflight | length >= 7'
     for command in stop_app start_app; do
         expect "the command $command and its end" shows \

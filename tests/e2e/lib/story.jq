@@ -1,7 +1,8 @@
 # What a story tells of a run, a plan and a status: what counts, in an order of its own, and nothing
 # that is different each time.
 
-def checks: [.preflight[]? | "\(.id) \(.verdict)"];
+# Side effects depend on the clients, which differ between the two clusters; tests/conservation has them.
+def checks: [.preflight[]? | select(.id != "P104") | "\(.id) \(.verdict)"];
 
 # How a step ended. Whether one that only waits had to is a matter of a moment.
 def ended($step):
@@ -18,11 +19,11 @@ def a_run: if any(.event == "refused") then {refused: (map(.refusal | select(.))
      sub("sh -c '# (?<name>change/\\w+\\.sh)\n[\\s\\S]*\n' rmqtop "; "sh -c \(.name) rmqtop ") |
      # The two clusters have different files.
      sub("sh -c .* rmqtop (?<file>/etc/[^ ]*) [0-9a-f]{64} .*"; "edit \(.file)")),
-   steps: map(.what | select(.event == "step_ended") | "\($plan.steps[.step].id) \(ended($plan.steps[.step]))"),
+   steps: map(.what | select(.event == "step_ended" and $plan.steps[.step].id != "compare-queues") | "\($plan.steps[.step].id) \(ended($plan.steps[.step]))"),
    outcome: (map(.what | select(.event == "ended") | .outcome.outcome) | last)} end;
 
 # From `plan --format json`.
-def a_plan: if .plan then {checks: (.plan | checks), steps: [.plan.steps[].id]} else {refused: (.refusal | checks)} end;
+def a_plan: if .plan then {checks: (.plan | checks), steps: ([.plan.steps[].id] - ["compare-queues"])} else {refused: (.refusal | checks)} end;
 
 def status:
   {nodes: [.nodes[] | "\(.name) \(.state) member=\(.member) draining=\(.draining) \(.type)"],

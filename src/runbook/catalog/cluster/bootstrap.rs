@@ -28,17 +28,20 @@ pub(in crate::runbook) static BOOTSTRAP: RunbookSpec = RunbookSpec {
     details: "Sets up firewalls, host names, broker settings, plugins, users, cookie, members, load balancers and VIP. What already exists \
         is kept: to add a host, add it to the configuration and run this again. With --install, apt, \
         dnf or yum installs what a host lacks (dnf and yum were tested only in a simulation).",
-    args: &[Arg {
-        key: "install",
-        takes: Takes::Flag {
-            field: "packages",
-            off: "they are installed",
-            on: "install what is missing",
+    args: &[
+        Arg {
+            key: "install",
+            takes: Takes::Flag {
+                field: "packages",
+                off: "they are installed",
+                on: "install what is missing",
+            },
+            label: "packages",
+            help: "install RabbitMQ, HAProxy, socat and keepalived where they are missing",
+            ..OPTION
         },
-        label: "packages",
-        help: "install RabbitMQ, HAProxy, socat and keepalived where they are missing",
-        ..OPTION
-    }],
+        ACCEPT_SIDE_EFFECTS,
+    ],
     tier: |_| Tier::Disrupt,
     takes_down: Down::Current,
     asks: &[

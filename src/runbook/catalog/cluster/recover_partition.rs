@@ -14,14 +14,17 @@ pub(in crate::runbook) static RECOVER_PARTITION: RunbookSpec = RunbookSpec {
     words: "end a network partition by trusting one side",
     details: "The members of the other side restart their apps, and lose the changes made there \
         during the partition. The trusted side keeps serving (Mnesia, until 4.2).",
-    args: &[Arg {
-        key: "trust",
-        place: Place::Needed,
-        value: "NODE",
-        help: "any member of the side that keeps its data",
-        ask: Some(sides),
-        ..OPTION
-    }],
+    args: &[
+        Arg {
+            key: "trust",
+            place: Place::Needed,
+            value: "NODE",
+            help: "any member of the side that keeps its data",
+            ask: Some(sides),
+            ..OPTION
+        },
+        ACCEPT_SIDE_EFFECTS,
+    ],
     forbids: |asked| {
         let is_khepri = asked.model.capability(asked.now).store == Some(MetadataStore::Khepri);
         let none = || {

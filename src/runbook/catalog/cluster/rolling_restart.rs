@@ -44,6 +44,7 @@ pub(in crate::runbook) static ROLLING_RESTART: RunbookSpec = RunbookSpec {
             help: "reboot the hosts, for instance after a system upgrade",
             ..OPTION
         },
+        ACCEPT_SIDE_EFFECTS,
     ],
     tier: |_| Tier::Disrupt,
     forbids: no_member_runs,

@@ -22,7 +22,7 @@ pub(in crate::runbook) static STOP_CLUSTER: RunbookSpec = RunbookSpec {
     known_as: &["systemctl stop, all"],
     words: "stop every member and record the order",
     details: "RAM members stop first. The broker on the host with the VIP stops last.",
-    args: &[],
+    args: &[ACCEPT_SIDE_EFFECTS],
     tier: |_| Tier::Disrupt,
     forbids: |asked| {
         let stopped = [
@@ -98,7 +98,7 @@ pub(in crate::runbook) static RECOVER_LOST_NODE: RunbookSpec = RunbookSpec {
     details: "On Mnesia the lost member is forgotten offline, and the others start. On Khepri a \
         majority starts and forgets it; without a majority, one survivor continues alone and the \
         others are dropped.",
-    args: &[],
+    args: &[ACCEPT_SIDE_EFFECTS],
     forbids: |asked| {
         let waits_in_vain = lacks_majority(asked);
         a_member_runs(asked).filter(|_| !waits_in_vain)

@@ -15,15 +15,18 @@ pub(in crate::runbook) static REBALANCE: RunbookSpec = RunbookSpec {
     words: "spread clients over the members again",
     details: "Closes connections on the busiest members, a few at a time, so that HAProxy sends \
         those clients to the others. It stops early if those clients do not reconnect, or messages pile up.",
-    args: &[Arg {
-        key: "at-once",
-        takes: Takes::Number(1, 1000),
-        value: "N",
-        label: "at once",
-        help: "how many connections to close before waiting for their clients",
-        default: Some("20"),
-        ..OPTION
-    }],
+    args: &[
+        Arg {
+            key: "at-once",
+            takes: Takes::Number(1, 1000),
+            value: "N",
+            label: "at once",
+            help: "how many connections to close before waiting for their clients",
+            default: Some("20"),
+            ..OPTION
+        },
+        ACCEPT_SIDE_EFFECTS,
+    ],
     tier: |_| Tier::Disrupt,
     forbids: no_member_runs,
     ..USUAL

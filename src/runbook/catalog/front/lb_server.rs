@@ -71,6 +71,7 @@ pub(in crate::runbook) static LB_SERVER: RunbookSpec = RunbookSpec {
             help: "also write it into haproxy.cfg, so that it survives a reload; not with drain",
             ..OPTION
         },
+        ACCEPT_SIDE_EFFECTS,
     ],
     make: Some(|given| {
         let to = given.read("to", str::parse)?;

@@ -16,15 +16,18 @@ pub(in crate::runbook) static LOGS_SETUP: RunbookSpec = RunbookSpec {
     words: "give HAProxy and keepalived log files of their own",
     details: "rsyslog sorts by program, whatever facility they use; logrotate keeps two weeks. \
         Existing rules are kept.",
-    args: &[Arg {
-        help: "by default every host with HAProxy or keepalived",
-        ask: Some(|asking: &Asking<'_>| {
-            let hosts = fronts(asking.model).into_iter().map(|host| &host.name);
-            let choices = hosts.map(|host| Choice::new(host.as_str(), host.as_str()));
-            Prompt::Marks(choices.collect(), Marked::All)
-        }),
-        ..HOSTS
-    }],
+    args: &[
+        Arg {
+            help: "by default every host with HAProxy or keepalived",
+            ask: Some(|asking: &Asking<'_>| {
+                let hosts = fronts(asking.model).into_iter().map(|host| &host.name);
+                let choices = hosts.map(|host| Choice::new(host.as_str(), host.as_str()));
+                Prompt::Marks(choices.collect(), Marked::All)
+            }),
+            ..HOSTS
+        },
+        ACCEPT_SIDE_EFFECTS,
+    ],
     tier: |_| Tier::Change,
     forbids: |asked| {
         let none = || "your configuration names no host with HAProxy or keepalived".to_owned();

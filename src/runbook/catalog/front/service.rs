@@ -59,6 +59,7 @@ pub(in crate::runbook) static SERVICE: RunbookSpec = RunbookSpec {
             }),
             ..OPTION
         },
+        ACCEPT_SIDE_EFFECTS,
     ],
     tier: |action| {
         let Action::Service { order, .. } = action else {
@@ -70,6 +71,7 @@ pub(in crate::runbook) static SERVICE: RunbookSpec = RunbookSpec {
         }
     },
     asks: &[
+        Ask::Of(SourceKind::ConfigFiles),
         Ask::Of(SourceKind::ConfigCheck),
         Ask::Of(SourceKind::Machine),
     ],

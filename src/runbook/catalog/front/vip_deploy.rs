@@ -41,6 +41,7 @@ pub(in crate::runbook) static VIP_DEPLOY: RunbookSpec = RunbookSpec {
             ..OPTION
         },
         UNDO,
+        ACCEPT_SIDE_EFFECTS,
     ],
     tier: |_| Tier::Disrupt,
     forbids: |asked| {

@@ -20,20 +20,23 @@ pub(in crate::runbook) static VIP_DRILL: RunbookSpec = RunbookSpec {
     words: "test whether another host takes the VIP in time",
     details: "Causes a fault on the host that holds the VIP, measures how long clients are \
         affected, and repairs it.",
-    args: &[Arg {
-        key: "mode",
-        takes: Takes::OneOf(&[
-            ("keepalived", "keepalived stops there: the usual handover"),
-            ("haproxy", "HAProxy stops there: does keepalived notice?"),
-            ("hang", "HAProxy hangs there: does its check notice?"),
-            ("host", "the host is cut off from the network"),
-        ]),
-        value: "MODE",
-        label: "what fails",
-        help: "what fails on the VIP holder: keepalived, haproxy, hang or host",
-        default: Some("keepalived"),
-        ..OPTION
-    }],
+    args: &[
+        Arg {
+            key: "mode",
+            takes: Takes::OneOf(&[
+                ("keepalived", "keepalived stops there: the usual handover"),
+                ("haproxy", "HAProxy stops there: does keepalived notice?"),
+                ("hang", "HAProxy hangs there: does its check notice?"),
+                ("host", "the host is cut off from the network"),
+            ]),
+            value: "MODE",
+            label: "what fails",
+            help: "what fails on the VIP holder: keepalived, haproxy, hang or host",
+            default: Some("keepalived"),
+            ..OPTION
+        },
+        ACCEPT_SIDE_EFFECTS,
+    ],
     tier: |_| Tier::Disrupt,
     forbids: VIP_MOVE.forbids,
     asks: &[

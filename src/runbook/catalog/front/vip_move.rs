@@ -13,14 +13,17 @@ pub(in crate::runbook) static VIP_MOVE: RunbookSpec = RunbookSpec {
     words: "let another host take the VIP",
     details: "Stops keepalived on the VIP holder, and starts it again unless it would take the VIP \
         back.",
-    args: &[Arg {
-        key: "to",
-        takes: Takes::Text(|text| fault(HostName::parse(text))),
-        value: "HOST",
-        help: "the host to move it to; by default the one that keepalived prefers",
-        ask: Some(standbys),
-        ..OPTION
-    }],
+    args: &[
+        Arg {
+            key: "to",
+            takes: Takes::Text(|text| fault(HostName::parse(text))),
+            value: "HOST",
+            help: "the host to move it to; by default the one that keepalived prefers",
+            ask: Some(standbys),
+            ..OPTION
+        },
+        ACCEPT_SIDE_EFFECTS,
+    ],
     tier: |_| Tier::Disrupt,
     forbids: |asked| {
         let none = || "your configuration names no VIP".to_owned();

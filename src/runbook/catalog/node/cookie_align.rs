@@ -12,14 +12,17 @@ pub(in crate::runbook) static COOKIE_ALIGN: RunbookSpec = RunbookSpec {
     words: "give stopped nodes the Erlang cookie of the members",
     details: "The cookie is sent encrypted and never shown. A member that cannot boot with its \
         current cookie is stopped first and started again afterwards.",
-    args: &[Arg {
-        key: "nodes",
-        place: Place::Words,
-        value: "NODE",
-        help: "by default every stopped node whose cookie differs",
-        ask: Some(stopped),
-        ..OPTION
-    }],
+    args: &[
+        Arg {
+            key: "nodes",
+            place: Place::Words,
+            value: "NODE",
+            help: "by default every stopped node whose cookie differs",
+            ask: Some(stopped),
+            ..OPTION
+        },
+        ACCEPT_SIDE_EFFECTS,
+    ],
     tier: |_| Tier::Change,
     takes_down: Down::Current,
     asks: &[Ask::Of(SourceKind::NodeStatus), Ask::Of(SourceKind::Cookie)],

@@ -40,6 +40,7 @@ pub(in crate::runbook) static JOIN: RunbookSpec = RunbookSpec {
             help: "a RAM member keeps the metadata in memory only (Mnesia, until 4.2)",
             ..OPTION
         },
+        ACCEPT_SIDE_EFFECTS,
     ],
     begins: &[NodeState::Running, NodeState::AppStopped],
     forbids: |asked| {
@@ -68,7 +69,7 @@ pub(in crate::runbook) static REJOIN: RunbookSpec = RunbookSpec {
     words: "rejoin a node that was forgotten or lost its data",
     details: "The cluster may still list it. If it was forgotten while down and can no longer \
         boot, rmqtop stops it, moves its data aside, and joins it blank.",
-    args: &[NODE, TO],
+    args: &[NODE, TO, ACCEPT_SIDE_EFFECTS],
     begins: &[
         NodeState::AppStopped,
         NodeState::Running,

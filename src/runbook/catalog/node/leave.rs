@@ -22,6 +22,7 @@ pub(in crate::runbook) static LEAVE: RunbookSpec = RunbookSpec {
         Ask::Of(SourceKind::ConfigFiles),
     ],
     takes_out: true,
+    args: &[NODE, ACCEPT_SIDE_EFFECTS],
     ..USUAL
 };
 
@@ -40,6 +41,7 @@ pub(in crate::runbook) static FORGET: RunbookSpec = RunbookSpec {
             help: "the member to run the command on; by default any running one",
             ..OPTION
         },
+        ACCEPT_SIDE_EFFECTS,
     ],
     forbids: is_no_member,
     takes_down: Down::Current,

@@ -25,6 +25,7 @@ pub(in crate::runbook) static NODE_TYPE: RunbookSpec = RunbookSpec {
             ask: Some(becomes),
             ..OPTION
         },
+        ACCEPT_SIDE_EFFECTS,
     ],
     begins: &[NodeState::Running, NodeState::AppStopped],
     forbids: lacks_ram,

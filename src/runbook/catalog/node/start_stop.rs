@@ -15,6 +15,7 @@ pub(in crate::runbook) static RESTART_APP: RunbookSpec = RunbookSpec {
     begins: &[NodeState::Running, NodeState::AppStopped],
     asks: &[Ask::Queues, Ask::ClosedApi, Ask::Drained],
     takes_out: true,
+    args: &[NODE, ACCEPT_SIDE_EFFECTS],
     ..USUAL
 };
 
@@ -27,6 +28,7 @@ pub(in crate::runbook) static STOP_APP: RunbookSpec = RunbookSpec {
     begins: &[NodeState::Running],
     asks: &[Ask::Queues, Ask::ClosedApi],
     takes_out: true,
+    args: &[NODE, ACCEPT_SIDE_EFFECTS],
     ..USUAL
 };
 
@@ -75,6 +77,7 @@ pub(in crate::runbook) static STOP_NODE: RunbookSpec = RunbookSpec {
             ask: Some(manner),
             ..OPTION
         },
+        ACCEPT_SIDE_EFFECTS,
     ],
     tier: |action| {
         let asks = matches!(action, Action::StopNode { manner, .. } if manner.is_orderly());
@@ -108,6 +111,7 @@ pub(in crate::runbook) static RESTART_NODE: RunbookSpec = RunbookSpec {
         Ask::Drained,
     ],
     takes_out: true,
+    args: &[NODE, ACCEPT_SIDE_EFFECTS],
     ..USUAL
 };
 
@@ -120,6 +124,7 @@ pub(in crate::runbook) static DRAIN: RunbookSpec = RunbookSpec {
     begins: &[NodeState::Running],
     asks: &[Ask::Queues, Ask::Maintenance],
     takes_out: true,
+    args: &[NODE, ACCEPT_SIDE_EFFECTS],
     ..USUAL
 };
 

@@ -34,6 +34,7 @@ pub(in crate::runbook) static WIPE: RunbookSpec = RunbookSpec {
         why: "whose data is a volume that cannot be moved aside while it is attached",
         instead: disk::VOLUME_BY_HAND,
     }),
+    args: &[NODE, ACCEPT_SIDE_EFFECTS],
     ..USUAL
 };
 

@@ -47,6 +47,7 @@ pub(in crate::runbook) static CLOSE: RunbookSpec = RunbookSpec {
             default: Some("closed by an operator"),
             ..OPTION
         },
+        ACCEPT_SIDE_EFFECTS,
     ],
     make: Some(|given| {
         let (connections, user) = named(given)?;

@@ -30,6 +30,7 @@ pub(in crate::runbook) static MAJORITY: RunbookSpec = RunbookSpec {
     tier: |_| Tier::Change,
     forbids: |asked| lacks_mirrors(asked.model, asked.now),
     asks: &[
+        Ask::Of(SourceKind::Links),
         Ask::Queues,
         Ask::Of(SourceKind::User),
         Ask::Of(SourceKind::OperatorPolicies),

@@ -93,6 +93,7 @@ pub(in crate::runbook) static SET: RunbookSpec = RunbookSpec {
     tier: |_| Tier::Change,
     foretells: typing::foretells,
     asks: &[
+        Ask::Of(SourceKind::Links),
         Ask::Queues,
         Ask::Of(SourceKind::User),
         Ask::Of(SourceKind::OperatorPolicies),
@@ -110,6 +111,7 @@ pub(in crate::runbook) static CLEAR: RunbookSpec = RunbookSpec {
     args: &[NAME, VHOST_OF_CHOICE, ACCEPT_LOSS],
     tier: |_| Tier::Change,
     asks: &[
+        Ask::Of(SourceKind::Links),
         Ask::Queues,
         Ask::Of(SourceKind::User),
         Ask::Of(SourceKind::OperatorPolicies),

@@ -33,7 +33,7 @@ pub(in crate::runbook) static REBALANCE: RunbookSpec = RunbookSpec {
     known_as: &["rabbitmq-queues rebalance"],
     words: "spread the leaders of replicated queues",
     details: "Where queues are mirrored, it moves only the leaders of quorum queues.",
-    args: &[],
+    args: &[ACCEPT_SIDE_EFFECTS],
     asks: &[Ask::Queues],
     tier: |_| Tier::Change,
     forbids: no_member_runs,

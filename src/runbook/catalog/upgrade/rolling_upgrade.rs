@@ -55,6 +55,7 @@ pub(in crate::runbook) static UPGRADE: RunbookSpec = RunbookSpec {
             ask: Some(|asking| Prompt::Marks(asking.nodes(), Marked::All)),
             ..OPTION
         },
+        ACCEPT_SIDE_EFFECTS,
     ],
     tier: |_| Tier::Destroy,
     forbids: no_member_runs,

@@ -31,6 +31,7 @@ pub(in crate::runbook) static RESTART: RunbookSpec = RunbookSpec {
             }),
             ..VHOST
         },
+        ACCEPT_SIDE_EFFECTS,
     ],
     tier: |_| Tier::Change,
     forbids: no_member_runs,
@@ -74,14 +75,10 @@ pub(in crate::runbook) fn plan(
                 node: link.node.clone()?,
             },
         };
-        let of = link
-            .serves
-            .as_ref()
-            .map_or_else(String::new, |it| format!(" of {it}"));
         let step = asks(
             target,
             &format!("restart-{number}"),
-            format!("restart the {} {name}{of}", link.kind),
+            format!("restart the {}", link.title()),
             DEADLINE,
             call,
         );
@@ -102,6 +99,5 @@ pub(in crate::runbook) fn plan(
             "see `rmqtop list shovels` and `rmqtop list federation`",
         );
     }
-    let effect = "messages on their way may arrive twice; with an `ack-mode` other than the default, they may be lost";
-    checks.plan(target, vec![effect.to_owned()], steps)
+    checks.plan(target, Vec::new(), steps)
 }

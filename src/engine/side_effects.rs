@@ -1,0 +1,101 @@
+//! Reads what the side effects of a plan depend on, the cheap facts first, and the others only if the
+//! answer turns on them.
+
+use super::{Engine, STATISTICS};
+use crate::model::Model;
+use crate::model::exposure::Exposure;
+use crate::model::fate::disruption::Disruption;
+use crate::model::fate::side_effects::{Disturbance, SideEffects};
+use crate::model::moment::Moment;
+use crate::model::observation::{SourceFailure, SourceKind};
+use crate::model::subject::Subject;
+use crate::runbook::loss::Consent;
+use crate::runbook::plan::{Plan, Refusal};
+use crate::runbook::{disruption, side_effects};
+use tokio::time::{Instant, sleep_until};
+
+impl Engine {
+    /// `model` and `now` are those from which `plan` was made; the operator asked at `begun`.
+    pub(super) async fn weigh_side_effects(
+        &self,
+        plan: Plan,
+        consent: Consent,
+        (model, now): (&mut Model, Moment),
+        begun: Instant,
+    ) -> Result<Plan, Refusal> {
+        let disturbance = disruption::of_plan(&plan, model, now);
+        if disturbance.disruptions.is_empty() || plan.is_advice() {
+            return Ok(plan);
+        }
+        let (mut effects, mut gaps) = match self
+            .survey_side_effects(&disturbance, (model, now), begun)
+            .await
+        {
+            Ok(surveyed) => surveyed,
+            Err(failure) => {
+                let mut effects = model.side_effects(&disturbance, &Exposure::default(), now);
+                effects.census.gap = Some(format!(
+                    "the queues could not be listed for the plan: {failure}"
+                ));
+                (effects, Vec::new())
+            }
+        };
+        gaps.extend(
+            effects
+                .census
+                .gap
+                .clone()
+                .into_iter()
+                .chain(model.link_gaps()),
+        );
+        effects.census.fit_journal();
+        side_effects::complete(plan, &disturbance, effects, &gaps, consent)
+    }
+
+    /// The side effects, and what could not be read for them.
+    async fn survey_side_effects(
+        &self,
+        disturbance: &Disturbance,
+        (model, now): (&mut Model, Moment),
+        begun: Instant,
+    ) -> Result<(SideEffects, Vec<String>), SourceFailure> {
+        let reader = self.fleet.exposure().await?;
+        let mut exposure = reader.queues().await?;
+        let is_asked = |it: &Disruption| it.interrupts() && !matches!(it, Disruption::Pause(_));
+        let needs_clients = disturbance.disruptions.iter().any(is_asked);
+        let is_early = begun.elapsed() < STATISTICS;
+        if needs_clients {
+            let lacks_links = model.links.last().is_none();
+            let wanted = |kind| {
+                kind == SourceKind::OperatorPolicies || (kind == SourceKind::Links && lacks_links)
+            };
+            let (seen, ()) = tokio::join!(self.observe(wanted), reader.add_clients(&mut exposure));
+            for observation in seen {
+                model.apply(observation);
+            }
+        }
+        let mut effects = model.side_effects(disturbance, &exposure, now);
+        if needs_clients && effects.needs_counts {
+            reader.add_counts(&mut exposure).await;
+            effects = model.side_effects(disturbance, &exposure, now);
+        }
+        if needs_clients && effects.rests_on_statistics && is_early {
+            sleep_until(begun + STATISTICS).await;
+            exposure.gaps.clear();
+            reader.add_clients(&mut exposure).await;
+            reader.add_counts(&mut exposure).await;
+            effects = model.side_effects(disturbance, &exposure, now);
+        }
+        if !effects.needs_routes.is_empty() {
+            let vhosts: Vec<Subject> = effects
+                .needs_routes
+                .into_iter()
+                .map(Subject::Vhost)
+                .collect();
+            self.look_into(&vhosts, model).await;
+            effects = model.side_effects(disturbance, &exposure, now);
+        }
+        effects.census.gap = exposure.hidden;
+        Ok((effects, exposure.gaps))
+    }
+}

@@ -1,0 +1,333 @@
+//! What each kind of change disrupts. No match here has a wildcard arm, so a new kind of change does not
+//! compile until it says that.
+
+use super::prelude::*;
+use crate::invocation::api::ApiCall;
+use crate::invocation::drill::{DrillFault, DrillVerb};
+use crate::invocation::haproxy::ServerState;
+use crate::invocation::messages::MessageCall;
+use crate::invocation::release::ReleaseVerb;
+use crate::invocation::{QueuesVerb, UpgradeVerb};
+use crate::model::definitions::{Defined, Part};
+use crate::model::fate::disruption::{Clients, Disruption};
+use crate::model::fate::side_effects::Disturbance;
+use crate::model::links::{Link, LinkKind};
+use crate::model::name::{HaproxyName, ServiceName};
+use crate::model::policy::effect::Policies;
+use crate::model::policy::{ApplyTo, PolicyName, PolicyRule, Support};
+use crate::model::source::config_files::ConfigKind;
+use Disruption::{Disconnect, Drain, Erase, Kill, Pause, Start, Stop, StopLink};
+
+const NOTHING: Vec<Disruption> = Vec::new();
+
+/// What the steps of `plan` disrupt if none of them fails.
+pub(crate) fn of_plan(plan: &Plan, model: &Model, now: Moment) -> Disturbance {
+    let steps = plan.steps.iter().filter(|it| it.takes_back.is_none());
+    let sent = steps.filter_map(|it| Some((model.inventory.host(&it.host)?, it.change.as_ref()?)));
+    let mut proofs = plan.steps.iter().flat_map(|it| &it.after);
+    Disturbance {
+        disruptions: sent
+            .flat_map(|(host, change)| Site { host, model, now }.change(change))
+            .collect(),
+        awaits_mirrors: proofs.any(|it| matches!(it, Question::MirrorsReady { .. })),
+    }
+}
+
+/// The host on which a change is made.
+#[derive(Clone, Copy)]
+struct Site<'a> {
+    host: &'a HostEntry,
+    model: &'a Model,
+    now: Moment,
+}
+
+impl Site<'_> {
+    fn change(self, change: &Change) -> Vec<Disruption> {
+        match change {
+            Change::Ctl { node, verb, .. } => self.ctl(node, verb),
+            Change::Upgrade { verb, .. } => match verb {
+                UpgradeVerb::Drain => self.interrupt(Drain),
+                UpgradeVerb::Revive => NOTHING,
+            },
+            Change::Queues { verb, .. } => match verb {
+                QueuesVerb::Grow { .. }
+                | QueuesVerb::GrowEven { .. }
+                | QueuesVerb::Shrink { .. }
+                | QueuesVerb::RebalanceQuorum => NOTHING,
+                QueuesVerb::Rebalance => {
+                    let has_mirrors =
+                        self.model.capability(self.now).has_mirroring() != Some(false);
+                    Vec::from_iter(has_mirrors.then_some(Disruption::MoveLeaders))
+                }
+            },
+            Change::Service { name, verb } => self.service(name, *verb),
+            Change::Reboot => [
+                self.interrupt(Stop),
+                self.haproxy_stops(),
+                self.member(Start),
+            ]
+            .concat(),
+            Change::Api { call, .. } => self.api(call),
+            Change::Messages { call, .. } => match call {
+                MessageCall::Migrate(it) => {
+                    Vec::from_iter(it.pause.map(|_| Pause(it.vhost.clone())))
+                }
+                MessageCall::Move(_) | MessageCall::Look(_) | MessageCall::Delete(_) => NOTHING,
+            },
+            Change::Haproxy(set) => match set.state {
+                ServerState::Maint if self.haproxy_has("shutdown-sessions") != Some(false) => {
+                    self.sessions(&set.backend, &set.server)
+                }
+                ServerState::Maint
+                | ServerState::Ready
+                | ServerState::Drain
+                | ServerState::Weight(_) => NOTHING,
+            },
+            Change::ShutSessions(shut) => self.sessions(&shut.backend, &shut.server),
+            Change::Drill {
+                verb: DrillVerb::Begin { fault, .. },
+            } => match fault {
+                DrillFault::Stops(name) | DrillFault::Hangs(name) => {
+                    self.service(name, ServiceVerb::Restart)
+                }
+                DrillFault::CutOff => [
+                    self.interrupt(|it| Disconnect(Clients::OfNode(it))),
+                    self.haproxy_stops(),
+                ]
+                .concat(),
+            },
+            Change::SetAside { .. } => self.member(Erase),
+            Change::ForceStandalone { node, .. } => self
+                .model
+                .members()
+                .into_iter()
+                .filter(|it| it != node)
+                .map(Erase)
+                .collect(),
+            Change::Release(it) => match it.verb {
+                ReleaseVerb::Boot => self.member(Start),
+                ReleaseVerb::CopyData | ReleaseVerb::Install(_) => NOTHING,
+            },
+            Change::Drill {
+                verb: DrillVerb::End,
+            }
+            | Change::Install { .. }
+            | Change::Firewall { .. }
+            | Change::File { .. }
+            | Change::Cookie { .. }
+            | Change::EnableApi { .. }
+            | Change::MakeUser { .. } => NOTHING,
+        }
+    }
+
+    fn ctl(self, node: &NodeName, verb: &CtlVerb) -> Vec<Disruption> {
+        match verb {
+            CtlVerb::StopApp => self.interrupt(Stop),
+            CtlVerb::StartApp => self.member(Start),
+            CtlVerb::Reset
+            | CtlVerb::JoinCluster { .. }
+            | CtlVerb::ChangeClusterNodeType { .. } => self.member(Erase),
+            CtlVerb::ForgetClusterNode { gone } | CtlVerb::ForgetOffline { gone } => {
+                vec![Erase(gone.clone())]
+            }
+            CtlVerb::CloseConnections { .. } => vec![Disconnect(Clients::OfNode(node.clone()))],
+            CtlVerb::QuietVhost { vhost, closes, .. } => {
+                Vec::from_iter(closes.then(|| Pause(vhost.clone())))
+            }
+            CtlVerb::SetClusterName { .. }
+            | CtlVerb::QuorumByDefault
+            | CtlVerb::SetMemoryWatermark { .. }
+            | CtlVerb::SetDiskFreeLimit { .. }
+            | CtlVerb::GrowStreams { .. }
+            | CtlVerb::ShrinkStreams { .. } => NOTHING,
+        }
+    }
+
+    fn api(self, call: &ApiCall) -> Vec<Disruption> {
+        match call {
+            ApiCall::CloseConnection { name, .. } => vec![Disconnect(Clients::Named(name.clone()))],
+            ApiCall::CloseUser { user, .. } => vec![Disconnect(Clients::OfUser(user.clone()))],
+            ApiCall::StartVhost { node, .. } => vec![Start(node.clone())],
+            ApiCall::RestartShovel { vhost, name } => {
+                self.links(vhost, |it| it.kind == LinkKind::Shovel && it.name == *name)
+            }
+            ApiCall::RestartLink { vhost, id, .. } => {
+                self.links(vhost, |it| it.id.as_ref() == Some(id))
+            }
+            ApiCall::SetPolicy { rule } => self.policy(&rule.vhost, &rule.name, Some(rule)),
+            ApiCall::ClearPolicy { vhost, name } => self.policy(vhost, name, None),
+            ApiCall::Import { only, .. } => only.iter().flat_map(|it| self.import(it)).collect(),
+            ApiCall::PurgeQueue { .. }
+            | ApiCall::DeleteQueue { .. }
+            | ApiCall::SyncQueue { .. }
+            | ApiCall::LimitConnections { .. }
+            | ApiCall::EnableFlag { .. } => NOTHING,
+        }
+    }
+
+    fn service(self, name: &ServiceName, verb: ServiceVerb) -> Vec<Disruption> {
+        let services = &self.host.services;
+        let (stops, kills, starts) = if *name == services.broker {
+            (
+                self.interrupt(Stop),
+                self.interrupt(Kill),
+                self.member(Start),
+            )
+        } else if *name == services.haproxy {
+            (
+                self.haproxy_stops(),
+                self.haproxy_stops(),
+                self.vip_returns(),
+            )
+        } else if *name == services.keepalived {
+            (self.vip_leaves(), self.vip_leaves(), self.vip_returns())
+        } else {
+            return NOTHING;
+        };
+        match verb {
+            ServiceVerb::Stop => stops,
+            ServiceVerb::Kill => kills,
+            ServiceVerb::Start | ServiceVerb::StartAnew | ServiceVerb::StartNoBlock => starts,
+            ServiceVerb::Restart => [stops, starts].concat(),
+            ServiceVerb::RestartByForce => [kills, starts].concat(),
+            // A new priority can move the VIP either way.
+            ServiceVerb::Reload if *name == services.keepalived => [stops, starts].concat(),
+            ServiceVerb::Reload | ServiceVerb::ReloadProcess
+                if self.haproxy_has("hard-stop-after") == Some(true) =>
+            {
+                vec![Disconnect(Clients::Through(self.host.name.clone(), None))]
+            }
+            ServiceVerb::Reload
+            | ServiceVerb::ReloadProcess
+            | ServiceVerb::ResetFailed
+            | ServiceVerb::Enable => NOTHING,
+        }
+    }
+
+    /// Nothing in the cluster depends on a node that is not a member.
+    fn member(self, kind: fn(NodeName) -> Disruption) -> Vec<Disruption> {
+        let node = self.host.node.iter();
+        node.filter(|it| self.model.is_member(it, self.now) != Some(false))
+            .cloned()
+            .map(kind)
+            .collect()
+    }
+
+    /// Like `member`, unless it has stopped already.
+    fn interrupt(self, kind: fn(NodeName) -> Disruption) -> Vec<Disruption> {
+        let state = self
+            .host
+            .node
+            .as_ref()
+            .map(|it| self.model.node(it, self.now).state);
+        if matches!(state, Some(NodeState::Down | NodeState::AppStopped)) {
+            NOTHING
+        } else {
+            self.member(kind)
+        }
+    }
+
+    /// keepalived tracks HAProxy, so the VIP leaves with it.
+    fn haproxy_stops(self) -> Vec<Disruption> {
+        let sessions = self
+            .host
+            .balancer
+            .iter()
+            .map(|_| Disconnect(Clients::Through(self.host.name.clone(), None)));
+        sessions.chain(self.vip_leaves()).collect()
+    }
+
+    fn vip_leaves(self) -> Vec<Disruption> {
+        let name = &self.host.name;
+        Vec::from_iter(
+            self.model
+                .holds_a_vip(name, self.now)
+                .then(|| Disconnect(Clients::AtVip(name.clone()))),
+        )
+    }
+
+    fn vip_returns(self) -> Vec<Disruption> {
+        let vips = self.model.vips(self.now).into_iter();
+        vips.filter(|it| it.expected.as_ref() == Some(&self.host.name))
+            .flat_map(|it| it.holders)
+            .filter(|it| *it != self.host.name)
+            .map(|it| Disconnect(Clients::AtVip(it)))
+            .collect()
+    }
+
+    fn sessions(self, backend: &HaproxyName, server: &HaproxyName) -> Vec<Disruption> {
+        let on = &self.host.name;
+        let mut known = self.model.known_servers(on).into_iter();
+        let row = known.find(|it| {
+            it.backend.name.raw() == backend.as_str() && it.server.name.raw() == server.as_str()
+        });
+        let member = row.and_then(|it| self.model.member_behind(on, it.server));
+        vec![Disconnect(Clients::Through(
+            on.clone(),
+            member.map(|(node, _)| node.clone()),
+        ))]
+    }
+
+    /// Whether haproxy.cfg has this keyword; `None` if it was not read.
+    fn haproxy_has(self, keyword: &str) -> Option<bool> {
+        let files = self.model.config_files.get(&self.host.name)?.last()?;
+        let content = files.get(&ConfigKind::Haproxy)?.content.as_ref()?;
+        let mut lines = content.lines.iter().filter_map(|it| it.split('#').next());
+        content
+            .is_read
+            .then(|| lines.any(|it| it.contains(keyword)))
+    }
+
+    fn links(self, vhost: &VhostName, is_meant: impl Fn(&Link) -> bool) -> Vec<Disruption> {
+        let links = self
+            .model
+            .all_links()
+            .filter(|it| it.vhost.as_ref() == Some(vhost) && is_meant(it));
+        links.map(|it| StopLink(Box::new(it.clone()))).collect()
+    }
+
+    /// Any change of the policy in force on a federated exchange stops its links.
+    fn policy(
+        self,
+        vhost: &VhostName,
+        name: &PolicyName,
+        rule: Option<&PolicyRule>,
+    ) -> Vec<Disruption> {
+        let known = self.model.policies.last().map_or(&[][..], Vec::as_slice);
+        let before = Policies::of(known, vhost, Support::of(self.model, self.now));
+        let after = rule.map_or_else(|| before.without(name), |it| before.with(it));
+        self.links(vhost, |link| {
+            let exchange = link.buffered_exchange.as_ref().and(link.serves.as_ref());
+            exchange.is_some_and(|it| on_exchange(&before, it) != on_exchange(&after, it))
+        })
+    }
+
+    /// A link starts anew when its definition or its policy is replaced.
+    fn import(self, object: &Defined) -> Vec<Disruption> {
+        if let (Part::Policies, [vhost, name]) = (object.part, object.key.as_slice()) {
+            return self.policy(&VhostName::new(vhost), &PolicyName(Shown::new(name)), None);
+        }
+        let (Part::Parameters, [vhost, component, name]) = (object.part, object.key.as_slice())
+        else {
+            return NOTHING;
+        };
+        self.links(&VhostName::new(vhost), |link| match link.kind {
+            LinkKind::Shovel => component == "shovel" && link.name.raw() == name,
+            LinkKind::Federation => {
+                component == "federation-upstream-set"
+                    || (component == "federation-upstream" && link.name.raw() == name)
+            }
+        })
+    }
+}
+
+/// The policies of which one is in force on an exchange.
+fn on_exchange<'p>(policies: &'p Policies, exchange: &Shown) -> BTreeSet<&'p PolicyRule> {
+    let matching = policies.ready.iter().filter(|it| {
+        matches!(it.rule.apply_to, ApplyTo::All | ApplyTo::Exchanges)
+            && it.pattern.matches(exchange.raw()) != Some(false)
+    });
+    let rules = matching.map(|it| &it.rule);
+    let highest = rules.clone().map(|it| it.priority).max();
+    rules.filter(|it| Some(it.priority) == highest).collect()
+}

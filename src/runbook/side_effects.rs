@@ -1,0 +1,139 @@
+//! Completes a plan that disrupts something: refuses or names its side effects, and appends the step
+//! that compares the durable queues. The planners know nothing of this.
+
+use super::loss::{self, Consent};
+use super::prelude::*;
+use crate::model::census::Census;
+use crate::model::exposure::QueueId;
+use crate::model::fate::disruption::Disruption;
+use crate::model::fate::side_effects::{Disturbance, SideEffects, qualified};
+
+/// How many queues a refusal or a comparison lists.
+const LISTED_QUEUES: usize = 200;
+/// How long a queue may take to elect a leader, and the statistics to show that.
+const RECOVERY: Duration = Duration::from_secs(45);
+
+/// `gaps` says what could not be read. That only warns, because the plan may be the repair.
+pub(crate) fn complete(
+    mut plan: Plan,
+    disturbance: &Disturbance,
+    effects: SideEffects,
+    gaps: &[String],
+    consent: Consent,
+) -> Result<Plan, Refusal> {
+    plan.blast_radius.extend(loss::effects(&effects.outcome));
+    plan.blast_radius.extend(effects.risk_lines());
+    if !disturbance.disruptions.iter().any(Disruption::interrupts) {
+        return Ok(plan);
+    }
+    let mut checks = Checks::new(&plan.action);
+    loss::weigh(
+        &mut checks,
+        &NO_DISRUPTION_LOSS,
+        answer(&effects, gaps),
+        consent,
+    );
+    if let Err(mut refusal) = checks.verdict() {
+        refusal.preflight.splice(..0, plan.preflight);
+        return Err(refusal);
+    }
+    let mut made = checks.take();
+    if effects.outcome.losses().next().is_some() {
+        plan.preflight.retain(|it| it.id != LOSS_ACCEPTED.id);
+    }
+    made.retain(|new| plan.preflight.iter().all(|it| it.id != new.id));
+    plan.preflight.extend(made);
+    if let Some(host) = plan.steps.last().map(|it| it.host.clone()) {
+        let step = Step::new(
+            "compare-queues",
+            "compare the durable queues with those before",
+            host,
+            RECOVERY,
+        );
+        plan.steps
+            .push(step.done_when([Question::queues_kept(effects.census)]));
+    }
+    Ok(plan)
+}
+
+fn answer(effects: &SideEffects, gaps: &[String]) -> Answer {
+    let mut losses: Vec<_> = effects.outcome.losses().collect();
+    if losses.is_empty() {
+        return match gaps {
+            [] => yes("no persistent message or backlog of a link is lost, as last counted"),
+            gaps => warning(format!("not fully checked: {}", gaps.join("; "))),
+        };
+    }
+    losses.sort_by_key(|it| std::cmp::Reverse(it.count));
+    let mut lines: Vec<String> = losses
+        .iter()
+        .take(LISTED_QUEUES)
+        .map(ToString::to_string)
+        .collect();
+    if losses.len() > LISTED_QUEUES {
+        lines.push(format!("and {} more", losses.len() - LISTED_QUEUES));
+    }
+    let remedies: Vec<&str> = effects.remedies.iter().copied().collect();
+    // A busy queue may be empty a moment later.
+    no(lines).instead(remedies.join("; ")).passing()
+}
+
+/// Whether every queue of the census still works.
+pub(super) fn queues_kept(census: &Census, model: &Model, now: Moment) -> Result<Answer, String> {
+    if census.len() == 0 {
+        return census.gap.clone().map_or_else(
+            || Ok(moot("there is no running durable queue to compare")),
+            Err,
+        );
+    }
+    let (page, gap) = model.listed_queues(now)?;
+    let casualties = census.compare(&page.rows);
+    let line = |queues: &[QueueId], state: &str| {
+        let names = and(queues.iter().take(LISTED_QUEUES).map(qualified));
+        let number = count(queues.len(), "durable queue");
+        (!queues.is_empty())
+            .then(|| format!("{number} {state}, which the plan did not name: {names}"))
+    };
+    let gone = if gap.is_some() {
+        "gone or hidden"
+    } else {
+        "gone"
+    };
+    let lines: Vec<String> = line(&casualties.gone, gone)
+        .into_iter()
+        .chain(line(&casualties.down, "down"))
+        .collect();
+    if !lines.is_empty() {
+        return Ok(Answer {
+            may_pass: casualties.gone.is_empty(),
+            ..no(lines)
+        });
+    }
+    let rest = census
+        .gap
+        .as_ref()
+        .map(|it| format!("; the others could not be compared: {it}"));
+    Ok(yes(format!(
+        "{} compared, none gone or down{}",
+        count(census.len(), "durable queue"),
+        rest.unwrap_or_default()
+    )))
+}
+
+impl Step {
+    /// Its question, if it is the comparison at the end of a disruptive run.
+    pub(crate) fn comparison(&self) -> Option<&Question> {
+        self.after
+            .first()
+            .filter(|it| matches!(it, Question::QueuesKept { .. }))
+    }
+}
+
+impl Refusal {
+    /// Whether `--accept-loss` would lift it.
+    pub(crate) fn is_for_side_effects(&self) -> bool {
+        self.preflight
+            .iter()
+            .any(|it| it.id == NO_DISRUPTION_LOSS.id && it.verdict == Verdict::Failed)
+    }
+}
