@@ -123,6 +123,8 @@ pub struct App {
     resumed: Option<Moment>,
     /// Closed forms by runbook, so that typed text is not lost.
     drafts: BTreeMap<&'static str, Form>,
+    /// The action whose plan was asked for last.
+    last_planned: Option<Action>,
     tickets: u64,
     size: (u16, u16),
     fit: Fit,
@@ -172,6 +174,7 @@ impl App {
             past: Past::default(),
             resumed: None,
             drafts: BTreeMap::new(),
+            last_planned: None,
             tickets: 0,
             fit: Fit::default(),
             size: (80, 24),

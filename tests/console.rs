@@ -60,6 +60,8 @@ mod scene;
 mod screens;
 #[path = "console/session.rs"]
 mod session;
+#[path = "console/side_effects.rs"]
+mod side_effects;
 #[path = "support/stage.rs"]
 mod stage;
 #[path = "console/sweeps.rs"]

@@ -209,6 +209,9 @@ impl App {
                 form.look(&self.model, self.shown_at(now));
                 return self.filled(top, filled, now);
             }
+            Modal::Refused(it, _) if it.is_for_side_effects() && press.typed == Some('A') => {
+                return self.accept_loss(now);
+            }
             Modal::Help(scroll)
             | Modal::Refused(_, scroll)
             | Modal::Run(_, scroll)

@@ -33,6 +33,12 @@ impl App {
         }
     }
 
+    /// Plans the refused action again, with its losses accepted. The plan still has to be confirmed.
+    pub(super) fn accept_loss(&mut self, now: Moment) -> Vec<Effect> {
+        let action = self.last_planned.take();
+        action.map_or_else(Vec::new, |it| self.ask_for_plan(it, Consent::Given, now))
+    }
+
     /// Shows that the cluster is surveyed, and asks for the plan of `action`.
     pub(in crate::app) fn ask_for_plan(
         &mut self,
@@ -43,6 +49,7 @@ impl App {
         if !self.may_change() {
             return Vec::new();
         }
+        self.last_planned = Some(action.clone());
         let ticket = self.next_ticket();
         self.modals.push(Modal::Surveying(Surveying {
             ticket,

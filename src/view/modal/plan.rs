@@ -151,7 +151,11 @@ pub fn refusal(
     ];
     let mut inside = paint::frame(buf, at, scene, Role::Frame, title);
     let last = paint::line(inside, inside.height.saturating_sub(1));
-    let hint = "nothing was done   esc goes back";
+    let hint = if refusal.is_for_side_effects() {
+        "nothing was done   A plans it with --accept-loss   esc goes back"
+    } else {
+        "nothing was done   esc goes back"
+    };
     paint::left(buf, last, vec![scene.span(Role::Dim, hint)]);
     inside.height = inside.height.saturating_sub(1);
     Drawn {
