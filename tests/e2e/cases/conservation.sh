@@ -60,3 +60,46 @@ case_messages_are_conserved() {
 case_messages_are_conserved_in_500_scenarios() {
     conserve --scenarios 500 --workers 12
 }
+
+may_take 2700 messages_are_conserved_under_every_disruption
+
+conserve_under() { # round...; none for all
+    local report=$CASE_DIR/disruptions.out only
+    read -ra only <<< "${CONSERVATION_ONLY:-$*}"
+    each enable_links -- "${LAB_HOSTS[@]}"
+    mark_expectation
+    if ! as_operator /usr/bin/python3 -B "$E2E_DIR/../conservation/disruptions.py" "$RMQTOP" "$(config_file)" "$LAB_VIP" \
+        "${LAB_ADDRESS[rabbit-node1]}" "${LAB_ADDRESS[rabbit-node2]}" "${LAB_ADDRESS[rabbit-node3]}" \
+        --seed "${CONSERVATION_SEED:-1}" ${only:+--only} "${only[@]}" > "$report" 2>&1; then
+        use_up_lab
+        cat "$report"
+        fail "every persistent message exists, or the plan was refused for its queue"
+    fi
+    api rabbit-node1 users/app -X DELETE
+    figure "$(tail -n 1 "$report")"
+}
+
+case_messages_are_conserved_under_a_restart() {
+    conserve_under restart-app
+}
+
+case_messages_are_conserved_under_every_disruption() {
+    use_up_lab
+    conserve_under
+}
+
+case_a_run_reports_a_queue_that_went_meanwhile() {
+    declare_queue stays quorum
+    declare_queue goes classic
+    eventually 30 "the queue has its replicas" queue_on_three_nodes stays
+    start restart rmqtop_raw run restart-app rabbit@rabbit-node3 --execute --confirm rabbit@rabbit-node3
+    while_running "the run has begun" grep -rqs '"sending"' "$CASE_DIR/state"
+    api rabbit-node1 queues/%2F/goes -X DELETE
+    wait "${background[-1]}" || code=$?
+    expect_code 1
+    expect "the run names it, and only it" grep -h '1 durable queue gone, which the plan did not name: goes;' "$CASE_DIR"/restart.{out,err}
+    declare_queue goes classic
+    rmqtop resume "$(basename "$CASE_DIR"/state/rmqtop/runs/*.jsonl .jsonl)" --execute --confirm rabbit@rabbit-node3
+    expect_code 0
+    expect "the resumed run compares with the same list" says '2 durable queues compared'
+}
