@@ -17,7 +17,7 @@ const RECOVERY: Duration = Duration::from_secs(45);
 pub(crate) fn complete(
     mut plan: Plan,
     disturbance: &Disturbance,
-    effects: SideEffects,
+    mut effects: SideEffects,
     gaps: &[String],
     consent: Consent,
 ) -> Result<Plan, Refusal> {
@@ -43,6 +43,11 @@ pub(crate) fn complete(
     }
     made.retain(|new| plan.preflight.iter().all(|it| it.id != new.id));
     plan.preflight.extend(made);
+    // `start-cluster` waits for this many queues.
+    if let Some(expected) = plan.stop.as_mut().and_then(|it| it.durable_queues.as_mut()) {
+        *expected = expected.saturating_sub(effects.temporary_queues);
+        effects.census.gap = Some("the cluster is stopped; start-cluster counts them".to_owned());
+    }
     if let Some(host) = plan.steps.last().map(|it| it.host.clone()) {
         let step = Step::new(
             "compare-queues",

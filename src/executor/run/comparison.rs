@@ -52,7 +52,7 @@ impl Run<'_> {
                      the run: rmqtop abandon {run}"
                 );
                 return StepOutcome::Failed { reason };
-            } else if left.is_zero() {
+            } else if left.is_zero() || question.needs().is_empty() {
                 return not_compared(&words);
             } else if words != last_words {
                 last_words.clone_from(&words);

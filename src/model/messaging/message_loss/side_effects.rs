@@ -90,6 +90,8 @@ pub(crate) struct SideEffects {
     busy: BTreeSet<String>,
     /// The durable queues that must work afterwards.
     pub(crate) census: Census,
+    /// How many durable queues may go with their consumers or their link.
+    pub(crate) temporary_queues: u64,
     /// Whether the answer depends on how many messages queues hold.
     pub(crate) needs_counts: bool,
     /// Whether a consumer or a message that the statistics do not show yet could change the answer.

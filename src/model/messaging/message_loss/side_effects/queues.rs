@@ -69,6 +69,16 @@ impl Analysis<'_> {
     /// Judges every queue but those that go with a link.
     pub(super) fn judge_queues(&self, of_links: &BTreeSet<QueueId>, effects: &mut SideEffects) {
         for topology in self.topologies.values() {
+            let may_go = |it: &&Queue| {
+                it.auto_delete == Some(true)
+                    || it.settings.expires.is_some()
+                    || of_links.contains(&it.id())
+            };
+            effects.temporary_queues += topology
+                .all_queues()
+                .filter(|it| it.is_lasting())
+                .filter(may_go)
+                .count() as u64;
             // A queue that is down takes no dead letters.
             let mut serving = topology.clone();
             serving.queues.retain(|_, it| !self.goes_down(it));

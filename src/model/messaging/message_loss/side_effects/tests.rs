@@ -6,10 +6,16 @@ use crate::model::broker::{QueueFacts, QueueFigures, QueueType};
 use crate::model::exposure::{Client, ExposedQueue, Exposure, Subscription};
 use crate::model::fate::disruption::Disruption::{self, Drain, Erase, Start, Stop, StopLink};
 use crate::model::links::{Link, LinkReport};
+use crate::model::moment::Moment;
 use crate::model::name::{NodeName, QueueName, VhostName};
 use crate::model::queue::report::QueueReport;
 use rstest::rstest;
 use serde_json::{Value, json};
+use std::time::Duration;
+
+fn now() -> Moment {
+    Moment::new(Duration::ZERO, jiff::Timestamp::UNIX_EPOCH)
+}
 
 fn node(number: u8) -> NodeName {
     NodeName::parse(&format!("rabbit@mq{number}")).unwrap()
@@ -69,7 +75,7 @@ fn effects(
         disruptions,
         awaits_mirrors: false,
     };
-    Model::default().side_effects(&disturbance, &exposure, crate::clock::now())
+    Model::default().side_effects(&disturbance, &exposure, now())
 }
 
 fn lost(effects: &SideEffects) -> Vec<Option<u64>> {
@@ -135,7 +141,7 @@ fn a_remote_backlog_is_presumed_only_with_a_reason(
 ) {
     let link = json!({"kind": "shovel", "name": "relay", "node": node(1), "state": state, "buffered_exchange": "events"});
     let link: Link = serde_json::from_value(link).unwrap();
-    let (mut model, now) = (Model::default(), crate::clock::now());
+    let (mut model, now) = (Model::default(), now());
     model.links.succeed(
         LinkReport {
             links: vec![link.clone()],
