@@ -231,6 +231,11 @@ impl App {
                 }
             }
         }
+        self.key_beyond_modal(top, press, now)
+    }
+
+    /// Handles the keys that lead from a modal to another pane, or to the actions on its subject.
+    fn key_beyond_modal(&mut self, top: Modal, press: KeyPress, now: Moment) -> Vec<Effect> {
         let is_left = |id: &RunId| self.runs.get(id).is_some_and(Run::is_left);
         let is_settled = matches!(&top, Modal::Run(id, _) if !is_left(id));
         let about = subject_of(&top).filter(|_| !is_settled);

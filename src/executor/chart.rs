@@ -122,7 +122,9 @@ impl RunRecord {
         for (lane, name) in lanes {
             chart.text((10.0, HEAD + LANE * lane + 18), name);
         }
-        for (number, begun) in (1..).zip(self.steps.iter().map_while(|step| step.started)) {
+        let steps = self.steps.iter().zip(&self.plan.steps);
+        let drilled = steps.filter(|(_, planned)| planned.comparison().is_none());
+        for (number, begun) in (1..).zip(drilled.map_while(|(step, _)| step.started)) {
             let at = chart.x(begun);
             chart.add(format_args!(
                 "<path d=\"M{at:.1} {HEAD} V{floor}\" stroke=\"{TEXT}\" stroke-dasharray=\"3 3\"/>"

@@ -4,7 +4,7 @@
 use super::prelude::*;
 use crate::invocation::api::ApiCall;
 use crate::invocation::drill::{DrillFault, DrillVerb};
-use crate::invocation::haproxy::ServerState;
+use crate::invocation::haproxy::{ServerState, SetServer};
 use crate::invocation::messages::MessageCall;
 use crate::invocation::release::ReleaseVerb;
 use crate::invocation::{QueuesVerb, UpgradeVerb};
@@ -49,17 +49,7 @@ impl Site<'_> {
                 UpgradeVerb::Drain => self.interrupt(Drain),
                 UpgradeVerb::Revive => NOTHING,
             },
-            Change::Queues { verb, .. } => match verb {
-                QueuesVerb::Grow { .. }
-                | QueuesVerb::GrowEven { .. }
-                | QueuesVerb::Shrink { .. }
-                | QueuesVerb::RebalanceQuorum => NOTHING,
-                QueuesVerb::Rebalance => {
-                    let has_mirrors =
-                        self.model.capability(self.now).has_mirroring() != Some(false);
-                    Vec::from_iter(has_mirrors.then_some(Disruption::MoveLeaders))
-                }
-            },
+            Change::Queues { verb, .. } => self.queues(verb),
             Change::Service { name, verb } => self.service(name, *verb),
             Change::Reboot => [
                 self.interrupt(Stop),
@@ -74,15 +64,7 @@ impl Site<'_> {
                 }
                 MessageCall::Move(_) | MessageCall::Look(_) | MessageCall::Delete(_) => NOTHING,
             },
-            Change::Haproxy(set) => match set.state {
-                ServerState::Maint if self.haproxy_has("shutdown-sessions") != Some(false) => {
-                    self.sessions(&set.backend, &set.server)
-                }
-                ServerState::Maint
-                | ServerState::Ready
-                | ServerState::Drain
-                | ServerState::Weight(_) => NOTHING,
-            },
+            Change::Haproxy(set) => self.server(set),
             Change::ShutSessions(shut) => self.sessions(&shut.backend, &shut.server),
             Change::Drill {
                 verb: DrillVerb::Begin { fault, .. },
@@ -117,6 +99,31 @@ impl Site<'_> {
             | Change::Cookie { .. }
             | Change::EnableApi { .. }
             | Change::MakeUser { .. } => NOTHING,
+        }
+    }
+
+    fn queues(self, verb: &QueuesVerb) -> Vec<Disruption> {
+        match verb {
+            QueuesVerb::Grow { .. }
+            | QueuesVerb::GrowEven { .. }
+            | QueuesVerb::Shrink { .. }
+            | QueuesVerb::RebalanceQuorum => NOTHING,
+            QueuesVerb::Rebalance => {
+                let has_mirrors = self.model.capability(self.now).has_mirroring() != Some(false);
+                Vec::from_iter(has_mirrors.then_some(Disruption::MoveLeaders))
+            }
+        }
+    }
+
+    fn server(self, set: &SetServer) -> Vec<Disruption> {
+        match set.state {
+            ServerState::Maint if self.haproxy_has("shutdown-sessions") != Some(false) => {
+                self.sessions(&set.backend, &set.server)
+            }
+            ServerState::Maint
+            | ServerState::Ready
+            | ServerState::Drain
+            | ServerState::Weight(_) => NOTHING,
         }
     }
 

@@ -165,6 +165,10 @@ def play(name: str, options: argparse.Namespace, members: list[Broker]) -> list[
     except Failure as failure:
         return [str(failure)]
     finally:
+        # On 3.10 a shovel can declare its queue again while the virtual host is deleted.
+        for link in population.api("GET", "parameters"):
+            if link["vhost"] == population.vhost:
+                population.api("DELETE", "parameters/{component}/{vhost}/{name}".format(**link))
         population.api("DELETE", f"vhosts/{population.vhost}")
     spared = [it.name for it in population.situations if allowance(it, named) and not lost[it.name]]
     print(f"{name}, {time.monotonic() - begun:.0f} s: {len(named)} queues named, "

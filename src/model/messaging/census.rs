@@ -67,7 +67,7 @@ impl Census {
                 match present.get(&(vhost, name)) {
                     None => casualties.gone.push((vhost.clone(), name.clone())),
                     Some(row) if is_unavailable(row) => {
-                        casualties.down.push((vhost.clone(), name.clone()))
+                        casualties.down.push((vhost.clone(), name.clone()));
                     }
                     Some(_) => {}
                 }

@@ -311,7 +311,7 @@ impl<'a> Admission<'a> {
         let key = KEYS.iter().find(|it| it.name == name);
         match name {
             "federation-upstream" | "federation-upstream-set" | "federation-upstream-pattern" => {
-                self.plugin(FEDERATION)?
+                self.plugin(FEDERATION)?;
             }
             "queue-master-locator" => self.master_locator()?,
             _ if key.is_some_and(|it| it.exists_in(self.version)) => {}

@@ -133,9 +133,23 @@ struct Analysis<'a> {
     topologies: BTreeMap<VhostName, Topology>,
     series: Series,
     awaits_mirrors: bool,
-    /// Whether the plan stops a member that is broken. Only a known loss may then hold it up.
-    is_repair: bool,
-    is_partitioned: bool,
+    condition: Condition,
+}
+
+/// The state of the cluster that a plan finds.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Condition {
+    Sound,
+    /// The plan stops a member that hangs, or cannot boot.
+    BrokenMember,
+    Partitioned,
+}
+
+impl Analysis<'_> {
+    /// Only a known loss may hold up a repair.
+    fn is_repair(&self) -> bool {
+        self.condition != Condition::Sound
+    }
 }
 
 impl Model {
@@ -153,12 +167,17 @@ impl Model {
                 NodeState::Running | NodeState::Unknown
             )
         };
-        let is_partitioned = !self.partitions(now).is_empty();
+        let condition = if !self.partitions(now).is_empty() {
+            Condition::Partitioned
+        } else if extent.stopped.iter().copied().any(is_broken) {
+            Condition::BrokenMember
+        } else {
+            Condition::Sound
+        };
         let analysis = Analysis {
             model: self,
             exposure,
-            is_repair: extent.stopped.iter().copied().any(is_broken) || is_partitioned,
-            is_partitioned,
+            condition,
             extent,
             topologies: self.topologies(exposure, now),
             series,

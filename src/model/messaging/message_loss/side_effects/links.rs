@@ -112,7 +112,7 @@ impl Analysis<'_> {
     fn judge_remote(&self, link: &Link, effects: &mut SideEffects) {
         let is_target = |it: &Disruption| matches!(it, Disruption::StopLink(it) if **it == *link);
         let is_held_up = link.state.raw() == "blocked";
-        if self.is_repair || !(is_held_up || self.extent.disruptions.iter().any(is_target)) {
+        if self.is_repair() || !(is_held_up || self.extent.disruptions.iter().any(is_target)) {
             return effects.risk(Risk::LinkQueue, &link.title());
         }
         let queue = QueueName::new(&format!("the queue of the {}", link.title()));

@@ -1,7 +1,7 @@
 //! What a queue does when its consumers disconnect or its node stops (`rabbit_amqqueue_process`,
 //! `rabbit_fifo`, `rabbit_amqqueue:on_node_down`).
 
-use super::{Analysis, Risk, SideEffects, qualified};
+use super::{Analysis, Condition, Risk, SideEffects, qualified};
 use crate::model::exposure::{Client, QueueId};
 use crate::model::fate::disruption::Disruption;
 use crate::model::fate::forecast::{Excess, Flow, Forecast, LONG_ENOUGH, excess, span};
@@ -58,6 +58,12 @@ impl Queue {
                 || self.expires_soon()
                 || settings.is_bounded()
                 || settings.delivery_limit == Some(0))
+    }
+
+    /// An unknown size is a risk, and must not hide a known excess in number.
+    fn known_excess(&self, load: Load) -> Option<Excess> {
+        let bytes = load.bytes.or(Some(0));
+        excess(&self.settings, Load { bytes, ..load })
     }
 
     pub(super) fn id(&self) -> QueueId {
@@ -225,7 +231,7 @@ impl Analysis<'_> {
         if !queue.is_lasting()
             || it.load.messages <= Some(0)
             || self.is_flowing(queue)
-            || (is_guess && self.is_repair)
+            || (is_guess && self.is_repair())
         {
             return false;
         }
@@ -263,7 +269,7 @@ impl Analysis<'_> {
             return false;
         }
         effects.needs_counts = true;
-        if !queue.is_lasting() || it.load.messages <= Some(0) || self.is_repair {
+        if !queue.is_lasting() || it.load.messages <= Some(0) || self.is_repair() {
             effects.risk(Risk::Promotion, &qualified(&it.id));
             return false;
         }
@@ -286,16 +292,6 @@ impl Analysis<'_> {
             .figures()
             .unacknowledged
             .filter(|held| *held > 0 && it.cut > Cut::Nobody);
-        let over = |load: Load| {
-            // An unknown size is a risk, and must not hide a known excess in number.
-            excess(
-                settings,
-                Load {
-                    bytes: load.bytes.or(Some(0)),
-                    ..load
-                },
-            )
-        };
         if !queue.is_fragile() || it.load.messages <= Some(0) {
             return;
         }
@@ -314,7 +310,8 @@ impl Analysis<'_> {
             forecast.overflow(queue, spent, Flow::new(all, Key::Any));
             remedy = ACKNOWLEDGE;
         } else if it.restarts
-            && let Some(mut excess) = over(if self.goes_down(queue) { it.load } else { all })
+            && let Some(mut excess) =
+                queue.known_excess(if self.goes_down(queue) { it.load } else { all })
         {
             // Whatever its overflow mode, a queue starts in `drop-head`, and before its peers take dead letters.
             excess.cause += "; a classic queue drops its excess when it restarts";
@@ -322,7 +319,7 @@ impl Analysis<'_> {
             forecast.record(queue, Fate::Dropped, excess);
         } else if returned.is_some()
             && settings.overflow == Overflow::DropHead
-            && let Some(mut excess) = over(all)
+            && let Some(mut excess) = queue.known_excess(all)
         {
             excess.cause += " when its unacknowledged messages return";
             excess.is_certain &= it.cut == Cut::All;
@@ -333,7 +330,7 @@ impl Analysis<'_> {
                 effects.needs_routes.insert(it.id.0.clone());
             }
             let name = qualified(&(it.id.0.clone(), share.queue));
-            if self.is_repair && share.fate == Fate::Unknown {
+            if self.is_repair() && share.fate == Fate::Unknown {
                 effects.risk(Risk::Unconsumed, &name);
                 continue;
             }
@@ -358,7 +355,8 @@ impl Analysis<'_> {
         let drops = settings.dead_letter.is_none();
         let overflows = settings.is_bounded() && settings.overflow == Overflow::DropHead;
         let starts = it.restarts
-            || (is_unavailable(&queue.row)
+            || (!overflows
+                && is_unavailable(&queue.row)
                 && self
                     .extent
                     .has(Disruption::Start, queue.row.leader.as_ref()));
@@ -416,7 +414,8 @@ impl Analysis<'_> {
         let stays_down = loses_quorum(row, out)
             || (row.leader.as_ref().is_some_and(|it| out.contains(it)) && is_only_copy(row, out));
         // What the losing side of a partition declared goes with it.
-        let stays_down = stays_down || (self.is_partitioned && self.is_on_stopped(queue));
+        let stays_down =
+            stays_down || (self.condition == Condition::Partitioned && self.is_on_stopped(queue));
         let is_in_scope = !is_pause
             || self
                 .extent
