@@ -144,6 +144,7 @@ bring_up() { # release blank? names
     set -e
     t0=$(now_cs)
     root=$(root_path "$(codename_of "$release")")
+    check_release "$release" "$root"
     mkdir -p "$LAB_STATE/disks"
     [[ $names != long ]] || touch "$LAB_STATE/long-names"
     # In memory: at least as fast anywhere, and every machine allows an overlay on tmpfs, but not on

@@ -13,6 +13,15 @@ codename_of() { # release
     if is_from_conda "$1"; then echo bookworm; else echo "${DEBIAN_OF[${1:-none}]:-}" | grep .; fi
 }
 
+# Debian testing moves on, and its broker must not pass for the release that was asked for.
+check_release() { # release root
+    local version
+    ! is_from_conda "$1" || return 0
+    version=$(dpkg-query --admindir="$2/var/lib/dpkg" -W -f '${Version}' rabbitmq-server)
+    [[ ${version#*:} == "$1".* ]] ||
+        die "Debian $(codename_of "$1") has RabbitMQ $version, not $1: correct DEBIAN_OF in tests/lab/lib/releases.sh"
+}
+
 conda_prefix() { printf '%s/conda/%s' "$LAB_CACHE" "${CONDA_OF[$1]}"; } # release
 
 lacks_conda() { # release
