@@ -129,7 +129,7 @@ impl Root {
 }
 
 /// A function that searches the model for findings, together with their explanations.
-#[derive(Debug)]
+#[derive(Debug, Clone, Copy)]
 pub struct Check {
     look: fn(&Model, Moment) -> Vec<Finding>,
     /// The sources that its evidence comes from.
@@ -167,8 +167,8 @@ impl Check {
     }
 }
 
-/// The checks of the first release; `explanations` covers the later ones too.
-pub static CHECKS: [Check; 19] = [
+/// Every check. Append new ones.
+pub(crate) static ALL_CHECKS: &[Check] = &[
     broker::member::CHECK,
     broker::release::CHECK,
     broker::statistics::CHECK,
@@ -188,10 +188,6 @@ pub static CHECKS: [Check; 19] = [
     broker::logins::CHECK,
     threshold::CHECK,
     source::CHECK,
-];
-
-/// Further checks; add new ones here. The length of `CHECKS` is part of its released type.
-static MORE_CHECKS: &[Check] = &[
     replicas::CHECK,
     flow::unroutable::CHECK,
     flow::backlog::CHECK,
@@ -204,13 +200,12 @@ static MORE_CHECKS: &[Check] = &[
     broker::renamed::CHECK,
 ];
 
-fn checks() -> impl Iterator<Item = &'static Check> {
-    CHECKS.iter().chain(MORE_CHECKS)
-}
+/// The checks of the first release; `explanations` covers the later ones too.
+pub static CHECKS: [Check; 19] = *ALL_CHECKS.first_chunk().expect("rows are only appended");
 
 /// The explanations of all possible findings, in check order.
 pub fn explanations() -> impl Iterator<Item = &'static Explanation> {
-    checks().flat_map(|check| check.finds)
+    ALL_CHECKS.iter().flat_map(|check| check.finds)
 }
 
 /// The explanation of the finding with this id.
@@ -222,7 +217,9 @@ pub fn explanation(id: &str) -> Option<&'static Explanation> {
 /// below.
 pub fn all(model: &Model, now: Moment) -> Vec<Finding> {
     model.remembering(|| {
-        let found = checks().flat_map(|check| check.findings(model, now));
+        let found = ALL_CHECKS
+            .iter()
+            .flat_map(|check| check.findings(model, now));
         let mut findings = fold::fold(model, found.collect(), now);
         impact::add(model, &mut findings, now);
         expected::mark(model, &mut findings, now);

@@ -79,14 +79,14 @@
 //!
 //! `discover` is separate: `rmqtop init` uses it to find out what to configure. It only reads.
 //!
-//! - A new **finding** is a file in `findings/` and its line in `findings::MORE_CHECKS`.
+//! - A new **finding** is a file in `findings/` and its line in `findings::ALL_CHECKS`.
 //! - A new **source** is a row in `model/source.rs`. If a script on the host answers it, the script
 //!   is a file in `scripts/read/`, and its parser one in `model/source/`, like `cookie.rs`; otherwise a file in `sources/`
 //!   queries it.
-//! - A new **pane** is a file in `view/pane/` and its line in `view::pane::PANES`; `channels.rs` is
+//! - A new **pane** is a file in `view/pane/` and its line in `view::pane::ALL_PANES`; `channels.rs` is
 //!   the one to copy. A new kind of thing in its list is a variant of `Subject`.
-//! - A new **runbook** is a file in `runbook/` with its row and its planner (copy
-//!   `runbook/catalog/cluster/rename_cluster.rs`), a variant of `action::Action`, and its line in `runbook.rs`.
+//! - A new **runbook** is a file in `runbook/catalog/` with its row and its planner (copy
+//!   `runbook/catalog/cluster/rename_cluster.rs`), a variant of `action::Action`, and its line in `runbook/catalog.rs`.
 //! - A new **scenario** of `rmqtop demo` is a variant of `sim::scenario::Scenario` with its
 //!   events. It answers `sources` and `remote` like a real cluster, so that nothing above them can
 //!   tell the difference.

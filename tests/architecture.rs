@@ -169,7 +169,7 @@ fn every_pane_is_in_the_table() {
         .unwrap();
     for (path, _) in all.iter().filter(|(_, text)| text.contains("static PANE:")) {
         let line = format!("&{}::PANE,", path.file_stem().unwrap().display());
-        assert!(table.contains(&line), "`PANES` lacks {line}");
+        assert!(table.contains(&line), "`ALL_PANES` lacks {line}");
     }
 }
 

@@ -18,7 +18,7 @@ use crate::model::Model;
 use crate::model::broker::QueuePage;
 use crate::model::moment::Moment;
 use crate::model::observation::{Observation, SourceKind};
-use crate::model::resource::RESOURCES;
+use crate::model::resource::ALL_RESOURCES;
 use crate::model::subject::Subject;
 use crate::sources::QueueExport;
 use crate::view::pane::{panes, queues};
@@ -131,7 +131,7 @@ impl ListCommand {
 
 /// The panes that `list` accepts: those that have no dedicated command and need no session.
 fn printable() -> PossibleValuesParser {
-    let resources = RESOURCES.iter().map(|spec| spec.name);
+    let resources = ALL_RESOURCES.iter().map(|spec| spec.name);
     ["haproxy", "vip"].into_iter().chain(resources).into()
 }
 

@@ -3,7 +3,7 @@
 
 use super::glyphs::Glyph;
 use super::paint;
-use super::pane::PANES;
+use super::pane::ALL_PANES;
 use super::scene::Scene;
 use super::theme::Role;
 use super::words;
@@ -322,7 +322,7 @@ struct Tab {
 fn tabs(width: u16, open: &Pane) -> Vec<Tab> {
     let place = |gap: u16, title_of: fn(&Pane, &Pane) -> Option<&'static str>| {
         let mut end = 0;
-        let panes = PANES.iter().map(|spec| &spec.pane);
+        let panes = ALL_PANES.iter().map(|spec| &spec.pane);
         let panes = panes.filter(|pane| !pane.key().is_empty());
         let tabs = panes.map(|pane| {
             let title = title_of(pane, open);

@@ -53,8 +53,8 @@ pub struct PaneSpec {
     pub detail: fn(&mut Page<'_>, &Subject),
 }
 
-/// Every pane, in the order of the tabs; a session begins at the first. Add new panes here.
-pub static PANES: [&PaneSpec; 26] = [
+/// Every pane, in the order of the tabs; a session begins at the first. Append new ones.
+pub(crate) static ALL_PANES: &[&PaneSpec] = &[
     &overview::PANE,
     &nodes::PANE,
     &queues::PANE,
@@ -83,19 +83,22 @@ pub static PANES: [&PaneSpec; 26] = [
     &Of::<12>::PANE,
 ];
 
+/// The panes of the first release; `panes` has the later ones too.
+pub static PANES: [&PaneSpec; 26] = *ALL_PANES.first_chunk().expect("rows are only appended");
+
 /// The panes as the screen state sees them.
 pub fn panes() -> Panes {
     let [home, ..] = PANES;
     Panes {
         home: &home.pane,
-        all: PANES.iter().map(|spec| &spec.pane).collect(),
+        all: ALL_PANES.iter().map(|spec| &spec.pane).collect(),
     }
 }
 
 /// The pane in focus.
 pub(super) fn current(scene: &Scene<'_>) -> Option<&'static PaneSpec> {
     let current = scene.app.pane();
-    PANES.into_iter().find(|spec| spec.pane == *current)
+    ALL_PANES.iter().copied().find(|spec| spec.pane == *current)
 }
 
 /// Draws the pane in focus.
@@ -271,7 +274,7 @@ fn aged<T>(scene: &Scene<'_>, list: &Reading<T>, kind: SourceKind) -> Vec<Span<'
 
 #[cfg(test)]
 mod tests {
-    use super::{PANES, Pane};
+    use super::{ALL_PANES, Pane};
     use crate::action::Runbook;
     use crate::app::command::COMMANDS;
     use crate::app::list::List;
@@ -290,7 +293,7 @@ mod tests {
 
     #[test]
     fn no_two_panes_share_a_name_a_key_or_a_list() {
-        let panes = || PANES.iter().map(|spec| &spec.pane);
+        let panes = || ALL_PANES.iter().map(|spec| &spec.pane);
         assert_unique("titles", panes().map(|pane| pane.title));
         let commands = panes().map(|pane| &pane.command);
         assert_unique(
@@ -304,7 +307,7 @@ mod tests {
 
     #[test]
     fn every_pane_names_a_runbook_that_exists() {
-        for runbook in PANES.iter().filter_map(|spec| spec.pane.runbook) {
+        for runbook in ALL_PANES.iter().filter_map(|spec| spec.pane.runbook) {
             assert!(
                 Runbook::iter().any(|known| known.spec().name == runbook),
                 "{runbook}"
@@ -320,7 +323,7 @@ mod tests {
             .flat_map(|spec| spec.chords)
             .copied()
             .collect();
-        for list in PANES.iter().flat_map(|spec| spec.pane.lists()) {
+        for list in ALL_PANES.iter().flat_map(|spec| spec.pane.lists()) {
             let headings = list.headings();
             assert_unique(list.id(), headings.iter().map(|heading| heading.column));
             let mut letters = BTreeSet::new();

@@ -126,7 +126,7 @@ pub enum ThemeError {
 }
 
 /// The embedded themes: name and file.
-pub const EMBEDDED: [(&str, &str); 6] = [
+pub(crate) const THEMES: &[(&str, &str)] = &[
     ("dark", include_str!("../../themes/dark.toml")),
     ("light", include_str!("../../themes/light.toml")),
     (
@@ -137,6 +137,9 @@ pub const EMBEDDED: [(&str, &str); 6] = [
     ("nord", include_str!("../../themes/nord.toml")),
     ("gruvbox", include_str!("../../themes/gruvbox.toml")),
 ];
+
+/// The themes of the first release.
+pub const EMBEDDED: [(&str, &str); 6] = *THEMES.first_chunk().expect("rows are only appended");
 
 /// Roles, symbols and colour depth of one session.
 #[derive(Debug, Clone)]
@@ -154,9 +157,9 @@ impl Theme {
     /// # Errors
     /// If no embedded theme has this name.
     pub fn embedded(name: &str, depth: Depth, charset: Charset) -> Result<Self, ThemeError> {
-        let text = EMBEDDED.iter().find(|(known, _)| *known == name);
+        let text = THEMES.iter().find(|(known, _)| *known == name);
         let Some((_, text)) = text else {
-            let known: Vec<&str> = EMBEDDED.iter().map(|(name, _)| *name).collect();
+            let known: Vec<&str> = THEMES.iter().map(|(name, _)| *name).collect();
             return Err(ThemeError::Unknown {
                 name: name.to_owned(),
                 known: known.join(", "),
@@ -302,7 +305,7 @@ impl Theme {
 #[cfg(test)]
 mod tests {
     use super::color::{Depth, Rgb};
-    use super::{Charset, EMBEDDED, Role, Theme};
+    use super::{Charset, Role, THEMES, Theme};
     use ratatui::style::{Color, Modifier};
     use strum::IntoEnumIterator;
 
@@ -320,7 +323,7 @@ mod tests {
 
     #[test]
     fn every_role_has_enough_contrast_in_every_theme() {
-        for (name, _) in EMBEDDED {
+        for &(name, _) in THEMES {
             let theme = theme(name, Depth::TrueColor);
             let ground = theme.file.background;
             let selection = theme
@@ -356,7 +359,7 @@ mod tests {
 
     #[test]
     fn states_are_distinguishable_in_greyscale() {
-        for (name, _) in EMBEDDED {
+        for &(name, _) in THEMES {
             let theme = theme(name, Depth::TrueColor);
             let mut light: Vec<(f64, Role)> = STATES
                 .iter()
@@ -377,7 +380,7 @@ mod tests {
 
     #[test]
     fn monochrome_sends_no_colour_and_critical_still_stands_out() {
-        for (name, _) in EMBEDDED {
+        for &(name, _) in THEMES {
             let theme = theme(name, Depth::None);
             for role in Role::iter() {
                 let style = theme.style(role);
@@ -397,7 +400,7 @@ mod tests {
 
     #[test]
     fn sixteen_colours_keep_the_states_apart() {
-        for (name, _) in EMBEDDED {
+        for &(name, _) in THEMES {
             let theme = theme(name, Depth::Sixteen);
             let mut colors: Vec<Option<Color>> =
                 STATES.iter().map(|role| theme.style(*role).fg).collect();
@@ -408,10 +411,10 @@ mod tests {
 
     #[test]
     fn typos_in_theme_keys_and_names_are_reported() {
-        let text = EMBEDDED[0].1.replace("crit =", "crti =");
+        let text = super::EMBEDDED[0].1.replace("crit =", "crti =");
         let error = Theme::parse("mine", &text, Depth::TrueColor, Charset::Unicode).unwrap_err();
         assert!(error.to_string().contains("crti"), "{error}");
-        let text = EMBEDDED[0].1.replace("fg =", "fgg =");
+        let text = super::EMBEDDED[0].1.replace("fg =", "fgg =");
         assert!(Theme::parse("mine", &text, Depth::TrueColor, Charset::Unicode).is_err());
         let error = Theme::embedded("neon", Depth::TrueColor, Charset::Unicode).unwrap_err();
         assert!(error.to_string().contains("dark, light"), "{error}");

@@ -218,7 +218,7 @@ fn given(stage: &mut Stage, spec: &CommandSpec) -> Vec<Effect> {
     effects
 }
 
-/// Each command comes first and second in some pairs; `tests/run long properties` tries all pairs.
+/// Each command comes first and second in some pairs; `tests/run soak properties` tries all pairs.
 #[test]
 fn in_monitor_mode_no_command_leads_to_a_change() {
     let scene = Scene::healthy("3.10.8");

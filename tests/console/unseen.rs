@@ -5,7 +5,7 @@ use super::stage::{Stage, shows};
 use rmqtop::model::observation::{FailureKind, SourceFailure, SourceKind};
 use rmqtop::model::resource::RESOURCES;
 use rmqtop::model::subject::Subject;
-use rmqtop::view::pane::PANES;
+use rmqtop::view::pane::panes;
 
 fn open(cluster: &Scene, name: &str) -> String {
     let mut stage = Stage::on(cluster);
@@ -33,7 +33,7 @@ fn asked() -> impl Iterator<Item = &'static str> {
 fn list_shows_no_count_before_it_loads() {
     for name in asked() {
         let text = open(&Scene::unseen(), name);
-        let mut panes = PANES.iter().map(|spec| &spec.pane);
+        let mut panes = panes().all.into_iter();
         let pane = panes.find(|pane| pane.name() == name).unwrap();
         let title = text.lines().next().unwrap();
         assert!(title.contains(&format!("{} ─", pane.title)), "{text}");

@@ -4,7 +4,7 @@ use super::scene::Scene;
 use super::stage::Stage;
 use rmqtop::app::focus::Pane;
 use rmqtop::app::msg::Msg;
-use rmqtop::view::pane::PANES;
+use rmqtop::view::pane::panes;
 use std::time::Duration;
 
 const EVERY: Duration = Duration::from_secs(20);
@@ -34,7 +34,7 @@ fn wall() -> Stage {
 
 #[test]
 fn every_pane_is_shown_in_turn() {
-    let panes = PANES.iter().map(|spec| &spec.pane);
+    let panes = panes().all.into_iter();
     let panes = panes.filter(|pane| !pane.key().is_empty());
     let all: Vec<&str> = panes.map(Pane::name).collect();
     let mut expected = all.repeat(2);

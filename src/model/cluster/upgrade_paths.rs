@@ -15,7 +15,7 @@ pub struct Series(pub u16, pub u16);
 pub const NEWEST: Series = Series(4, 3);
 
 /// An upgrade to a series.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Upgrade {
     /// The series that runs afterwards.
     pub to: Series,
@@ -44,7 +44,7 @@ static EARLIER: [Upgrade; 2] = [
 ];
 
 /// Every upgrade from 3.10 on.
-pub static UPGRADES: [Upgrade; 7] = [
+pub(crate) static ALL_UPGRADES: &[Upgrade] = &[
     Upgrade {
         to: Series(3, 11),
         from: &[(Series(3, 10), 0)],
@@ -90,6 +90,9 @@ pub static UPGRADES: [Upgrade; 7] = [
     },
 ];
 
+/// The upgrades that the first release knew; `way` knows the later ones too.
+pub static UPGRADES: [Upgrade; 7] = *ALL_UPGRADES.first_chunk().expect("rows are only appended");
+
 impl Upgrade {
     /// The lowest release of `series` from which it is supported; `None` if it is not.
     pub fn lowest(&self, series: Series) -> Option<u16> {
@@ -105,7 +108,7 @@ pub fn way(from: Series, to: Series) -> Option<Vec<&'static Upgrade>> {
     }
     let last = EARLIER
         .iter()
-        .chain(&UPGRADES)
+        .chain(ALL_UPGRADES)
         .find(|upgrade| upgrade.to == to)?;
     let ways = last
         .from
@@ -160,7 +163,7 @@ pub(crate) const KHEPRI_FLAG: &str = "khepri_db";
 
 #[cfg(test)]
 mod tests {
-    use super::{Series, UPGRADES, way};
+    use super::{ALL_UPGRADES, Series, way};
     use rstest::rstest;
 
     #[rstest]
@@ -189,6 +192,6 @@ mod tests {
         for text in ["", "4", "four", "4.x", "4.2.x", "-4.2"] {
             assert!(text.parse::<Series>().is_err(), "{text}");
         }
-        assert_eq!(UPGRADES[1].lowest(Series(3, 11)), Some(18));
+        assert_eq!(ALL_UPGRADES[1].lowest(Series(3, 11)), Some(18));
     }
 }

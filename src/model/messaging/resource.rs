@@ -63,7 +63,7 @@ pub enum Holds {
 }
 
 /// How a kind of resource is queried and shown.
-#[derive(Debug)]
+#[derive(Debug, Clone, Copy)]
 pub struct ResourceSpec {
     /// Which kind.
     pub kind: Resource,
@@ -186,7 +186,7 @@ const NOTHING: &str = "RabbitMQ 3.10 or later";
 
 /// Every kind, in the order of `Resource`.
 #[rustfmt::skip]
-pub static RESOURCES: [ResourceSpec; <Resource as strum::EnumCount>::COUNT] = [
+pub(crate) static ALL_RESOURCES: &[ResourceSpec] = &[
     ResourceSpec {
         kind: Resource::Exchanges, name: "exchanges", title: "Exchanges", path: "exchanges", needs: NOTHING, holds: Holds::Them,
         doc: "Every exchange, with its incoming messages.",
@@ -353,11 +353,15 @@ pub static RESOURCES: [ResourceSpec; <Resource as strum::EnumCount>::COUNT] = [
     },
 ];
 
+/// The kinds of the first release; `Resource::spec` has the later ones too.
+pub static RESOURCES: [ResourceSpec; 13] =
+    *ALL_RESOURCES.first_chunk().expect("rows are only appended");
+
 impl Resource {
     /// Its row of the table.
     pub fn spec(self) -> &'static ResourceSpec {
         let [first, ..] = &RESOURCES;
-        RESOURCES.get(self as usize).unwrap_or(first)
+        ALL_RESOURCES.get(self as usize).unwrap_or(first)
     }
 }
 
@@ -447,18 +451,18 @@ impl ResourceSpec {
 
 #[cfg(test)]
 mod tests {
-    use super::{RESOURCES, Resource, Well};
+    use super::{ALL_RESOURCES, Resource, Well};
     use strum::VariantArray;
 
     #[test]
     fn resource_table_is_in_variant_order() {
-        let kinds: Vec<Resource> = RESOURCES.iter().map(|spec| spec.kind).collect();
+        let kinds: Vec<Resource> = ALL_RESOURCES.iter().map(|spec| spec.kind).collect();
         assert_eq!(kinds, Resource::VARIANTS);
     }
 
     #[test]
     fn key_and_state_columns_exist_and_do_not_overlap() {
-        for spec in &RESOURCES {
+        for spec in ALL_RESOURCES {
             let states = match spec.well {
                 Well::Always => vec![],
                 Well::In(id, _) => vec![id],

@@ -16,7 +16,7 @@ use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
 use crate::model::reading::Reading;
 use crate::model::resource::{
-    Cell, RESOURCES, Resource, ResourcePage, ResourceRow, ResourceSpec, Shape, Well,
+    ALL_RESOURCES, Cell, Resource, ResourcePage, ResourceRow, ResourceSpec, Shape, Well,
 };
 use crate::model::subject::Subject;
 use jiff::Timestamp;
@@ -38,7 +38,7 @@ pub(super) struct Of<const R: usize>;
 
 impl<const R: usize> Of<R> {
     #[expect(clippy::indexing_slicing, reason = "checked when it is compiled")]
-    const SPEC: &'static ResourceSpec = &RESOURCES[R];
+    const SPEC: &'static ResourceSpec = &ALL_RESOURCES[R];
 
     /// The pane.
     pub(super) const PANE: PaneSpec = PaneSpec {
@@ -70,7 +70,7 @@ impl<const R: usize> Of<R> {
 /// The column with this index, or the first column if the resource has fewer.
 #[expect(clippy::indexing_slicing, reason = "checked when it is compiled")]
 const fn column<const R: usize, const C: usize>() -> Column<Of<R>> {
-    let fields = RESOURCES[R].fields;
+    let fields = ALL_RESOURCES[R].fields;
     let field = fields[if C < fields.len() { C } else { 0 }];
     #[expect(clippy::cast_possible_truncation, reason = "a heading has few letters")]
     let heading = field.title.len() as u16;

@@ -5,7 +5,7 @@ use super::super::cluster::rolling_restart;
 use super::obstacles;
 use crate::model::broker::Version;
 use crate::model::resource::Resource;
-use crate::model::series::{NEWEST, Series, UPGRADES, Upgrade, way};
+use crate::model::series::{ALL_UPGRADES, NEWEST, Series, Upgrade, way};
 use crate::runbook::judge::upgrade::releases;
 use crate::runbook::prelude::*;
 
@@ -21,7 +21,10 @@ pub(in crate::runbook) static UPGRADE_ADVICE: RunbookSpec = RunbookSpec {
         value: "VERSION",
         help: "the target release; by default the newest that rmqtop knows",
         ask: Some(|_| {
-            let series = UPGRADES.iter().rev().map(|upgrade| upgrade.to.to_string());
+            let series = ALL_UPGRADES
+                .iter()
+                .rev()
+                .map(|upgrade| upgrade.to.to_string());
             Prompt::pick(series.map(|it| Choice::new(&it, &it)).collect())
         }),
         ..OPTION
