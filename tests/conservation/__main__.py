@@ -4,7 +4,6 @@ broker. Run it in the lab: tests/e2e/cases/conservation.sh shows how.
 """
 
 import argparse
-import itertools
 import os
 import re
 import sys
@@ -47,7 +46,6 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--verbose", action="store_true", help="also show scenarios that pass")
     extent = parser.add_mutually_exclusive_group()
     extent.add_argument("--scenarios", type=int, default=100, help="how many random scenarios")
-    extent.add_argument("--seconds", type=float, help="start no random scenario after this time")
     extent.add_argument("--only", nargs="+", metavar="SCENARIO",
                         help="numbers of random scenarios, or names of situations")
     options = parser.parse_args()
@@ -58,19 +56,13 @@ def parse_options() -> argparse.Namespace:
 
 
 def scenarios(options: argparse.Namespace, broker: Broker) -> Iterator[Scenario]:
-    begun = time.monotonic()
     if options.only:
         for name in options.only:
             is_random = name.isdigit()
             yield name, generated.scenario(options.seed, int(name)) if is_random else SITUATIONS[name][0]
         return
     yield from ((name, build) for name, (build, since) in SITUATIONS.items() if broker.series >= since)
-    for number in itertools.count(1):
-        if options.seconds is None:
-            if number > options.scenarios:
-                return
-        elif time.monotonic() - begun > options.seconds:
-            return
+    for number in range(1, options.scenarios + 1):
         yield str(number), generated.scenario(options.seed, number)
 
 

@@ -400,7 +400,7 @@ async fn the_cluster_must_match_the_plan() {
 async fn a_journal_truncated_at_any_byte_can_be_reopened() {
     let (ran, path, bytes) = a_good_run().await;
     let truth = ran.journal();
-    // Every cut near the end of a line, and a sample of the others; `tests/run long properties` has all.
+    // Every cut near the end of a line, and a sample of the others; `tests/run soak properties` has all.
     let stride = std::env::var_os("PROPTEST_CASES").map_or(23, |_| 1);
     let is_near_end = |at: usize| {
         bytes

@@ -2,8 +2,6 @@
 # After any runbook every message still exists, or the confirmed plan named its loss. The scenarios
 # and the client that counts are in tests/conservation; CONSERVATION_SEED chooses other scenarios.
 
-may_take 1800 messages_are_conserved_in_500_scenarios
-
 # Leaves rabbit-node1 as a new broker on its own, whose statistics lag by a second instead of five.
 single_broker() {
     local root
@@ -54,14 +52,12 @@ conserve() { # option...
 }
 
 case_messages_are_conserved() {
-    conserve --seconds 100 --workers 12
+    conserve --scenarios 20 --workers 12
 }
 
 case_messages_are_conserved_in_500_scenarios() {
     conserve --scenarios 500 --workers 12
 }
-
-may_take 2700 messages_are_conserved_under_every_disruption
 
 conserve_under() { # round...; none for all
     local report=$CASE_DIR/disruptions.out only
@@ -96,7 +92,7 @@ case_a_run_reports_a_queue_that_went_meanwhile() {
     while_running "the run has begun" grep -rqs '"sending"' "$CASE_DIR/state"
     api rabbit-node1 queues/%2F/goes -X DELETE
     wait "${background[-1]}" || code=$?
-    expect_code 1
+    expect_same "its exit code" 1 "$code"
     expect "the run names it, and only it" grep -h '1 durable queue gone, which the plan did not name: goes;' "$CASE_DIR"/restart.{out,err}
     declare_queue goes classic
     rmqtop resume "$(basename "$CASE_DIR"/state/rmqtop/runs/*.jsonl .jsonl)" --execute --confirm rabbit@rabbit-node3

@@ -3,7 +3,6 @@
 # other critical beside it; and it is as severe without SSH.
 
 QUIET_SECONDS=${QUIET_SECONDS:-3600}
-may_take $((QUIET_SECONDS + 300)) a_healthy_cluster_stays_quiet
 
 some_clients() { inside rabbit-node2 escript /root/crowd.escript "amqp://guest:guest@$LAB_VIP:5671/%2f" 12; }
 a_publisher() {

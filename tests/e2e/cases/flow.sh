@@ -1,8 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # Faults that stop messages or clients while every member runs, and their remedies.
 
-may_take 2000 a_busy_cluster_raises_no_warning
-
 traffic() { start "$1" in_operator /usr/bin/python3 "$LAB_DIR/lib/traffic.py" "$LAB_VIP:5671" "$1"; }
 put() { api rabbit-node1 "$1" -X PUT -H 'content-type: application/json' --data-binary "$2"; } # path body
 finds() { status_shows "any(.findings[]; .id == \"$1\" and (tostring | test(\"$2\")))"; } # id pattern
@@ -48,6 +46,8 @@ case_a_busy_cluster_raises_no_warning() {
     only_watch
     traffic healthy
     RUN_SECONDS=1800 rmqtop watch
+    expect_same "watch ran until its time limit" "$TIMEOUT_CODE" "$code"
+    expect "watch reports" any_line '.event == "node"' < "$out"
     expect "the clients worked all the time" kill -0 "${background[0]}"
     expect_not "a warning" grep -E '"severity":"(warning|critical|unknown)"' "$out"
     expect "check ends with 0" check_ends_with 0

@@ -10,8 +10,7 @@ long_names_only_in_the_unit() { # host
 
 case_a_cluster_with_long_names_is_found_and_changed() {
     local THIRD=rabbit@rabbit-node3.$LAB_DOMAIN
-    "$LAB" up "$RELEASE" --long-names
-    use_up_lab
+    new_lab --long-names
     long_names_only_in_the_unit rabbit-node3
     RMQTOP_PASSWORD=$(< "$LAB_STATE/password")
     export RMQTOP_PASSWORD

@@ -2,8 +2,6 @@
 # What must hold on every release: after a change of membership or a restart, all that is replicated is whole.
 # The brokers' own tools and another client judge that.
 
-may_take 1500 a_cluster_with_every_type_of_queue_stays_whole
-
 has_streams() { [[ $RELEASE != 3.8* ]]; }
 can_mirror() { [[ $RELEASE == 3.* ]]; }
 

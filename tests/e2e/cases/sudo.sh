@@ -1,7 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # Hosts on which the operator logs in as an ordinary user, and commands that need root use sudo.
 
-
 OPERATOR=anna
 
 # A user with the operator's key; sudo allows what the rules say.

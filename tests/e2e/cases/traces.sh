@@ -42,6 +42,8 @@ case_nothing_is_left_after_a_command() {
 watch_in_background() {
     config_file > /dev/null
     start watch rmqtop_raw watch --format jsonl
+    # shellcheck disable=SC2034 # these cases end it themselves
+    watchers=()
     eventually 15 "the addresses of all hosts are watched" all_watched
     watch=$(pgrep -f "^$RMQTOP --config $CASE_DIR/config.toml watch")
 }

@@ -1,8 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # Three hosts with nothing but the packages, and not all of them, become the cluster of the configuration.
 
-OWN_LAB+=(hosts_with_nothing_but_packages_become_a_cluster a_bootstrap_is_killed_at_random_and_the_cluster_grows)
-
 # Takes packages away, and offers them in a repository on the host's own disk: a lab has no internet.
 purge() { # host package...
     local host=$1 root name file mirror packages
@@ -95,8 +93,7 @@ twelve_clients() { status_shows '.broker.totals.connections == 12'; }
 
 case_hosts_with_nothing_but_packages_become_a_cluster() {
     local id host
-    "$LAB" up "$RELEASE" --blank > "$CASE_DIR/up.log" 2>&1
-    use_up_lab
+    new_lab --blank
     for host in "${LAB_HOSTS[@]}"; do eventually 90 "the broker of $host runs" app_runs "$host"; done
     # Its hosts file does not have the addresses of the others.
     host=$(host_root rabbit-node3)/etc/hosts
@@ -176,8 +173,7 @@ resumes() { # id
 
 case_a_bootstrap_is_killed_at_random_and_the_cluster_grows() {
     local host
-    "$LAB" up "$RELEASE" --blank > "$CASE_DIR/up.log" 2>&1
-    use_up_lab
+    new_lab --blank
     for host in "${LAB_HOSTS[@]}"; do eventually 90 "the broker of $host runs" app_runs "$host"; done
     close_firewalls
     # Without the last host at first.

@@ -1,10 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # From mirrored queues to quorum queues and newer releases, while a client publishes through the VIP.
 
-may_take 2400 the_way_to_khepri_loses_nothing
-may_take 2400 the_way_to_khepri_survives_kills
-may_take 2400 the_way_to_khepri_survives_failed_installs
-
 BACKLOG=6000
 
 shop() { in_operator /usr/bin/python3 "$LAB_DIR/lib/shop.py" "$LAB_VIP:5671" "$@"; }

@@ -5,7 +5,6 @@ MOVES=20
 LIMIT_MS=150
 # How much later than `watch` both records may be read on a busy machine.
 SLACK_MS=20
-ALONE+=(a_vip_move_is_reported_within_150_ms)
 
 # Each line of `watch`, after the time at which it could be read here.
 watch_stamped() {

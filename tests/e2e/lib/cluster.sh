@@ -154,6 +154,12 @@ no_quorum_at_stake() { # host
 # case gets a new lab.
 use_up_lab() { touch "$LAB_STATE/used-up"; }
 
+# Replaces the lab by one that the next case cannot use.
+new_lab() { # option of `lab up`
+    "$LAB" up "$RELEASE" "$@" || exit "$NO_LAB_CODE"
+    use_up_lab
+}
+
 is_used_up() { [[ -e $LAB_STATE/used-up ]]; }
 
 # Whatever happened to the cluster, when this returns three nodes run, both load balancers have

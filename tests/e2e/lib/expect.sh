@@ -6,7 +6,7 @@
 RMQTOP=${RMQTOP:-${CARGO_TARGET_DIR:-$E2E_DIR/../../target}/debug/rmqtop}
 RMQTOP=$(readlink -f -- "$RMQTOP" || echo "$RMQTOP")
 CASE_DIR=${CASE_DIR:-}
-RELEASE=$(cat "$LAB_STATE/release" 2> /dev/null || true)
+RELEASE=${E2E_RELEASE:-$(cat "$LAB_STATE/release" 2> /dev/null || true)}
 
 # Ends a run of rmqtop that hangs. It says nothing of speed: other labs may share the cores.
 RUN_SECONDS=600
@@ -17,6 +17,8 @@ err=$CASE_DIR/err
 code=0
 last=
 background=()
+# Those of them that must still run at the end.
+watchers=()
 
 # Runs rmqtop as the operator, with the case's own state folder and the lab's configuration, or
 # $CASE_DIR/config.toml if the case wrote one.
@@ -181,6 +183,7 @@ start() {
     # The case judges how it ends.
     (trap - ERR && set +e && "$@") > "$CASE_DIR/$name.out" 2> "$CASE_DIR/$name.err" < /dev/null &
     background+=($!)
+    [[ $name != watch ]] || watchers+=($!)
     set +m
 }
 
@@ -196,13 +199,20 @@ while_running() {
 
 holds_or_ended() { "$@" || gone "${background[-1]}"; }
 
+# A `watch` that has crashed reports nothing, which must not pass for a quiet cluster.
 stop_background() {
+    local pid
+    for pid in "${watchers[@]}"; do ! gone "$pid" || fail "watch runs until it is stopped"; done
+    end_background
+}
+
+end_background() {
     local pid
     for pid in "${background[@]}"; do
         kill -- "-$pid" 2> /dev/null || true
         wait "$pid" 2> /dev/null || true
     done
-    background=()
+    background=() watchers=()
 }
 
 # A measured figure; printed even if the case passes.
