@@ -11,6 +11,7 @@ use rmqtop::findings::seen::Seen;
 use rmqtop::view::glyphs::Charset;
 use rmqtop::view::theme::Theme;
 use rmqtop::view::theme::color::Depth;
+use rstest::rstest;
 use serde::Serialize;
 use serde_json::Value;
 use std::fs::{self, File};
@@ -45,12 +46,12 @@ fn assert_kept(text: &str, read: &impl Serialize) {
     }
 }
 
-#[test]
-fn saved_views_and_findings_are_found_and_read() {
+#[rstest]
+fn saved_views_and_findings_are_found_and_read(#[values(RELEASES[1], RELEASES[2])] release: &str) {
     let home = Home::new();
-    let text = restore(&home, "fe559819", "views.json");
+    let text = restore(&home, release, "views.json");
     assert_kept(&text, &kept::read::<Views>(&home.state.views()).unwrap());
-    let text = restore(&home, "fe559819", "findings-prod-85729c0e3537be14.json");
+    let text = restore(&home, release, "findings-prod-85729c0e3537be14.json");
     assert_kept(
         &text,
         &kept::read::<Seen>(&home.state.findings("prod")).unwrap(),
