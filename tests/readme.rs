@@ -15,7 +15,7 @@ use rmqtop::cli::Cli;
 use rmqtop::findings::explanations;
 use rmqtop::lint;
 use rmqtop::runbook::checks;
-use rmqtop::view::pane::PANES;
+use rmqtop::view::pane::panes;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -98,7 +98,7 @@ fn sections(parts: impl Iterator<Item = (String, String)>) -> String {
 
 fn keys() -> String {
     sections(Group::iter().map(|group| {
-        let panes = PANES.iter().map(|spec| &spec.pane.command);
+        let panes = panes().all.into_iter().map(|pane| &pane.command);
         let commands = panes.chain(COMMANDS).filter(|spec| spec.group == group);
         let rows = commands.map(|spec| {
             let chords: Vec<String> = spec.chords.iter().map(|key| format!("`{key}`")).collect();
@@ -202,7 +202,8 @@ fn config_table(paragraph: &str) -> Option<(String, String)> {
             if continues {
                 let [keys, meaning] = rows.last_mut().unwrap();
                 *keys = format!("{keys}\n`{example}`");
-                *meaning = meaning.trim_end_matches(" …").to_owned() + words.trim_matches('…');
+                *meaning =
+                    meaning.trim_end_matches(" …").to_owned() + words.trim_matches('…').trim_end();
             } else if words.is_empty() {
                 let (_, words) = UNCOMMENTED.iter().find(|(name, _)| *name == key)?;
                 rows.push([format!("`{example}`"), (*words).to_owned()]);

@@ -109,7 +109,7 @@ rules! {
     BAD_CHECK "L16" Warning "a check script that does not work"
         => "It must exit with 0 if HAProxy works, with another code if it does not, and do nothing else."
         from "keepalived.conf(5): vrrp_script; mistakes seen in published scripts.";
-    ODD_PRIORITY "L17" Warning "keepalived runs with another priority than its file gives"
+    ODD_PRIORITY "L17" Warning "the priority that keepalived uses differs from the configured one"
         => "Its adverts show what it really uses. Usually the file was changed without a reload, \
             and the next restart may move the VIP."
         from "VRRP, RFC 5798, 5.2.4: the priority in an advert.";

@@ -196,7 +196,7 @@ checks! {
     /// Follows from what the steps disrupt, whichever runbook they belong to.
     NO_DISRUPTION_LOSS "P104" Forbids "waiting messages survive the disconnects and stops" => by_runbook;
     /// Shown only with `--accept-loss`; the plan is then confirmed like one that destroys data.
-    LOSS_ACCEPTED "P94" Warns "a loss of messages would refuse the plan" => by_runbook;
+    LOSS_ACCEPTED "P94" Warns "--accept-loss is not set" => by_runbook;
     /// A subscription would wait behind the active consumer, and a quorum queue allows no other fetch.
     QUEUE_FETCHABLE "P95" Forbids "no single active consumer keeps others from the messages"
         => by_runbook;

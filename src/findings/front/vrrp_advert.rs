@@ -12,7 +12,7 @@ pub(in crate::findings) const CHECK: Check = Check {
     reads: &[SourceKind::Adverts, SourceKind::Keepalived],
     finds: &[Explanation {
         id: "D17",
-        title: "keepalived advertises another priority than its file gives",
+        title: "the priority that keepalived advertises differs from the configured one",
         means: "Clients notice nothing now. But the VIP may not move as the files say, and the next \
                 reload may move it.",
         needs: "tcpdump and root on the holder. Adverts are captured while the VIP pane is shown, \
