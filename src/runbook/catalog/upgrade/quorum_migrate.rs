@@ -74,6 +74,7 @@ pub(in crate::runbook) static MIGRATE: RunbookSpec = RunbookSpec {
     tier: |_| Tier::Disrupt,
     forbids: no_member_runs,
     asks: &[
+        Ask::Of(SourceKind::Links),
         Ask::Maintenance,
         Ask::Of(SourceKind::User),
         Ask::Of(SourceKind::OperatorPolicies),
