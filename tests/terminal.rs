@@ -143,8 +143,8 @@ impl Seat {
     fn signal(&self, name: &str) {
         let pid = self.child.process_id().unwrap().to_string();
         assert!(
-            Command::new("kill")
-                .args(["-s", name, &pid])
+            Command::new("sh")
+                .args(["-c", r#"kill -s "$0" "$1""#, name, &pid])
                 .status()
                 .unwrap()
                 .success()
