@@ -89,11 +89,18 @@ impl Engine {
         if !effects.needs_routes.is_empty() {
             let vhosts: Vec<Subject> = effects
                 .needs_routes
-                .into_iter()
+                .iter()
+                .cloned()
                 .map(Subject::Vhost)
                 .collect();
             self.look_into(&vhosts, model).await;
+            let was_counted = effects.needs_counts;
             effects = model.side_effects(disturbance, &exposure, now);
+            // Only the routes show which queues a shovel feeds.
+            if effects.needs_counts && !was_counted {
+                reader.add_counts(&mut exposure).await;
+                effects = model.side_effects(disturbance, &exposure, now);
+            }
         }
         effects.census.gap = exposure.hidden;
         Ok((effects, exposure.gaps))

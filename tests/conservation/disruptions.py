@@ -52,6 +52,8 @@ ROUNDS = {
     "mirrors": Round(f"restart-app {NODE}", needs_mirrors=True),
     "ordinary": Round("rolling-restart", links=LINKS, is_ordinary=True),
     "rolling-restart": Round(f"rolling-restart --only rabbit@rabbit-node2 --only {NODE}"),
+    "reboot": Round(f"rolling-restart --reboot --only {NODE}"),
+    "rebalance": Round("rebalance"),
     "stop-cluster": Round("stop-cluster", "start-cluster"),
     "leave": Round(f"leave {NODE}", f"join {NODE}", erases=True),
     "forget": Round(f"forget {NODE}", f"rejoin {NODE}", erases=True),

@@ -51,6 +51,12 @@ pub(crate) struct Link {
     /// The queue to which a shovel publishes.
     #[serde(default)]
     pub(crate) destination: Option<Shown>,
+    /// Or else the exchange, with the routing key if the shovel sets one.
+    #[serde(default)]
+    pub(crate) destination_exchange: Option<(Shown, Option<Shown>)>,
+    /// Their virtual host, on whichever cluster.
+    #[serde(default)]
+    pub(crate) destination_vhost: Option<VhostName>,
 }
 
 impl Link {

@@ -126,10 +126,24 @@ fn link(kind: LinkKind, row: &Value) -> Option<Link> {
         buffered_exchange: either("/src_exchange", "/upstream_exchange")
             .filter(|_| row.get("src_protocol").is_none_or(|it| it != "local")),
         destination: text_at(row, "/dest_queue"),
+        destination_exchange: text_at(row, "/dest_exchange")
+            .map(|it| (it, text_at(row, "/dest_exchange_key"))),
+        destination_vhost: text_at(row, "/dest_uri").map(|it| vhost_of(it.raw())),
         keeps_queue: row
             .pointer("/value/resource-cleanup-mode")
             .is_some_and(|it| it == "never"),
     })
+}
+
+/// The virtual host in an AMQP URI, whose host may be empty.
+fn vhost_of(uri: &str) -> VhostName {
+    let place = uri.split_once("://").map_or(uri, |(_, rest)| rest);
+    let place = place.split('?').next().unwrap_or_default();
+    let path = place
+        .split_once('/')
+        .map(|(_, it)| it)
+        .filter(|it| !it.is_empty());
+    VhostName::new(&percent_encoding::percent_decode_str(path.unwrap_or("/")).decode_utf8_lossy())
 }
 
 /// The start of an Erlang term, on one line. A crash report goes on with the connection's parameters.
@@ -145,6 +159,17 @@ fn reason(term: &str) -> Shown {
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn a_uri_names_its_vhost() {
+        for (uri, vhost) in [
+            ("amqp://", "/"),
+            ("amqp:///%2F", "/"),
+            ("amqps://mq:5671/a%20b?x=/y", "a b"),
+        ] {
+            assert_eq!(super::vhost_of(uri).0.raw(), vhost);
+        }
+    }
+
     #[test]
     fn a_reason_holds_no_password() {
         let term = "{bad,\n  \"amqps://ops:p@ss@mq/v?password=x\", {amqp_params_network,<<\"hunter22\">>}}";

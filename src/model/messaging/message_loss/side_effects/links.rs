@@ -6,7 +6,8 @@ use super::{Analysis, Risk, SideEffects};
 use crate::model::exposure::QueueId;
 use crate::model::fate::Fate;
 use crate::model::fate::disruption::Disruption;
-use crate::model::fate::topology::{Queue, Topology};
+use crate::model::fate::routes::Key;
+use crate::model::fate::topology::Queue;
 use crate::model::links::{Link, LinkKind};
 use crate::model::name::QueueName;
 use crate::model::text::Shown;
@@ -49,10 +50,6 @@ impl Analysis<'_> {
             self.judge_destinations(&owned, effects);
         }
         owned.iter().map(|(_, queue)| queue.id()).collect()
-    }
-
-    fn queues(&self) -> impl Iterator<Item = &Queue> {
-        self.topologies.values().flat_map(Topology::all_queues)
     }
 
     fn has_backlog(&self, queue: &Queue) -> bool {
@@ -127,25 +124,58 @@ impl Analysis<'_> {
 
     /// A shovel takes the confirm for an unroutable message as a delivery, and so empties its source.
     fn judge_destinations(&self, judged: &[(String, &Queue)], effects: &mut SideEffects) {
-        let down: BTreeSet<&Shown> = self
-            .queues()
-            .filter(|it| self.goes_down(it))
-            .map(|it| &it.name().0)
-            .collect();
         for (shovel, source, _) in self.shovel_sources() {
-            let mut links = self.model.all_links().filter(|it| it.name == *shovel);
-            let Some(target) =
-                links.find_map(|it| it.destination.as_ref().filter(|it| down.contains(it)))
+            // A shovel has a connection at each end, so one that delivers here has two.
+            let connections = self.exposure.shovel_connections.iter();
+            if connections.filter(|(it, _)| it == shovel).count() < 2 {
+                continue;
+            }
+            let links = self.model.all_links().filter(|it| it.name == *shovel);
+            let targets: Vec<&Queue> = links
+                .flat_map(|it| self.destinations(it, effects))
+                .collect();
+            let Some(target) = targets
+                .into_iter()
+                .find(|it| self.goes_down(it))
+                .map(Queue::name)
             else {
                 continue;
             };
             effects.needs_counts = true;
-            if self.has_backlog(source) && judged.iter().all(|(_, it)| it.id() != source.id()) {
-                let cause = format!(
-                    "the shovel {shovel} sends them to {target}, and they are confirmed and dropped while that is down"
-                );
-                effects.lose(source, Fate::Unknown, cause, CATCH_UP);
+            if !self.has_backlog(source) || judged.iter().any(|(_, it)| it.id() == source.id()) {
+                continue;
             }
+            if self.is_repair() {
+                effects.risk(Risk::Unroutable, target);
+                continue;
+            }
+            let cause = format!(
+                "the shovel {shovel} sends them to {target}, and they are confirmed and dropped while that is down"
+            );
+            effects.lose(source, Fate::Unknown, cause, CATCH_UP);
         }
+    }
+
+    /// The queues that may get the messages of a shovel whose destination is this cluster.
+    fn destinations(&self, link: &Link, effects: &mut SideEffects) -> Vec<&Queue> {
+        let vhost = link.destination_vhost.as_ref().or(link.vhost.as_ref());
+        let Some((vhost, topology)) = vhost.and_then(|it| self.topologies.get_key_value(it)) else {
+            return Vec::new();
+        };
+        let names: Vec<QueueName> = match (&link.destination_exchange, &topology.routes) {
+            (None, _) => link.destination.iter().cloned().map(QueueName).collect(),
+            (Some((exchange, key)), Some(routes)) => {
+                let key = key.as_ref().map_or(Key::Any, |it| Key::Exact(it.raw()));
+                routes
+                    .route(exchange.raw(), &[key], None)
+                    .into_keys()
+                    .collect()
+            }
+            (Some(_), None) => {
+                effects.needs_routes.insert(vhost.clone());
+                Vec::new()
+            }
+        };
+        names.iter().filter_map(|it| topology.queue(it)).collect()
     }
 }
