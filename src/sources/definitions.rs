@@ -3,7 +3,7 @@
 //! observation: nothing that is displayed or kept in the model may contain secrets.
 
 use super::HostAccess;
-use super::management::{Api, internal_exchanges};
+use super::management::{Api, internal_exchanges, readable_export};
 use crate::invocation::Read;
 use crate::model::definitions::Export;
 use crate::model::name::NodeName;
@@ -41,6 +41,15 @@ impl DefinitionsOf {
             return export.into_json();
         }
         json.to_owned()
+    }
+
+    /// Like `fetch`, from the API. If that fails, the host may still export them.
+    pub(super) async fn read(&self, api: &Api) -> Result<SecretString, SourceFailure> {
+        api.prepare().await?;
+        match Box::pin(readable_export(api, &self.reach.host, LIMIT)).await {
+            Ok(export) => Ok(export.into_json().into()),
+            Err(failure) => self.fetch(api).await.map_err(|_no_better| failure),
+        }
     }
 
     /// The JSON for `rabbitmqctl import_definitions`.

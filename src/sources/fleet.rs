@@ -368,12 +368,23 @@ impl Fleet {
     ///
     /// If the node cannot be queried, or its answer is incomplete.
     pub async fn definitions(&self, node: &NodeName) -> Result<SecretString, SourceFailure> {
+        self.definitions_of(node)?.fetch(&self.api).await
+    }
+
+    /// Like `definitions`, from the management API, and as far as its user may read them.
+    pub(crate) async fn readable_definitions(
+        &self,
+        node: &NodeName,
+    ) -> Result<SecretString, SourceFailure> {
+        self.definitions_of(node)?.read(&self.api).await
+    }
+
+    fn definitions_of(&self, node: &NodeName) -> Result<&DefinitionsOf, SourceFailure> {
         let found = self.definitions.iter().find(|each| each.node == *node);
-        let found = found.ok_or_else(|| {
+        found.ok_or_else(|| {
             let text = format!("your configuration has no host for {node}");
             SourceFailure::new(FailureKind::NotConfigured, text)
-        })?;
-        found.fetch(&self.api).await
+        })
     }
 }
 

@@ -6,6 +6,7 @@ mod checks;
 mod clients;
 mod cluster;
 mod definitions;
+mod definitions_copy;
 mod export;
 mod exposure;
 #[cfg(test)]
@@ -35,6 +36,7 @@ pub(crate) use api::Api;
 pub(crate) use checks::{QuorumCheck, VirtualHostCheck};
 pub(crate) use cluster::{ClusterView, ThingView};
 pub(crate) use definitions::internal_exchanges;
+pub(crate) use definitions_copy::readable_export;
 pub use export::QueueExport;
 pub(crate) use exposure::ExposureReader;
 pub(crate) use flow::Flow;

@@ -51,6 +51,16 @@ impl Export {
         Ok(Self(parts))
     }
 
+    /// An export with these fields.
+    pub(crate) fn of(fields: impl IntoIterator<Item = (&'static str, Value)>) -> Self {
+        Self(
+            fields
+                .into_iter()
+                .map(|(name, it)| (name.to_owned(), it))
+                .collect(),
+        )
+    }
+
     pub(crate) fn add_exchanges(&mut self, more: Vec<Value>) {
         if let Some(Value::Array(exchanges)) = self.0.get_mut("exchanges") {
             exchanges.extend(more);
