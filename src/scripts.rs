@@ -88,6 +88,7 @@ table! {
         DRILL_BEGIN = "change/drill_begin.sh",
         DRILL_END = "change/drill_end.sh",
         EDIT_FILE = "change/edit_file.sh",
+        ENABLE_API = "change/enable_api.sh",
         FORCE_STANDALONE = "change/force_standalone.sh",
         INSTALL_PACKAGES = "change/install_packages.sh",
         JOURNAL_APPEND = "change/journal_append.sh",

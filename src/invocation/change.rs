@@ -218,10 +218,7 @@ impl Change {
             Self::ShutSessions(shut) => shut.argv(),
             Self::Cookie { verb } => verb.argv(),
             Self::Drill { verb } => verb.argv(),
-            Self::EnableApi { node, limit } => {
-                let words = ["enable", "rabbitmq_management"];
-                bounded("rabbitmq-plugins", node, *limit, &words)
-            }
+            Self::EnableApi { node, limit } => user::enable_api(node, *limit),
             Self::MakeUser { node, name, limit } => user::make(node, name, *limit),
             Self::ForceStandalone { node, limit } => ctl::force_standalone(node, *limit),
             Self::SetAside {

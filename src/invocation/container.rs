@@ -52,10 +52,9 @@ impl Containers {
                 return order(name, *verb, limit);
             }
             _ if !change.is_command() => Seat::Host,
-            Change::Ctl { .. }
-            | Change::Upgrade { .. }
-            | Change::Queues { .. }
-            | Change::EnableApi { .. } => Seat::Inside(Program::Broker),
+            Change::Ctl { .. } | Change::Upgrade { .. } | Change::Queues { .. } => {
+                Seat::Inside(Program::Broker)
+            }
             Change::Haproxy(_) | Change::ShutSessions(_) | Change::ForceStandalone { .. } => {
                 Seat::Beside
             }
@@ -67,6 +66,7 @@ impl Containers {
             | Change::Cookie { .. }
             | Change::Drill { .. }
             | Change::MakeUser { .. }
+            | Change::EnableApi { .. }
             | Change::Install { .. }
             | Change::Firewall { .. }
             | Change::SetAside { .. }
@@ -78,6 +78,7 @@ impl Containers {
                 Change::ForceStandalone { .. }
                     | Change::Cookie { .. }
                     | Change::MakeUser { .. }
+                    | Change::EnableApi { .. }
                     | Change::SetAside { .. }
                     | Change::Release(_)
             );

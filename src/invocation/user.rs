@@ -6,7 +6,7 @@
 use super::{Argv, script};
 use crate::model::inventory::CANARY_PERMISSIONS;
 use crate::model::name::NodeName;
-use crate::scripts::change::CREATE_USERS;
+use crate::scripts::change::{CREATE_USERS, ENABLE_API};
 use serde_json::json;
 use std::time::Duration;
 
@@ -22,6 +22,14 @@ pub(super) fn make(node: &NodeName, name: &str, limit: Duration) -> Argv {
     script(
         CREATE_USERS,
         [node.as_str(), &seconds, name, MONITOR_PASSWORD, GENERATED],
+    )
+}
+
+/// Enables the management API of a node that has its users.
+pub(super) fn enable_api(node: &NodeName, limit: Duration) -> Argv {
+    script(
+        ENABLE_API,
+        [node.as_str(), &limit.as_secs().max(1).to_string()],
     )
 }
 

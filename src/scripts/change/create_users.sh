@@ -20,4 +20,4 @@ chown "${RMQTOP_USER:-rabbitmq}" "$definitions"
 broker_tool rabbitmqctl "$1" "$2" import_definitions "$definitions" > /dev/null
 # 67 means that it is already gone.
 [ "$3" = guest ] || broker_tool rabbitmqctl "$1" "$2" delete_user guest || [ $? = 67 ]
-broker_tool rabbitmq-plugins "$1" "$2" enable rabbitmq_management > /dev/null
+. change/enable_api.sh

@@ -31,6 +31,9 @@ as_broker() (
         elif [ "$(id -un)" != "$RMQTOP_USER" ]; then
             set -- runuser -u "$RMQTOP_USER" -- "$@"
         fi
+    elif [ "$1" = rabbitmq-plugins ] && [ "$me" = 0 ]; then
+        # The packages' wrappers give up root for every tool but this one.
+        set -- runuser -u rabbitmq -- "$@"
     fi
     "$@"
 )

@@ -91,6 +91,12 @@ crowd_of_operator() {
 
 twelve_clients() { status_shows '.broker.totals.connections == 12'; }
 
+# The broker's account owns this file, and every tool of the broker runs it.
+plant_marker() { # host
+    # shellcheck disable=SC2016
+    echo ': > "/var/tmp/ran-as-$(id -un)"' >> "$(host_root "$1")/etc/rabbitmq/rabbitmq-env.conf"
+}
+
 case_hosts_with_nothing_but_packages_become_a_cluster() {
     local id host
     new_lab --blank
@@ -106,6 +112,7 @@ case_hosts_with_nothing_but_packages_become_a_cluster() {
     purge rabbit-node2 haproxy keepalived
     purge rabbit-node3 rabbitmq-server
     printf '\n[clusters.lab.blueprint]\nqueue_default = "quorum"\n' >> "$(config_file)"
+    each plant_marker -- rabbit-node1 rabbit-node2
     rmqtop run bootstrap
     expect_code 2
     expect "how to install what is missing" says 'bootstrap --install'
@@ -119,6 +126,9 @@ case_hosts_with_nothing_but_packages_become_a_cluster() {
     expect_code 0
     cp "$out" "$CASE_DIR/resumed"
     expect "nothing was sent twice" shows_sent_once "$id"
+    for host in rabbit-node1 rabbit-node2; do
+        expect_same "who ran the account's file on $host" ran-as-rabbitmq "$(inside "$host" sh -c 'cd /var/tmp && echo ran-as-*')"
+    done
     reload_firewalls
     eventually 20 "the closing entry watches the cluster" watches_with_the_entry "$CASE_DIR/resumed"
     for host in "${LAB_HOSTS[@]}"; do
