@@ -14,6 +14,7 @@ pub mod local;
 mod login;
 mod managed;
 mod messages;
+mod no_shell;
 pub mod outcome;
 mod page;
 pub(crate) mod password;
@@ -198,6 +199,25 @@ pub trait Operate: Observe {
 pub fn links(cluster: &Cluster) -> BTreeMap<HostName, Arc<dyn Operate>> {
     let login = messages::Login::of(cluster);
     managed(cluster, command_links(cluster), Some(&login))
+}
+
+/// `links`, and one for each other host that has a node. Those carry only requests to its API and AMQP.
+pub(crate) fn with_other_nodes(
+    cluster: &Cluster,
+    links: &BTreeMap<HostName, Arc<dyn Operate>>,
+) -> BTreeMap<HostName, Arc<dyn Operate>> {
+    let hosts = cluster.inventory.nodes().map(|(host, _)| &host.name);
+    let others = hosts.filter(|it| !links.contains_key(*it)).map(|host| {
+        let link: Arc<dyn Operate> = Arc::new(no_shell::NoShell(host.clone()));
+        (host.clone(), link)
+    });
+    let mut all = managed(
+        cluster,
+        others.collect(),
+        Some(&messages::Login::of(cluster)),
+    );
+    all.extend(links.clone());
+    all
 }
 
 /// Adds to each link the management API of the host's node and the passwords for its files.
