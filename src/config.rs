@@ -7,7 +7,7 @@ pub mod secret;
 pub use crate::model::mode::AccessRule;
 
 use crate::model::inventory::{ApiEntry, Inventory};
-use crate::model::mode::MayProbe;
+use crate::model::mode::{MayProbe, Restrictions};
 use crate::model::name::HostName;
 use secret::SecretSource;
 use std::collections::{BTreeMap, BTreeSet};
@@ -72,6 +72,20 @@ impl Cluster {
         let canary = self.canary.as_mut();
         let canary = canary.map(|it| (it.username.as_str(), &mut it.password));
         [api].into_iter().chain(pages).chain(canary)
+    }
+
+    /// What its probes rule out. A login that is root, or has `sudo`, can do more than its probe.
+    pub(crate) fn restrictions(&self) -> Restrictions {
+        let is_root = |host| {
+            let login = self.ssh.get(host).map(|it| it.trim_start_matches("ssh://"));
+            login.is_some_and(|it| it.starts_with("root@"))
+        };
+        let probed = self.probes.keys();
+        let probed = probed.filter(|it| !self.sudo.contains(*it) && !is_root(*it));
+        Restrictions {
+            probed: probed.cloned().collect(),
+            needs_host_lock: !self.probes.is_empty() && self.access != AccessRule::ApiChanges,
+        }
     }
 
     /// Whether the VIPs are reached through SSH, which is the case if no host that may hold them is

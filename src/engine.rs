@@ -4,6 +4,8 @@
 
 pub mod copies;
 pub mod follow;
+mod gathering;
+mod locks;
 pub mod prepare;
 mod probes;
 pub mod rights;
@@ -16,36 +18,27 @@ use crate::config::Cluster;
 use crate::executor::Links;
 use crate::executor::journal::{self, JournalError};
 use crate::executor::record::{Review, RunRecord};
-use crate::executor::remembered::{drained, last_stop, replaced, taken_out};
 use crate::executor::state::{StateDir, StatePlace};
 use crate::executor::{expected, resume};
 use crate::model::Model;
 use crate::model::name::RunId;
 use crate::model::observation::{Observation, SourceKind};
-use crate::model::source::{Demand, Scope};
 use crate::model::subject::Subject;
 use crate::remote::knock::{Knock, OverNetwork};
 use crate::runbook;
 use crate::runbook::loss::Consent;
 use crate::runbook::plan::{Plan, Refusal};
-use crate::runbook::spec::Ask;
-use crate::runbook::survey::all_vhosts;
-use crate::runbook::survey::{missing_vhost, rests_on_statistics};
 use crate::sources::Fleet;
 use futures_util::future::join_all;
 use run::OwnRuns;
 use std::sync::Arc;
 use std::time::Duration;
 use strum::IntoEnumIterator;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep};
 
-/// A sweep this short leaves the other answers fresh enough for a plan.
-const QUICK_SWEEP: Duration = Duration::from_secs(2);
 /// By default a queue reports its figures every five seconds.
 const STATISTICS: Duration = Duration::from_millis(5500);
 const PAUSE: Duration = Duration::from_millis(500);
-/// Reading more than these takes so long that the members have to be asked again.
-const VHOSTS_AT_ONCE: usize = 4;
 
 /// One cluster, with the links to its hosts and everything else that its runs need.
 #[derive(Debug, Clone)]
@@ -85,10 +78,17 @@ impl Engine {
 
     /// Polls these sources once, and returns a model with only their answers.
     pub async fn survey(&self, wanted: impl Fn(SourceKind) -> bool) -> Model {
-        let mut model = Model::new(self.cluster.inventory.clone());
+        let mut model = self.empty_model();
         for observation in self.observe(wanted).await {
             model.apply(observation);
         }
+        model
+    }
+
+    /// A model that knows only the configuration.
+    fn empty_model(&self) -> Model {
+        let mut model = Model::new(self.cluster.inventory.clone());
+        model.restrictions = self.cluster.restrictions();
         model
     }
 
@@ -129,87 +129,13 @@ impl Engine {
         }
     }
 
-    /// Polls everything that a plan of `action` depends on.
-    async fn survey_for(&self, action: &Action) -> Model {
-        let members = |kind| kind == SourceKind::Management && runbook::asks_by_members(action);
-        let known = self.survey(members).await;
-        let asks = runbook::also_asks(action, &known, crate::clock::now());
-        // Run slow queries first: other answers would be stale by the time they finish.
-        let mut model = self.survey(|kind| asks.contains(&kind)).await;
-        let others = |kind: SourceKind| {
-            kind.spec().scope != Scope::Client
-                && matches!(kind.spec().demand, Demand::Always | Demand::Plans)
-                && !asks.contains(&kind)
-                && (kind != SourceKind::Queues || runbook::reads_queues(action))
-        };
-        for observation in self.observe(others).await {
-            model.apply(observation);
-        }
-        self.look_into(&(action.spec().looks_into)(action), &mut model)
-            .await;
-        let vhost = missing_vhost(action, &model, crate::clock::now());
-        self.look_into(&vhost, &mut model).await;
-        let vhosts = all_vhosts(action, &model);
-        for some in vhosts.chunks(VHOSTS_AT_ONCE) {
-            self.look_into(some, &mut model).await;
-        }
-        if vhosts.len() > VHOSTS_AT_ONCE {
-            for observation in self.observe(others).await {
-                model.apply(observation);
-            }
-        }
-        model
-    }
-
-    /// Adds what a plan of `action` must know of earlier runs. Without a journal on this machine,
-    /// only the hosts are asked.
-    fn recall(&self, action: &Action, model: &mut Model) {
-        let (asks, name) = (action.spec().asks, &self.cluster.name);
-        let journals = |ask| asks.contains(&ask).then(|| self.state.open().ok())?;
-        if let Some(state) = journals(Ask::Of(SourceKind::NodeFiles)) {
-            model.remembered = last_stop(&state, name).unwrap_or_default();
-        }
-        if let Some(state) = journals(Ask::TakenOut) {
-            model.taken_out = taken_out(&state, name).unwrap_or_default();
-        }
-        if let Some(state) = journals(Ask::Drained) {
-            model.drained = drained(&state, name).unwrap_or_default();
-        }
-        if let Some(run) = action.undoes()
-            && let Ok(state) = self.state.open()
-        {
-            model.replaced = replaced(&state, run).unwrap_or_default();
-        }
-    }
-
-    /// Adds the message counts of a very long queue list. If that is slow, polls everything else again.
-    async fn sweep(&self, action: &Action, model: &mut Model) {
-        for counted in self.observe(|kind| kind == SourceKind::Depths).await {
-            if counted.took > QUICK_SWEEP {
-                *model = self.survey_for(action).await;
-            }
-            model.apply(counted);
-        }
-    }
-
     async fn plan_once(
         &self,
         action: &Action,
         consent: Consent,
         begun: Instant,
     ) -> Result<Plan, Refusal> {
-        let mut model = self.survey_for(action).await;
-        // A queue that looks empty may have filled just before the operator asked.
-        if begun.elapsed() < STATISTICS && rests_on_statistics(action, &model, crate::clock::now())
-        {
-            sleep_until(begun + STATISTICS).await;
-            model = self.survey_for(action).await;
-        }
-        if model.needs_sweep() && runbook::counts_messages(action) {
-            self.sweep(action, &mut model).await;
-        }
-        self.recall(action, &mut model);
-        self.read_definitions(action, &mut model).await;
+        let mut model = Box::pin(self.gather(action, begun)).await;
         let now = crate::clock::now();
         let mut plan = runbook::plan_with(action, consent, &model, now)?;
         let sockets = self.try_sockets(&plan).await;
@@ -220,6 +146,7 @@ impl Engine {
         }
         self.check_programs(&mut plan).await?;
         self.check_rights(&mut plan).await?;
+        self.check_lock(&mut plan, &model).await?;
         self.check_clients(&mut plan).await?;
         sockets.note(&mut plan);
         Box::pin(self.weigh_side_effects(plan, consent, (&mut model, now), begun)).await
@@ -251,6 +178,14 @@ impl Engine {
             let (theirs, ours) = (&record.plan.cluster, &self.cluster.name);
             let reason = format!("{run} is a run on {theirs}, not on {ours}");
             return Err(refuse(record.plan.action.to_string(), reason));
+        }
+        if record.plan.has_local_lock() && self.cluster.restrictions().needs_host_lock {
+            let answer = runbook::rights::watch_only();
+            let refusal = refuse(record.plan.action.to_string(), answer.words());
+            return Err(Refusal {
+                instead: answer.instead,
+                ..refusal
+            });
         }
         let model = self.look_at(&record).await;
         let now = crate::clock::now();

@@ -61,7 +61,9 @@ pub use messaging::queue;
 pub use messaging::resource;
 pub(crate) use messaging::streams;
 pub(crate) use messaging::vhost;
-pub(crate) use messaging::{census, definitions, exposure, limits, links, quorum_advice};
+pub(crate) use messaging::{
+    census, definitions, exposure, limits, links, permissions, quorum_advice,
+};
 pub use metrics::history;
 pub use metrics::totals;
 pub use metrics::trend;
@@ -136,6 +138,8 @@ pub struct Model {
     pub(crate) counter_history: BTreeMap<HostName, haproxy_counters::CounterHistory>,
     /// The definitions that a plan restores, or why they cannot be read.
     pub(crate) saved_definitions: Option<Result<definitions::SavedDefinitions, String>>,
+    /// What the configuration forbids beyond its inventory.
+    pub(crate) restrictions: mode::Restrictions,
 }
 
 impl Deref for Model {
@@ -390,6 +394,26 @@ impl Model {
     /// The status of this source for `host`; `None` before its first attempt.
     pub fn source(&self, kind: SourceKind, host: &HostName) -> Option<&SourceStatus> {
         self.sources.get(&SourceId::new(kind, host.clone()).key())
+    }
+
+    pub(crate) fn sees_members(&self) -> bool {
+        self.user
+            .last()
+            .is_none_or(|it| it.has_any(&["monitoring", "administrator"]))
+    }
+
+    /// Whether the configuration lets runbooks run commands on this host.
+    pub(crate) fn takes_commands(&self, host: &inventory::HostEntry) -> bool {
+        host.access != inventory::Access::None && !self.restrictions.probed.contains(&host.name)
+    }
+
+    /// Whether a login on this host may work. A host without systemd answers too.
+    pub(crate) fn answers_ssh(&self, host: &HostName) -> bool {
+        let status = self.source(SourceKind::Services, host);
+        let failure = status.and_then(|it| it.failure.as_ref());
+        failure.is_none_or(|it| {
+            !it.kind.suggests_host_dead() && it.kind != observation::FailureKind::Refused
+        })
     }
 
     /// Whether this source was polled at all; before that, a missing answer is not a fault.

@@ -1,7 +1,7 @@
 //! Owns the planners: an action and the model go in, a plan or a refusal comes out. Pure; knows
 //! versions, hazards and the blast radius; does no I/O and reads no clock.
 //!
-//! A new runbook is its `Action`, a file of its own with its row (`RunbookSpec`) and its planner,
+//! A new runbook is its `Action`, a file of its own with its row (`RunbookSpec`), what it requires and its planner,
 //! and its line in the table of `catalog`: copy `rename_cluster`.
 
 pub mod answer;
@@ -13,35 +13,39 @@ mod contained;
 mod deploy;
 pub(crate) mod disruption;
 pub mod export;
+pub(crate) mod facts;
 pub mod fingerprint;
 pub mod hint;
 mod judge;
 pub(crate) mod loss;
 mod mirror_policy;
+mod names;
 pub mod plan;
 mod prelude;
 pub mod question;
+pub(crate) mod requirements;
 pub mod rights;
 mod rotation;
 pub(crate) mod side_effects;
 pub mod spec;
 mod steps;
 pub(crate) mod summary;
-pub(crate) mod survey;
 pub mod target;
 mod unmanaged;
 pub mod way_back;
 pub(crate) mod written;
 
+pub use facts::{also_asks, asks_by_members, counts_messages, reads_queues};
+
 use crate::action::{Action, Runbook, Tier};
 use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::node::NodeState;
-use crate::model::observation::SourceKind;
 use catalog::planner;
 use loss::Consent;
 use plan::{Plan, Refusal};
-use spec::{Ask, Group, RunbookSpec};
+use spec::RunbookSpec;
+use strum::IntoEnumIterator;
 use target::Asked;
 
 impl Action {
@@ -53,6 +57,13 @@ impl Action {
     /// How much harm the action can do.
     pub fn tier(&self) -> Tier {
         (self.spec().tier)(self)
+    }
+}
+
+impl RunbookSpec {
+    /// Its runbook; `None` for a spec that is not in the catalog.
+    fn runbook(&self) -> Option<Runbook> {
+        Runbook::iter().find(|it| it.spec() == self)
     }
 }
 
@@ -74,6 +85,14 @@ pub(crate) fn plan_with(
     now: Moment,
 ) -> Result<Plan, Refusal> {
     let asked = Asked { action, model, now };
+    rights::check(asked)?;
+    let unmet = [
+        (&checks::VHOST_THERE, names::absent_vhost(asked)),
+        (&checks::PERMITTED, rights::missing_permission(asked)),
+    ];
+    if let Some((check, answer)) = unmet.into_iter().find_map(|(check, it)| Some((check, it?))) {
+        return Err(checks::Checks::refusal(action, check, answer));
+    }
     if let Some((reason, outside)) = contained::forbids(asked).zip(action.spec().outside) {
         return checks::Checks::new(action).refuse(reason, outside.instead);
     }
@@ -105,71 +124,10 @@ pub fn forbids(action: &Action, model: &Model, now: Moment) -> Option<String> {
     (!fits).then(|| format!("it must be {}", words.join(" or ")))
 }
 
-/// Whether the queries for a plan of `action` depend on the members, which are then polled first: for
-/// their release, and for whether the target has closed its own API.
-pub fn asks_by_members(action: &Action) -> bool {
-    let asks = action.spec().asks;
-    asks.contains(&Ask::Maintenance) || asks.contains(&Ask::ClosedApi)
-}
-
-/// Whether a plan of `action` may depend on the list of all queues.
-pub fn reads_queues(action: &Action) -> bool {
-    action.spec().asks.contains(&Ask::Queues)
-}
-
-/// Whether a plan of `action` says how many messages are lost, however many queues there are.
-pub fn counts_messages(action: &Action) -> bool {
-    let destroys = action.tier() == Tier::Destroy && reads_queues(action);
-    destroys || action.spec().asks.contains(&Ask::Messages)
-}
-
-/// The extra sources that a plan of `action` needs beyond regular polling, given the cluster in `known`.
-pub fn also_asks(action: &Action, known: &Model, now: Moment) -> Vec<SourceKind> {
-    let capability = known.capability(now);
-    let api_tells = capability.reports_draining() == Some(true);
-    let has_closed_api = || {
-        let node = action.node()?;
-        let host = known.inventory.host_of(node)?;
-        let runs = known.node(node, now).state == NodeState::Running;
-        Some(runs && known.refuses_api(&host.name))
-    };
-    let source = |ask: &Ask| match ask {
-        Ask::Of(kind) => Some(*kind),
-        Ask::Queues | Ask::Messages | Ask::TakenOut | Ask::Drained => None,
-        Ask::Maintenance => (!api_tells).then_some(SourceKind::NodeStatus),
-        Ask::ClosedApi => {
-            let is_open_question = !api_tells && has_closed_api() == Some(true);
-            let may_be_blank = action
-                .node()
-                .is_some_and(|it| known.node(it, now).known.may_be_blank());
-            (is_open_question || may_be_blank).then_some(SourceKind::NodeStatus)
-        }
-        Ask::Mirrors => (capability.has_mirroring() != Some(false)).then_some(SourceKind::User),
-    };
-    // haproxy.cfg shows whether `lb-deploy` has added a socket.
-    let steers = !matches!(
-        action.spec().group,
-        Group::Queues | Group::Policies | Group::Definitions | Group::Replicas
-    );
-    let lacks_socket = known
-        .inventory
-        .balancers()
-        .any(|(_, it)| it.socket.is_none());
-    let files = (steers && lacks_socket).then_some(SourceKind::ConfigFiles);
-    action
-        .spec()
-        .asks
-        .iter()
-        .filter_map(source)
-        .chain(files)
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use std::collections::BTreeSet;
-    use strum::IntoEnumIterator;
 
     #[test]
     fn runbook_names_match_action_names_in_journals() {

@@ -15,6 +15,7 @@ use crate::app::{App, Setup};
 use crate::executor::record::{Review, RunNews, RunRecord};
 use crate::guard::Confirmation;
 use crate::model::inventory::Inventory;
+use crate::model::mode::Restrictions;
 use crate::model::name::RunId;
 use crate::model::observation::{Observation, SourceKind};
 use crate::model::source::Pace;
@@ -105,10 +106,19 @@ pub trait Backend: Send {
 /// # Errors
 /// Standard input or output is not a terminal, or the terminal failed meanwhile.
 pub async fn run(session: Session) -> anyhow::Result<Leaving> {
+    run_within(session, Restrictions::default()).await
+}
+
+/// Like `run`, for a configuration whose probes rule runbooks out.
+pub(crate) async fn run_within(
+    session: Session,
+    restrictions: Restrictions,
+) -> anyhow::Result<Leaving> {
     let signals = runtime::Signals::new()?;
     let guard = Guard::enter(&title(&session.setup))?;
     let terminal = Terminal::new(CrosstermBackend::new(std::io::stdout()))?;
-    let app = App::new(session.setup, session.inventory, pane::panes());
+    let mut app = App::new(session.setup, session.inventory, pane::panes());
+    app.model.restrictions = restrictions;
     let mut runtime = Runtime::new(terminal, app, session.theme, session.backend);
     // Before anything is sent over the network: the screen must appear at once.
     runtime.draw()?;

@@ -2,7 +2,7 @@
 
 use super::{Action, RestartManner, Runbook};
 use crate::model::limits::LimitOwner;
-use crate::model::name::{HostName, NodeName, QueueName, RunId};
+use crate::model::name::{HostName, NodeName, QueueName, RunId, VhostName};
 use crate::model::policy::PolicyName;
 use crate::model::series::KHEPRI_FLAG;
 use crate::model::text::Shown;
@@ -89,6 +89,31 @@ impl Action {
                 ..
             }
         )
+    }
+
+    /// The virtual host that it names, which must exist.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "most actions name none")]
+    pub(crate) fn vhost(&self) -> Option<&VhostName> {
+        match self {
+            Self::QueueLook { vhost, .. }
+            | Self::QueueReplay { vhost, .. }
+            | Self::QueueMove { vhost, .. }
+            | Self::QueuePurge { vhost, .. }
+            | Self::QueueDelete { vhost, .. }
+            | Self::PolicyClear { vhost, .. }
+            | Self::MirrorMajority { vhost, .. }
+            | Self::MirrorSync { vhost, .. }
+            | Self::VhostStart { vhost, .. }
+            | Self::LinkRestart { vhost, .. }
+            | Self::QuorumMigrate { vhost, .. }
+            | Self::ConnectionLimit {
+                owner: LimitOwner::Vhost(vhost),
+                ..
+            } => Some(vhost),
+            Self::PolicySet { rule } => Some(&rule.vhost),
+            Self::QuorumAdvice { vhost, .. } => vhost.as_ref(),
+            _ => None,
+        }
     }
 
     /// The node acted on; `None` where it is something else.

@@ -92,18 +92,21 @@ pub async fn show(
         common: common.clone(),
     };
     // Boxed because the UI state is large.
-    let ended = Box::pin(tui::run(tui::Session {
-        setup: Setup {
-            hints: views.is_ok(),
-            bell: common.bell,
-            views,
-            ..setup
+    let ended = Box::pin(tui::run_within(
+        tui::Session {
+            setup: Setup {
+                hints: views.is_ok(),
+                bell: common.bell,
+                views,
+                ..setup
+            },
+            inventory: engine.cluster.inventory.clone(),
+            theme: theme(common, depth(common))?,
+            observations,
+            backend: Box::new(client),
         },
-        inventory: engine.cluster.inventory.clone(),
-        theme: theme(common, depth(common))?,
-        observations,
-        backend: Box::new(client),
-    }))
+        engine.cluster.restrictions(),
+    ))
     .await;
     if matches!(ended, Ok(Leaving::Terminated) | Err(_)) {
         end_runs(&engine, left).await;

@@ -174,7 +174,7 @@ pub(super) async fn of_cluster(cluster: &Cluster) -> Linted {
     let now = crate::clock::now();
     let linted = match cluster.access {
         AccessRule::ReadOnly => Linted::of_watched(&model, now),
-        AccessRule::ReadWrite => Linted::of(&model, now),
+        AccessRule::ReadWrite | AccessRule::ApiChanges => Linted::of(&model, now),
     };
     linted.say_unread();
     linted

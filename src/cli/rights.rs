@@ -5,7 +5,7 @@ use super::report::whole_seconds;
 use super::status::Format;
 use crate::config::Cluster;
 use crate::engine::Engine;
-use crate::engine::rights::{Need, Part, State};
+use crate::engine::rights::{Need, Part, Standing, State};
 use crate::findings::Severity;
 use crate::invocation::probe::{HostProbe, USUAL_PATH};
 use crate::model::inventory::Access;
@@ -63,7 +63,7 @@ pub async fn run(cluster: &Cluster, args: &RightsArgs, out: &Out) -> anyhow::Res
         hosts.any(|it| it.access != Access::None && !cluster.probes.contains_key(&it.name));
     let advice: &[&str] = if lacks_probe { &ADVICE } else { &[] };
     let engine = Engine::open(cluster);
-    let parts = engine.rights().await;
+    let (parts, runbooks) = engine.rights_and_runbooks().await;
     engine.close();
     match args.format {
         Format::Json => out.line(&serde_json::to_string(&json!({
@@ -71,10 +71,11 @@ pub async fn run(cluster: &Cluster, args: &RightsArgs, out: &Out) -> anyhow::Res
             "cluster": cluster.name,
             "observed_at": whole_seconds(crate::clock::now().wall),
             "rights": parts,
+            "runbooks": runbooks,
             "advice": advice,
         }))?)?,
         Format::Table => {
-            for line in text(&parts, out) {
+            for line in text(&parts, &runbooks, out) {
                 out.line(&line)?;
             }
             for paragraph in advice {
@@ -86,7 +87,7 @@ pub async fn run(cluster: &Cluster, args: &RightsArgs, out: &Out) -> anyhow::Res
     Ok(0)
 }
 
-fn text(parts: &[Part], out: &Out) -> Vec<String> {
+fn text(parts: &[Part], standings: &[Standing], out: &Out) -> Vec<String> {
     let mut lines = Vec::new();
     for part in parts {
         if !lines.is_empty() {
@@ -99,8 +100,42 @@ fn text(parts: &[Part], out: &Out) -> Vec<String> {
             lines.push("no rights beyond those for watching".to_owned());
         }
         lines.extend(part.needs.iter().flat_map(|need| words(need, out)));
+        let family = standings
+            .iter()
+            .filter(|it| part.runbooks.contains(&it.runbook));
+        lines.extend(conclusions(&family.collect::<Vec<_>>(), out));
     }
     lines
+}
+
+/// A line for the runbooks that share a state and a reason; nothing if all can be run.
+fn conclusions(family: &[&Standing], out: &Out) -> Vec<String> {
+    let mut groups: Vec<(&Standing, Vec<&str>)> = Vec::new();
+    for it in family {
+        let same = groups
+            .iter_mut()
+            .find(|(known, _)| (known.state, &known.reason) == (it.state, &it.reason));
+        match same {
+            Some((_, names)) => names.push(it.runbook),
+            None => groups.push((it, vec![it.runbook])),
+        }
+    }
+    if groups
+        .iter()
+        .all(|(it, _)| it.state == State::There && it.reason.is_none())
+    {
+        return Vec::new();
+    }
+    let line = |(it, names): (&Standing, Vec<&str>)| {
+        let verb = match it.state {
+            State::There => "you can run",
+            State::Missing => "you cannot run",
+            State::Unknown => "you may be able to run",
+        };
+        let reason = it.reason.as_ref().map(|it| out.dim(format!(" ({it})")));
+        format!("→ {verb} {}{}", and(names), reason.unwrap_or_default())
+    };
+    groups.into_iter().map(line).collect()
 }
 
 fn words(need: &Need, out: &Out) -> Vec<String> {

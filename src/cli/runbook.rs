@@ -50,7 +50,7 @@ impl Given {
 
 impl Subcommand for Given {
     fn augment_subcommands(command: Command) -> Command {
-        command.subcommands(Runbook::iter().map(|runbook| subcommand(runbook.spec())))
+        command.subcommands(Runbook::iter().map(subcommand))
     }
 
     fn augment_subcommands_for_update(command: Command) -> Command {
@@ -84,9 +84,11 @@ impl FromArgMatches for Given {
     }
 }
 
-fn subcommand(spec: &'static RunbookSpec) -> Command {
+fn subcommand(runbook: Runbook) -> Command {
+    let spec = runbook.spec();
     let command = Command::new(spec.name).about(sentence(spec.words));
     let command = command.long_about(spec.about());
+    let command = command.after_help(format!("Needs: {}", runbook.requirements().words()));
     command.args(spec.args.iter().map(argument))
 }
 

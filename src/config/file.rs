@@ -137,6 +137,8 @@ struct RawConfig {
 struct RawCluster {
     #[serde(default)]
     read_only: bool,
+    #[serde(default)]
+    api_changes: bool,
     color: Option<String>,
     vip: Option<Spanned<OneOrMany>>,
     amqp_port: Option<u16>,
@@ -174,8 +176,16 @@ fn http() -> Scheme {
 }
 
 impl RawCluster {
+    fn access(&self) -> AccessRule {
+        match (self.read_only, self.api_changes) {
+            (true, _) => AccessRule::ReadOnly,
+            (false, true) => AccessRule::ApiChanges,
+            (false, false) => AccessRule::ReadWrite,
+        }
+    }
+
     fn validate(self, name: &str, folder: &Path) -> Result<Cluster, Fault> {
-        let hosts_at = self.hosts.span().start;
+        let (hosts_at, access) = (self.hosts.span().start, self.access());
         let (mut ssh, mut pages, mut probes) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         let (mut sudo, mut via_ssh) = (BTreeSet::new(), BTreeSet::new());
         let (mut hosts, mut places) = (Vec::new(), Vec::new());
@@ -203,11 +213,7 @@ impl RawCluster {
         let accepted = self.accepted.into_iter().map(RawAccepted::validate);
         Ok(Cluster {
             name: name.to_owned(),
-            access: if self.read_only {
-                AccessRule::ReadOnly
-            } else {
-                AccessRule::ReadWrite
-            },
+            access,
             may_probe: None,
             color: self.color,
             ssh_config: self.ssh_config.map(|path| input::path(folder, path)),

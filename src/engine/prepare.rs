@@ -60,7 +60,11 @@ impl Engine {
     ) -> Result<Vec<PathBuf>, StartError> {
         let mut kept = Vec::new();
         for node in &record.plan.definitions {
-            let fetched = self.fleet.definitions(node).await;
+            let fetched = if record.plan.action.requirements().runs_commands() {
+                self.fleet.definitions(node).await
+            } else {
+                self.fleet.readable_definitions(node).await
+            };
             let json = fetched.map_err(|failure| StartError::Definitions {
                 node: node.clone(),
                 failure,

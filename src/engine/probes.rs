@@ -105,6 +105,10 @@ impl Engine {
     ///
     /// Returns a refusal if a host would not.
     pub(super) async fn check_rights(&self, plan: &mut Plan) -> Result<(), Refusal> {
+        // For requests alone, `check_lock` decides.
+        if !plan.action.requirements().runs_commands() {
+            return Ok(());
+        }
         let mut probed = Probed::default();
         for step in &plan.steps {
             let (Some(change), Some(link)) = (&step.change, self.links.get(&step.host)) else {

@@ -2,13 +2,17 @@
 //! must allow, the API user's permissions, and the firewall openings. Changes nothing.
 
 mod openings;
+mod runbooks;
 pub mod sudo;
 pub mod user;
+
+pub(crate) use runbooks::Standing;
 
 use super::Engine;
 use crate::action::Runbook;
 use crate::config::Cluster;
 use crate::invocation::Read;
+use crate::invocation::api::ADMINISTRATORS;
 use crate::model::Model;
 use crate::model::inventory::{Access, HostEntry};
 use crate::model::moment::Moment;
@@ -19,7 +23,7 @@ use crate::model::source::Demand;
 use crate::model::subject::Subject;
 use crate::model::sudo::Sudoer;
 use crate::remote::outcome::RemoteError;
-use crate::runbook::rights::for_family;
+use crate::runbook::rights::{Programs, family, for_runbook};
 use crate::runbook::spec::Group;
 use futures_util::future::join_all;
 use openings::{Knocked, Opening};
@@ -109,17 +113,25 @@ struct Known<'a> {
 impl Engine {
     /// The rights that the configuration needs: first for watching, then for each family of runbooks.
     pub async fn rights(&self) -> Vec<Part> {
+        self.rights_and_runbooks().await.0
+    }
+
+    /// Like `rights`, with what follows from them for each runbook.
+    pub(crate) async fn rights_and_runbooks(&self) -> (Vec<Part>, Vec<Standing>) {
         let polled =
             |kind: SourceKind| kind == SourceKind::User || kind.spec().demand == Demand::Always;
         let (mut model, logins, probes) =
             tokio::join!(self.survey(polled), self.logins(), self.try_probes());
-        let permissions = Subject::Resources(Resource::Permissions);
+        let may_list = model
+            .user
+            .last()
+            .is_some_and(|it| it.has_any(ADMINISTRATORS));
+        let permissions = may_list.then_some(Subject::Resources(Resource::Permissions));
         let doors = openings::doors(&self.cluster, &model);
         let knocks = doors
             .into_iter()
             .map(|door| openings::try_door(&*self.knock, door));
-        let ((), doors) =
-            tokio::join!(self.look_into([&permissions], &mut model), join_all(knocks));
+        let ((), doors) = tokio::join!(self.look_into(&permissions, &mut model), join_all(knocks));
         let known = Known {
             cluster: &self.cluster,
             model: &model,
@@ -131,7 +143,11 @@ impl Engine {
         let mut groups: Vec<Group> = Runbook::iter().map(|it| it.spec().group).collect();
         groups.dedup();
         let families = groups.into_iter().map(|group| known.family(group));
-        std::iter::once(known.watching()).chain(families).collect()
+        let parts = std::iter::once(known.watching()).chain(families).collect();
+        (
+            parts,
+            Runbook::iter().map(|it| known.standing(it)).collect(),
+        )
     }
 
     async fn try_probes(&self) -> BTreeMap<HostName, Result<(), RemoteError>> {
@@ -184,22 +200,27 @@ impl Known<'_> {
     }
 
     fn family(&self, group: Group) -> Part {
+        let runbooks: Vec<Runbook> = family(group).collect();
         let more = |host: &HostEntry| {
             let watched = self.watched_with(host);
-            let mut programs = for_family(group, host);
-            // Plans read more than a probe has.
-            programs.extend(sudo::for_watching(host));
+            let mut programs: Programs = runbooks
+                .iter()
+                .flat_map(|it| for_runbook(*it, host))
+                .collect();
+            if !programs.is_empty() {
+                // Plans read more than a probe has.
+                programs.extend(sudo::for_watching(host));
+            }
             programs.retain(|program| !watched.contains(program));
             programs
         };
-        let mut needs = self.sudo(more, false);
+        let mut needs = self.host_access(&runbooks);
+        needs.extend(self.sudo(more, false));
         needs.extend(self.user_who_changes(group));
         needs.extend(self.openings_from_here(Some(group)));
-        let runbooks = Runbook::iter().map(Runbook::spec);
-        let runbooks = runbooks.filter(|spec| spec.group == group);
         Part {
             purpose: group.title(),
-            runbooks: runbooks.map(|spec| spec.name).collect(),
+            runbooks: runbooks.iter().map(|it| it.spec().name).collect(),
             needs: merged(needs),
         }
     }

@@ -240,7 +240,7 @@ impl Task {
         let setting = Setting {
             model: &model,
             observer: &mut FleetObserver::new(Arc::clone(&engine.fleet)),
-            links: &engine.links,
+            links: &crate::remote::with_other_nodes(&engine.cluster, &engine.links),
             audit: &mut journal,
             lock: &lock,
             hosts: &mut hosts,

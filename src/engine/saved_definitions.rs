@@ -1,56 +1,17 @@
-//! Reads the export that a plan restores, and the virtual hosts whose messages it may affect.
+//! Reads the export that a plan restores.
 
-use super::{Engine, STATISTICS};
-use crate::action::Action;
+use super::Engine;
 use crate::action::restore_source::RestoreSource;
 use crate::input::{self, EXPORT_MB, Text};
-use crate::model::Model;
-use crate::model::definitions::{Export, Part, SavedDefinitions, digest};
-use crate::model::name::VhostName;
-use crate::model::subject::Subject;
+use crate::model::definitions::{Export, SavedDefinitions, digest};
 use crate::model::text::Shown;
 use crate::model::words::and;
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 impl Engine {
-    pub(super) async fn read_definitions(&self, action: &Action, model: &mut Model) {
-        let Action::DefinitionsRestore { from } = action else {
-            return;
-        };
+    pub(super) fn saved_definitions(&self, from: &Shown) -> Result<SavedDefinitions, String> {
         let RestoreSource { from, vhost } = RestoreSource::of(from);
-        let saved = self
-            .locate(&from)
-            .and_then(|path| self.read_export(&path, vhost.as_deref()));
-        if let Some((saved, live)) = saved.as_ref().ok().zip(model.definitions.last()) {
-            let rules = saved
-                .definitions
-                .of(Part::Policies)
-                .chain(saved.definitions.of(Part::Parameters));
-            let changed: Vec<_> = rules
-                .filter(|it| live.find(&it.id).is_none_or(|present| !present.is_like(it)))
-                .collect();
-            let vhosts: BTreeSet<Subject> = live
-                .of(Part::Vhosts)
-                .map(|it| it.text("name"))
-                .filter(|name| {
-                    changed
-                        .iter()
-                        .any(|it| it.text("vhost") == *name || it.reads_vhost(name))
-                })
-                .map(|it| Subject::Vhost(VhostName::new(it)))
-                .collect();
-            // A queue that looks short enough may have filled just before the operator asked.
-            if changed
-                .iter()
-                .any(|it| it.is_operator_policy() && live.has_vhost(it.text("vhost")))
-            {
-                tokio::time::sleep(STATISTICS).await;
-                *model = self.survey_for(action).await;
-            }
-            self.look_into(&vhosts, model).await;
-        }
-        model.saved_definitions = Some(saved);
+        self.read_export(&self.locate(&from)?, vhost.as_deref())
     }
 
     fn locate(&self, from: &str) -> Result<PathBuf, String> {

@@ -64,6 +64,8 @@ pub struct HostLocks {
     holds: BTreeMap<HostName, Hold>,
     /// Hosts on the same machine as another, whose lock covers them.
     shared: BTreeMap<HostName, HostName>,
+    /// Whether the plan said that it does without them.
+    is_optional: bool,
 }
 
 /// The text of a lock: its holder, and the machine's name in that configuration.
@@ -77,7 +79,8 @@ struct Inscription {
 impl HostLocks {
     /// Takes the locks of all reachable hosts, in the order of their names, so that one of two
     /// operators is refused at the first host they share. A host on which nothing is done may be
-    /// unreachable; the others may not. Never waits for a holder.
+    /// unreachable; the others may not, unless the plan says that its lock is local. Never waits for a
+    /// holder.
     ///
     /// # Errors
     ///
@@ -88,16 +91,22 @@ impl HostLocks {
         permit: &Permit,
         holder: &Holder,
     ) -> Result<Self, HostLockError> {
+        let is_optional = plan.has_local_lock();
         let targets: BTreeSet<&HostName> = plan
             .steps
             .iter()
-            .filter(|step| step.change.is_some())
+            .filter(|step| {
+                step.change
+                    .as_ref()
+                    .is_some_and(|it| it.is_command() || !is_optional)
+            })
             .map(|step| &step.host)
             .collect();
         let mut locks = Self {
             holder: holder.clone(),
             holds: BTreeMap::new(),
             shared: BTreeMap::new(),
+            is_optional,
         };
         if let Some(host) = targets.iter().find(|host| !links.contains_key(**host)) {
             return Err(HostLockError::NoWay {
@@ -148,7 +157,11 @@ impl HostLocks {
         permit: &Permit,
     ) -> Result<(), HostLockError> {
         let host = &self.machine(host).clone();
-        if self.holds.get(host).is_some_and(|hold| !hold.is_lost()) {
+        if self
+            .holds
+            .get(host)
+            .map_or(self.is_optional, |hold| !hold.is_lost())
+        {
             return Ok(());
         }
         let begun = Instant::now();

@@ -8,6 +8,7 @@ pub(crate) mod limits;
 pub(crate) mod links;
 pub mod message;
 pub(crate) mod message_loss;
+pub(crate) mod permissions;
 pub mod policy;
 pub mod queue;
 pub(crate) mod quorum_advice;

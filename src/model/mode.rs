@@ -7,6 +7,9 @@
 //! let forged = rmqtop::model::mode::MayProbe(());
 //! ```
 
+use super::name::HostName;
+use std::collections::BTreeSet;
+
 /// The right to publish the canary's message and to capture adverts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct MayProbe(());
@@ -18,6 +21,17 @@ pub enum AccessRule {
     ReadOnly,
     /// The flags decide.
     ReadWrite,
+    /// Like `ReadWrite`, and a probe does not rule out the runbooks that need no SSH.
+    ApiChanges,
+}
+
+/// What probes rule out.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Restrictions {
+    /// The hosts whose login has only the probe.
+    pub(crate) probed: BTreeSet<HostName>,
+    /// Whether even a change through the API must lock a host, which a probe cannot do.
+    pub(crate) needs_host_lock: bool,
 }
 
 /// Whether this session may change anything.
@@ -59,8 +73,10 @@ impl Mode {
             (AccessRule::ReadOnly, _) => Self::Monitor(ReadOnly::Cluster {
                 cluster: cluster.to_owned(),
             }),
-            (AccessRule::ReadWrite, Requested::Watch) => Self::Monitor(ReadOnly::Session),
-            (AccessRule::ReadWrite, Requested::Operate) => Self::Operate,
+            (AccessRule::ReadWrite | AccessRule::ApiChanges, Requested::Watch) => {
+                Self::Monitor(ReadOnly::Session)
+            }
+            (AccessRule::ReadWrite | AccessRule::ApiChanges, Requested::Operate) => Self::Operate,
         }
     }
 

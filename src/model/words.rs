@@ -37,3 +37,20 @@ pub fn count(number: impl TryInto<u64>, thing: &str) -> String {
         number => format!("{number} {thing}s"),
     }
 }
+
+/// The name that a mistyped one probably means: it differs only in case, or by few keystrokes, or
+/// contains what was typed.
+pub(crate) fn nearest<'a>(
+    typed: &str,
+    known: impl IntoIterator<Item = &'a str>,
+) -> Option<&'a str> {
+    let typed = typed.to_lowercase();
+    let most = (typed.chars().count() / 3).clamp(1, 4);
+    let near = known.into_iter().filter_map(|name| {
+        let lower = name.to_lowercase();
+        let distance = strsim::osa_distance(&typed, &lower);
+        let is_part = typed.len() > 2 && lower.contains(&typed);
+        (distance <= most || is_part).then_some((distance, name))
+    });
+    near.min().map(|(_, name)| name)
+}

@@ -10,6 +10,7 @@ mod vhost;
 
 use super::loss::Consent;
 use super::plan::{Plan, Refusal};
+use super::requirements::{Entry, Requirements};
 use super::spec::RunbookSpec;
 use super::target::Asked;
 use crate::action::{Action, Runbook};
@@ -30,6 +31,14 @@ macro_rules! runbooks {
         impl Runbook {
             /// The runbook's spec.
             pub fn spec(self) -> &'static RunbookSpec {
+                &self.entry().spec
+            }
+
+            pub(crate) fn requirements(self) -> &'static Requirements {
+                &self.entry().requirements
+            }
+
+            fn entry(self) -> &'static Entry {
                 match self { $(Self::$name => &$spec,)* }
             }
         }

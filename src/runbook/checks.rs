@@ -16,7 +16,7 @@ use super::judge::{balancers, cluster, disk, fresh, joining, leaving, queues, ru
 use super::plan::{Preflight, Verdict};
 use super::question::Question;
 use super::target::Target;
-use crate::invocation::api::{ADMINISTRATORS, POLICYMAKERS};
+use crate::invocation::api::{ADMINISTRATORS, POLICYMAKERS, WATCHERS};
 
 /// A preflight check that runs before a plan is offered.
 #[derive(Debug, Clone, Copy)]
@@ -241,6 +241,14 @@ checks! {
     LIMIT_SAFE "P68" Forbids "the new limit clears the alarm and leaves a reserve" => by_runbook;
     /// The broker reserves these requests for the tag `administrator`.
     MAY_ADMINISTER "P98" Forbids "the user is an administrator" => |target| rule::rights(target, ADMINISTRATORS);
+    /// Shown only if it fails, like the next three.
+    MAY_MONITOR "P105" Forbids "the user may see the members" => |target| rule::rights(target, WATCHERS);
+    HOST_ACCESS "P106" Forbids "the configuration gives the access that the runbook needs" => by_runbook;
+    VHOST_THERE "P107" Forbids "the virtual host exists" => by_runbook;
+    /// Known only for an administrator. For others the broker decides when the step is sent.
+    PERMITTED "P108" Forbids "the user has the permissions in the virtual host" => by_runbook;
+    /// Tested on the hosts, and shown only if they cannot be. A run then needs no host.
+    HOSTS_LOCKED "P109" Warns "the hosts can be locked" => by_runbook;
 }
 
 /// P1 if every member is changed.

@@ -63,6 +63,10 @@ pub fn of(basis: &[String]) -> String {
 
 /// The differences between the basis of `plan` and `model`, as text; empty if there are none.
 pub fn moved(plan: &Plan, model: &Model, now: Moment) -> Vec<String> {
+    // Each answer from an only address may be another member's, and requests do not depend on which.
+    if model.inventory.only_node().is_some() && !plan.action.requirements().runs_commands() {
+        return Vec::new();
+    }
     let fresh = basis(model, now);
     if of(&fresh) == plan.fingerprint {
         return Vec::new();

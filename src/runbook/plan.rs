@@ -3,7 +3,7 @@
 
 mod json;
 
-use super::checks::LOSS_ACCEPTED;
+use super::checks::{HOSTS_LOCKED, LOSS_ACCEPTED};
 use super::question::Question;
 use crate::action::{Action, Tier};
 use crate::invocation::haproxy::ServerState;
@@ -90,6 +90,11 @@ impl Plan {
         } else {
             self.action.tier()
         }
+    }
+
+    /// Whether it was confirmed with the warning that only this machine is locked.
+    pub(crate) fn has_local_lock(&self) -> bool {
+        self.preflight.iter().any(|it| it.id == HOSTS_LOCKED.id)
     }
 
     /// Whether it moves single messages. The journal only counts those, so it cannot be resumed.

@@ -8,9 +8,14 @@ pub(super) use super::arg::{
 pub(super) use super::blast;
 pub(super) use super::checks::*;
 pub(super) use super::contained::Outside;
+pub(super) use super::facts::{Fact, whole_vhosts};
 pub(super) use super::loss::ACCEPT_SIDE_EFFECTS;
 pub(super) use super::plan::{Plan, Refusal, Step, Verdict};
 pub(super) use super::question::Question;
+pub(super) use super::requirements::{
+    ADMINISTRATOR, API_ONLY, Entry, MONITORING, POLICYMAKER, Requirements, SYNCHRONISER, Tool,
+    on_hosts,
+};
 pub(super) use super::spec::{Ask, Down, Group, RunbookSpec, USUAL, no_member_runs};
 pub(super) use super::target::{Asked, Target};
 pub(super) use crate::action::{Action, Tier};
@@ -23,6 +28,7 @@ pub(super) use crate::model::moment::Moment;
 pub(super) use crate::model::name::{HostName, NodeName, QueueName, VhostName};
 pub(super) use crate::model::node::{NodeState, NodeView};
 pub(super) use crate::model::observation::SourceKind;
+pub(super) use crate::model::permissions::Permission;
 pub(super) use crate::model::subject::Subject;
 pub(super) use crate::model::text::Shown;
 pub(super) use crate::model::words::{and, count, some};

@@ -385,7 +385,7 @@ questions! { model, now;
         about [node], needs &[SourceKind::Data],
         disk::data_aside(disk::data(model, node, now)?, node, dir, stamp);
     VhostRuns as vhost_runs { vhost: VhostName, node: NodeName }
-        ("{node} reports that the vhost {vhost} runs there")
+        ("{node} reports that the vhost {vhost} runs there") into [Subject::Resources(ListedKind::Vhosts)]
         about [], needs &[SourceKind::VirtualHosts], vhost::runs(model, vhost, node, now)?;
     LinkRuns as link_runs { vhost: VhostName, name: Shown, serves: Option<Shown>, before: Option<Shown> }
         ("{name} of vhost {vhost} has started anew, and runs")

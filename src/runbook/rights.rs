@@ -1,18 +1,18 @@
-//! Owns the rights that each family of runbooks needs, and why a runbook is out of reach for this login.
+//! Compares what a runbook requires with what this configuration and this login have. The plan, the
+//! menu and `rmqtop rights` all get their answer here.
 
-use super::plan::Plan;
-use super::spec::{Group, RunbookSpec};
-use crate::action::{Action, Runbook};
-use crate::invocation::api::{ADMINISTRATORS, POLICYMAKERS};
+use super::judge::rule;
+use super::prelude::*;
+use crate::action::Runbook;
+use crate::invocation::api::{ADMINISTRATORS, WATCHERS};
 use crate::invocation::journals::JournalPart;
 use crate::invocation::keep::{HostLock, UnitName};
-use crate::invocation::{Change, CtlVerb, QueuesVerb, ServiceVerb, UpgradeVerb};
-use crate::model::Model;
-use crate::model::inventory::{Access, HostEntry};
+use crate::invocation::{QueuesVerb, UpgradeVerb, quoted};
 use crate::model::name::RunId;
-use crate::model::words::and;
-use std::collections::BTreeSet;
-use std::time::Duration;
+use crate::model::resource::Resource;
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+use strum::IntoEnumIterator;
 
 /// Programs by their names.
 pub type Programs = BTreeSet<String>;
@@ -20,35 +20,103 @@ pub type Programs = BTreeSet<String>;
 /// Why the API user or the SSH login certainly cannot carry out `action`. Where that depends on the
 /// steps, only the plan can tell.
 pub fn denied(action: &Action, model: &Model) -> Option<String> {
-    lacks_tag(action, model).or_else(|| {
+    unavailable(action.spec(), model).or_else(|| {
         let host = model.inventory.host_of(action.node()?)?;
-        lacks_sudo(action.spec().group, host, model)
+        lacks_sudo(action.requirements().tools?, host, model)
     })
 }
 
-/// A reason if no host takes commands. Even a write to the API needs one, for the lock and the journal.
+/// Why no action of this runbook is possible with this configuration and this user.
+pub(crate) fn unavailable(spec: &RunbookSpec, model: &Model) -> Option<String> {
+    lacks_ssh(spec, model).or_else(|| {
+        let user = model.user.last()?;
+        let mut tags = spec.runbook()?.requirements().tags.iter();
+        let tag = tags.find(|it| !user.has_any(it.names))?;
+        Some(format!("the user {} lacks {}", user.name, tag.words()))
+    })
+}
+
+/// A reason if the runbook needs a host that takes commands, and there is none.
 pub fn lacks_ssh(spec: &RunbookSpec, model: &Model) -> Option<String> {
+    host_obstacle(spec.runbook()?, model).map(|it| it.words())
+}
+
+/// A no if the access to the hosts rules the runbook out.
+pub(crate) fn host_obstacle(runbook: Runbook, model: &Model) -> Option<Answer> {
     let mut hosts = model.inventory.hosts.iter();
-    let is_out_of_reach = !spec.is_advice && hosts.all(|host| host.access == Access::None);
-    is_out_of_reach.then(|| "your configuration names no SSH destination".to_owned())
+    if runbook.spec().is_advice || hosts.any(|it| model.takes_commands(it)) {
+        return None;
+    }
+    let restrictions = &model.restrictions;
+    if !runbook.requirements().runs_commands() {
+        return restrictions.needs_host_lock.then(watch_only);
+    }
+    Some(if restrictions.probed.is_empty() {
+        no("your configuration names no SSH destination").instead(
+            "this runbook runs commands on the hosts; `rmqtop init root@HOST` sets that up",
+        )
+    } else {
+        no("your configuration has a probe, which only watches")
+            .instead("use a configuration with a login as root, or with `sudo = true`")
+    })
 }
 
-fn lacks_tag(action: &Action, model: &Model) -> Option<String> {
-    let (spec, user) = (action.spec(), model.user.last()?);
-    // The other families need their tags only for some steps.
-    let mut needs = tags(spec.group)
-        .iter()
-        .filter(|_| matches!(spec.group, Group::Policies | Group::Definitions));
-    let (_, tags) = needs.find(|(of, _)| of.iter().any(|it| it.spec() == spec))?;
-    let lacks = || format!("the user {} lacks the tag {}", user.name, tags.join(" or "));
-    (!user.has_any(tags)).then(lacks)
+/// Why a configuration with a probe changes nothing through the API either.
+pub(crate) fn watch_only() -> Answer {
+    no("your configuration has a probe, which only watches")
+        .instead("to allow the runbooks that need no SSH, set `api_changes = true` for the cluster")
 }
 
-/// A reason if `sudo` refuses every command of the family on this host.
-fn lacks_sudo(group: Group, host: &HostEntry, model: &Model) -> Option<String> {
+/// Refuses if a requirement is known to be unmet. What is not known is left to the plan's own checks.
+pub(super) fn check(Asked { action, model, now }: Asked<'_>) -> Result<(), Refusal> {
+    if let Some(answer) = host_obstacle(action.into(), model) {
+        return Err(Checks::refusal(action, &HOST_ACCESS, answer));
+    }
+    let requirements = action.requirements();
+    for tag in requirements.tags {
+        let answer = rule::has_tag(model, tag.names, now);
+        if answer.verdict == Verdict::Failed {
+            return Err(Checks::refusal(action, &tag.check, answer));
+        }
+    }
+    Ok(())
+}
+
+/// A no if the user is known to lack a permission in the virtual host of the action.
+pub(super) fn missing_permission(Asked { action, model, .. }: Asked<'_>) -> Option<Answer> {
+    let (vhost, user) = (action.vhost()?, &model.user.last()?.name);
+    let wanted = action.requirements().permissions;
+    // Messages may go through another login.
+    let is_own = model.inventory.amqp.user.is_none();
+    let lacking = model.permissions().ok()?.lacking(vhost.0.raw(), wanted);
+    (is_own && !lacking.is_empty()).then(|| {
+        let (in_vhost, name) = (quoted(vhost.0.as_str()), quoted(user.as_str()));
+        no(format!(
+            "the user {user} has no permission to {} in vhost {vhost}",
+            and(lacking)
+        ))
+        .instead(format!(
+            "grant it: rabbitmqctl set_permissions -p {in_vhost} {name} '.*' '.*' '.*'"
+        ))
+    })
+}
+
+/// The list of permissions, which only an administrator may read.
+pub(super) fn follow_ups(Asked { action, model, .. }: Asked<'_>) -> Vec<Fact> {
+    let is_wanted = !action.requirements().permissions.is_empty()
+        && model
+            .user
+            .last()
+            .is_some_and(|it| it.has_any(ADMINISTRATORS));
+    let list = Fact::Details(Subject::Resources(Resource::Permissions));
+    Vec::from_iter(is_wanted.then_some(list))
+}
+
+/// A reason if `sudo` refuses each of these tools on this host.
+fn lacks_sudo(tools: &[Tool], host: &HostEntry, model: &Model) -> Option<String> {
     let login = model.sudoers.get(&host.name)?.last()?;
     let mut refused = Programs::new();
-    for change in changes(group, host) {
+    for change in tools.iter().filter_map(|it| sample(*it, host)) {
         let mut programs = for_change(&change, host);
         programs.retain(|program| login.is_refused(program));
         if programs.is_empty() {
@@ -60,64 +128,48 @@ fn lacks_sudo(group: Group, host: &HostEntry, model: &Model) -> Option<String> {
     (!refused.is_empty()).then(|| format!("sudo on {on} refuses {programs}; see `rmqtop rights`"))
 }
 
-/// The runbooks of this family whose requests need a tag, with those tags. A test compares them
-/// with the plans.
+/// The runbooks of one family.
+pub(crate) fn family(group: Group) -> impl Iterator<Item = Runbook> {
+    Runbook::iter().filter(move |it| it.spec().group == group)
+}
+
+/// The runbooks of this family whose requests may need a tag beyond that for watching, with those tags.
 pub fn tags(group: Group) -> &'static [(&'static [Runbook], &'static [&'static str])] {
-    match group {
-        Group::Policies => &[
-            (
-                &[
-                    Runbook::PolicySet,
-                    Runbook::PolicyClear,
-                    Runbook::MirrorMajority,
-                ],
-                POLICYMAKERS,
-            ),
-            (&[Runbook::MirrorSync], ADMINISTRATORS),
-        ],
-        // Mirrors synchronise before the next member stops.
-        Group::Cluster => &[(&[Runbook::RollingRestart], ADMINISTRATORS)],
-        Group::Upgrades => &[
-            (
-                &[
-                    Runbook::FeatureEnable,
-                    Runbook::QuorumMigrate,
-                    Runbook::Upgrade,
-                ],
-                ADMINISTRATORS,
-            ),
-            (&[Runbook::QuorumMigrate], POLICYMAKERS),
-        ],
-        Group::Definitions => &[
-            (
-                &[
-                    Runbook::VhostStart,
-                    Runbook::LinkRestart,
-                    Runbook::ConnectionLimit,
-                    Runbook::DefinitionsRestore,
-                ],
-                ADMINISTRATORS,
-            ),
-            (&[Runbook::DefinitionsRestore], POLICYMAKERS),
-        ],
-        Group::Clients => &[(&[Runbook::ConnectionClose], ADMINISTRATORS)],
-        Group::Membership => &[(
-            &[Runbook::Join, Runbook::Rejoin, Runbook::NodeType],
-            ADMINISTRATORS,
-        )],
-        Group::Application
-        | Group::Service
-        | Group::Replicas
-        | Group::Queues
-        | Group::Alarms
-        | Group::Front => &[],
-    }
+    type Tags = &'static [&'static str];
+    type Row = (&'static [Runbook], Tags);
+    static BY_FAMILY: LazyLock<BTreeMap<Group, Vec<Row>>> = LazyLock::new(|| {
+        let mut rows: BTreeMap<(Group, Tags), Vec<Runbook>> = BTreeMap::new();
+        for runbook in Runbook::iter() {
+            let requirements = runbook.requirements();
+            let sometimes = requirements.administrator.map(|_| ADMINISTRATORS);
+            let tags = requirements.tags.iter().map(|it| it.names).chain(sometimes);
+            for names in tags.filter(|it| *it != WATCHERS) {
+                let key = (runbook.spec().group, names);
+                rows.entry(key).or_default().push(runbook);
+            }
+        }
+        let mut all: BTreeMap<Group, Vec<Row>> = BTreeMap::new();
+        for ((group, names), runbooks) in rows {
+            all.entry(group).or_default().push((runbooks.leak(), names));
+        }
+        all
+    });
+    BY_FAMILY.get(&group).map_or(&[], Vec::as_slice)
 }
 
 /// The programs that these runbooks run as root on this host.
 pub fn for_family(group: Group, host: &HostEntry) -> Programs {
-    let changes = changes(group, host);
-    let programs = changes.iter().flat_map(|change| for_change(change, host));
+    let programs = family(group).flat_map(|it| for_runbook(it, host));
+    programs.chain(for_every_run()).collect()
+}
+
+/// The programs without which the runbook cannot work on this host.
+pub(crate) fn for_runbook(runbook: Runbook, host: &HostEntry) -> Programs {
+    let Some(tools) = runbook.requirements().tools else {
+        return Programs::new();
+    };
+    let changes = tools.iter().filter_map(|it| sample(*it, host));
+    let programs = changes.flat_map(|change| for_change(&change, host));
     programs.chain(for_every_run()).collect()
 }
 
@@ -130,7 +182,7 @@ pub(crate) fn programs_of(plan: &Plan, host: &HostEntry) -> Programs {
     let program = |change: &Change| {
         let is_tool = matches!(
             change,
-            Change::MakeUser { .. } | Change::ForceStandalone { .. }
+            Change::MakeUser { .. } | Change::EnableApi { .. } | Change::ForceStandalone { .. }
         );
         let program = if is_tool {
             "rabbitmqctl".to_owned()
@@ -165,60 +217,28 @@ fn for_change(change: &Change, host: &HostEntry) -> Programs {
     programs
 }
 
-/// One change for each program that these runbooks call; their scripts need only `sh`.
-/// `tests/demo/rights.rs` compares it with a plan of every runbook.
-fn changes(group: Group, host: &HostEntry) -> Vec<Change> {
-    let limit = Duration::ZERO;
-    let service = || Change::Service {
-        name: host.services.broker.clone(),
-        verb: ServiceVerb::Start,
-    };
-    let Some(node) = &host.node else {
-        return match group {
-            Group::Front | Group::Cluster => vec![service()],
-            Group::Application
-            | Group::Membership
-            | Group::Service
-            | Group::Replicas
-            | Group::Queues
-            | Group::Policies
-            | Group::Definitions
-            | Group::Upgrades
-            | Group::Clients
-            | Group::Alarms => Vec::new(),
-        };
-    };
-    let node = || node.clone();
-    let (ctl, drain, queues) = (CtlVerb::StopApp, UpgradeVerb::Drain, QueuesVerb::Rebalance);
-    let ctl = || Change::Ctl {
-        node: node(),
-        verb: ctl.clone(),
-        limit,
-    };
-    let upgrade = || Change::Upgrade {
-        node: node(),
-        verb: drain,
-        limit,
-    };
-    let queues = || Change::Queues {
-        node: node(),
-        verb: queues.clone(),
-        limit,
-    };
-    match group {
-        Group::Application | Group::Alarms => vec![ctl()],
-        Group::Membership => vec![ctl(), service(), queues()],
-        Group::Front => vec![ctl(), service()],
-        Group::Service => vec![service(), upgrade()],
-        Group::Replicas => vec![ctl(), queues()],
-        Group::Upgrades => vec![ctl(), service(), upgrade(), queues()],
-        Group::Queues | Group::Policies | Group::Definitions | Group::Clients => Vec::new(),
-        Group::Cluster => {
-            let plugins = Change::EnableApi {
-                node: node(),
-                limit,
-            };
-            vec![ctl(), service(), upgrade(), queues(), plugins]
-        }
-    }
+/// A change that runs this tool; `None` if the host has no use for it.
+fn sample(tool: Tool, host: &HostEntry) -> Option<Change> {
+    let (node, limit) = (host.node.clone(), Duration::ZERO);
+    Some(match tool {
+        Tool::Service => Change::Service {
+            name: host.services.broker.clone(),
+            verb: ServiceVerb::Start,
+        },
+        Tool::Ctl => Change::Ctl {
+            node: node?,
+            verb: CtlVerb::StopApp,
+            limit,
+        },
+        Tool::Upgrade => Change::Upgrade {
+            node: node?,
+            verb: UpgradeVerb::Drain,
+            limit,
+        },
+        Tool::Queues => Change::Queues {
+            node: node?,
+            verb: QueuesVerb::Rebalance,
+            limit,
+        },
+    })
 }

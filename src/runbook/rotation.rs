@@ -87,6 +87,8 @@ pub(super) fn channel(
 ) -> Result<AdminChannel, String> {
     if host.access == Access::None {
         return Err("your configuration has no `ssh` for its host".to_owned());
+    } else if !model.takes_commands(host) {
+        return Err("the probe of its host only watches".to_owned());
     }
     let own = || {
         let file = model

@@ -284,7 +284,7 @@ pub enum Ask {
     /// Like `Maintenance`, but only if the member to change is running with its API closed: it then
     /// cannot report whether a quorum depends on it.
     ClosedApi,
-    /// Whether this user may synchronise mirrors, if the release has mirrors.
+    /// Whether this user may synchronise mirrors. Every plan asks for the user's tags.
     Mirrors,
 }
 

@@ -66,7 +66,9 @@ impl<'a> Target<'a> {
         let others = self.running_others();
         let others = others.filter(|it| self.model.is_member(&it.name, self.now) != Some(false));
         let others = others.map(|view| {
-            let is_reached = view.host.is_some_and(|host| host.access != Access::None);
+            let is_reached = view
+                .host
+                .is_some_and(|host| self.model.takes_commands(host));
             (view.name, is_reached)
         });
         others.min_by_key(|(_, is_reached)| !is_reached)
@@ -89,6 +91,13 @@ impl<'a> Target<'a> {
             (true, NodeState::Running) if !self.is_outside() => Question::self_reports(self.node),
             (true, _) => self.seen_by_host(state),
         }
+    }
+
+    /// What must hold before the target gets a request. Any member may be behind an only address, and
+    /// then the request itself shows whether one runs.
+    pub(super) fn takes_requests(self) -> Vec<Question> {
+        let is_known = self.model.inventory.only_node().is_none();
+        Vec::from_iter(is_known.then(|| self.seen(NodeState::Running)))
     }
 
     /// Whether another member reports that the target is not a member: then it has its own users,

@@ -86,20 +86,37 @@ impl<'a> Asked<'a> {
 
     /// Refuses if commands cannot reach a host.
     pub(super) fn reached(self, host: &HostEntry) -> Result<(), Refusal> {
-        if host.access != Access::None {
-            return Ok(());
-        }
         let name = &host.name;
-        let reason = format!(
-            "commands cannot reach {name}: your configuration names no SSH destination for it"
-        );
-        let instead = format!("add `ssh = …` to the host {name}");
-        Checks::new(self.action).refuse(reason, instead)
+        let (reason, instead) = if self.model.takes_commands(host) {
+            return Ok(());
+        } else if host.access == Access::None {
+            let reason = "your configuration names no SSH destination for it";
+            (reason, format!("add `ssh = …` to the host {name}"))
+        } else {
+            let instead = format!("give the host {name} a login as root, or `sudo = true`");
+            ("its probe only watches", instead)
+        };
+        Checks::new(self.action).refuse(format!("commands cannot reach {name}: {reason}"), instead)
     }
 
     /// Any running member, for a change to the whole cluster.
     pub(super) fn anywhere(self) -> Result<Target<'a>, Refusal> {
-        self.at(self.via(None, None)?)
+        let Self { action, model, now } = self;
+        let node = self.via(None, None)?;
+        let declared = model.inventory.nodes().find(|(_, it)| *it == node);
+        match declared.filter(|_| !action.requirements().runs_commands()) {
+            // A request needs only an address that answers, whichever member is behind it.
+            Some((host, node)) => Ok(Target {
+                action,
+                model,
+                now,
+                node,
+                host,
+                state: NodeState::Running,
+                via: None,
+            }),
+            None => self.at(node),
+        }
     }
 
     /// The member to change, through `wanted` or through any other running member.
@@ -136,8 +153,8 @@ impl<'a> Asked<'a> {
     }
 
     /// Finds the member through which to make a change: the one that was named, otherwise the first
-    /// one that runs, answers, and has a host that commands can reach. Never `but`, and preferably
-    /// one in a cluster of several members.
+    /// one that runs and answers. Never `but`, and preferably one in a cluster of several members. Its
+    /// host must take commands if the runbook runs any; otherwise that is preferred, for the lock.
     ///
     /// # Errors
     ///
@@ -149,11 +166,19 @@ impl<'a> Asked<'a> {
     ) -> Result<&'a NodeName, Refusal> {
         let Self { action, model, now } = self;
         let mut checks = Checks::new(action);
+        let runs_commands = action.requirements().runs_commands();
         let usable = |host: &HostEntry, node: &NodeName| {
             let size = model.broker(&host.name, now)?.nodes.len();
             let view = model.node(node, now);
             let serves = view.state == NodeState::Running && view.draining != Some(true);
-            (serves && host.access != Access::None && Some(node) != but).then_some(size)
+            let takes_commands = model.takes_commands(host);
+            let fits = if runs_commands {
+                serves && takes_commands
+            } else {
+                serves || model.inventory.api.is_shared
+            };
+            let can_be_locked = takes_commands && (runs_commands || model.answers_ssh(&host.name));
+            (fits && Some(node) != but).then_some((size, can_be_locked))
         };
         if let Some(wanted) = wanted {
             let found = model.inventory.nodes().find(|(_, node)| *node == wanted);
@@ -176,14 +201,21 @@ impl<'a> Asked<'a> {
         let candidates = model.inventory.nodes();
         let candidates = candidates.filter_map(|(host, node)| Some((usable(host, node)?, node)));
         // Pick the first candidate in the largest cluster.
-        if let Some((_, node)) = candidates.min_by_key(|(size, _)| std::cmp::Reverse(*size)) {
+        if let Some((_, node)) = candidates.min_by_key(|(rank, _)| std::cmp::Reverse(*rank)) {
             return Ok(node);
         }
         let mut others = model.inventory.nodes().filter(|(_, it)| Some(*it) != but);
-        if let Some((host, _)) = others.find(|(it, _)| model.broker(&it.name, now).is_some()) {
-            // Even a write to the API needs a host, which keeps the lock and the journal.
+        let answering = others.find(|(it, _)| model.broker(&it.name, now).is_some());
+        if let Some((host, _)) = answering.filter(|_| runs_commands) {
             self.reached(host)?;
         }
+        self.no_member(but)
+    }
+
+    /// The refusal if no member besides `but` can be used.
+    fn no_member<T>(self, but: Option<&NodeName>) -> Result<T, Refusal> {
+        let Self { action, model, now } = self;
+        let mut checks = Checks::new(action);
         let failures = model.brokers.values().filter_map(Reading::failure);
         let mut denied = failures
             .filter(|it| matches!(it.kind, FailureKind::Unauthorized | FailureKind::Forbidden));
@@ -191,16 +223,19 @@ impl<'a> Asked<'a> {
             let reason = format!("no member tells this user about the cluster: {why}");
             return checks.refuse(
                 reason,
-                "check the password, and that the user has the tag monitoring",
+                "check the password, and the user's tags: rmqtop rights",
             );
         }
+        let (other, another) = but.map_or(("", "a"), |_| ("other ", "another"));
         checks.refuse(
             format!(
-                "no other member runs and answers, and this needs one: {}",
+                "no {other}member runs and answers, and this needs one: {}",
                 self.silences(but)
             ),
-            "bring another member up first, with the plugin rabbitmq_management and the configured \
-             user",
+            format!(
+                "bring {another} member up first, with the plugin rabbitmq_management and the \
+                 configured user"
+            ),
         )
     }
 

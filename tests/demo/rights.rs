@@ -28,7 +28,9 @@ pub(crate) fn are_listed(demo: &Demo, plan: &Plan) {
         let Some(change) = &step.change else { continue };
         if let Change::Api { call, .. } = change {
             let mut listed = rmqtop::runbook::rights::tags(group).iter();
-            let is_listed = listed.any(|(of, tags)| of.contains(&runbook) && *tags == call.tags());
+            let is_listed = listed.any(|(of, tags)| {
+                of.contains(&runbook) && tags.iter().all(|it| call.tags().contains(it))
+            });
             assert!(call.tags().is_empty() || is_listed, "{call:?}");
         }
         if change.is_command() {

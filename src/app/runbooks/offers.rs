@@ -81,7 +81,7 @@ impl App {
         let judged = action.as_ref().filter(|_| !is_open);
         let reason = self
             .forbids_any()
-            .or_else(|| runbook::rights::lacks_ssh(spec, &self.model))
+            .or_else(|| runbook::rights::unavailable(spec, &self.model))
             .or_else(|| judged.and_then(|it| runbook::rights::denied(it, &self.model)))
             .or_else(|| judged.and_then(|it| runbook::forbids(it, &self.model, asking.now)))
             .or(usual.unanswerable);

@@ -1,6 +1,7 @@
 //! Owns the firewall openings. Those from this machine to the hosts are tested directly; those between
 //! hosts are inferred from what the hosts report about each other.
 
+use super::runbooks::Verdict;
 use super::{Kind, Known, Need, State};
 use crate::config::Cluster;
 use crate::model::Model;
@@ -146,9 +147,6 @@ pub(super) async fn try_door(knock: &dyn Knock, door: Opening) -> (Opening, Knoc
     (door, knocked)
 }
 
-/// Whether a port is open, and if not, why.
-type Verdict = (State, Option<String>);
-
 fn unknown(reason: impl Into<String>) -> Verdict {
     (State::Unknown, Some(reason.into()))
 }
@@ -177,6 +175,23 @@ impl Known<'_> {
             need(&door.to, what, self.at_door(door, *knocked))
         });
         ssh.chain(doors).collect()
+    }
+
+    /// Whether any broker's AMQP port is open; one that is reached through SSH is not tried.
+    pub(super) fn reaches_amqp(&self) -> Verdict {
+        let doors = self
+            .doors
+            .iter()
+            .filter(|(door, _)| door.of == Some(Group::Queues));
+        let verdicts = doors.map(|(door, knocked)| {
+            let (state, reason) = self.at_door(door, *knocked);
+            (
+                state,
+                reason.map(|it| format!("TCP {} on {}: {it}", door.port, door.to)),
+            )
+        });
+        let best = verdicts.min_by_key(|(state, _)| *state != State::There);
+        best.unwrap_or((State::There, None))
     }
 
     /// What `via_ssh` needs from sshd.

@@ -1,22 +1,19 @@
 //! Owns the tags and permissions that the management API user needs, and checks which it has.
 
+use super::runbooks::{Verdict, only_for};
 use super::{Kind, Known, Need, State};
-use crate::invocation::api::WATCHERS;
+use crate::action::Runbook;
+use crate::invocation::api::{ADMINISTRATORS, WATCHERS};
 use crate::invocation::quoted;
 use crate::model::freshness_limit;
 use crate::model::observation::SourceKind;
-use crate::model::resource::{Cell, Resource, ResourceRow};
-use crate::model::subject::Subject;
+use crate::model::permissions::Permission;
 use crate::model::text::Shown;
-use crate::model::words::and;
-use crate::runbook::rights::tags;
+use crate::model::words::{and, some};
+use crate::runbook::requirements::Requirements;
+use crate::runbook::rights::family;
 use crate::runbook::spec::Group;
-
-/// The permission names, in the order of `rabbitmqctl set_permissions`.
-const PERMISSIONS: [&str; 3] = ["configure", "write", "read"];
-
-/// Whether a right is granted, and if not, why.
-type Verdict = (State, Option<String>);
+use std::collections::{BTreeMap, BTreeSet};
 
 impl Known<'_> {
     pub(super) fn user_who_watches(&self) -> Vec<Need> {
@@ -34,20 +31,75 @@ impl Known<'_> {
     }
 
     pub(super) fn user_who_changes(&self, group: Group) -> Vec<Need> {
-        let tags = tags(group).iter().map(|(runbooks, tags)| {
-            let names = and(runbooks.iter().map(|runbook| runbook.spec().name));
-            let what = format!("the tag {}, for {names}", tags.join(" or "));
-            self.need(what, self.has(tags))
+        let runbooks: Vec<Runbook> = family(group).collect();
+        let mut tags: BTreeMap<(Option<&str>, &[&str]), Vec<Runbook>> = BTreeMap::new();
+        let (mut permissions, mut permitted) = (BTreeSet::new(), Vec::new());
+        for runbook in runbooks.iter().copied() {
+            let requirements = runbook.requirements();
+            let always = requirements.tags.iter().map(|it| (None, it.names));
+            let sometimes = requirements
+                .administrator
+                .map(|it| (Some(it), ADMINISTRATORS));
+            for tag in always.filter(|(_, it)| *it != WATCHERS).chain(sometimes) {
+                tags.entry(tag).or_default().push(runbook);
+            }
+            permissions.extend(requirements.permissions);
+            permitted.extend(requirements.permissions.first().map(|_| runbook));
+        }
+        let tags = tags.into_iter().map(|((when, names), of)| {
+            let when = when.map_or_else(String::new, |it| format!(" {it}"));
+            let what = format!("the tag {}, for {}{when}", names.join(" or "), and(of));
+            self.need(what, self.has(names))
         });
-        let permissions = (group == Group::Queues).then(|| {
+        let permissions = Vec::from_iter(permissions);
+        let permissions = (!permissions.is_empty()).then(|| {
             let what = format!(
-                "the permissions to {} in the virtual hosts of the queues: {}",
-                and(PERMISSIONS),
+                "the permissions to {} in the virtual hosts of the queues{}: {}",
+                and(&permissions),
+                only_for(&permitted, &runbooks),
                 self.grant("'.*' '.*' '.*'", "configure:*/* write:*/* read:*/*")
             );
-            self.need(what, self.may_handle_queues())
+            let verdict = match self.permitted(&permissions) {
+                (State::There, Some(where_not)) => (State::Missing, Some(where_not)),
+                verdict => verdict,
+            };
+            self.need(what, verdict)
         });
         tags.chain(permissions).collect()
+    }
+
+    /// Whether the broker grants what a runbook requires of the user.
+    pub(super) fn in_broker(&self, requirements: &Requirements) -> Vec<Verdict> {
+        let mut verdicts = Vec::new();
+        for tag in requirements.tags {
+            match self.has(tag.names) {
+                (State::Missing, _) => {
+                    verdicts.push((
+                        State::Missing,
+                        Some(format!("{} lacks {}", self.name(), tag.words())),
+                    ));
+                }
+                // Hosts can be repaired while no broker answers.
+                (State::Unknown, _) if requirements.runs_commands() => {}
+                verdict => verdicts.push(verdict),
+            }
+        }
+        match (self.has(ADMINISTRATORS), requirements.administrator) {
+            ((State::Missing, _), Some(when)) => {
+                verdicts.push((
+                    State::There,
+                    Some(format!("it needs the tag administrator {when}")),
+                ));
+            }
+            (unknown @ (State::Unknown, _), _) if !requirements.runs_commands() => {
+                verdicts.push(unknown)
+            }
+            _ => {}
+        }
+        if !requirements.permissions.is_empty() {
+            verdicts.push(self.permitted(requirements.permissions));
+        }
+        verdicts
     }
 
     /// How the user gets permissions: from the broker, or with the token.
@@ -118,59 +170,25 @@ impl Known<'_> {
         }
     }
 
-    /// Only an administrator may list permissions.
-    fn may_handle_queues(&self) -> Verdict {
-        if self.cluster.management.password.is_token() {
-            let reason = "the broker does not list the permissions of a token";
-            return (State::Unknown, Some(reason.to_owned()));
-        }
-        let permissions = Subject::Resources(Resource::Permissions);
-        let Some(reading) = self.model.resources.of(&permissions) else {
-            return (
-                State::Unknown,
-                Some("the permissions were not listed".to_owned()),
-            );
+    /// Granted if the user has these permissions in any virtual host; the reason names the others.
+    fn permitted(&self, wanted: &[Permission]) -> Verdict {
+        let permissions = match self.model.permissions() {
+            Ok(permissions) => permissions,
+            Err(why) => return (State::Unknown, Some(why.to_string())),
         };
-        let Some(page) = reading.last().filter(|_| reading.failures() == 0) else {
-            return (State::Unknown, Some(reading.absence(self.now)));
-        };
-        let name = self.name();
-        let mut vhosts: Vec<&Shown> = page
-            .rows
-            .iter()
-            .filter_map(|row| word(row, "vhost"))
-            .collect();
-        vhosts.sort_unstable();
-        vhosts.dedup();
-        let lacks = vhosts.into_iter().filter_map(|vhost| {
-            let is_it = |row: &&ResourceRow| {
-                let user = word(row, "user").map(Shown::raw);
-                user == Some(name.as_str()) && word(row, "vhost") == Some(vhost)
-            };
-            let row = page.rows.iter().find(is_it);
-            let may = |what: &&str| row.and_then(|row| word(row, what)).is_some_and(allows);
-            let lacks: Vec<&str> = PERMISSIONS.into_iter().filter(|what| !may(what)).collect();
-            (!lacks.is_empty()).then(|| format!("it may not {} in {vhost}", lacks.join(" or ")))
+        let lacks = permissions.vhosts().filter_map(|vhost| {
+            let lacking = permissions.lacking(vhost, wanted);
+            let names: Vec<String> = lacking.iter().map(ToString::to_string).collect();
+            let vhost = Shown::new(vhost);
+            (!names.is_empty()).then(|| format!("it may not {} in {vhost}", names.join(" or ")))
         });
         let lacks: Vec<String> = lacks.collect();
-        if lacks.is_empty() {
-            (State::There, None)
+        let is_nowhere = lacks.len() == permissions.vhosts().count();
+        let state = if is_nowhere {
+            State::Missing
         } else {
-            (State::Missing, Some(lacks.join("; ")))
-        }
-    }
-}
-
-/// Whether the pattern of a permission matches any name at all.
-fn allows(pattern: &Shown) -> bool {
-    !matches!(pattern.raw(), "" | "^$")
-}
-
-/// A column of a permission, by its name.
-fn word<'a>(row: &'a ResourceRow, name: &str) -> Option<&'a Shown> {
-    let mut fields = Resource::Permissions.spec().fields.iter();
-    match row.cell(fields.position(|field| field.id == name)?) {
-        Cell::Word(word) => Some(word),
-        Cell::Unknown | Cell::Figure(_) => None,
+            State::There
+        };
+        (state, (!lacks.is_empty()).then(|| some(lacks)))
     }
 }

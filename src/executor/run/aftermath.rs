@@ -123,8 +123,8 @@ impl Run<'_> {
     }
 
     /// The result of a command that was sent before the run was resumed. If it is still running, it
-    /// is awaited as long as a new one would be, and its output is reported. `None` if its host
-    /// cannot be reached, or the operator left.
+    /// is awaited as long as a new one would be, and its output is reported. `None` for a request,
+    /// or if its host cannot be reached, or the operator left.
     async fn collect(
         &mut self,
         index: usize,
@@ -136,6 +136,8 @@ impl Run<'_> {
             ..
         }: Earlier,
     ) -> Option<Leftover> {
+        // A request leaves nothing on a host.
+        step.change.as_ref().filter(|it| it.is_command())?;
         let link = self.setting.links.get(&step.host).cloned()?;
         self.emit(RunEventKind::Waiting {
             step: index,

@@ -96,6 +96,14 @@ impl<'a> Checks<'a> {
     /// skipped for the reason `idle`. A partition forbids nothing, because a restart ends it.
     pub(in crate::runbook) fn of_stop(&mut self, target: Target<'_>, idle: &str) {
         self.before_stop(target, idle, Self::advise);
+        // Ending what does not serve is the same on every release, and no member may be left to ask.
+        if !target.is_running() {
+            let mut made = self.made.iter_mut();
+            let capability = made.find(|(it, answer)| it.id == CAPABILITY.id && !answer.holds());
+            if let Some((_, answer)) = capability {
+                answer.verdict = Verdict::Warning;
+            }
+        }
         self.of_balancers(target);
     }
 
@@ -150,7 +158,18 @@ impl<'a> Checks<'a> {
     /// The checks before a change that stops nothing.
     pub(in crate::runbook) fn of_change(target: Target<'a>) -> Self {
         let mut checks = Self::new(target.action);
-        checks.make_all([&FRESH, &CAPABILITY, &PARTITION], target);
+        let requirements = target.action.requirements();
+        checks.make_all([&FRESH, &CAPABILITY], target);
+        if target.model.sees_members() {
+            checks.make(&PARTITION, target);
+        } else {
+            checks.skip(
+                &PARTITION,
+                "not checked: the broker hides its members from this user",
+            );
+        }
+        let tags = requirements.tags.iter().map(|it| &it.check);
+        checks.make_all(tags.filter(|it| it.id != MAY_MONITOR.id), target);
         checks
     }
 

@@ -5,18 +5,32 @@ use super::disk;
 use crate::model::impact::{QuorumMember, QuorumVerdict};
 use crate::runbook::prelude::*;
 
-pub(crate) fn capability(Target { model, now, .. }: Target<'_>) -> Answer {
+const HIDDEN: &str = "the broker hides its members from this user";
+
+pub(crate) fn capability(
+    Target {
+        action, model, now, ..
+    }: Target<'_>,
+) -> Answer {
     let capability = model.capability(now);
     if capability.store.is_some() && model.capability_is_current(now) {
         yes(capability.words())
     } else if capability.version.is_none() {
         unknown("the RabbitMQ version is not known")
+    } else if !action.requirements().runs_commands() {
+        let release = capability.words();
+        moot(format!(
+            "{release}; this plan does not depend on the metadata store"
+        ))
     } else {
         unknown("whether the metadata store is Mnesia or Khepri is not known")
     }
 }
 
 pub(crate) fn partition(Target { model, now, .. }: Target<'_>) -> Answer {
+    if !model.sees_members() {
+        return unknown(HIDDEN);
+    }
     let mut split: Vec<String> = Vec::new();
     for (host, report) in model.member_views(now) {
         let rows = report.nodes.iter().filter(|row| !row.partitions.is_empty());
@@ -161,6 +175,9 @@ pub(crate) fn nothing_else(target: Target<'_>) -> Answer {
 
 pub(crate) fn whole(target: Target<'_>) -> Answer {
     let Target { model, now, .. } = target;
+    if !model.sees_members() {
+        return unknown(HIDDEN);
+    }
     let (mut away, mut gaps, mut good) = (Vec::new(), Vec::new(), Vec::new());
     let mut instead = None;
     for view in model.nodes(now) {

@@ -19,7 +19,12 @@ struct Gap {
 /// Whether the data is current enough to change the target.
 pub(crate) fn around(target: Target<'_>) -> Answer {
     let queues = queue_list(target).filter(|_| target.is_running());
-    judged(of_target(target).chain(queues))
+    if target.action.requirements().runs_commands() {
+        return judged(of_target(target).chain(queues));
+    }
+    // Requests depend on no host, and on no member but the one that gets them.
+    let own = management(target.model, target.host, target.node, None, target.now);
+    judged(std::iter::once(own).chain(queues))
 }
 
 /// Whether the data is current enough to change every member.

@@ -8,6 +8,7 @@ use crate::model::policy::DEFAULT_VHOST;
 use crate::model::queue::{NoQueue, Trouble, absent, trouble};
 use crate::model::reading::Reading;
 use crate::model::resource::{Cell, Resource, ResourceRow};
+use crate::runbook::names::queue_advice;
 use crate::runbook::prelude::*;
 
 /// The row of a queue; otherwise the reason why it is not known.
@@ -20,7 +21,7 @@ fn row(
     let row = model.queue_at(vhost, queue, now);
     row.map_err(|fault| match fault {
         NoQueue::Absent => no(format!("vhost {vhost} has no queue {queue}"))
-            .instead("use a name that `rabbitmqctl list_queues` shows"),
+            .instead(queue_advice(model, vhost, queue)),
         NoQueue::Unknown(why) => unknown(format!(
             "whether vhost {vhost} has a queue {queue} is not known: {why}"
         )),

@@ -13,7 +13,6 @@ use serde_json::Value;
 /// Runs all checks for a policy that is to be set.
 pub(crate) fn check(checks: &mut Checks<'_>, target: Target<'_>, ready: &Ready) {
     let rule = &ready.rule;
-    checks.make(&MAY_CHANGE_POLICIES, target);
     checks.found(&POLICY_RELEASE, release(target, rule));
     checks.found(&POLICY_PATTERN, pattern(ready));
     checks.found(&POLICY_CONFLICTS, conflicts(target, rule));
@@ -22,6 +21,10 @@ pub(crate) fn check(checks: &mut Checks<'_>, target: Target<'_>, ready: &Ready) 
 
 /// Whether the configured user has one of these tags, as the broker reports them.
 pub(crate) fn rights(Target { model, now, .. }: Target<'_>, tags: &[&str]) -> Answer {
+    has_tag(model, tags, now)
+}
+
+pub(crate) fn has_tag(model: &Model, tags: &[&str], now: Moment) -> Answer {
     let Some(user) = model.user.current(now, freshness_limit(SourceKind::User)) else {
         let why = model.user.failure();
         let why = why.map_or_else(String::new, |failure| format!(": {failure}"));
@@ -43,7 +46,13 @@ pub(crate) fn rights(Target { model, now, .. }: Target<'_>, tags: &[&str]) -> An
         return yes(format!("{name} has {has}"));
     }
     let (wanted, quoted) = (tags.join(" or "), crate::invocation::quoted(name.as_str()));
-    let tag = tags.first().unwrap_or(&"administrator");
+    // The command replaces all tags.
+    let kept = user
+        .tags
+        .iter()
+        .map(|it| crate::invocation::quoted(it.as_str()));
+    let all: Vec<String> = kept.chain(tags.first().map(ToString::to_string)).collect();
+    let tag = all.join(" ");
     no(format!(
         "the user {name} lacks the tag {wanted}: it has {has}"
     ))

@@ -3,6 +3,7 @@
 use crate::model::definitions::Defined;
 use crate::model::limits::LimitOwner;
 use crate::model::links::Link;
+use crate::model::resource::Resource;
 use crate::runbook::prelude::*;
 
 pub(crate) fn runs(
@@ -11,17 +12,20 @@ pub(crate) fn runs(
     node: &NodeName,
     now: Moment,
 ) -> Result<Answer, String> {
-    let host = model
-        .inventory
-        .host_of(node)
-        .ok_or_else(|| format!("your configuration has no host for {node}"))?;
-    let is_stopped = Model::report(
-        &model.vhosts_down,
-        &host.name,
-        SourceKind::VirtualHosts,
-        now,
-    )?
-    .contains(vhost);
+    let own = model.inventory.host_of(node).map(|host| {
+        Model::report(
+            &model.vhosts_down,
+            &host.name,
+            SourceKind::VirtualHosts,
+            now,
+        )
+    });
+    let is_stopped = match own {
+        Some(Ok(stopped)) => stopped.contains(vhost),
+        Some(Err(why)) => is_listed_as_stopped(model, vhost, node).ok_or(why)?,
+        None => is_listed_as_stopped(model, vhost, node)
+            .ok_or_else(|| format!("no member says whether {vhost} runs on {node}"))?,
+    };
     Ok(if is_stopped {
         no(format!("{vhost} is stopped on {node}"))
     } else {
@@ -75,4 +79,11 @@ pub(crate) fn defined(model: &Model, objects: &[Defined], now: Moment) -> Result
     } else {
         no(format!("not as saved: {}", some(missing)))
     })
+}
+
+/// For a member that cannot be asked itself. The list names only the members where a vhost does not run.
+fn is_listed_as_stopped(model: &Model, vhost: &VhostName, node: &NodeName) -> Option<bool> {
+    let rows = model.listed_words(Resource::Vhosts, ["vhost", "state"])?;
+    let [_, state] = rows.into_iter().find(|[name, _]| *name == vhost.0.raw())?;
+    (!state.is_empty()).then(|| state.split([' ', ',']).any(|it| it == node.as_str()))
 }

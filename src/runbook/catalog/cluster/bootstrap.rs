@@ -20,7 +20,7 @@ use crate::runbook::judge::network;
 use crate::runbook::prelude::*;
 use broker::Broker;
 
-pub(in crate::runbook) static BOOTSTRAP: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static BOOTSTRAP: Entry = RunbookSpec {
     name: "bootstrap",
     known_as: &["new cluster"],
     group: Group::Cluster,
@@ -44,6 +44,16 @@ pub(in crate::runbook) static BOOTSTRAP: RunbookSpec = RunbookSpec {
     ],
     tier: |_| Tier::Disrupt,
     takes_down: Down::Current,
+    outside: Some(Outside {
+        programs: &[Program::Broker, Program::Haproxy, Program::Keepalived],
+        why: contained::FILES,
+        instead: "configure the containers where they are defined; then join adds each node",
+    }),
+    // A host that was just set up may still be starting its broker.
+    patience: Duration::from_secs(40),
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
         Ask::Of(SourceKind::Contents),
         Ask::Of(SourceKind::NodeFiles),
@@ -57,15 +67,8 @@ pub(in crate::runbook) static BOOTSTRAP: RunbookSpec = RunbookSpec {
         Ask::Of(SourceKind::Settings),
         Ask::Of(SourceKind::DirectCanary),
     ],
-    outside: Some(Outside {
-        programs: &[Program::Broker, Program::Haproxy, Program::Keepalived],
-        why: contained::FILES,
-        instead: "configure the containers where they are defined; then join adds each node",
-    }),
-    // A host that was just set up may still be starting its broker.
-    patience: Duration::from_secs(40),
-    ..USUAL
-};
+    ..on_hosts(&[Tool::Ctl, Tool::Service, Tool::Queues])
+});
 
 /// The deadline for steps that take only seconds.
 const SHORT: Duration = Duration::from_secs(60);

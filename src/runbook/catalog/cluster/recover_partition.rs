@@ -8,7 +8,7 @@ use crate::runbook::question::BalancerServer;
 use crate::runbook::rotation;
 use crate::runbook::steps::for_member;
 
-pub(in crate::runbook) static RECOVER_PARTITION: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static RECOVER_PARTITION: Entry = RunbookSpec {
     name: "recover-partition",
     known_as: &["partitions", "split brain"],
     words: "end a network partition by trusting one side",
@@ -39,7 +39,8 @@ pub(in crate::runbook) static RECOVER_PARTITION: RunbookSpec = RunbookSpec {
     },
     takes_out: true,
     ..USUAL
-};
+}
+.requires(on_hosts(&[Tool::Ctl, Tool::Service]));
 
 /// The time limit for the remaining members to notice that the others are down.
 const NOTICED: Duration = Duration::from_secs(60);

@@ -3,7 +3,7 @@
 use crate::model::name::ClusterName;
 use crate::runbook::prelude::*;
 
-pub(in crate::runbook) static RENAME_CLUSTER: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static RENAME_CLUSTER: Entry = RunbookSpec {
     name: "rename-cluster",
     known_as: &["set_cluster_name"],
     words: "rename the cluster",
@@ -23,7 +23,8 @@ pub(in crate::runbook) static RENAME_CLUSTER: RunbookSpec = RunbookSpec {
     tier: |_| Tier::Change,
     forbids: no_member_runs,
     ..USUAL
-};
+}
+.requires(on_hosts(&[Tool::Ctl]));
 
 const DEADLINE: Duration = Duration::from_secs(60);
 

@@ -14,7 +14,7 @@ use crate::runbook::rotation;
 use crate::runbook::steps::for_member;
 use reboot::Machine;
 
-pub(in crate::runbook) static ROLLING_RESTART: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static ROLLING_RESTART: Entry = RunbookSpec {
     name: "rolling-restart",
     known_as: &["systemctl restart, one by one"],
     words: "restart one member at a time, while the others serve",
@@ -49,15 +49,19 @@ pub(in crate::runbook) static ROLLING_RESTART: RunbookSpec = RunbookSpec {
     tier: |_| Tier::Disrupt,
     forbids: no_member_runs,
     takes_down: Down::Current,
+    takes_out: true,
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
         Ask::Queues,
         Ask::Maintenance,
         Ask::Mirrors,
         Ask::Of(SourceKind::Machine),
     ],
-    takes_out: true,
-    ..USUAL
-};
+    administrator: Some("to synchronise mirrors"),
+    ..on_hosts(&[Tool::Ctl, Tool::Service, Tool::Upgrade, Tool::Queues])
+});
 
 /// The timeout given for `rabbitmq-upgrade await_online_quorum_plus_one` in the upgrade guide.
 const QUORUM_DEADLINE: Duration = Duration::from_secs(600);

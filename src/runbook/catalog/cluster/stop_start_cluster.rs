@@ -17,7 +17,7 @@ use crate::model::host::UnitState;
 use crate::runbook::prelude::*;
 use crate::runbook::rotation::BALANCER_DEADLINE;
 
-pub(in crate::runbook) static STOP_CLUSTER: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static STOP_CLUSTER: Entry = RunbookSpec {
     name: "stop-cluster",
     known_as: &["systemctl stop, all"],
     words: "stop every member and record the order",
@@ -34,11 +34,14 @@ pub(in crate::runbook) static STOP_CLUSTER: RunbookSpec = RunbookSpec {
         asked.all_are(&stopped).then(reason)
     },
     takes_down: Down::SoFar,
-    asks: &[Ask::Queues],
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Queues],
+    ..on_hosts(&[Tool::Ctl, Tool::Service])
+});
 
-pub(in crate::runbook) static START_CLUSTER: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static START_CLUSTER: Entry = RunbookSpec {
     name: "start-cluster",
     known_as: &["systemctl start, all"],
     words: "start every member in the right order",
@@ -51,9 +54,12 @@ pub(in crate::runbook) static START_CLUSTER: RunbookSpec = RunbookSpec {
         asked.all_are(&[NodeState::Running]).then(reason)
     },
     takes_down: Down::All,
-    asks: &[Ask::Of(SourceKind::NodeFiles)],
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Of(SourceKind::NodeFiles)],
+    ..on_hosts(&[Tool::Ctl, Tool::Service])
+});
 
 /// Running the CLI tool offline needs the broker's files.
 const OFFLINE: Outside = Outside {
@@ -63,7 +69,7 @@ const OFFLINE: Outside = Outside {
         forget_cluster_node --offline` there",
 };
 
-pub(in crate::runbook) static FORGET_OFFLINE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static FORGET_OFFLINE: Entry = RunbookSpec {
     name: "forget-offline",
     known_as: &["forget_cluster_node --offline"],
     group: Group::Membership,
@@ -83,15 +89,18 @@ pub(in crate::runbook) static FORGET_OFFLINE: RunbookSpec = RunbookSpec {
     begins: &[NodeState::Down, NodeState::Unreachable],
     forbids: a_member_runs,
     takes_down: Down::Current,
+    outside: Some(OFFLINE),
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
         Ask::Of(SourceKind::NodeFiles),
         Ask::Of(SourceKind::ConfigFiles),
     ],
-    outside: Some(OFFLINE),
-    ..USUAL
-};
+    ..on_hosts(&[Tool::Ctl, Tool::Service])
+});
 
-pub(in crate::runbook) static RECOVER_LOST_NODE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static RECOVER_LOST_NODE: Entry = RunbookSpec {
     name: "recover-lost-node",
     known_as: &["force_boot"],
     words: "start a cluster without the member that stopped last",
@@ -104,12 +113,15 @@ pub(in crate::runbook) static RECOVER_LOST_NODE: RunbookSpec = RunbookSpec {
         a_member_runs(asked).filter(|_| !waits_in_vain)
     },
     takes_down: Down::All,
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
         Ask::Of(SourceKind::NodeFiles),
         Ask::Of(SourceKind::ConfigFiles),
     ],
-    ..USUAL
-};
+    ..on_hosts(&[Tool::Ctl, Tool::Service, Tool::Queues])
+});
 
 /// The time limit from the systemd command until the Erlang VM is registered.
 const RUNTIME_DEADLINE: Duration = Duration::from_secs(60);

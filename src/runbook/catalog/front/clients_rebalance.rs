@@ -8,7 +8,7 @@ use crate::model::totals::Shares;
 use crate::runbook::judge::clients::counted;
 use crate::runbook::prelude::*;
 
-pub(in crate::runbook) static REBALANCE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static REBALANCE: Entry = RunbookSpec {
     name: "clients-rebalance",
     known_as: &["close_all_connections"],
     group: Group::Front,
@@ -30,7 +30,8 @@ pub(in crate::runbook) static REBALANCE: RunbookSpec = RunbookSpec {
     tier: |_| Tier::Disrupt,
     forbids: no_member_runs,
     ..USUAL
-};
+}
+.requires(on_hosts(&[Tool::Ctl]));
 
 /// Brokers count their connections every five seconds.
 const DEADLINE: Duration = Duration::from_secs(60);

@@ -19,7 +19,7 @@ use crate::runbook::rotation::OWN_SOCKET;
 use crate::runbook::rotation::server::{amqp_port, member};
 use std::net::IpAddr;
 
-pub(in crate::runbook) static LB_DEPLOY: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static LB_DEPLOY: Entry = RunbookSpec {
     name: "lb-deploy",
     known_as: &["haproxy.cfg"],
     group: Group::Front,
@@ -54,13 +54,6 @@ pub(in crate::runbook) static LB_DEPLOY: RunbookSpec = RunbookSpec {
             .is_none()
             .then(none)
     },
-    asks: &[
-        Ask::Of(SourceKind::ConfigFiles),
-        Ask::Of(SourceKind::ConfigCheck),
-        Ask::Of(SourceKind::Canary),
-        Ask::Of(SourceKind::Settings),
-        Ask::Of(SourceKind::Machine),
-    ],
     outside: Some(Outside {
         programs: &[Program::Haproxy],
         why: contained::FILES,
@@ -68,7 +61,18 @@ pub(in crate::runbook) static LB_DEPLOY: RunbookSpec = RunbookSpec {
             service HOST haproxy reload; restart it if it copies its files only when it starts, as with Kolla",
     }),
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[
+        Ask::Of(SourceKind::ConfigFiles),
+        Ask::Of(SourceKind::ConfigCheck),
+        Ask::Of(SourceKind::Canary),
+        Ask::Of(SourceKind::Settings),
+        Ask::Of(SourceKind::Machine),
+    ],
+    tags: &[],
+    ..on_hosts(&[Tool::Service])
+});
 
 fn balancers(asking: &Asking<'_>) -> Prompt {
     let hosts = asking

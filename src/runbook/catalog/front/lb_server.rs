@@ -20,7 +20,7 @@ use crate::runbook::question::BalancerServer;
 use crate::runbook::rotation::channel;
 use crate::runbook::rotation::file::Rewrite;
 
-pub(in crate::runbook) static LB_SERVER: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static LB_SERVER: Entry = RunbookSpec {
     name: "lb-server",
     known_as: &["haproxy set server"],
     group: Group::Front,
@@ -115,9 +115,13 @@ pub(in crate::runbook) static LB_SERVER: RunbookSpec = RunbookSpec {
         let none = || "your configuration names no load balancer".to_owned();
         balancers.next().is_none().then(none)
     },
-    asks: &[Ask::Of(SourceKind::ConfigFiles)],
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Of(SourceKind::ConfigFiles)],
+    tags: &[],
+    ..on_hosts(&[])
+});
 
 /// Every server of the brokers on any load balancer, by its last statistics.
 pub(in crate::runbook) fn known(model: &Model) -> impl Iterator<Item = KnownServer<'_>> {

@@ -9,7 +9,7 @@ use crate::runbook::deploy::{self, HOSTS, forbidden, meant, restore};
 use crate::runbook::judge::config;
 use crate::runbook::prelude::*;
 
-pub(in crate::runbook) static LOGS_SETUP: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static LOGS_SETUP: Entry = RunbookSpec {
     name: "logs-setup",
     known_as: &["rsyslog", "logrotate"],
     group: Group::Front,
@@ -33,14 +33,18 @@ pub(in crate::runbook) static LOGS_SETUP: RunbookSpec = RunbookSpec {
         let none = || "your configuration names no host with HAProxy or keepalived".to_owned();
         fronts(asked.model).is_empty().then(none)
     },
-    asks: &[Ask::Of(SourceKind::ConfigFiles)],
     outside: Some(Outside {
         programs: &[Program::Haproxy, Program::Keepalived],
         why: "which logs to the container engine",
         instead: "set the logging driver of the container; the logs pane shows what it prints",
     }),
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Of(SourceKind::ConfigFiles)],
+    tags: &[],
+    ..on_hosts(&[Tool::Service])
+});
 
 const HAPROXY: Log = Log {
     program: "haproxy",

@@ -10,7 +10,7 @@ use crate::runbook::judge::{fresh, front};
 use crate::runbook::prelude::*;
 use crate::runbook::unmanaged::has;
 
-pub(in crate::runbook) static SERVICE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static SERVICE: Entry = RunbookSpec {
     name: "service",
     known_as: &["haproxy reload", "keepalived start"],
     group: Group::Front,
@@ -70,13 +70,17 @@ pub(in crate::runbook) static SERVICE: RunbookSpec = RunbookSpec {
             ServiceOrder::Stop | ServiceOrder::Restart | ServiceOrder::Reload => Tier::Disrupt,
         }
     },
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
         Ask::Of(SourceKind::ConfigFiles),
         Ask::Of(SourceKind::ConfigCheck),
         Ask::Of(SourceKind::Machine),
     ],
-    ..USUAL
-};
+    tags: &[],
+    ..on_hosts(&[Tool::Service])
+});
 
 const ORDERS: &[(&str, &str)] = &[
     ("start", "it serves again"),

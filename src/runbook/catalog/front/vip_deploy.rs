@@ -19,7 +19,7 @@ use crate::runbook::judge::{canary, front};
 use crate::runbook::prelude::*;
 use std::net::IpAddr;
 
-pub(in crate::runbook) static VIP_DEPLOY: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static VIP_DEPLOY: Entry = RunbookSpec {
     name: "vip-deploy",
     known_as: &["keepalived.conf"],
     group: Group::Front,
@@ -52,12 +52,6 @@ pub(in crate::runbook) static VIP_DEPLOY: RunbookSpec = RunbookSpec {
         let none = || "the configuration names no host with keepalived".to_owned();
         inventory.vrrp_hosts().next().is_none().then(none)
     },
-    asks: &[
-        Ask::Of(SourceKind::ConfigFiles),
-        Ask::Of(SourceKind::ConfigCheck),
-        Ask::Of(SourceKind::Canary),
-        Ask::Of(SourceKind::Settings),
-    ],
     outside: Some(Outside {
         programs: &[Program::Keepalived],
         why: contained::FILES,
@@ -65,7 +59,17 @@ pub(in crate::runbook) static VIP_DEPLOY: RunbookSpec = RunbookSpec {
             it: service HOST keepalived reload; restart it if it copies its files only when it starts, as with Kolla",
     }),
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[
+        Ask::Of(SourceKind::ConfigFiles),
+        Ask::Of(SourceKind::ConfigCheck),
+        Ask::Of(SourceKind::Canary),
+        Ask::Of(SourceKind::Settings),
+    ],
+    tags: &[],
+    ..on_hosts(&[Tool::Service])
+});
 
 /// The virtual router id if the configuration gives none.
 const ROUTER_ID: u8 = 51;

@@ -13,7 +13,7 @@ use crate::runbook::plan::{Capture, Drill};
 use crate::runbook::prelude::*;
 use std::net::SocketAddr;
 
-pub(in crate::runbook) static VIP_DRILL: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static VIP_DRILL: Entry = RunbookSpec {
     name: "vip-drill",
     known_as: &["failover test"],
     group: Group::Front,
@@ -38,18 +38,22 @@ pub(in crate::runbook) static VIP_DRILL: RunbookSpec = RunbookSpec {
         ACCEPT_SIDE_EFFECTS,
     ],
     tier: |_| Tier::Disrupt,
-    forbids: VIP_MOVE.forbids,
-    asks: &[
-        Ask::Of(SourceKind::ConfigFiles),
-        Ask::Of(SourceKind::Settings),
-    ],
+    forbids: VIP_MOVE.spec.forbids,
     outside: Some(Outside {
         programs: &[Program::Haproxy, Program::Keepalived],
         why: "which systemd would not start again if the drill were interrupted",
         instead: "stop and start the program yourself: service HOST keepalived stop",
     }),
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[
+        Ask::Of(SourceKind::ConfigFiles),
+        Ask::Of(SourceKind::Settings),
+    ],
+    tags: &[],
+    ..on_hosts(&[Tool::Service])
+});
 
 /// Members count each other as gone after 45 seconds at the earliest, unless `net_ticktime` is changed.
 const LONGEST_CUT: Duration = Duration::from_secs(40);

@@ -6,7 +6,7 @@ use crate::model::vrrp::Preempts;
 use crate::runbook::judge::{fresh, front};
 use crate::runbook::prelude::*;
 
-pub(in crate::runbook) static VIP_MOVE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static VIP_MOVE: Entry = RunbookSpec {
     name: "vip-move",
     known_as: &["failover"],
     group: Group::Front,
@@ -29,12 +29,16 @@ pub(in crate::runbook) static VIP_MOVE: RunbookSpec = RunbookSpec {
         let none = || "your configuration names no VIP".to_owned();
         asked.model.inventory.vips.is_empty().then(none)
     },
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
         Ask::Of(SourceKind::ConfigFiles),
         Ask::Of(SourceKind::Settings),
     ],
-    ..USUAL
-};
+    tags: &[],
+    ..on_hosts(&[Tool::Service])
+});
 
 /// A holder that stops announces it, and another host takes over within a second; every host is polled
 /// once a second.

@@ -5,7 +5,7 @@ use crate::model::alarm::{Alarm, AlarmLimit};
 use crate::runbook::judge::alarms::is_raised;
 use crate::runbook::prelude::*;
 
-pub(in crate::runbook) static ALARM_RELIEF: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static ALARM_RELIEF: Entry = RunbookSpec {
     name: "alarm-relief",
     known_as: &["set_vm_memory_high_watermark", "set_disk_free_limit"],
     group: Group::Alarms,
@@ -39,7 +39,8 @@ pub(in crate::runbook) static ALARM_RELIEF: RunbookSpec = RunbookSpec {
         (!alarms.iter().any(is_its)).then(none)
     },
     ..USUAL
-};
+}
+.requires(on_hosts(&[Tool::Ctl]));
 
 /// The broker re-evaluates alarms every few seconds; its statistics lag by up to five seconds.
 const DEADLINE: Duration = Duration::from_secs(60);

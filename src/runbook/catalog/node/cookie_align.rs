@@ -6,7 +6,7 @@
 use crate::invocation::cookie::CookieVerb;
 use crate::runbook::prelude::*;
 
-pub(in crate::runbook) static COOKIE_ALIGN: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static COOKIE_ALIGN: Entry = RunbookSpec {
     name: "cookie-align",
     known_as: &[".erlang.cookie"],
     words: "give stopped nodes the Erlang cookie of the members",
@@ -25,14 +25,17 @@ pub(in crate::runbook) static COOKIE_ALIGN: RunbookSpec = RunbookSpec {
     ],
     tier: |_| Tier::Change,
     takes_down: Down::Current,
-    asks: &[Ask::Of(SourceKind::NodeStatus), Ask::Of(SourceKind::Cookie)],
     outside: Some(Outside {
         programs: &[Program::Broker],
         why: "which gets its Erlang cookie from whatever created it",
         instead: "give all containers the same cookie where they are defined, and recreate them",
     }),
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Of(SourceKind::NodeStatus), Ask::Of(SourceKind::Cookie)],
+    ..on_hosts(&[Tool::Service])
+});
 
 fn stopped(asking: &Asking<'_>) -> Prompt {
     let runs = |choice: &Choice| choice.note == NodeState::Running.words();

@@ -19,7 +19,7 @@ const TO: Arg = Arg {
     ..OPTION
 };
 
-pub(in crate::runbook) static JOIN: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static JOIN: Entry = RunbookSpec {
     name: "join",
     known_as: &["join_cluster"],
     group: Group::Membership,
@@ -50,6 +50,9 @@ pub(in crate::runbook) static JOIN: RunbookSpec = RunbookSpec {
         no_ram.or_else(|| is_member.then(|| "it is already a member".to_owned()))
     },
     takes_down: Down::Current,
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
         Ask::Queues,
         Ask::Of(SourceKind::NodeStatus),
@@ -59,10 +62,11 @@ pub(in crate::runbook) static JOIN: RunbookSpec = RunbookSpec {
         Ask::TakenOut,
         Ask::Mirrors,
     ],
-    ..USUAL
-};
+    administrator: Some("to synchronise mirrors"),
+    ..on_hosts(&[Tool::Ctl, Tool::Service, Tool::Queues])
+});
 
-pub(in crate::runbook) static REJOIN: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static REJOIN: Entry = RunbookSpec {
     name: "rejoin",
     known_as: &["join_cluster again"],
     group: Group::Membership,
@@ -78,6 +82,9 @@ pub(in crate::runbook) static REJOIN: RunbookSpec = RunbookSpec {
         NodeState::Restarting,
     ],
     takes_down: Down::Current,
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
         Ask::Queues,
         Ask::Of(SourceKind::NodeStatus),
@@ -90,8 +97,9 @@ pub(in crate::runbook) static REJOIN: RunbookSpec = RunbookSpec {
         Ask::TakenOut,
         Ask::Mirrors,
     ],
-    ..USUAL
-};
+    administrator: Some("to synchronise mirrors"),
+    ..on_hosts(&[Tool::Ctl, Tool::Service, Tool::Queues])
+});
 
 const JOIN_DEADLINE: Duration = Duration::from_secs(300);
 /// A virtual host starts with its node; large ones must read their message stores.

@@ -7,7 +7,7 @@ use crate::runbook::prelude::*;
 use crate::runbook::rotation::{Servers, file};
 use crate::runbook::spec::is_no_member;
 
-pub(in crate::runbook) static LEAVE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static LEAVE: Entry = RunbookSpec {
     name: "leave",
     known_as: &["reset"],
     group: Group::Membership,
@@ -16,17 +16,20 @@ pub(in crate::runbook) static LEAVE: RunbookSpec = RunbookSpec {
     begins: &[NodeState::Running, NodeState::AppStopped],
     forbids: is_no_member,
     takes_down: Down::Current,
+    takes_out: true,
+    args: &[NODE, ACCEPT_SIDE_EFFECTS],
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
         Ask::Queues,
         Ask::ClosedApi,
         Ask::Of(SourceKind::ConfigFiles),
     ],
-    takes_out: true,
-    args: &[NODE, ACCEPT_SIDE_EFFECTS],
-    ..USUAL
-};
+    ..on_hosts(&[Tool::Ctl, Tool::Queues])
+});
 
-pub(in crate::runbook) static FORGET: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static FORGET: Entry = RunbookSpec {
     name: "forget",
     known_as: &["forget_cluster_node"],
     group: Group::Membership,
@@ -45,14 +48,17 @@ pub(in crate::runbook) static FORGET: RunbookSpec = RunbookSpec {
     ],
     forbids: is_no_member,
     takes_down: Down::Current,
+    takes_out: true,
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
         Ask::Queues,
         Ask::ClosedApi,
         Ask::Of(SourceKind::ConfigFiles),
     ],
-    takes_out: true,
-    ..USUAL
-};
+    ..on_hosts(&[Tool::Ctl, Tool::Queues])
+});
 
 const RESET_DEADLINE: Duration = Duration::from_secs(120);
 const FORGET_DEADLINE: Duration = Duration::from_secs(180);

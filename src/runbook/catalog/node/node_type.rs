@@ -6,7 +6,7 @@ use crate::runbook::prelude::*;
 use crate::runbook::rotation;
 use crate::runbook::spec::lacks_ram;
 
-pub(in crate::runbook) static NODE_TYPE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static NODE_TYPE: Entry = RunbookSpec {
     name: "node-type",
     known_as: &["change_cluster_node_type"],
     group: Group::Membership,
@@ -30,10 +30,14 @@ pub(in crate::runbook) static NODE_TYPE: RunbookSpec = RunbookSpec {
     begins: &[NodeState::Running, NodeState::AppStopped],
     forbids: lacks_ram,
     takes_down: Down::Current,
-    asks: &[Ask::Queues, Ask::ClosedApi, Ask::Mirrors],
     takes_out: true,
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Queues, Ask::ClosedApi, Ask::Mirrors],
+    administrator: Some("to synchronise mirrors"),
+    ..on_hosts(&[Tool::Ctl, Tool::Queues])
+});
 
 /// Preselects the type that the node does not have.
 fn becomes(asking: &Asking<'_>) -> Prompt {

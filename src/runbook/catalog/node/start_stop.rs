@@ -7,43 +7,52 @@ use crate::action::StopManner;
 use crate::runbook::prelude::*;
 use crate::runbook::rotation;
 
-pub(in crate::runbook) static RESTART_APP: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static RESTART_APP: Entry = RunbookSpec {
     name: "restart-app",
     group: Group::Application,
     words: "stop and start the RabbitMQ application",
     tier: |_| Tier::Disrupt,
     begins: &[NodeState::Running, NodeState::AppStopped],
-    asks: &[Ask::Queues, Ask::ClosedApi, Ask::Drained],
     takes_out: true,
     args: &[NODE, ACCEPT_SIDE_EFFECTS],
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Queues, Ask::ClosedApi, Ask::Drained],
+    ..on_hosts(&[Tool::Ctl])
+});
 
-pub(in crate::runbook) static STOP_APP: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static STOP_APP: Entry = RunbookSpec {
     name: "stop-app",
     known_as: &["stop_app"],
     group: Group::Application,
     words: "stop the RabbitMQ application; its Erlang VM stays up",
     tier: |_| Tier::Disrupt,
     begins: &[NodeState::Running],
-    asks: &[Ask::Queues, Ask::ClosedApi],
     takes_out: true,
     args: &[NODE, ACCEPT_SIDE_EFFECTS],
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Queues, Ask::ClosedApi],
+    ..on_hosts(&[Tool::Ctl])
+});
 
-pub(in crate::runbook) static START_APP: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static START_APP: Entry = RunbookSpec {
     name: "start-app",
     known_as: &["start_app"],
     group: Group::Application,
     words: "start the RabbitMQ application",
     tier: |_| Tier::Change,
     begins: &[NodeState::AppStopped],
-    asks: &[Ask::Drained],
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Drained],
+    ..on_hosts(&[Tool::Ctl])
+});
 
-pub(in crate::runbook) static START_NODE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static START_NODE: Entry = RunbookSpec {
     name: "start-node",
     known_as: &["systemctl start"],
     group: Group::Service,
@@ -53,11 +62,14 @@ pub(in crate::runbook) static START_NODE: RunbookSpec = RunbookSpec {
     tier: |_| Tier::Change,
     begins: &[NodeState::Down],
     takes_down: Down::Current,
-    asks: &[Ask::Of(SourceKind::Data), Ask::Drained],
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Of(SourceKind::Data), Ask::Drained],
+    ..on_hosts(&[Tool::Service])
+});
 
-pub(in crate::runbook) static STOP_NODE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static STOP_NODE: Entry = RunbookSpec {
     name: "stop-node",
     known_as: &["systemctl stop", "shutdown"],
     group: Group::Service,
@@ -91,12 +103,15 @@ pub(in crate::runbook) static STOP_NODE: RunbookSpec = RunbookSpec {
         NodeState::Hung,
     ],
     takes_down: Down::Current,
-    asks: &[Ask::Queues, Ask::ClosedApi],
     takes_out: true,
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Queues, Ask::ClosedApi],
+    ..on_hosts(&[Tool::Service])
+});
 
-pub(in crate::runbook) static RESTART_NODE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static RESTART_NODE: Entry = RunbookSpec {
     name: "restart-node",
     known_as: &["systemctl restart"],
     group: Group::Service,
@@ -104,40 +119,49 @@ pub(in crate::runbook) static RESTART_NODE: RunbookSpec = RunbookSpec {
     tier: |_| Tier::Disrupt,
     begins: &[NodeState::Running, NodeState::AppStopped, NodeState::Down],
     takes_down: Down::Current,
+    takes_out: true,
+    args: &[NODE, ACCEPT_SIDE_EFFECTS],
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
         Ask::Queues,
         Ask::ClosedApi,
         Ask::Of(SourceKind::Data),
         Ask::Drained,
     ],
-    takes_out: true,
-    args: &[NODE, ACCEPT_SIDE_EFFECTS],
-    ..USUAL
-};
+    ..on_hosts(&[Tool::Service])
+});
 
-pub(in crate::runbook) static DRAIN: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static DRAIN: Entry = RunbookSpec {
     name: "drain",
     known_as: &["rabbitmq-upgrade drain"],
     group: Group::Service,
     words: "begin maintenance mode: no clients, no leaders",
     tier: |_| Tier::Disrupt,
     begins: &[NodeState::Running],
-    asks: &[Ask::Queues, Ask::Maintenance],
     takes_out: true,
     args: &[NODE, ACCEPT_SIDE_EFFECTS],
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Queues, Ask::Maintenance],
+    ..on_hosts(&[Tool::Upgrade])
+});
 
-pub(in crate::runbook) static REVIVE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static REVIVE: Entry = RunbookSpec {
     name: "revive",
     known_as: &["rabbitmq-upgrade revive"],
     group: Group::Service,
     words: "end maintenance mode",
     tier: |_| Tier::Change,
     begins: &[NodeState::Running],
-    asks: &[Ask::Maintenance, Ask::Drained],
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Maintenance, Ask::Drained],
+    ..on_hosts(&[Tool::Upgrade])
+});
 
 /// Prompts for how to stop a node only if it is not running; a running node stops on request.
 fn manner(asking: &Asking<'_>) -> Prompt {

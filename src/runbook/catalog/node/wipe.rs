@@ -7,7 +7,7 @@ use crate::runbook::judge::disk;
 use crate::runbook::prelude::*;
 use crate::runbook::rotation::{Servers, file};
 
-pub(in crate::runbook) static WIPE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static WIPE: Entry = RunbookSpec {
     name: "wipe",
     known_as: &["force_reset", "rm -r mnesia"],
     group: Group::Membership,
@@ -22,13 +22,6 @@ pub(in crate::runbook) static WIPE: RunbookSpec = RunbookSpec {
         NodeState::Restarting,
     ],
     takes_down: Down::Current,
-    asks: &[
-        Ask::Queues,
-        Ask::Of(SourceKind::NodeStatus),
-        Ask::Of(SourceKind::Contents),
-        Ask::Of(SourceKind::Data),
-        Ask::Of(SourceKind::ConfigFiles),
-    ],
     outside: Some(Outside {
         programs: &[Program::Broker],
         why: "whose data is a volume that cannot be moved aside while it is attached",
@@ -36,7 +29,17 @@ pub(in crate::runbook) static WIPE: RunbookSpec = RunbookSpec {
     }),
     args: &[NODE, ACCEPT_SIDE_EFFECTS],
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[
+        Ask::Queues,
+        Ask::Of(SourceKind::NodeStatus),
+        Ask::Of(SourceKind::Contents),
+        Ask::Of(SourceKind::Data),
+        Ask::Of(SourceKind::ConfigFiles),
+    ],
+    ..on_hosts(&[Tool::Ctl, Tool::Service])
+});
 
 /// Renaming a directory does not depend on its contents.
 const DEADLINE: Duration = Duration::from_secs(60);

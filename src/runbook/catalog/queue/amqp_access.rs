@@ -80,7 +80,7 @@ pub(in crate::runbook) fn step(
     let step = target.step(id, title, deadline);
     Ok(step
         .sends(Change::Messages { call, at })
-        .only_if([target.seen(NodeState::Running)])
+        .only_if(target.takes_requests())
         .done_when([proof]))
 }
 

@@ -8,7 +8,7 @@ use crate::model::policy::given_name;
 use crate::runbook::arg::Answers;
 use crate::runbook::prelude::*;
 
-pub(in crate::runbook) static CLOSE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static CLOSE: Entry = RunbookSpec {
     name: "connection-close",
     known_as: &["close_connection", "close_all_connections"],
     group: Group::Clients,
@@ -64,9 +64,13 @@ pub(in crate::runbook) static CLOSE: RunbookSpec = RunbookSpec {
         if is_one { Tier::Change } else { Tier::Disrupt }
     },
     forbids: no_member_runs,
-    asks: &[Ask::Of(SourceKind::Connections)],
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Of(SourceKind::Connections)],
+    administrator: Some("to close the connections of other users"),
+    ..API_ONLY
+});
 
 /// The maximum number of named connections in one run; each gets its own step.
 const MOST: usize = 50;
@@ -122,6 +126,16 @@ pub(in crate::runbook) fn plan(
     let names = connections.iter().chain(user).map(Shown::raw);
     let mut checks = policy::changing(target, names)?;
     let (answer, rows) = meant(target, connections, user);
+    // The broker lets everybody close their own connections.
+    let own = target.model.user.last().map(|it| &it.name);
+    if user
+        .into_iter()
+        .map(Some)
+        .chain(rows.iter().map(|it| it.user.as_ref()))
+        .any(|it| it != own)
+    {
+        checks.make(&MAY_ADMINISTER, target);
+    }
     checks.found(&CONNECTION_THERE, answer);
     checks.verdict()?;
     let close = |id: &str, what: String, call, names: Vec<Shown>| {

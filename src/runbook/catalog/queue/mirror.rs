@@ -11,7 +11,7 @@ use crate::runbook::mirror_policy::copies;
 use crate::runbook::mirror_policy::majority_rule;
 use crate::runbook::prelude::*;
 
-pub(in crate::runbook) static MAJORITY: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static MAJORITY: Entry = RunbookSpec {
     name: "mirror-majority",
     known_as: &["set_policy ha-mode exactly"],
     group: Group::Policies,
@@ -29,16 +29,20 @@ pub(in crate::runbook) static MAJORITY: RunbookSpec = RunbookSpec {
     ],
     tier: |_| Tier::Change,
     forbids: |asked| lacks_mirrors(asked.model, asked.now),
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
         Ask::Of(SourceKind::Links),
         Ask::Queues,
-        Ask::Of(SourceKind::User),
         Ask::Of(SourceKind::OperatorPolicies),
     ],
-    ..USUAL
-};
+    follow_ups,
+    tags: &[POLICYMAKER, MONITORING],
+    ..API_ONLY
+});
 
-pub(in crate::runbook) static SYNC: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static SYNC: Entry = RunbookSpec {
     name: "mirror-sync",
     known_as: &["sync_queue"],
     group: Group::Policies,
@@ -58,9 +62,21 @@ pub(in crate::runbook) static SYNC: RunbookSpec = RunbookSpec {
     ],
     tier: |_| Tier::Change,
     forbids: |asked| lacks_mirrors(asked.model, asked.now),
-    asks: &[Ask::Queues, Ask::Of(SourceKind::User)],
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Queues],
+    tags: &[SYNCHRONISER],
+    ..API_ONLY
+});
+
+fn follow_ups(asked: Asked<'_>) -> Vec<Fact> {
+    let Action::MirrorMajority { vhost, pattern } = asked.action else {
+        return Vec::new();
+    };
+    let rule = majority_rule(vhost, pattern, asked.model.members().len());
+    policy::messages::facts(asked, (vhost, &rule.name), Some(&rule))
+}
 
 fn lacks_mirrors(model: &Model, now: Moment) -> Option<String> {
     let capability = model.capability(now);
@@ -150,7 +166,6 @@ pub(in crate::runbook) fn sync(
 ) -> Result<Plan, Refusal> {
     still_mirrors(target, vhost)?;
     let mut checks = policy::changing(target, [vhost.0.raw(), queue.0.raw()])?;
-    checks.make(&MAY_SYNCHRONISE, target);
     let row = mirrored(target, vhost, queue, &mut checks)?;
     let members = row.members.iter();
     let lagging = members

@@ -1,7 +1,7 @@
 //! Owns `policy-set` and `policy-clear`: one request to the management API of one node, confirmed
 //! by the other nodes. Keys are never merged: a queue has one policy in force, or none.
 
-mod messages;
+pub(super) mod messages;
 mod typing;
 mod words;
 
@@ -19,7 +19,7 @@ use crate::runbook::loss::{ACCEPT_LOSS, Consent};
 use crate::runbook::prelude::*;
 use strum::IntoEnumIterator;
 
-pub(in crate::runbook) static SET: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static SET: Entry = RunbookSpec {
     name: "policy-set",
     known_as: &["set_policy"],
     group: Group::Policies,
@@ -92,17 +92,21 @@ pub(in crate::runbook) static SET: RunbookSpec = RunbookSpec {
     }),
     tier: |_| Tier::Change,
     foretells: typing::foretells,
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
         Ask::Of(SourceKind::Links),
         Ask::Queues,
-        Ask::Of(SourceKind::User),
         Ask::Of(SourceKind::OperatorPolicies),
         Ask::Messages,
     ],
-    ..USUAL
-};
+    follow_ups: messages::follow_ups,
+    tags: &[POLICYMAKER],
+    ..API_ONLY
+});
 
-pub(in crate::runbook) static CLEAR: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static CLEAR: Entry = RunbookSpec {
     name: "policy-clear",
     known_as: &["clear_policy"],
     group: Group::Policies,
@@ -110,14 +114,18 @@ pub(in crate::runbook) static CLEAR: RunbookSpec = RunbookSpec {
     details: "It is refused if the policy that takes over would drop messages.",
     args: &[NAME, VHOST_OF_CHOICE, ACCEPT_LOSS],
     tier: |_| Tier::Change,
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
         Ask::Of(SourceKind::Links),
         Ask::Queues,
-        Ask::Of(SourceKind::User),
         Ask::Of(SourceKind::OperatorPolicies),
     ],
-    ..USUAL
-};
+    follow_ups: messages::follow_ups,
+    tags: &[POLICYMAKER],
+    ..API_ONLY
+});
 
 /// The policy.
 const NAME: Arg = Arg {
@@ -264,7 +272,6 @@ pub(in crate::runbook) fn clear(
     consent: Consent,
 ) -> Result<Plan, Refusal> {
     let mut checks = changing(target, [vhost.0.raw(), name.raw()])?;
-    checks.make(&MAY_CHANGE_POLICIES, target);
     let before = Policies::of(known(target), vhost, Support::of(target.model, target.now));
     let (rows, _) = target.model.queue_rows(target.now);
     let is_gone = Question::no_policy(vhost, name);
@@ -360,7 +367,7 @@ pub(in crate::runbook) fn asks(
     let at = ApiAddress::of(&target.model.inventory.api, target.host);
     let step = target.step(id, title, deadline);
     step.sends(Change::Api { call, at })
-        .only_if([target.seen(NodeState::Running)])
+        .only_if(target.takes_requests())
 }
 
 /// The policies from the time of planning must be unchanged, so that the undo is still valid.
@@ -371,7 +378,7 @@ fn may_change(
     (vhost, name): (&VhostName, &PolicyName),
     harmless: Option<Question>,
 ) -> Vec<Question> {
-    let mut questions = vec![target.seen(NodeState::Running)];
+    let mut questions = target.takes_requests();
     if let Some(rule) = before.named(name) {
         questions.push(Question::policy_is(rule));
     } else if !before.unread.contains(name) {

@@ -15,7 +15,7 @@ use crate::runbook::judge::joining::copied;
 use crate::runbook::judge::queue::{free, has_no_consumer, holds_none, not_asked, served, there};
 use crate::runbook::prelude::*;
 
-pub(in crate::runbook) static PURGE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static PURGE: Entry = RunbookSpec {
     name: "queue-purge",
     known_as: &["purge_queue"],
     group: Group::Queues,
@@ -29,11 +29,15 @@ pub(in crate::runbook) static PURGE: RunbookSpec = RunbookSpec {
     }),
     tier: |_| Tier::Destroy,
     forbids: |asked| no_member_runs(asked).or_else(|| is_stream(asked)),
-    looks_into: looked_up,
     ..USUAL
-};
+}
+.requires(Requirements {
+    looks_into: looked_up,
+    permissions: &[Permission::Read],
+    ..API_ONLY
+});
 
-pub(in crate::runbook) static DELETE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static DELETE: Entry = RunbookSpec {
     name: "queue-delete",
     known_as: &["delete_queue"],
     group: Group::Queues,
@@ -81,9 +85,13 @@ pub(in crate::runbook) static DELETE: RunbookSpec = RunbookSpec {
     }),
     tier: |_| Tier::Destroy,
     forbids: no_member_runs,
-    looks_into: looked_up,
     ..USUAL
-};
+}
+.requires(Requirements {
+    looks_into: looked_up,
+    permissions: &[Permission::Configure],
+    ..API_ONLY
+});
 
 /// The queues that an action names.
 pub(in crate::runbook) fn looked_up(action: &Action) -> Vec<Subject> {
@@ -362,7 +370,7 @@ pub(in crate::runbook) fn delete(
             Condition::IfEmpty => Question::queue_empty(vhost, queue),
             Condition::IfUnused => Question::queue_unused(vhost, queue),
         });
-        let before = std::iter::once(target.seen(NodeState::Running)).chain(still);
+        let before = target.takes_requests().into_iter().chain(still);
         let before: Vec<Question> = before.collect();
         let title = format!("delete {queue} in vhost {vhost}");
         let id = id("delete", rows.len(), place);
@@ -395,6 +403,7 @@ pub(in crate::runbook) fn delete(
     };
     let steps = rows.iter().enumerate().map(step).collect();
     let mut blast = loss(vhost, &rows);
+    blast.push(copy_note(target));
     blast.extend(unenforced(&rows));
     let plan = checks.plan(target, blast, steps)?;
     Ok(plan.copying(vec![target.node.clone()]))
@@ -454,10 +463,22 @@ fn loss(vhost: &VhostName, rows: &[QueueRow]) -> Vec<String> {
     let shares = shares(rows, |figures| figures.messages);
     std::iter::once(whole)
         .chain(shares)
-        .chain([
-            consumers,
-            bindings.to_owned(),
-            copied(" of all definitions"),
-        ])
+        .chain([consumers, bindings.to_owned()])
         .collect()
+}
+
+/// What the copy of the definitions has, which comes from the API.
+fn copy_note(Target { model, .. }: Target<'_>) -> String {
+    match model
+        .user
+        .last()
+        .filter(|it| !it.has_any(ADMINISTRATOR.names))
+    {
+        None => copied(" of all definitions"),
+        Some(user) => format!(
+            "before anything is sent, the queues, exchanges, bindings and policies that {} may see are \
+             saved on this machine, without messages; an administrator can restore them",
+            user.name
+        ),
+    }
 }

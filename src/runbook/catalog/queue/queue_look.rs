@@ -12,7 +12,7 @@ use crate::runbook::judge::queue::unblocked;
 use crate::runbook::loss::{self, ACCEPT_LOSS, Consent};
 use crate::runbook::prelude::*;
 
-pub(in crate::runbook) static LOOK: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static LOOK: Entry = RunbookSpec {
     name: "queue-look",
     known_as: &["get_messages"],
     group: Group::Queues,
@@ -54,10 +54,15 @@ pub(in crate::runbook) static LOOK: RunbookSpec = RunbookSpec {
     ],
     tier: |_| Tier::Change,
     forbids: no_member_runs,
+    ..USUAL
+}
+.requires(Requirements {
     asks: amqp_access::ASKS,
     looks_into: super::purge_delete::looked_up,
-    ..USUAL
-};
+    uses_amqp: true,
+    permissions: &[Permission::Read],
+    ..API_ONLY
+});
 
 const DEADLINE: Duration = Duration::from_secs(60);
 

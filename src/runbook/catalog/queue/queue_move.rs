@@ -12,7 +12,7 @@ use crate::runbook::judge::queue::{free, there};
 use crate::runbook::loss::{self, ACCEPT_LOSS, Consent};
 use crate::runbook::prelude::*;
 
-pub(in crate::runbook) static MOVE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static MOVE: Entry = RunbookSpec {
     name: "queue-move",
     group: Group::Queues,
     words: "move messages from queues to another one",
@@ -48,10 +48,28 @@ pub(in crate::runbook) static MOVE: RunbookSpec = RunbookSpec {
     }),
     tier: |_| Tier::Disrupt,
     forbids: no_member_runs,
+    ..USUAL
+}
+.requires(Requirements {
     asks: super::amqp_access::ASKS,
     looks_into: super::purge_delete::looked_up,
-    ..USUAL
-};
+    follow_ups,
+    uses_amqp: true,
+    permissions: &[Permission::Write, Permission::Read],
+    ..API_ONLY
+});
+
+/// The routes matter only if the target dead-letters.
+fn follow_ups(Asked { action, model, now }: Asked<'_>) -> Vec<Fact> {
+    let Action::QueueMove { vhost, to, .. } = action else {
+        return Vec::new();
+    };
+    let topology = model.topology(vhost, [to], now);
+    let dead_letters = topology
+        .queue(to)
+        .is_some_and(|it| it.settings.dead_letter.is_some());
+    Vec::from_iter(dead_letters.then(|| Fact::Details(Subject::Vhost(vhost.clone()))))
+}
 
 /// The target is the member through which the messages go.
 pub(in crate::runbook) fn plan(

@@ -12,7 +12,7 @@ use crate::model::fate::{Fate, Outcome};
 use crate::runbook::loss::{self, ACCEPT_LOSS, Consent};
 use crate::runbook::prelude::*;
 
-pub(in crate::runbook) static REPLAY: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static REPLAY: Entry = RunbookSpec {
     name: "queue-replay",
     group: Group::Queues,
     words: "republish dead letters to where they came from",
@@ -51,10 +51,16 @@ pub(in crate::runbook) static REPLAY: RunbookSpec = RunbookSpec {
     }),
     tier: |_| Tier::Disrupt,
     forbids: no_member_runs,
+    ..USUAL
+}
+.requires(Requirements {
     asks: super::amqp_access::ASKS,
     looks_into: super::purge_delete::looked_up,
-    ..USUAL
-};
+    follow_ups: whole_vhosts,
+    uses_amqp: true,
+    permissions: &[Permission::Write, Permission::Read],
+    ..API_ONLY
+});
 
 /// How many of the queues that dead-letter into the source are judged; the run watches them all.
 const JUDGED: usize = 200;

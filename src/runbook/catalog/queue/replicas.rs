@@ -6,39 +6,48 @@ use crate::model::releases::Feature;
 use crate::runbook::judge::queues::is_mirrored;
 use crate::runbook::prelude::*;
 
-pub(in crate::runbook) static GROW: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static GROW: Entry = RunbookSpec {
     name: "quorum-grow",
     known_as: &["rabbitmq-queues grow"],
     group: Group::Replicas,
     words: "give every quorum queue and stream a replica on a member",
     details: "It also restores the member's place in the stream coordinator.",
-    asks: &[Ask::Queues, Ask::Of(SourceKind::Streams)],
     tier: |_| Tier::Change,
     begins: &[NodeState::Running],
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Queues, Ask::Of(SourceKind::Streams)],
+    ..on_hosts(&[Tool::Ctl, Tool::Queues])
+});
 
-pub(in crate::runbook) static SHRINK: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static SHRINK: Entry = RunbookSpec {
     name: "quorum-shrink",
     known_as: &["rabbitmq-queues shrink"],
     group: Group::Replicas,
     words: "remove all quorum queue replicas from a member",
     tier: |_| Tier::Disrupt,
-    asks: &[Ask::Queues],
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Queues],
+    ..on_hosts(&[Tool::Ctl, Tool::Queues])
+});
 
-pub(in crate::runbook) static REBALANCE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static REBALANCE: Entry = RunbookSpec {
     name: "rebalance",
     known_as: &["rabbitmq-queues rebalance"],
     words: "spread the leaders of replicated queues",
     details: "Where queues are mirrored, it moves only the leaders of quorum queues.",
     args: &[ACCEPT_SIDE_EFFECTS],
-    asks: &[Ask::Queues],
     tier: |_| Tier::Change,
     forbids: no_member_runs,
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Queues],
+    ..on_hosts(&[Tool::Queues])
+});
 
 /// Copying the data of a queue to a new replica takes time.
 const GROW_DEADLINE: Duration = Duration::from_secs(600);

@@ -1,7 +1,6 @@
 //! `feature-enable`: enables feature flags, each by its name.
 
-use super::super::queue::policy::asks;
-use super::super::vhost::administering;
+use super::super::queue::policy::{asks, changing};
 use super::obstacles::disabled_flags;
 use crate::invocation::api::ApiCall;
 use crate::model::policy::given_name;
@@ -10,7 +9,7 @@ use crate::model::series::KHEPRI_FLAG;
 use crate::runbook::judge::upgrade::{flag_enabled, flags};
 use crate::runbook::prelude::*;
 
-pub(in crate::runbook) static ENABLE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static ENABLE: Entry = RunbookSpec {
     name: "feature-enable",
     known_as: &["enable_feature_flag"],
     group: Group::Upgrades,
@@ -32,10 +31,14 @@ pub(in crate::runbook) static ENABLE: RunbookSpec = RunbookSpec {
         }
     },
     forbids: no_member_runs,
-    asks: &[Ask::Of(SourceKind::User), Ask::Maintenance],
-    looks_into: |_| vec![Subject::Resources(Resource::Flags)],
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Maintenance],
+    looks_into: |_| vec![Subject::Resources(Resource::Flags)],
+    tags: &[ADMINISTRATOR],
+    ..API_ONLY
+});
 
 const DEADLINE: Duration = Duration::from_secs(900);
 
@@ -43,7 +46,7 @@ pub(in crate::runbook) fn plan(target: Target<'_>, named: &[Shown]) -> Result<Pl
     let Target {
         model, now, action, ..
     } = target;
-    let mut checks = administering(target, [])?;
+    let mut checks = changing(target, [])?;
     checks.make_all([&WHOLE, &ALARMS, &ONE_RELEASE], target);
     let page = flags(model).map_err(|why| checks.refused(why))?;
     let mut chosen: Vec<Shown> = if named.is_empty() {

@@ -5,7 +5,7 @@ use crate::model::quorum_advice::{QueueAdvice, Readiness};
 use crate::model::resource::Resource;
 use crate::runbook::prelude::*;
 
-pub(in crate::runbook) static ADVICE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static ADVICE: Entry = RunbookSpec {
     name: "quorum-advice",
     group: Group::Upgrades,
     words: "find queues fit for quorum; changes nothing",
@@ -17,17 +17,20 @@ pub(in crate::runbook) static ADVICE: RunbookSpec = RunbookSpec {
     }],
     tier: |_| Tier::Change,
     forbids: no_member_runs,
+    is_advice: true,
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
         Ask::Queues,
-        Ask::Of(SourceKind::User),
         Ask::Of(SourceKind::OperatorPolicies),
         Ask::Of(SourceKind::Channels),
         Ask::Of(SourceKind::NodeRelease),
     ],
-    is_advice: true,
     looks_into,
-    ..USUAL
-};
+    follow_ups: whole_vhosts,
+    ..API_ONLY
+});
 
 pub(super) fn looks_into(action: &Action) -> Vec<Subject> {
     let mut subjects = [Resource::Vhosts, Resource::Consumers]
@@ -54,7 +57,8 @@ pub(in crate::runbook) fn plan(
     let mut checks = Checks::new(target.action);
     checks.make(&CAPABILITY, target);
     checks.advise(&ONE_RELEASE, target);
-    checks.advise(&MAY_ADMINISTER, target);
+    // Others do not see all consumers.
+    checks.advise(&MAY_MONITOR, target);
     let vhosts = only
         .map(|it| BTreeSet::from([it]))
         .or_else(|| model.vhosts_with_queues());

@@ -1,9 +1,10 @@
 //! `quorum-migrate`: turns classic queues into quorum queues in place. All queues share one step, because the
 //! connection that it opens before the pause has to last through it.
 
+use super::super::queue::policy::changing;
 use super::super::queue::purge_delete::QUEUES;
 use super::super::queue::{amqp_access, policy::VHOST};
-use super::super::vhost::{administering, connection_limit};
+use super::super::vhost::connection_limit;
 use super::{migration_policies, quorum_advice};
 use crate::invocation::messages::MessageCall;
 use crate::invocation::messages::window;
@@ -22,7 +23,7 @@ use crate::runbook::loss::{self, ACCEPT_LOSS, Consent};
 use crate::runbook::prelude::*;
 use serde_json::Value;
 
-pub(in crate::runbook) static MIGRATE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static MIGRATE: Entry = RunbookSpec {
     name: "quorum-migrate",
     group: Group::Upgrades,
     words: "turn classic queues into quorum queues",
@@ -73,10 +74,14 @@ pub(in crate::runbook) static MIGRATE: RunbookSpec = RunbookSpec {
     ],
     tier: |_| Tier::Disrupt,
     forbids: no_member_runs,
+    // The rate of a publisher that has stopped takes this long to reach 0.
+    patience: Duration::from_secs(20),
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
         Ask::Of(SourceKind::Links),
         Ask::Maintenance,
-        Ask::Of(SourceKind::User),
         Ask::Of(SourceKind::OperatorPolicies),
         Ask::Of(SourceKind::Channels),
         Ask::Of(SourceKind::Connections),
@@ -85,10 +90,11 @@ pub(in crate::runbook) static MIGRATE: RunbookSpec = RunbookSpec {
         Ask::Of(SourceKind::Definitions),
     ],
     looks_into: quorum_advice::looks_into,
-    // The rate of a publisher that has stopped takes this long to reach 0.
-    patience: Duration::from_secs(20),
-    ..USUAL
-};
+    tags: &[ADMINISTRATOR],
+    uses_amqp: true,
+    permissions: &[Permission::Configure, Permission::Write, Permission::Read],
+    ..on_hosts(&[Tool::Ctl])
+});
 
 const DEADLINE: Duration = Duration::from_secs(24 * 3600);
 /// What a message takes on disk beside its body, generously.
@@ -358,7 +364,8 @@ pub(in crate::runbook) fn plan(
     consent: Consent,
 ) -> Result<Plan, Refusal> {
     let Target { model, now, .. } = target;
-    let mut checks = administering(target, [vhost.0.raw()])?;
+    let mut checks = changing(target, [vhost.0.raw()])?;
+    checks.verdict()?;
     checks.make_all([&WHOLE, &ONE_RELEASE], target);
     checks.found(&PUBLISHING, unblocked(model, now));
     let (owner, topology) = (

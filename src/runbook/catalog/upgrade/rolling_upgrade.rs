@@ -15,7 +15,7 @@ use crate::runbook::judge::upgrade::{is_named, releases};
 use crate::runbook::prelude::*;
 use crate::runbook::steps::for_member;
 
-pub(in crate::runbook) static UPGRADE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static UPGRADE: Entry = RunbookSpec {
     name: "upgrade",
     known_as: &["apt upgrade"],
     group: Group::Upgrades,
@@ -61,6 +61,14 @@ pub(in crate::runbook) static UPGRADE: RunbookSpec = RunbookSpec {
     forbids: no_member_runs,
     takes_down: Down::Current,
     takes_out: true,
+    outside: Some(Outside {
+        programs: &[Program::Broker],
+        why: "whose release comes from its image",
+        instead: "follow upgrade-advice: drain, stop-node, replace the container, start-node",
+    }),
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
         Ask::Queues,
         Ask::Maintenance,
@@ -73,13 +81,10 @@ pub(in crate::runbook) static UPGRADE: RunbookSpec = RunbookSpec {
         Ask::Of(SourceKind::DataSpace),
     ],
     looks_into: |_| vec![Subject::Resources(Resource::Flags)],
-    outside: Some(Outside {
-        programs: &[Program::Broker],
-        why: "whose release comes from its image",
-        instead: "follow upgrade-advice: drain, stop-node, replace the container, start-node",
-    }),
-    ..USUAL
-};
+    follow_ups: whole_vhosts,
+    administrator: Some("on RabbitMQ 3.x, to read feature flags and synchronise mirrors"),
+    ..on_hosts(&[Tool::Ctl, Tool::Service, Tool::Upgrade, Tool::Queues])
+});
 
 const COMMAND_DEADLINE: Duration = Duration::from_secs(3600);
 const BOOT_DEADLINE: Duration = Duration::from_secs(900);

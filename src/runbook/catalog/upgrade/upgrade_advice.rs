@@ -9,7 +9,7 @@ use crate::model::series::{ALL_UPGRADES, NEWEST, Series, Upgrade, way};
 use crate::runbook::judge::upgrade::releases;
 use crate::runbook::prelude::*;
 
-pub(in crate::runbook) static UPGRADE_ADVICE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static UPGRADE_ADVICE: Entry = RunbookSpec {
     name: "upgrade-advice",
     known_as: &["apt list --upgradable"],
     words: "show the upgrade path; changes nothing",
@@ -31,6 +31,10 @@ pub(in crate::runbook) static UPGRADE_ADVICE: RunbookSpec = RunbookSpec {
     }],
     tier: |_| Tier::Change,
     forbids: no_member_runs,
+    is_advice: true,
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
         Ask::Of(SourceKind::Policies),
         Ask::Of(SourceKind::OperatorPolicies),
@@ -40,10 +44,10 @@ pub(in crate::runbook) static UPGRADE_ADVICE: RunbookSpec = RunbookSpec {
         Ask::Of(SourceKind::Channels),
         Ask::Of(SourceKind::NodeRelease),
     ],
-    is_advice: true,
     looks_into: |_| vec![Subject::Resources(Resource::Flags)],
-    ..USUAL
-};
+    follow_ups: whole_vhosts,
+    ..API_ONLY
+});
 
 /// The oldest release that a member runs, and the upgrades from there. A mixed cluster first finishes the one
 /// that has begun.

@@ -1,13 +1,12 @@
 //! `connection-limit`: caps the connections of a user or a virtual host.
 
-use super::administering;
 use crate::invocation::api::ApiCall;
 use crate::model::limits::LimitOwner;
 use crate::model::policy::given_name;
-use crate::runbook::catalog::queue::policy::{VHOST, asks};
+use crate::runbook::catalog::queue::policy::{VHOST, asks, changing};
 use crate::runbook::prelude::*;
 
-pub(in crate::runbook) static LIMIT: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static LIMIT: Entry = RunbookSpec {
     name: "connection-limit",
     known_as: &["set_user_limits", "set_vhost_limits"],
     group: Group::Definitions,
@@ -53,13 +52,16 @@ pub(in crate::runbook) static LIMIT: RunbookSpec = RunbookSpec {
         if lifts { Tier::Change } else { Tier::Disrupt }
     },
     forbids: no_member_runs,
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
-        Ask::Of(SourceKind::User),
         Ask::Of(SourceKind::Limits),
         Ask::Of(SourceKind::Connections),
     ],
-    ..USUAL
-};
+    tags: &[ADMINISTRATOR],
+    ..API_ONLY
+});
 
 const NONE: &str = "none";
 const DEADLINE: Duration = Duration::from_secs(30);
@@ -104,7 +106,7 @@ pub(in crate::runbook) fn plan(
     limit: &Shown,
 ) -> Result<Plan, Refusal> {
     let (LimitOwner::User(name) | LimitOwner::Vhost(VhostName(name))) = owner;
-    let mut checks = administering(target, [name.raw()])?;
+    let mut checks = changing(target, [name.raw()])?;
     let limit = parse(limit.raw()).map_err(|why| checks.refused(why))?;
     let before = target
         .model

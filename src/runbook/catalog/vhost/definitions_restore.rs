@@ -7,18 +7,17 @@
 mod changes;
 mod losses;
 
-use super::administering;
 use crate::invocation::api::ApiCall;
 use crate::model::definitions::{Admission, Object, Part, SavedDefinitions};
 use crate::model::fate::Outcome;
 use crate::model::policy::PolicyRule;
 use crate::model::releases::Feature;
-use crate::runbook::catalog::queue::policy::{VHOST, asks};
+use crate::runbook::catalog::queue::policy::{VHOST, asks, changing};
 use crate::runbook::loss::{self, ACCEPT_LOSS, Consent};
 use crate::runbook::prelude::*;
 use changes::Changes;
 
-pub(in crate::runbook) static RESTORE: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static RESTORE: Entry = RunbookSpec {
     name: "definitions-restore",
     known_as: &["import_definitions"],
     group: Group::Definitions,
@@ -42,14 +41,49 @@ pub(in crate::runbook) static RESTORE: RunbookSpec = RunbookSpec {
     ],
     tier: |_| Tier::Disrupt,
     forbids: no_member_runs,
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
         Ask::Of(SourceKind::Links),
-        Ask::Of(SourceKind::User),
         Ask::Of(SourceKind::Definitions),
         Ask::Of(SourceKind::OperatorPolicies),
     ],
-    ..USUAL
-};
+    follow_ups,
+    tags: &[ADMINISTRATOR],
+    ..API_ONLY
+});
+
+/// The export, and then the virtual hosts whose messages it may affect.
+fn follow_ups(Asked { action, model, .. }: Asked<'_>) -> Vec<Fact> {
+    let Action::DefinitionsRestore { from } = action else {
+        return Vec::new();
+    };
+    let (Some(Ok(saved)), Some(live)) = (&model.saved_definitions, model.definitions.last()) else {
+        return vec![Fact::Export(from.clone())];
+    };
+    let saved = &saved.definitions;
+    let rules = saved.of(Part::Policies).chain(saved.of(Part::Parameters));
+    let changed: Vec<&Object> = rules
+        .filter(|it| live.find(&it.id).is_none_or(|present| !present.is_like(it)))
+        .collect();
+    let affects = |name: &&str| {
+        changed
+            .iter()
+            .any(|it| it.text("vhost") == *name || it.reads_vhost(name))
+    };
+    let vhosts = live
+        .of(Part::Vhosts)
+        .map(|it| it.text("name"))
+        .filter(affects);
+    let limits = changed
+        .iter()
+        .any(|it| it.is_operator_policy() && live.has_vhost(it.text("vhost")));
+    vhosts
+        .map(|it| Fact::Details(Subject::Vhost(VhostName::new(it))))
+        .chain(limits.then_some(Fact::NewStatistics))
+        .collect()
+}
 
 const DEADLINE: Duration = Duration::from_secs(120);
 /// The objects of one request: the broker limits its size, and must finish it within the deadline.
@@ -206,7 +240,7 @@ pub(in crate::runbook) fn plan(
     consent: Consent,
 ) -> Result<Plan, Refusal> {
     let Target { model, now, .. } = target;
-    let mut checks = administering(target, [])?;
+    let mut checks = changing(target, [])?;
     let saved = model
         .saved_definitions
         .as_ref()

@@ -1,13 +1,12 @@
 //! `link-restart`: restarts a shovel, or every link of a federation upstream.
 
-use super::administering;
 use crate::invocation::api::ApiCall;
 use crate::model::links::{Link, LinkKind};
 use crate::model::policy::given_name;
-use crate::runbook::catalog::queue::policy::{VHOST, asks};
+use crate::runbook::catalog::queue::policy::{VHOST, asks, changing};
 use crate::runbook::prelude::*;
 
-pub(in crate::runbook) static RESTART: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static RESTART: Entry = RunbookSpec {
     name: "link-restart",
     known_as: &["restart_shovel", "restart_federation_link"],
     group: Group::Definitions,
@@ -35,9 +34,13 @@ pub(in crate::runbook) static RESTART: RunbookSpec = RunbookSpec {
     ],
     tier: |_| Tier::Change,
     forbids: no_member_runs,
-    asks: &[Ask::Of(SourceKind::User), Ask::Of(SourceKind::Links)],
     ..USUAL
-};
+}
+.requires(Requirements {
+    asks: &[Ask::Of(SourceKind::Links)],
+    tags: &[ADMINISTRATOR],
+    ..API_ONLY
+});
 
 const DEADLINE: Duration = Duration::from_secs(20);
 /// A link that fails on its first message runs for a moment.
@@ -58,7 +61,7 @@ pub(in crate::runbook) fn plan(
     vhost: &VhostName,
     name: &Shown,
 ) -> Result<Plan, Refusal> {
-    let mut checks = administering(target, [vhost.0.raw(), name.raw()])?;
+    let mut checks = changing(target, [vhost.0.raw(), name.raw()])?;
     let links = target
         .model
         .links_named(vhost, name, target.now)

@@ -1,12 +1,12 @@
 //! `vhost-start`: starts a virtual host on the members where it has stopped.
 
-use super::administering;
 use crate::invocation::api::ApiCall;
 use crate::model::limits::LimitOwner;
-use crate::runbook::catalog::queue::policy::{VHOST, asks};
+use crate::model::resource::Resource;
+use crate::runbook::catalog::queue::policy::{VHOST, asks, changing};
 use crate::runbook::prelude::*;
 
-pub(in crate::runbook) static START: RunbookSpec = RunbookSpec {
+pub(in crate::runbook) static START: Entry = RunbookSpec {
     name: "vhost-start",
     known_as: &["restart_vhost"],
     group: Group::Definitions,
@@ -34,13 +34,17 @@ pub(in crate::runbook) static START: RunbookSpec = RunbookSpec {
     ],
     tier: |_| Tier::Change,
     forbids: no_member_runs,
+    ..USUAL
+}
+.requires(Requirements {
     asks: &[
-        Ask::Of(SourceKind::User),
         Ask::Of(SourceKind::VirtualHosts),
         Ask::Of(SourceKind::Limits),
     ],
-    ..USUAL
-};
+    looks_into: |_| vec![Subject::Resources(Resource::Vhosts)],
+    tags: &[ADMINISTRATOR],
+    ..API_ONLY
+});
 
 /// It recovers its queues from disk first.
 const DEADLINE: Duration = Duration::from_secs(300);
@@ -51,7 +55,7 @@ pub(in crate::runbook) fn plan(
     on: Option<&NodeName>,
 ) -> Result<Plan, Refusal> {
     let Target { model, now, .. } = target;
-    let mut checks = administering(target, [vhost.0.raw()])?;
+    let mut checks = changing(target, [vhost.0.raw()])?;
     model
         .connection_limit(&LimitOwner::Vhost(vhost.clone()), now)
         .map_err(|why| checks.refused(why))?;

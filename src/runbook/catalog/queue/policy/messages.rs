@@ -46,3 +46,26 @@ pub(super) fn check(
     let still = Question::policy_loses_only(vhost, name, rule.cloned(), named);
     (effects, Some(still))
 }
+
+/// What is read only if the change of the policy `name` may cost messages: the whole virtual host.
+pub(in crate::runbook) fn facts(
+    Asked { model, now, .. }: Asked<'_>,
+    (vhost, name): (&VhostName, &PolicyName),
+    rule: Option<&PolicyRule>,
+) -> Vec<Fact> {
+    match of_policy(model, (vhost, name), rule, now) {
+        Err(_unknown) => vec![Fact::Details(Subject::Vhost(vhost.clone()))],
+        Ok(Some(outcome)) if outcome.rests_on_statistics => vec![Fact::NewStatistics],
+        Ok(_) => Vec::new(),
+    }
+}
+
+pub(super) fn follow_ups(asked: Asked<'_>) -> Vec<Fact> {
+    if let Action::PolicySet { rule } = asked.action {
+        facts(asked, (&rule.vhost, &rule.name), Some(rule))
+    } else if let Action::PolicyClear { vhost, name } = asked.action {
+        facts(asked, (vhost, name), None)
+    } else {
+        Vec::new()
+    }
+}

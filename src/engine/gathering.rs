@@ -1,0 +1,103 @@
+//! Fetches the facts that a plan lacks until it lacks none. `runbook::facts` says which those are.
+
+use super::{Engine, STATISTICS};
+use crate::action::Action;
+use crate::clock;
+use crate::executor::remembered::{drained, last_stop, replaced, taken_out};
+use crate::model::Model;
+use crate::model::observation::SourceKind;
+use crate::model::subject::Subject;
+use crate::runbook::facts::{self, Fact, Recollection, is_regular};
+use crate::runbook::target::Asked;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tokio::time::{Instant, sleep_until};
+
+/// A regular answer that has waited longer than this for the other facts is fetched again.
+const REGULAR_AGE: Duration = Duration::from_secs(3);
+/// Each costs the broker two lists of its queues.
+const VHOSTS_AT_ONCE: usize = 4;
+
+impl Engine {
+    /// Everything that a plan of `action` depends on. The operator asked at `begun`.
+    pub(super) async fn gather(&self, action: &Action, begun: Instant) -> Model {
+        let mut model = self.empty_model();
+        let mut fetched: BTreeMap<Fact, Instant> = BTreeMap::new();
+        loop {
+            let asked = Asked {
+                action,
+                model: &model,
+                now: clock::now(),
+            };
+            let mut missing = facts::missing(asked, |it| fetched.contains_key(it));
+            if missing.is_empty() {
+                break;
+            }
+            if missing.contains(&Fact::NewStatistics) && begun.elapsed() < STATISTICS {
+                sleep_until(begun + STATISTICS).await;
+                (model, missing) = (self.empty_model(), vec![Fact::NewStatistics]);
+                fetched.clear();
+            }
+            self.fetch(&missing, &mut model).await;
+            let now = Instant::now();
+            fetched.extend(missing.into_iter().map(|it| (it, now)));
+        }
+        // The regular sources come last again, because their answers age soonest.
+        for regular in [false, true] {
+            let stale = fetched.iter().filter(|(fact, at)| {
+                matches!(fact, Fact::Source(kind)
+                    if is_regular(*kind) == regular && at.elapsed() > tolerated_age(*kind))
+            });
+            let stale: Vec<Fact> = stale.map(|(fact, _)| fact.clone()).collect();
+            self.fetch(&stale, &mut model).await;
+        }
+        model
+    }
+
+    async fn fetch(&self, facts: &[Fact], model: &mut Model) {
+        let (mut kinds, mut vhosts, mut others) = (Vec::new(), Vec::new(), Vec::new());
+        for fact in facts {
+            match fact {
+                Fact::Members => kinds.push(SourceKind::Management),
+                Fact::Source(kind) => kinds.push(*kind),
+                Fact::Details(vhost @ Subject::Vhost(_)) => vhosts.push(vhost.clone()),
+                Fact::Details(other) => others.push(other),
+                Fact::Journal(what) => self.recall(what, model),
+                Fact::Export(from) => model.saved_definitions = Some(self.saved_definitions(from)),
+                Fact::NewStatistics => {}
+            }
+        }
+        for observation in self.fleet.survey(&kinds).await {
+            model.apply(observation);
+        }
+        self.look_into(others, model).await;
+        for some in vhosts.chunks(VHOSTS_AT_ONCE) {
+            self.look_into(some, model).await;
+        }
+    }
+
+    /// Without a journal on this machine, the plan rests on what the hosts say.
+    fn recall(&self, what: &Recollection, model: &mut Model) {
+        let (Ok(state), name) = (self.state.open(), &self.cluster.name) else {
+            return;
+        };
+        match what {
+            Recollection::LastStop => {
+                model.remembered = last_stop(&state, name).unwrap_or_default()
+            }
+            Recollection::TakenOut => model.taken_out = taken_out(&state, name).unwrap_or_default(),
+            Recollection::Drained => model.drained = drained(&state, name).unwrap_or_default(),
+            Recollection::ReplacedBy(run) => {
+                model.replaced = replaced(&state, run).unwrap_or_default()
+            }
+        }
+    }
+}
+
+fn tolerated_age(kind: SourceKind) -> Duration {
+    if is_regular(kind) {
+        REGULAR_AGE
+    } else {
+        kind.spec().fresh / 2
+    }
+}

@@ -1,0 +1,69 @@
+//! Owns the permissions of the API user in each virtual host. Only an administrator may list them.
+
+use crate::model::Model;
+use crate::model::resource::Resource;
+use crate::model::subject::Subject;
+use std::collections::BTreeMap;
+
+/// In the order of `rabbitmqctl set_permissions`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
+#[strum(serialize_all = "lowercase")]
+pub(crate) enum Permission {
+    Configure,
+    Write,
+    Read,
+}
+
+/// Why the permissions are not known.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum PermissionsUnknown {
+    #[error("the broker lists permissions only for an administrator")]
+    NotListed,
+    #[error("the broker does not list the permissions of a user whom another system authorises")]
+    External,
+}
+
+/// By virtual host: the permissions whose pattern matches any name at all.
+#[derive(Debug)]
+pub(crate) struct Permissions<'a>(BTreeMap<&'a str, Vec<Permission>>);
+
+impl<'a> Permissions<'a> {
+    /// The virtual hosts in which anybody has a permission.
+    pub(crate) fn vhosts(&self) -> impl Iterator<Item = &'a str> {
+        self.0.keys().copied()
+    }
+
+    pub(crate) fn lacking(&self, vhost: &str, wanted: &[Permission]) -> Vec<Permission> {
+        let granted = self.0.get(vhost).map_or(&[][..], Vec::as_slice);
+        let lacking = wanted.iter().filter(|it| !granted.contains(it));
+        lacking.copied().collect()
+    }
+}
+
+impl Model {
+    pub(crate) fn permissions(&self) -> Result<Permissions<'_>, PermissionsUnknown> {
+        let list = self
+            .resources
+            .of(&Subject::Resources(Resource::Permissions));
+        let page = list.and_then(|it| it.last().filter(|_| it.failures() == 0));
+        let is_whole = page.is_some_and(|it| it.total <= Some(it.rows.len() as u64));
+        let columns = ["user", "vhost", "configure", "write", "read"];
+        let rows = self.listed_words(Resource::Permissions, columns);
+        let known = rows.filter(|_| is_whole).zip(self.user.last());
+        let (rows, user) = known.ok_or(PermissionsUnknown::NotListed)?;
+        let name = user.name.raw();
+        if self.inventory.api.user.is_empty() || rows.iter().all(|[it, ..]| *it != name) {
+            return Err(PermissionsUnknown::External);
+        }
+        let mut all: BTreeMap<&str, Vec<Permission>> = BTreeMap::new();
+        for [holder, vhost, patterns @ ..] in rows {
+            let kinds = [Permission::Configure, Permission::Write, Permission::Read];
+            let granted = kinds.into_iter().zip(patterns);
+            let granted = granted.filter(|(_, it)| holder == name && !matches!(*it, "" | "^$"));
+            all.entry(vhost)
+                .or_default()
+                .extend(granted.map(|(it, _)| it));
+        }
+        Ok(Permissions(all))
+    }
+}

@@ -1,0 +1,161 @@
+//! Works out which facts a plan still lacks, from its runbook's requirements and from what is known so
+//! far. The engine fetches them; nothing here names a runbook.
+
+use super::names;
+use super::rights;
+use super::spec::{Ask, Group};
+use super::target::Asked;
+use crate::action::{Action, Tier};
+use crate::model::Model;
+use crate::model::moment::Moment;
+use crate::model::name::RunId;
+use crate::model::node::NodeState;
+use crate::model::observation::SourceKind;
+use crate::model::source::{Demand, Scope};
+use crate::model::subject::Subject;
+use crate::model::text::Shown;
+use strum::IntoEnumIterator;
+
+/// Something that a plan must know.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Fact {
+    /// The members' release and state, where those decide what else is asked.
+    Members,
+    Source(SourceKind),
+    /// One queue, one virtual host, or one list of resources.
+    Details(Subject),
+    Journal(Recollection),
+    /// The saved definitions that this text names.
+    Export(Shown),
+    /// Statistics that the broker took after the operator asked: a queue that looks empty may have
+    /// filled just before.
+    NewStatistics,
+}
+
+/// What the journals of this machine say about earlier runs.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Recollection {
+    LastStop,
+    TakenOut,
+    Drained,
+    ReplacedBy(RunId),
+}
+
+/// The order of gathering. Slow queries come before the regular ones, whose answers would be stale by
+/// the time they finish.
+const STAGES: [fn(Asked<'_>) -> Vec<Fact>; 8] = [
+    |asked| Vec::from_iter(asks_by_members(asked.action).then_some(Fact::Members)),
+    |Asked { action, model, now }| sources(also_asks(action, model, now)),
+    |asked| {
+        let queues = reads_queues(asked.action).then_some(SourceKind::Queues);
+        sources(
+            SourceKind::iter()
+                .filter(|it| is_regular(*it))
+                .chain(queues),
+        )
+    },
+    |asked| {
+        let subjects = (asked.action.requirements().looks_into)(asked.action);
+        let details = subjects.into_iter().map(Fact::Details);
+        details.chain(recollections(asked.action)).collect()
+    },
+    rights::follow_ups,
+    names::follow_ups,
+    |asked| (asked.action.requirements().follow_ups)(asked),
+    |asked| {
+        let counts = asked.model.needs_sweep() && counts_messages(asked.action);
+        sources(counts.then_some(SourceKind::Depths))
+    },
+];
+
+/// The facts to fetch next, together; none if the plan can be made.
+pub(crate) fn missing(asked: Asked<'_>, is_known: impl Fn(&Fact) -> bool) -> Vec<Fact> {
+    let mut stages = STAGES.iter().map(|stage| {
+        let mut facts = stage(asked);
+        facts.retain(|it| !is_known(it));
+        facts
+    });
+    stages.find(|it| !it.is_empty()).unwrap_or_default()
+}
+
+/// Whether every plan polls this source.
+pub(crate) fn is_regular(kind: SourceKind) -> bool {
+    let spec = kind.spec();
+    let is_polled = matches!(spec.demand, Demand::Always | Demand::Plans);
+    kind == SourceKind::User || (is_polled && spec.scope != Scope::Client && !kind.is_listing())
+}
+
+fn sources(kinds: impl IntoIterator<Item = SourceKind>) -> Vec<Fact> {
+    kinds.into_iter().map(Fact::Source).collect()
+}
+
+fn recollections(action: &Action) -> impl Iterator<Item = Fact> {
+    let asked = [
+        (Ask::Of(SourceKind::NodeFiles), Recollection::LastStop),
+        (Ask::TakenOut, Recollection::TakenOut),
+        (Ask::Drained, Recollection::Drained),
+    ];
+    let asked = asked.into_iter().filter(|(ask, _)| asks(action, *ask));
+    let undone = action.undoes().cloned().map(Recollection::ReplacedBy);
+    asked.map(|(_, it)| it).chain(undone).map(Fact::Journal)
+}
+
+fn asks(action: &Action, ask: Ask) -> bool {
+    action.requirements().asks.contains(&ask)
+}
+
+/// The virtual host of the action, or else each one that has queues.
+pub(super) fn whole_vhosts(asked: Asked<'_>) -> Vec<Fact> {
+    let named = asked.action.vhost().map(|it| [it].into());
+    let vhosts = named.or_else(|| asked.model.vhosts_with_queues());
+    let vhosts = vhosts.into_iter().flatten().cloned();
+    vhosts.map(Subject::Vhost).map(Fact::Details).collect()
+}
+
+/// Whether the queries for a plan of `action` depend on the members, which are then polled first: for
+/// their release, and for whether the target has closed its own API.
+pub fn asks_by_members(action: &Action) -> bool {
+    asks(action, Ask::Maintenance) || asks(action, Ask::ClosedApi)
+}
+
+/// Whether a plan of `action` may depend on the list of all queues.
+pub fn reads_queues(action: &Action) -> bool {
+    asks(action, Ask::Queues)
+}
+
+/// Whether a plan of `action` says how many messages are lost, however many queues there are.
+pub fn counts_messages(action: &Action) -> bool {
+    let destroys = action.tier() == Tier::Destroy && reads_queues(action);
+    destroys || asks(action, Ask::Messages)
+}
+
+/// The extra sources that a plan of `action` needs beyond regular polling, given the cluster in `known`.
+pub fn also_asks(action: &Action, known: &Model, now: Moment) -> Vec<SourceKind> {
+    let api_tells = known.capability(now).reports_draining() == Some(true);
+    let has_closed_api = || {
+        let node = action.node()?;
+        let host = known.inventory.host_of(node)?;
+        let runs = known.node(node, now).state == NodeState::Running;
+        Some(runs && known.refuses_api(&host.name))
+    };
+    let source = |ask: &Ask| match ask {
+        Ask::Of(kind) => Some(*kind),
+        Ask::Queues | Ask::Messages | Ask::TakenOut | Ask::Drained | Ask::Mirrors => None,
+        Ask::Maintenance => (!api_tells).then_some(SourceKind::NodeStatus),
+        Ask::ClosedApi => {
+            let is_open_question = !api_tells && has_closed_api() == Some(true);
+            let may_be_blank = action
+                .node()
+                .is_some_and(|it| known.node(it, now).known.may_be_blank());
+            (is_open_question || may_be_blank).then_some(SourceKind::NodeStatus)
+        }
+    };
+    let requirements = action.requirements();
+    // haproxy.cfg shows whether `lb-deploy` has added a socket.
+    let steers = requirements.runs_commands() && action.spec().group != Group::Replicas;
+    let mut balancers = known.inventory.balancers();
+    let lacks_socket = balancers.any(|(_, it)| it.socket.is_none());
+    let files = (steers && lacks_socket).then_some(SourceKind::ConfigFiles);
+    let asked = requirements.asks.iter().filter_map(source);
+    asked.chain(files).collect()
+}
