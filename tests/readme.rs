@@ -136,6 +136,26 @@ fn runbooks() -> String {
     }))
 }
 
+/// The runbooks that need the same, from the last line of their help.
+fn rights() -> String {
+    let cli = Cli::command();
+    let mut rows: Vec<(String, Vec<String>)> = Vec::new();
+    for runbook in cli.find_subcommand("run").unwrap().get_subcommands() {
+        let help = runbook.get_after_help().unwrap().to_string();
+        let needs = help.strip_prefix("Needs: ").unwrap();
+        let name = format!("`{}`", runbook.get_name());
+        match rows.iter_mut().find(|(known, _)| known == needs) {
+            Some((_, names)) => names.push(name),
+            None => rows.push((needs.to_owned(), vec![name])),
+        }
+    }
+    rows.sort_by_key(|(needs, _)| needs.starts_with("SSH"));
+    let rows = rows
+        .into_iter()
+        .map(|(needs, names)| [names.join(", "), needs]);
+    table(["runbooks", "need"], rows)
+}
+
 /// A table whose first column is an id, with `N2` before `N10`.
 fn by_id(head: [&str; 3], rows: impl Iterator<Item = [String; 3]>) -> String {
     let mut rows: Vec<_> = rows.collect();
@@ -246,6 +266,7 @@ fn the_tables_match_the_program() {
         ("findings", "findings", findings()),
         ("lints", "lints", lints()),
         ("checks", "checks", preflight()),
+        ("safety", "rights", rights()),
         ("configuration", "configuration", configuration()),
     ] {
         let path = format!("docs/{page}.md");
