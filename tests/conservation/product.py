@@ -16,10 +16,6 @@ CLUSTER = "lab"
 # The user of rmqtop; its password is in RMQTOP_PASSWORD.
 OPERATOR = "rmqtop"
 RUN_SECONDS = 300
-# A host's lock is in /run and its journals are in /var/lib. Both are private and empty here, which
-# also hides this machine's own services.
-OWN_HOST = ["unshare", "--mount", "sh", "-ec",
-            'mount -n -t tmpfs run /run; mount -n -t tmpfs lib /var/lib; exec "$@"', "sh"]
 # How the sentences of a plan name each fate.
 FATES = {"dropped": "will be (dropped|deleted for good)", "unknown": "may be dropped",
          "dead-lettered": "will be dead-lettered"}
@@ -60,10 +56,7 @@ def can_accept_loss(binary: str) -> bool:
 
 
 class Product:
-    """Runs in a state folder and on a "host" of its own, so that scenarios share no lock.
-
-    These runbooks use only the management API and AMQP, but every run needs a host to lock.
-    """
+    """Runs without SSH and in a state folder of its own, so that scenarios share no lock."""
 
     def __init__(self, binary: str, broker: Broker, folder: Path) -> None:
         self.binary = binary
@@ -76,7 +69,6 @@ class Product:
             password_env = "RMQTOP_PASSWORD"
             [[clusters.{CLUSTER}.hosts]]
             name = "broker"
-            ssh = "local"
             address = "{broker.address}"
             node = "{broker.overview['node']}"
         """)
@@ -86,7 +78,7 @@ class Product:
         out, err = self.folder / "out", self.folder / "err"
         with out.open("wb") as stdout, err.open("wb") as stderr:
             process = subprocess.Popen(
-                [*OWN_HOST, self.binary, "--config", str(self.folder / "config.toml"), *command],
+                [self.binary, "--config", str(self.folder / "config.toml"), *command],
                 stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr, env=os.environ | homes)
         try:
             if kill_when:

@@ -18,30 +18,13 @@ single_broker() {
     eventually 60 "the broker has the operator's user" make_user
 }
 
-# The scenarios run rmqtop without SSH, because they would share the host's lock. To ask for the
-# broker's unit and to save definitions, it gets these programs of the broker's host.
-lend_programs() {
-    local program
-    mkdir -p "$CASE_DIR/bin"
-    for program in systemctl rabbitmqctl; do
-        cat > "$CASE_DIR/bin/$program" << END
-#!/bin/sh
-exec nsenter --target $(host_init rabbit-node1) --mount --uts --ipc --net --pid -- \\
-    env -i PATH=/usr/sbin:/usr/bin HOME=/root LANG=C.UTF-8 $program "\$@"
-END
-        chmod +x "$CASE_DIR/bin/$program"
-    done
-    PATH=$CASE_DIR/bin:$PATH
-}
-
 # CONSERVATION_ONLY repeats single scenarios, by their numbers or names.
 # Debian's own Python, because another one on the path would not find Debian's pika.
 conserve() { # option...
-    local report=$CASE_DIR/conservation only
+    local report=$CASE_DIR/conservation.out only
     read -ra only <<< "${CONSERVATION_ONLY:-}"
     ((${#only[@]} == 0)) || set -- --verbose --only "${only[@]}"
     single_broker
-    lend_programs
     if ! as_operator /usr/bin/python3 -B "$E2E_DIR/../conservation" "$RMQTOP" \
         "${LAB_ADDRESS[rabbit-node1]}" --seed "${CONSERVATION_SEED:-1}" "$@" > "$report" 2>&1; then
         head -n -12 "$report" | sed -n 1,200p
@@ -99,3 +82,43 @@ case_a_run_reports_a_queue_that_went_meanwhile() {
     expect_code 0
     expect "the resumed run compares with the same list" says '2 durable queues compared'
 }
+
+# The shovel has a backlog in `waiting`, because its destination on the third member rejects everything.
+relay_into() { # vhost of the destination, its JSON fields
+    put parameters/shovel/%2F/relay "{\"value\":{\"src-uri\":\"amqp://\",\"src-queue\":\"waiting\",
+        \"src-prefetch-count\":1,\"dest-uri\":\"amqp:///$1\",$2}}"
+    eventually 30 "the shovel runs" relay_since
+}
+
+relay_is_listed() {
+    api rabbit-node1 consumers | jq -e 'length == 1' && api rabbit-node1 connections | jq -e 'length == 2'
+}
+
+is_refused_for_the_relay() {
+    rmqtop plan stop-app rabbit-node3
+    says 'the shovel relay sends them to sink'
+}
+
+case_a_shovel_loses_its_backlog_only_to_its_own_destination() {
+    local full='{"durable":true,"arguments":{"x-max-length":0,"x-overflow":"reject-publish"}}'
+    use_up_lab
+    each enable_links -- "${LAB_HOSTS[@]}"
+    new_vhost far
+    declare_queue waiting classic
+    put queues/far/sink "$full"
+    api rabbit-node3 queues/%2F/sink -X PUT -d "$full"
+    api rabbit-node1 bindings/%2F/e/amq.fanout/q/sink -d '{}'
+    numbered fill waiting 50
+    relay_into far '"dest-queue":"sink"'
+    eventually 30 "both its connections are listed" relay_is_listed
+    rmqtop plan stop-app rabbit-node3
+    expect_code 0
+    relay_into %2F '"dest-exchange":"amq.fanout"'
+    eventually 60 "a queue behind an exchange counts" is_refused_for_the_relay
+    expect_code 2
+    rmqtop run stop-app rabbit-node3 --accept-loss --execute --confirm rabbit@rabbit-node3 --confirm lab
+    expect_code 0
+    eventually 30 "the loss is real" counts_ready_on_first waiting 0
+}
+
+counts_ready_on_first() { api rabbit-node1 "queues/%2F/$1" | jq -e ".messages == $2"; } # queue messages

@@ -204,6 +204,8 @@ case_a_cluster_is_watched_through_one_address() {
     expect "three running members" status_shows '.nodes | length == 3 and all(.state == "running")'
     expect_calm_console 3
     rmqtop run policy-set short --pattern '^short' --definition '{"max-length":1}' --execute
+    expect_code 0
+    rmqtop plan restart-app rabbit@rabbit-node1
     expect_code 2
     expect "the reason" says 'names no SSH destination'
 
@@ -212,6 +214,9 @@ case_a_cluster_is_watched_through_one_address() {
         ctl "$node" stop_app
         eventually 30 "check names the stopped member" check_names "rabbit@rabbit-$node"
         expect "the others run" status_shows "[.nodes[] | select(.state != \"running\").name] == [\"rabbit@rabbit-$node\"]"
+        rmqtop run policy-set "$node" --pattern "^$node" --definition '{"max-length":1}' --execute
+        expect_code 0
+        expect "a policy is set meanwhile" grep -q "\^$node" <(ctl node2 list_policies)
         ctl "$node" start_app
         eventually 60 "check ends with 0" check_ends_with 0
     done

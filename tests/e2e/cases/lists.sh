@@ -15,6 +15,7 @@ lists() { # list filter argument...
 }
 
 case_lists_say_what_the_cluster_says() {
+    only_watch
     expect "a queue" declare_queue orders quorum
     expect "another queue" declare_queue mail classic
     eventually 20 "orders has three replicas online" queue_on_three_nodes orders
@@ -43,7 +44,6 @@ case_lists_say_what_the_cluster_says() {
     eventually 20 "its channel" lists channels 'length >= 1 and all(.[]; .user == "guest" and .through == "rabbit-node1")'
     eventually 30 "the rate and the size of its queue" lists queues '.[0].publish > 0 and .[0].bytes > 0' --sort publish
     expect "its session" lists list 'map(.sessions) | add == 1' haproxy --filter mq-node
-    expect "the users" lists list 'any(.[][]; . == "guest")' users
 
     expect "hosts with their services, disks and clocks" lists hosts \
         'length == 3 and all(.[]; .broker == "active" and .disk_free > 0 and .memory_free > 0 and .clock < 5)'
@@ -51,6 +51,8 @@ case_lists_say_what_the_cluster_says() {
         jq --argjson kb "$(inside rabbit-node1 awk '$1 == "MemAvailable:" { print $2 }' /proc/meminfo)" \
             '(.[0].memory_free / 1024 / $kb) | if . > 0.8 and . < 1.25 then 1 else . end' "$out"
     )"
+    log_in_as "$LAB_USER"
+    expect "an administrator sees the users" lists list 'any(.[][]; . == "guest")' users
 }
 
 # The broker tells such a user only about its own share, and calls that the total.

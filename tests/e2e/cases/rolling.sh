@@ -171,6 +171,7 @@ api_lists_two_online() { api rabbit-node1 'queues?columns=online' | grep -E '"on
 # instead, which leaves nothing to chance.
 case_a_replica_that_is_back_is_online_whatever_old_statistics_say() {
     [[ $RELEASE != 3.10 ]] || skip "on 3.10 only statistics name the replicas of a stream"
+    only_watch
     use_up_lab
     expect "a stream" declare_queue events stream
     eventually 40 "node1 reports three replicas" node1_reports_online 3

@@ -87,6 +87,7 @@ expect_knowledge_of_root() {
 }
 
 case_a_script_that_is_late_beside_costly_ones_is_run_again() {
+    only_watch
     local slow
     slow=$(host_root rabbit-node1)/usr/local/bin/nproc
     printf '#!/bin/sh\nrm /usr/local/bin/nproc\nsleep 6\nexec /usr/bin/nproc\n' > "$slow"

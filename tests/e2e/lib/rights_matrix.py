@@ -1,0 +1,90 @@
+"""Plans every runbook under every configuration, and compares the outcome with what `rmqtop rights` says.
+
+A runbook that it calls missing must be refused for a right. Any other must fare as it does with the first
+configuration, which has every right: no fact that this login cannot get may refuse it.
+"""
+
+import json
+import re
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+USAGE = "usage: rights_matrix.py RMQTOP EXPORT CONFIGURATION..."
+NODE = "rabbit@rabbit-node3"
+CHECKS_OF_RIGHTS = {"P20", "P37", "P38", "P98", "P105", "P106", "P108"}
+# What rights.sh has declared in the virtual host `shop`. Other runbooks take a node, or nothing.
+ARGUMENTS = {
+    "alarm-relief": f"{NODE} memory=60",
+    "connection-close": "--user USER",
+    "connection-limit": "500 --vhost shop",
+    "definitions-restore": "EXPORT",
+    "forget-offline": f"{NODE} --on rabbit@rabbit-node1",
+    "lb-server": "mq-node3 drain",
+    "link-restart": "relay --vhost shop",
+    "mirror-majority": "--vhost shop --pattern ^none",
+    "mirror-sync": "orders --vhost shop",
+    "node-type": f"{NODE} ram",
+    "policy-clear": "cap --vhost shop",
+    "policy-set": 'wide --vhost shop --pattern ^orders --priority 3 --definition {"max-length":900}',
+    "queue-delete": "orders --vhost shop",
+    "queue-look": "orders --vhost shop",
+    "queue-move": "orders --to spare --vhost shop",
+    "queue-purge": "orders --vhost shop",
+    "queue-replay": "orders --vhost shop",
+    "quorum-migrate": "spare --vhost shop --clients-ready",
+    "recover-partition": f"--trust {NODE}",
+    "rename-cluster": "renamed",
+    "service": "rabbit-node2 haproxy reload",
+    "upgrade": "--to 4.3 --install-command true",
+    "vhost-start": "shop",
+}
+
+
+def call(*words: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([sys.argv[1], *words], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+
+
+def arguments(runbook: str, config: str) -> list[str]:
+    usage = re.search(r"Usage: .*", call("plan", runbook, "--help").stdout)
+    usual = NODE if usage and "<NODE>" in usage[0] else ""
+    user = Path(config).stem.split("-")[1]
+    return ARGUMENTS.get(runbook, usual).replace("EXPORT", sys.argv[2]).replace("USER", user).split()
+
+
+def outcome(config: str, runbook: str) -> tuple[str, str]:
+    """`planned`, `denied` for a right, or `refused` for the state of the cluster; and the reason."""
+    ended = call("--config", config, "plan", runbook, *arguments(runbook, config), "--format", "json")
+    if ended.returncode == 0:
+        return "planned", ""
+    if ended.returncode != 2:
+        return f"exit {ended.returncode}", ended.stderr
+    refusal = json.loads(ended.stdout)["refusal"]
+    failed = {it["id"] for it in refusal["preflight"] if it["verdict"] == "failed"}
+    return "denied" if failed & CHECKS_OF_RIGHTS else "refused", refusal["reason"]
+
+
+def main() -> int:
+    if len(sys.argv) < 4:
+        sys.exit(USAGE)
+    faults, plans, best = [], 0, {}
+    for config in sys.argv[3:]:
+        said = json.loads(call("--config", config, "rights", "--format", "json").stdout)["runbooks"]
+        with ThreadPoolExecutor(2) as pool:
+            outcomes = list(pool.map(lambda it, config=config: outcome(config, it["runbook"]), said))
+        for standing, (seen, reason) in zip(said, outcomes):
+            runbook, state = standing["runbook"], standing["state"]
+            allowed = {"denied"} if state == "missing" else {best.setdefault(runbook, seen)} & {"planned", "refused"}
+            # It said beforehand that some actions of this runbook need more.
+            allowed |= {"denied"} if "administrator" in (standing["reason"] or "") and state == "there" else set()
+            if seen not in allowed:
+                faults.append(f"{Path(config).stem}, {runbook}: rights says {standing}; the plan: {seen} {reason}")
+        plans += len(said)
+        print(Path(config).stem, "plans", *(it["runbook"] for it, (seen, _) in zip(said, outcomes) if seen == "planned"))
+    print(*faults, f"{plans} plans, {len(faults)} differ from what rights says", sep="\n")
+    return int(bool(faults) or not plans)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
