@@ -2,6 +2,7 @@
 
 use super::App;
 use super::focus::Pane;
+use crate::model::inventory::Access;
 use crate::model::moment::Moment;
 use std::time::Duration;
 
@@ -20,6 +21,19 @@ impl Wall {
 }
 
 impl App {
+    /// Whether a pane is among the tabs. One about a part that the cluster does not have is left out
+    /// unless it is open; its key still works.
+    pub(crate) fn has_tab(&self, pane: &Pane) -> bool {
+        let inventory = &self.model.inventory;
+        let has_part = match pane.name() {
+            "haproxy" => inventory.balancers().next().is_some(),
+            "vip" => !inventory.vips.is_empty() || inventory.vrrp_hosts().next().is_some(),
+            "hosts" => inventory.hosts.iter().any(|it| it.access != Access::None),
+            _ => true,
+        };
+        !pane.key().is_empty() && (has_part || pane == self.pane())
+    }
+
     /// A key press keeps the current pane for one more turn.
     pub(super) fn stay_on_pane(&mut self, now: Moment) {
         if let Some(wall) = &mut self.wall {
@@ -34,10 +48,10 @@ impl App {
         let since = *wall.since.get_or_insert(now);
         if is_free && now.since(since) >= wall.every {
             wall.since = Some(now);
-            let has_key = |pane: &&&Pane| !pane.key().is_empty();
-            let panes = self.panes.all.iter().filter(has_key).cycle();
-            let mut from_here = panes.skip_while(|pane| **pane != self.trail.current());
-            if let Some(next) = from_here.nth(1) {
+            let panes = self.panes.all.iter().copied();
+            let later = panes.clone().skip_while(|it| *it != self.trail.current());
+            let next = later.skip(1).chain(panes).find(|it| self.has_tab(it));
+            if let Some(next) = next {
                 self.trail.turn_to(next);
             }
         }

@@ -188,9 +188,7 @@ fn table(model: &Model, found: &[Finding], now: Moment, out: &Out) -> Vec<String
     lines.extend(nodes(model, now, out));
     lines.extend(balancers(model, now, out));
     lines.extend(vips(model, now, out));
-    lines.extend([String::new(), out.bold("Redundancy")]);
-    let layers = model.redundancy(now).into_iter();
-    lines.extend(layers.map(|it| format!("  {:14}  {}", it.layer.words(), it.words)));
+    lines.extend(redundancy(model, now, out));
     lines.push(String::new());
     if found.iter().all(Finding::is_note) {
         lines.push("nothing is wrong".to_owned());
@@ -199,12 +197,24 @@ fn table(model: &Model, found: &[Finding], now: Moment, out: &Out) -> Vec<String
     lines
 }
 
+fn redundancy(model: &Model, now: Moment, out: &Out) -> Vec<String> {
+    if model.is_single_broker() {
+        return Vec::new();
+    }
+    let layers = model.redundancy(now).into_iter();
+    let layers = layers.map(|it| format!("  {:14}  {}", it.layer.words(), it.words));
+    let title = [String::new(), out.bold("Redundancy")];
+    title.into_iter().chain(layers).collect()
+}
+
 fn headline(model: &Model, now: Moment, out: &Out) -> String {
-    let name = model
-        .cluster_name()
-        .map_or_else(|| "–".to_owned(), ToString::to_string);
+    let name = match model.cluster_name() {
+        Some(name) if name.as_str() == model.inventory.cluster => String::new(),
+        Some(name) => format!("  {name}"),
+        None => "  –".to_owned(),
+    };
     format!(
-        "{}  {name}  {}  {}",
+        "{}{name}  {}  {}",
         out.bold(&model.inventory.cluster),
         model.capability(now).words(),
         out.dim(super::report::whole_seconds(now.wall))

@@ -96,6 +96,10 @@ fn majority(model: &Model, without: &Without, now: Moment) -> Option<Effect> {
     let mut members = model.nodes(now);
     members.retain(|node| node.member != Some(false));
     let (left, all) = (model.together(&members, &without.nodes, now), members.len());
+    if all == 1 && left == 0 {
+        // A single broker has no majority to lose; that clients cannot connect says it all.
+        return None;
+    }
     let of_all = format!("{left} of {all} members would run");
     if left * 2 > all {
         let is_last = (left - 1) * 2 <= all;

@@ -81,6 +81,13 @@ impl Model {
         layers.into_iter().flatten().collect()
     }
 
+    /// Whether this is one broker with nothing in front of it, which was never meant to be redundant.
+    pub(crate) fn is_single_broker(&self) -> bool {
+        let inventory = &self.inventory;
+        let has_front = inventory.balancers().next().is_some() || !inventory.vips.is_empty();
+        !has_front && self.members().len() == 1
+    }
+
     fn spare_holders(&self, now: Moment) -> Option<Redundancy> {
         let hosts = self.vips(now).into_iter().map(|vip| {
             let able = (!matches!(vip.verdict, VipVerdict::Unknown | VipVerdict::Split))

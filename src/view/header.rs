@@ -317,13 +317,14 @@ struct Tab {
     title: Option<&'static str>,
 }
 
-/// The tabs on a line of this width, one for each pane with a key. Where the titles of all do not
+/// The tabs on a line of this width, one for each pane that has one. Where the titles of all do not
 /// fit, they are shorter; on a very narrow screen only the open one has its title.
-fn tabs(width: u16, open: &Pane) -> Vec<Tab> {
+fn tabs(width: u16, app: &App) -> Vec<Tab> {
+    let open = app.pane();
     let place = |gap: u16, title_of: fn(&Pane, &Pane) -> Option<&'static str>| {
         let mut end = 0;
         let panes = ALL_PANES.iter().map(|spec| &spec.pane);
-        let panes = panes.filter(|pane| !pane.key().is_empty());
+        let panes = panes.filter(|pane| app.has_tab(pane));
         let tabs = panes.map(|pane| {
             let title = title_of(pane, open);
             let start = end + gap;
@@ -352,7 +353,7 @@ fn columns(text: &str) -> u16 {
 
 fn draw_tabs(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     let open = scene.app.pane();
-    for tab in tabs(area.width, open) {
+    for tab in tabs(area.width, scene.app) {
         let (key, title) = if tab.pane == open {
             let style = scene.bold(Role::Accent);
             (style, style.add_modifier(Modifier::UNDERLINED))
@@ -376,7 +377,7 @@ fn draw_tabs(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
 /// The tab at this position of the screen, for the mouse.
 pub fn tab_at(app: &App, column: u16, row: u16) -> Option<&'static Pane> {
     let (width, _) = app.size();
-    let mut tabs = tabs(width, app.pane()).into_iter().filter(|_| row == 1);
+    let mut tabs = tabs(width, app).into_iter().filter(|_| row == 1);
     let hit = tabs.find(|tab| tab.columns.contains(&column))?;
     Some(hit.pane)
 }

@@ -56,6 +56,11 @@ pub trait Listing: fmt::Debug + Sync + Sized + 'static {
         row
     }
 
+    /// Whether a column is about a part that this cluster does not have; the console leaves it out.
+    fn lacks(_app: &App, _column: &str) -> bool {
+        false
+    }
+
     /// The depth of a row in a tree.
     fn depth(_row: &Self::Row<'_>) -> usize {
         0

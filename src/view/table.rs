@@ -186,6 +186,7 @@ pub fn draw<L: Listing>(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         .collect();
     let all = L::COLUMNS.iter();
     let columns = all.filter(|column| !state.columns.is_hidden(column.id));
+    let columns = columns.filter(|column| !L::lacks(scene.app, column.id));
     let columns = state
         .columns
         .in_order(columns.collect(), |column| column.id);

@@ -4,6 +4,7 @@ use super::scene::Scene;
 use super::stage::Stage;
 use rmqtop::app::focus::Pane;
 use rmqtop::app::msg::Msg;
+use rmqtop::model::inventory::Keepalived;
 use rmqtop::view::pane::panes;
 use std::time::Duration;
 
@@ -61,4 +62,30 @@ fn key_press_delays_the_rotation() {
         stage.press(keys);
         assert_eq!(shown(&mut stage, 3), ["overview"], "{keys}");
     }
+}
+
+#[test]
+fn what_the_cluster_does_not_have_has_no_tab_but_keeps_its_key() {
+    let mut stage = wall();
+    let inventory = &mut stage.app.model.inventory;
+    inventory.vips.clear();
+    for host in &mut inventory.hosts {
+        (host.balancer, host.keepalived) = (None, Keepalived::Absent);
+    }
+    let tabs = |stage: &mut Stage| stage.text(200, 50).lines().nth(1).unwrap().to_owned();
+    assert!(tabs(&mut stage).contains("5 Policies  8 Hosts"));
+    let turns = shown(&mut stage, 5);
+    assert!(turns.ends_with(&["policies", "hosts"]), "{turns:?}");
+    assert!(!stage.text(200, 50).contains("KEEPALIVED"));
+    stage.press("7");
+    assert!(tabs(&mut stage).contains("5 Policies  7 VIP  8 Hosts"));
+}
+
+#[test]
+fn the_rotation_goes_on_from_a_pane_without_a_tab() {
+    let mut stage = wall();
+    stage.press(":");
+    stage.types("channels");
+    stage.press("enter");
+    assert_eq!(shown(&mut stage, 1), ["channels", "overview"]);
 }

@@ -367,6 +367,9 @@ impl Page<'_> {
         self.figure("channels", objects.channels.map(format::count));
         self.figure("consumers", objects.consumers.map(format::count));
         self.figure("queues", queues.map(format::count));
+        if model.is_single_broker() {
+            return;
+        }
         self.heading("Redundancy");
         for it in self.scene.app.redundancy() {
             let role = match it.spare {

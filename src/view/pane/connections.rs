@@ -70,6 +70,10 @@ impl Listing for Connections {
         Column::<Self>::new("client", "CLIENT", 'E', |it| client(it).into(), |it, scene| scene.word(Role::Dim, client(it))).names(6, 40).drops(8),
     ];
 
+    fn lacks(app: &App, column: &str) -> bool {
+        column == "through" && app.model.inventory.balancers().next().is_none()
+    }
+
     fn rows(app: &App, _at: Moment) -> Cow<'_, [ConnectionRow]> {
         listed(app).into()
     }

@@ -132,6 +132,12 @@ impl Listing for Hosts {
         Column::<Self>::new("cookie", "COOKIE", 'O', |it| it.cookie.as_deref().into(), cookie).words(12).drops(6),
     ];
 
+    fn lacks(app: &App, column: &str) -> bool {
+        let inventory = &app.model.inventory;
+        (column == "haproxy" && inventory.balancers().next().is_none())
+            || (column == "keepalived" && inventory.vrrp_hosts().next().is_none())
+    }
+
     fn rows(app: &App, at: Moment) -> Cow<'_, [HostRow<'_>]> {
         let hosts = app.model.inventory.hosts.iter();
         hosts.map(|entry| HostRow::new(&app.model, entry, at)).collect()
