@@ -12,7 +12,9 @@ pub mod kept;
 pub mod lint;
 pub mod list;
 mod log_file;
+mod login;
 pub mod man;
+mod options;
 pub mod outcome;
 pub mod output;
 pub mod plan;
@@ -32,6 +34,7 @@ pub mod what_if;
 use crate::config::Cluster;
 use crate::guard::{Mode, Requested};
 use clap::{Args, Parser, Subcommand, ValueEnum};
+use options::Options;
 use output::Out;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -105,7 +108,7 @@ pub enum Command {
     Monitor(MonitorArgs),
     /// The console on an embedded cluster; nothing outside this process is touched
     Demo(demo::DemoArgs),
-    /// Find a cluster from one of its hosts and write it into the configuration; changes nothing on
+    /// Find a cluster from its URL or one of its hosts and write it into the configuration; changes nothing on
     /// the hosts
     Init(init::InitArgs),
     /// One snapshot of everything: nodes, load balancers, VIP, sources, findings
@@ -166,15 +169,34 @@ fn turn(text: &str) -> Result<Duration, String> {
     Ok(turn)
 }
 
+/// The whole command line: `Cli`, and the options that it has no field for.
+pub fn command() -> clap::Command {
+    options::command()
+}
+
+/// Parses the program's arguments, runs the command and returns its exit code.
+pub fn main() -> u8 {
+    let args: Vec<_> = std::env::args_os().collect();
+    match options::parse(&args) {
+        Ok((command, options)) => run_with(command, options),
+        Err(error) => usage(&error),
+    }
+}
+
 /// Runs the command and returns its exit code.
-pub fn run(mut cli: Cli) -> u8 {
-    for path in cli.common.config.iter_mut().chain(&mut cli.common.log_file) {
+pub fn run(cli: Cli) -> u8 {
+    run_with(cli.command, Options::from(&cli.common))
+}
+
+fn run_with(command: Option<Command>, mut options: Options) -> u8 {
+    let common = &mut options.common;
+    for path in common.config.iter_mut().chain(&mut common.log_file) {
         *path = crate::input::typed_path(&path);
     }
     if let Err(error) = crate::system::forbid_core_dumps() {
         output::say(format_args!("rmqtop: failed to forbid core dumps: {error}"));
     }
-    let on_error = match &cli.command {
+    let on_error = match &command {
         Some(Command::Check(_) | Command::Lint(_)) => outcome::CHECK_UNKNOWN,
         _ => outcome::TROUBLE,
     };
@@ -183,8 +205,9 @@ pub fn run(mut cli: Cli) -> u8 {
         .enable_all()
         .build()
         .map_err(anyhow::Error::from);
-    let runtime = log_file::start(&cli).and(runtime);
-    let result = runtime.and_then(|runtime| runtime.block_on(beside_the_sources(dispatch(cli))));
+    let runtime = log_file::start(command.as_ref(), common).and(runtime);
+    let result = runtime
+        .and_then(|runtime| runtime.block_on(beside_the_sources(dispatch(command, options))));
     match result {
         Ok(code) => code,
         Err(error) if is_closed_pipe(&error) => 0,
@@ -206,64 +229,47 @@ async fn beside_the_sources(
     }
 }
 
-async fn dispatch(cli: Cli) -> anyhow::Result<u8> {
-    let out = Out::new(&cli.common);
-    match cli.command {
-        Some(Command::Status(args)) => {
-            status::run(&select::cluster_to_ask(&cli.common)?, &args, &out).await
-        }
+async fn dispatch(command: Option<Command>, mut options: Options) -> anyhow::Result<u8> {
+    options.common.read_only |= matches!(command, Some(Command::Monitor(_)));
+    let (out, common) = (Out::of(&options), &options.common);
+    let cluster = || options.cluster_to_ask();
+    match command {
+        Some(Command::Status(args)) => status::run(&cluster()?, &args, &out).await,
         Some(Command::Check(args)) => {
             let clusters = if args.all {
-                select::clusters_to_ask(&cli.common)?
+                options.clusters_to_ask()?
             } else {
-                vec![select::cluster_to_ask(&cli.common)?]
+                vec![cluster()?]
             };
             check::run(&clusters, &args, &out).await
         }
         Some(Command::Fleet(args)) => {
-            let clusters = select::clusters_to_ask(&cli.common)?;
-            fleet::run(clusters, &args, &cli.common, &out).await
+            fleet::run_with(options.clusters_to_ask()?, &args, &options, &out).await
         }
-        Some(Command::WhatIf(args)) => {
-            what_if::run(&select::cluster_to_ask(&cli.common)?, &args, &out).await
-        }
+        Some(Command::WhatIf(args)) => what_if::run(&cluster()?, &args, &out).await,
         // A probe needs no password.
         Some(Command::Rights(args)) if args.probe.is_some() => {
-            rights::run(&select::cluster(&cli.common)?, &args, &out).await
+            rights::run(&options.cluster()?, &args, &out).await
         }
-        Some(Command::Rights(args)) => {
-            rights::run(&select::cluster_to_ask(&cli.common)?, &args, &out).await
-        }
-        Some(Command::Lint(args)) => lint::run(&args, &cli.common, &out).await,
+        Some(Command::Rights(args)) => rights::run(&cluster()?, &args, &out).await,
+        Some(Command::Lint(args)) => lint::run_with(&args, &options, &out).await,
         Some(Command::Explain(args)) => explain::run(&args, &out),
-        Some(Command::List(list)) => {
-            list::run(&select::cluster_to_ask(&cli.common)?, &list, &out).await
-        }
-        Some(Command::Watch(args)) => {
-            watch::run(&select::cluster_to_ask(&cli.common)?, &args, &out).await
-        }
-        Some(Command::Plan(args)) => {
-            plan::run(&select::cluster_to_ask(&cli.common)?, &args, &out).await
-        }
+        Some(Command::List(list)) => list::run(&cluster()?, &list, &out).await,
+        Some(Command::Watch(args)) => watch::run(&cluster()?, &args, &out).await,
+        Some(Command::Plan(args)) => plan::run(&cluster()?, &args, &out).await,
         Some(Command::Run(args)) => {
-            let cluster = select::cluster_to_ask(&cli.common)?;
-            run::run(&cluster, &mode(&cli.common, &cluster), &args, &out).await
+            let cluster = cluster()?;
+            run::run(&cluster, &mode(common, &cluster), &args, &out).await
         }
-        Some(Command::Runs(args)) => runs::run(&cli.common, &args, &out).await,
-        Some(Command::Resume(args)) => Box::pin(resume::resume(&cli.common, &args, &out)).await,
-        Some(Command::Abandon(args)) => resume::abandon(&cli.common, &args, &out),
+        Some(Command::Runs(args)) => runs::run_with(&options, &args, &out).await,
+        Some(Command::Resume(args)) => Box::pin(resume::resume_with(&options, &args, &out)).await,
+        Some(Command::Abandon(args)) => resume::abandon(common, &args, &out),
         Some(Command::Completions { shell }) => man::completions(shell),
         Some(Command::Man(args)) => man::run(&args),
-        Some(Command::Init(args)) => init::run(&args, &cli.common).await,
-        Some(Command::Demo(args)) => demo::run(&args, &cli.common, &out).await,
-        Some(Command::Monitor(args)) => {
-            let common = Common {
-                read_only: true,
-                ..cli.common
-            };
-            console::run(common, args.rotate).await
-        }
-        None => console::run(cli.common, None).await,
+        Some(Command::Init(args)) => init::run(&args, common).await,
+        Some(Command::Demo(args)) => demo::run(&args, common, &out).await,
+        Some(Command::Monitor(args)) => console::run_with(options, args.rotate).await,
+        None => console::run_with(options, None).await,
     }
 }
 

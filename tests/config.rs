@@ -11,6 +11,8 @@ mod command_line;
 mod machines;
 #[path = "config/ssh.rs"]
 mod ssh;
+#[path = "config/url.rs"]
+mod url;
 
 use rmqtop::config::secret::SecretSource;
 use rmqtop::config::{AccessRule, Config, Scheme, file};

@@ -8,10 +8,9 @@
 )]
 
 use clap::error::ErrorKind;
-use clap::{CommandFactory, Parser};
 use rmqtop::action::Runbook;
 use rmqtop::app::command::{COMMANDS, Group};
-use rmqtop::cli::Cli;
+use rmqtop::cli;
 use rmqtop::findings::explanations;
 use rmqtop::lint;
 use rmqtop::runbook::checks;
@@ -111,15 +110,18 @@ fn keys() -> String {
 }
 
 fn commands() -> String {
-    let cli = Cli::command();
+    let cli = cli::command();
     let commands = cli.get_subcommands().map(|sub| {
         let about = sub.get_about().unwrap().to_string();
         [format!("`{}`", sub.get_name()), about]
     });
-    let options = cli.get_arguments().map(|arg| {
-        let help = arg.get_help().unwrap().to_string();
-        [format!("`--{}`", arg.get_long().unwrap()), help]
-    });
+    let options = cli
+        .get_arguments()
+        .filter(|arg| !arg.is_positional())
+        .map(|arg| {
+            let help = arg.get_help().unwrap().to_string();
+            [format!("`--{}`", arg.get_long().unwrap()), help]
+        });
     let commands = table(["subcommand", "what it does"], commands);
     let options = table(["common option", "meaning"], options);
     format!("{commands}\n{options}")
@@ -385,7 +387,7 @@ fn parsed(line: &str) -> Option<Result<(), ErrorKind>> {
             _ => words.push(part),
         }
     }
-    let parse = || match Cli::try_parse_from(&words) {
+    let parse = || match cli::command().try_get_matches_from(&words) {
         Err(error) if error.kind() != ErrorKind::DisplayHelp => Err(error.kind()),
         Ok(_) | Err(_) => Ok(()),
     };
@@ -413,7 +415,7 @@ fn every_call_of_rmqtop_is_a_valid_command_line() {
 }
 
 /// Commands of the README that are not run here, and why.
-const NOT_RUN: [(&str, &str); 12] = [
+const NOT_RUN: [(&str, &str); 13] = [
     (
         "cargo run -- demo",
         "a console; the tests of the demo and of the terminal run it",
@@ -423,7 +425,8 @@ const NOT_RUN: [(&str, &str); 12] = [
         "cargo install --path . --locked",
         "a build of several minutes",
     ),
-    ("tests/package", "tests/run long does it"),
+    ("rmqtop http://mq1:15672", END_TO_END),
+    ("rmqtop init local", END_TO_END),
     ("rmqtop init root@192.168.0.12", END_TO_END),
     ("rmqtop", END_TO_END),
     ("rmqtop monitor --rotate 20s", "a console"),
@@ -456,7 +459,7 @@ fn every_command_is_run_or_explicitly_exempt() {
 #[test]
 fn every_subcommand_is_named() {
     let page = read("docs/commands.md");
-    for sub in Cli::command().get_subcommands() {
+    for sub in cli::command().get_subcommands() {
         let name = sub.get_name();
         assert!(page.contains(&format!("| `{name}` |")), "{name}");
     }

@@ -3,7 +3,7 @@
 
 use super::output::{Out, chain, failed, say};
 use super::run::{heed, say_how_to_resume};
-use super::{ColorChoice, Common, kept, mode, save, select, status};
+use super::{ColorChoice, Common, Options, kept, mode, save, select, status};
 use crate::action::Action;
 use crate::app::command::SavedAs;
 use crate::app::effect::Leaving;
@@ -41,27 +41,41 @@ const QUEUED: usize = 1024;
 
 /// Runs the console until it is closed.
 pub async fn run(common: Common, rotate: Option<Duration>) -> anyhow::Result<u8> {
-    let cluster = select::cluster_to_ask(&common)?;
-    open(cluster, common, rotate).await.map(|_left| 0)
+    run_with(Options::from(&common), rotate).await
+}
+
+pub(super) async fn run_with(options: Options, rotate: Option<Duration>) -> anyhow::Result<u8> {
+    let cluster = options.cluster_to_ask()?;
+    open_with(cluster, options, rotate).await.map(|_left| 0)
 }
 
 /// Runs the console on this cluster, following switches to other clusters; returns how it exited.
 pub async fn open(
-    mut cluster: Cluster,
-    mut common: Common,
+    cluster: Cluster,
+    common: Common,
     rotate: Option<Duration>,
 ) -> anyhow::Result<Leaving> {
-    let out = Out::new(&common);
-    let say_left = |id: &RunId| say_what_is_left(id, &out);
+    open_with(cluster, Options::from(&common), rotate).await
+}
+
+pub(super) async fn open_with(
+    mut cluster: Cluster,
+    mut options: Options,
+    rotate: Option<Duration>,
+) -> anyhow::Result<Leaving> {
     loop {
+        let (out, common) = (Out::of(&options), &options.common);
+        let say_left = |id: &RunId| say_what_is_left(id, &out);
         let setup = Setup {
             rotate,
-            ..select::setup(&common, &cluster, mode(&common, &cluster))?
+            ..select::setup(common, &cluster, mode(common, &cluster))?
         };
-        match show(Engine::open(&cluster), setup, &common, &say_left).await? {
+        match show(Engine::open(&cluster), setup, common, &say_left).await? {
             Leaving::To(name) => {
-                common.cluster = Some(name);
-                cluster = select::cluster_to_ask(&common)?;
+                // The other clusters are those of the configuration, so a URL no longer applies.
+                options = Options::from(common);
+                options.common.cluster = Some(name);
+                cluster = options.cluster_to_ask()?;
             }
             left @ (Leaving::Done | Leaving::RunLeft { .. } | Leaving::Terminated) => {
                 return Ok(left);

@@ -6,7 +6,7 @@ use super::output::{Out, progress};
 use super::report::whole_seconds;
 use super::status::{Format, line, look, survey};
 use super::turns::Turns;
-use super::{Common, console};
+use super::{Common, Options, console};
 use crate::app::effect::Leaving;
 use crate::app::fleet::{ClusterLine, Fleet};
 use crate::config::Cluster;
@@ -54,8 +54,17 @@ pub async fn run(
     common: &Common,
     out: &Out,
 ) -> anyhow::Result<u8> {
+    run_with(clusters, args, &common.into(), out).await
+}
+
+pub(super) async fn run_with(
+    clusters: Vec<Cluster>,
+    args: &FleetArgs,
+    options: &Options,
+    out: &Out,
+) -> anyhow::Result<u8> {
     if args.format.is_none() && stdin().is_terminal() && stdout().is_terminal() {
-        return show(clusters, common).await;
+        return show(clusters, options).await;
     }
     progress(format_args!("looking at {} clusters …", clusters.len()));
     let turns = Turns::default();
@@ -79,7 +88,8 @@ pub async fn run(
 }
 
 /// Runs the live list and any console opened from it.
-async fn show(clusters: Vec<Cluster>, common: &Common) -> anyhow::Result<u8> {
+async fn show(clusters: Vec<Cluster>, options: &Options) -> anyhow::Result<u8> {
+    let common = &options.common;
     let theme = console::theme(common, console::depth(common))?;
     let color = |cluster: &Cluster| (cluster.name.clone(), cluster.color.clone());
     let mut fleet = Fleet::new(clusters.iter().map(color));
@@ -108,11 +118,8 @@ async fn show(clusters: Vec<Cluster>, common: &Common) -> anyhow::Result<u8> {
                 let Some(cluster) = clusters.iter().find(|it| it.name == name) else {
                     continue;
                 };
-                let chosen = Common {
-                    cluster: Some(name),
-                    ..common.clone()
-                };
-                match console::open(cluster.clone(), chosen, None).await {
+                let chosen = options.or_cluster(Some(name));
+                match console::open_with(cluster.clone(), chosen, None).await {
                     Ok(Leaving::Done | Leaving::To(_)) => again(),
                     Ok(Leaving::RunLeft { .. } | Leaving::Terminated) => break Ok(0),
                     Err(error) => break Err(error),

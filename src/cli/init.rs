@@ -4,13 +4,16 @@
 mod advice;
 mod place;
 
+use super::login::{self, Questions, ask};
 use super::output::{progress, say};
 use super::{Common, outcome, select};
 use crate::config::file;
-use crate::discover::cluster::Start;
-use crate::discover::entry::{self, Choices, PASSWORD_ENV};
+use crate::discover::cluster::{FindError, Start};
+use crate::discover::entry::{self, Choices};
 use crate::discover::found::{LeadsTo, Reached};
+use crate::discover::locate::{confirm, locate};
 use crate::discover::target::TargetError;
+use crate::discover::url::BrokerUrl;
 use crate::discover::{ApiAccess, Discovered, Target, find};
 use crate::invocation::api::WATCHERS;
 use crate::invocation::quoted;
@@ -18,8 +21,7 @@ use advice::advise;
 use anyhow::{Context, bail};
 use clap::Args;
 use place::{Place, write_whole};
-use secrecy::SecretString;
-use std::io::{self, BufRead, IsTerminal, Write};
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 /// Every key of the configuration with its documentation.
@@ -28,8 +30,8 @@ const EXAMPLE: &str = include_str!("init/example.toml");
 /// Options of `init`.
 #[derive(Debug, Args)]
 pub struct InitArgs {
-    /// SSH destinations (root@192.168.0.12, `local`) or management URLs of the cluster; one
-    /// broker's host is enough, but name load balancers that have hosts of their own as well
+    /// SSH destinations (root@192.168.0.12, `local`) or a URL (http, https, amqp, amqps) of the
+    /// cluster; one broker's host is enough, but name load balancers that have hosts of their own as well
     #[arg(value_name = "TARGET", required_unless_present = "example")]
     pub targets: Vec<String>,
     /// Passed to `ssh -F`; by default the user's own configuration is used
@@ -73,23 +75,30 @@ pub async fn run(args: &InitArgs, common: &Common) -> anyhow::Result<u8> {
     };
     let place = Place::of(args.output.as_ref(), common)?;
     let before = place.text()?;
-    let start = Start {
+    let mut start = Start {
         ssh_config: existing(args.ssh_config.as_deref(), "ssh -F")?,
         access: ApiAccess {
             ca_file: existing(args.ca_file.as_deref(), "--ca-file")?,
             client_cert: existing(args.client_cert.as_deref(), "--client-cert")?,
             token_command: args.token_command.clone(),
         },
-        password: password(args, &targets)?,
+        password: None,
         targets,
         user: args.username.clone(),
     };
+    let url = args.targets.iter().find_map(|it| Target::url(it).ok()?);
+    if let Some(url) = &url {
+        log_in(url, &mut start, args).await?;
+    }
     progress("looking for the cluster (read only)…");
-    let found = find(&start).await?;
+    let found = discover(&start).await?;
     report(&found);
     let (choices, is_new) = choose(&place, &before, &found, args, common, start)?;
-    let (text, changes) = entry::into_text(&before, &found, &choices)
+    let (mut text, changes) = entry::into_text(&before, &found, &choices)
         .with_context(|| format!("cannot change {place}"))?;
+    if let Some(url) = url.filter(|_| is_new) {
+        text.push_str(&entry::amqp_table(&url, &found, &choices));
+    }
     // Never write an entry that cannot be parsed back.
     let checked = file::parse(place.path(), &text);
     checked.context("the discovered entry is not a valid configuration; nothing was written")?;
@@ -157,24 +166,43 @@ fn choose(
     Ok((choices, is_new))
 }
 
-/// The management API password, used only for discovery; prompts if a URL has none.
-fn password(args: &InitArgs, targets: &[Target]) -> anyhow::Result<Option<SecretString>> {
-    if let Ok(password) = std::env::var(PASSWORD_ENV) {
-        return Ok(Some(SecretString::from(password)));
-    }
-    let wants = targets.iter().find_map(|target| match target {
-        Target::Api(api) if api.password.is_none() => Some(api),
-        Target::Api(_) | Target::Ssh(_) => None,
+/// Finds the API of the first URL, which is the one that discovery asks, and completes its login. Beside
+/// an SSH destination, a URL that leads nowhere is only a gap.
+async fn log_in(url: &BrokerUrl, start: &mut Start, args: &InitArgs) -> anyhow::Result<()> {
+    let has_ssh = start.targets.iter().any(|it| matches!(it, Target::Ssh(_)));
+    let first = start.targets.iter_mut().find_map(|target| match target {
+        Target::Api(api) => Some(api),
+        Target::Ssh(_) => None,
     });
-    let Some(api) = wants.filter(|_| args.token_command.is_none() && !args.yes && is_attended())
-    else {
-        return Ok(None);
+    let Some(target) = first else {
+        return Ok(());
     };
-    let user = args.username.as_ref().or(api.user.as_ref());
-    let user = user.map_or("guest", String::as_str);
-    let question = format!("password of {user} at {} (it is not saved): ", api.host);
-    let answer = rpassword::prompt_password(question).context("no password was given")?;
-    Ok(Some(SecretString::from(answer)))
+    match locate(url, &start.access).await {
+        Ok(located) => *target = located,
+        Err(_gap) if has_ssh => {}
+        Err(error) => return Err(error.into()),
+    }
+    target.user = args.username.clone().or(target.user.take());
+    if args.token_command.is_none() {
+        login::complete(target, url, &start.access, questions(args)).await?;
+    }
+    Ok(confirm(url, target, &start.access).await?)
+}
+
+/// Discovers the cluster. If SSH fails, the error names the ways that need none.
+async fn discover(start: &Start) -> anyhow::Result<Discovered> {
+    match (find(start).await, start.targets.first()) {
+        (Err(FindError::Host(error)), Some(Target::Ssh(first))) if !first.is_local() => bail!(
+            "{error}\nwithout SSH, give the URL of the management API, such as http://USER@{}:15672; \
+             on the broker's own host, run `rmqtop init local`",
+            if first.host.contains(':') {
+                "HOST"
+            } else {
+                &first.host
+            }
+        ),
+        (found, _) => Ok(found?),
+    }
 }
 
 /// The targets. They are not parsed by clap, because its error messages quote invalid values, and a
@@ -236,24 +264,7 @@ fn report(found: &Discovered) {
 
 /// The cluster's own name, sanitised so that it needs no shell quoting.
 fn entry_name(found: &Discovered) -> String {
-    let own = found.name.as_deref().unwrap_or_default();
-    let own = own.split('@').next_back().unwrap_or_default();
-    let plain: String = own
-        .chars()
-        .map(|c| {
-            if c.is_ascii_alphanumeric() || "_-.".contains(c) {
-                c
-            } else {
-                '-'
-            }
-        })
-        .collect();
-    let plain = plain.replace('.', "-");
-    if plain.trim_matches('-').is_empty() {
-        "rabbitmq".to_owned()
-    } else {
-        plain
-    }
+    entry::plain_name(found.name.as_deref().unwrap_or_default())
 }
 
 fn username(args: &InitArgs, found: &Discovered) -> anyhow::Result<String> {
@@ -261,7 +272,7 @@ fn username(args: &InitArgs, found: &Discovered) -> anyhow::Result<String> {
     match chosen {
         Some(name) => Ok(name),
         None if args.token_command.is_some() => Ok(String::new()),
-        None if args.yes || !is_attended() => {
+        None if !questions(args).are_answered() => {
             say(
                 "no API user was given, so the entry uses guest, which a broker accepts only from \
                 its own host: choose another with --username NAME",
@@ -288,19 +299,12 @@ fn is_enough(tag: &str) -> bool {
     WATCHERS.contains(&tag)
 }
 
-fn is_attended() -> bool {
-    io::stdin().is_terminal() && io::stderr().is_terminal()
-}
-
-/// Prompts the user. An empty answer selects the default; end of input is an error.
-fn ask(question: &str, default: &str) -> anyhow::Result<String> {
-    write!(io::stderr().lock(), "{question}")?;
-    let mut answer = String::new();
-    if io::stdin().lock().read_line(&mut answer)? == 0 {
-        bail!("no answer; nothing was written");
+fn questions(args: &InitArgs) -> Questions {
+    if args.yes {
+        Questions::Never
+    } else {
+        Questions::Allowed
     }
-    let answer = answer.trim();
-    Ok(if answer.is_empty() { default } else { answer }.to_owned())
 }
 
 fn finish(
@@ -324,7 +328,7 @@ fn finish(
     }
     say(format!("changes of {place}:"));
     print_changes(changes);
-    if !args.yes && is_attended() {
+    if questions(args).are_answered() {
         let answer = ask("write it? [Y/n] ", "y")?;
         if !answer.to_lowercase().starts_with('y') {
             bail!("nothing was written");

@@ -1,8 +1,9 @@
 //! Owns `rmqtop lint`: reports defects in the given files as compiler-style diagnostics.
 
+use super::Common;
+use super::options::Options;
 use super::outcome::check_code;
 use super::output::{Out, announce, say};
-use super::{Common, select};
 use crate::config::{AccessRule, Cluster};
 use crate::engine::Engine;
 use crate::findings::Severity;
@@ -124,8 +125,12 @@ impl Linted {
 
 /// Reads the files and prints what is wrong in them.
 pub async fn run(args: &LintArgs, common: &Common, out: &Out) -> anyhow::Result<u8> {
+    run_with(args, &common.into(), out).await
+}
+
+pub(super) async fn run_with(args: &LintArgs, options: &Options, out: &Out) -> anyhow::Result<u8> {
     let linted = if args.files.is_empty() {
-        let cluster = select::cluster_to_ask(common)?;
+        let cluster = options.cluster_to_ask()?;
         announce(&cluster);
         let linted = of_cluster(&cluster).await;
         if linted.sources.is_empty() && linted.defects.is_empty() {

@@ -1,6 +1,6 @@
 //! Starts the diagnostic log, as `--log-file` and `RMQTOP_LOG` ask. Its lines come from `remote::trace`.
 
-use super::{Cli, Command};
+use super::{Command, Common};
 use anyhow::{Context, bail};
 use std::fs::OpenOptions;
 use std::io::{self, IsTerminal};
@@ -10,13 +10,13 @@ use tracing_subscriber::fmt::writer::BoxMakeWriter;
 use tracing_subscriber::prelude::*;
 
 /// Does nothing unless one of the two is given.
-pub(super) fn start(cli: &Cli) -> anyhow::Result<()> {
+pub(super) fn start(command: Option<&Command>, common: &Common) -> anyhow::Result<()> {
     let asked = std::env::var("RMQTOP_LOG").ok().filter(|it| !it.is_empty());
     let is_full_screen = matches!(
-        cli.command,
+        command,
         None | Some(Command::Monitor(_) | Command::Demo(_) | Command::Fleet(_))
     );
-    let writer = match &cli.common.log_file {
+    let writer = match &common.log_file {
         Some(path) => {
             let file = OpenOptions::new()
                 .append(true)

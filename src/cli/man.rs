@@ -1,9 +1,8 @@
 //! Owns the output generated from the command-line types: `rmqtop man` (the manual pages) and
 //! `rmqtop completions`.
 
-use super::Cli;
 use anyhow::Context;
-use clap::{Args, CommandFactory};
+use clap::Args;
 use clap_complete::Shell;
 use clap_mangen::Man;
 use std::fs;
@@ -20,7 +19,7 @@ pub struct ManArgs {
 
 /// Prints or writes the pages.
 pub fn run(args: &ManArgs) -> anyhow::Result<u8> {
-    let command = Cli::command();
+    let command = super::command();
     if let Some(dir) = &args.output {
         let write = || {
             fs::create_dir_all(dir)?;
@@ -39,7 +38,7 @@ pub fn run(args: &ManArgs) -> anyhow::Result<u8> {
 pub fn completions(shell: Shell) -> anyhow::Result<u8> {
     // Buffer the script first: the generator panics on a closed pipe.
     let mut script = Vec::new();
-    clap_complete::generate(shell, &mut Cli::command(), "rmqtop", &mut script);
+    clap_complete::generate(shell, &mut super::command(), "rmqtop", &mut script);
     std::io::stdout().write_all(&script)?;
     Ok(0)
 }
@@ -54,7 +53,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let output = Some(dir.path().to_owned());
         run(&ManArgs { output }).unwrap();
-        let mut command = Cli::command();
+        let mut command = crate::cli::command();
         command.build();
         let mut expected: BTreeSet<String> = BTreeSet::from(["rmqtop.1".to_owned()]);
         let commands = command.get_subcommands();

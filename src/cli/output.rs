@@ -1,10 +1,10 @@
 //! Owns terminal output: data goes to standard output, messages to standard error, and colour is
 //! used only when enabled.
 
+use super::options::Options;
 use super::{ColorChoice, Common};
 use crate::config::Cluster;
 use crate::findings::Severity;
-use crate::invocation::quoted;
 use crate::model::escape;
 use anstyle::{AnsiColor, Style};
 use std::fmt::Display;
@@ -15,14 +15,18 @@ use std::sync::LazyLock;
 #[derive(Debug)]
 pub struct Out {
     colored: bool,
-    /// The `--config` and `--cluster` options in use, repeated in suggested commands.
+    /// The options that chose the cluster, repeated in suggested commands.
     chosen: String,
 }
 
 impl Out {
     /// Decides once: `NO_COLOR` (set and not empty) and redirected output turn `auto` off.
     pub fn new(common: &Common) -> Self {
-        let colored = match common.color {
+        Self::of(&common.into())
+    }
+
+    pub(super) fn of(options: &Options) -> Self {
+        let colored = match options.common.color {
             ColorChoice::Always => true,
             ColorChoice::Never => false,
             ColorChoice::Auto => {
@@ -31,15 +35,7 @@ impl Out {
                     && std::env::var_os("TERM").is_none_or(|value| value != "dumb")
             }
         };
-        let mut chosen = String::new();
-        if let Some(file) = &common.config {
-            chosen.push_str(" --config ");
-            chosen.push_str(&quoted(&file.to_string_lossy()));
-        }
-        if let Some(name) = &common.cluster {
-            chosen.push_str(" --cluster ");
-            chosen.push_str(&quoted(name));
-        }
+        let chosen = options.chosen();
         Self { colored, chosen }
     }
 

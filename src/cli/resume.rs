@@ -4,7 +4,7 @@
 use super::output::{Out, announce, failed, say};
 use super::run::{self, Format};
 use super::runs::id_of;
-use super::{Common, mode, outcome, select};
+use super::{Common, Options, mode, outcome};
 use crate::engine::{Engine, NotResumable, prepare, resumable};
 use crate::executor::journal::JournalError;
 use crate::executor::record::{Review, RunRecord};
@@ -40,6 +40,14 @@ pub struct AbandonArgs {
 
 /// Shows the remaining steps of a run and, if requested and confirmed, runs them.
 pub async fn resume(common: &Common, args: &ResumeArgs, out: &Out) -> anyhow::Result<u8> {
+    resume_with(&common.into(), args, out).await
+}
+
+pub(super) async fn resume_with(
+    options: &Options,
+    args: &ResumeArgs,
+    out: &Out,
+) -> anyhow::Result<u8> {
     let run = id_of(&args.id)?;
     let state = StateDir::of_user().map_err(failed)?;
     // If this machine has no record of the run, look for it on the hosts.
@@ -50,12 +58,8 @@ pub async fn resume(common: &Common, args: &ResumeArgs, out: &Out) -> anyhow::Re
             Err(reason) => return Ok(refused(&reason)),
         },
     };
-    let common = Common {
-        cluster: common.cluster.clone().or(own),
-        ..common.clone()
-    };
-    let cluster = select::cluster_to_ask(&common)?;
-    let mode = mode(&common, &cluster);
+    let cluster = options.or_cluster(own).cluster_to_ask()?;
+    let mode = mode(&options.common, &cluster);
     if let (true, Mode::Monitor(reason)) = (args.execute, &mode) {
         return Ok(refused(&reason.to_string()));
     }

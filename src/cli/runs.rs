@@ -6,7 +6,7 @@ use super::outcome;
 use super::output::{Out, failed, say};
 use super::report::whole_seconds;
 use super::run::{self as running, Format as RunFormat};
-use super::{Common, select};
+use super::{Common, Options};
 use crate::engine::follow::{Ending, follow_run};
 use crate::executor::event::RunOutcome;
 use crate::executor::journal;
@@ -72,16 +72,20 @@ struct Row<'a> {
 
 /// Prints the journal.
 pub async fn run(common: &Common, args: &RunsArgs, out: &Out) -> anyhow::Result<u8> {
+    run_with(&common.into(), args, out).await
+}
+
+pub(super) async fn run_with(options: &Options, args: &RunsArgs, out: &Out) -> anyhow::Result<u8> {
     let id = args.id.as_deref().map(id_of).transpose()?;
     if args.hosts {
-        return hosts::run(common, args, id.as_ref(), out).await;
+        return hosts::run(options, args, id.as_ref(), out).await;
     }
     let state = StateDir::of_user().map_err(failed)?;
     match id {
         Some(id) if args.follow => return follow(&state, &id, args.format, out).await,
         Some(id) => {
             let record = journal::record(&state, &id).map_err(failed)?;
-            print_one(common, &record, args.format, out)?;
+            print_one(options, &record, args.format, out)?;
         }
         None => list(&state, args.format, out)?,
     }
@@ -96,7 +100,12 @@ pub(super) fn id_of(text: &str) -> anyhow::Result<RunId> {
     })
 }
 
-fn print_one(common: &Common, record: &RunRecord, format: Format, out: &Out) -> anyhow::Result<()> {
+fn print_one(
+    options: &Options,
+    record: &RunRecord,
+    format: Format,
+    out: &Out,
+) -> anyhow::Result<()> {
     let text = match format {
         Format::Text => report::text(record),
         Format::Json => serde_json::to_string_pretty(&One {
@@ -104,7 +113,7 @@ fn print_one(common: &Common, record: &RunRecord, format: Format, out: &Out) -> 
             run: record,
         })?,
         Format::Markdown => report::markdown(record),
-        Format::Sh => script(common, record)?,
+        Format::Sh => script(options, record)?,
         Format::Svg => match record.chart() {
             Some(chart) => chart,
             None => bail!("only a drill can be drawn as SVG: {}", record.plan.action),
@@ -114,12 +123,10 @@ fn print_one(common: &Common, record: &RunRecord, format: Format, out: &Out) -> 
 }
 
 /// The plan as a script, with the hosts as configured for the run's cluster.
-fn script(common: &Common, record: &RunRecord) -> anyhow::Result<String> {
-    let common = Common {
-        cluster: Some(record.plan.cluster.clone()),
-        ..common.clone()
-    };
-    let cluster = select::cluster(&common)?;
+fn script(options: &Options, record: &RunRecord) -> anyhow::Result<String> {
+    let mut options = options.clone();
+    options.common.cluster = Some(record.plan.cluster.clone());
+    let cluster = options.cluster()?;
     Ok(export::plan_script(
         &record.plan,
         super::plan::ways(&cluster),

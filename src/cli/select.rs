@@ -1,12 +1,17 @@
-//! Owns the choice of configuration file and cluster.
+//! Owns the choice of configuration file and cluster, also by a URL.
 
-use super::Common;
+mod by_url;
+
+use super::login::{self, GUEST, Questions};
+use super::output::say;
+use super::{Common, Options};
 use crate::app::Setup;
 use crate::app::command::CommandSpec;
 use crate::app::keymap::rebound;
 use crate::config::secret::{SecretSource, Typed};
 use crate::config::{self, AccessRule, Amqp, Cluster, Config, Management, Scheme};
-use crate::discover::{Target, node_at};
+use crate::discover::entry::PASSWORD_ENV;
+use crate::discover::{ApiAccess, Target, accepts, node_at};
 use crate::findings::explanation;
 use crate::guard::Mode;
 use crate::lint::rules;
@@ -22,27 +27,80 @@ use etcetera::BaseStrategy;
 use jiff::tz::TimeZone;
 use secrecy::SecretString;
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use tokio::runtime::Handle;
 
-/// The selected cluster: the named one, the default, or the local broker if there is no
-/// configuration.
+/// What to do about the name of a cluster that was only ever opened by its URL.
+const OPENED_BY_URL: &str = "if you opened it by a URL, give --url URL, without --cluster";
+
+/// The selected cluster: the named one or the default; without a configuration, that of `RMQTOP_URL` or
+/// the local broker.
 pub fn cluster(common: &Common) -> anyhow::Result<Cluster> {
-    let path = path(common)?;
-    let Some(config) = config(common)? else {
-        if let Some(name) = &common.cluster {
-            bail!(
-                "there is no cluster `{name}`: your configuration {} does not exist",
-                path.display()
-            );
+    Options::from(common).cluster()
+}
+
+impl Options {
+    pub(super) fn cluster(&self) -> anyhow::Result<Cluster> {
+        self.choose(Questions::Never)
+    }
+
+    pub(super) fn cluster_to_ask(&self) -> anyhow::Result<Cluster> {
+        with_passwords(self.choose(Questions::Allowed)?)
+    }
+
+    pub(super) fn clusters_to_ask(&self) -> anyhow::Result<Vec<Cluster>> {
+        let common = &self.common;
+        if common.cluster.is_some() {
+            bail!("this command covers all clusters: leave out --cluster");
         }
-        return local_broker();
-    };
-    let cluster = config.choose(common.cluster.as_deref());
-    let cluster = cluster.with_context(|| format!("in {}", path.display()))?;
-    understood(cluster).with_context(|| format!("in {}", path.display()))?;
-    Ok(probing(common, cluster.clone()))
+        let (None, Some(config)) = (self.url()?, config(common)?) else {
+            return Ok(vec![self.cluster_to_ask()?]);
+        };
+        let path = path(common)?;
+        let ask = |cluster: Cluster| {
+            understood(&cluster).with_context(|| format!("in {}", path.display()))?;
+            with_passwords(probing(common, cluster))
+        };
+        config.clusters.into_values().map(ask).collect()
+    }
+
+    fn choose(&self, questions: Questions) -> anyhow::Result<Cluster> {
+        let common = &self.common;
+        let (path, wanted) = (path(common)?, common.cluster.as_deref());
+        // Also with a URL: a broken configuration may be one that forbids changes.
+        let config = config(common)?;
+        if let Some(url) = self.url()? {
+            let cluster = waited(by_url::cluster(&url, config));
+            let cluster = cluster.context("a URL needs an async runtime")??;
+            if let Some(wanted) = wanted.filter(|it| *it != cluster.name) {
+                bail!("the cluster at {url} is {}, not {wanted}", cluster.name);
+            }
+            return Ok(probing(common, cluster));
+        }
+        let Some(config) = config else {
+            if let Some(name) = wanted {
+                bail!(
+                    "there is no cluster `{name}`: your configuration {} does not exist; \
+                     {OPENED_BY_URL}",
+                    path.display()
+                );
+            }
+            return local_broker(questions);
+        };
+        let cluster = config.choose(wanted).map_err(|error| match wanted {
+            Some(_) => anyhow::anyhow!("{error}; {OPENED_BY_URL}"),
+            None => error.into(),
+        });
+        let cluster = cluster.with_context(|| format!("in {}", path.display()))?;
+        understood(cluster).with_context(|| format!("in {}", path.display()))?;
+        Ok(probing(common, cluster.clone()))
+    }
+}
+
+/// Waits for `work` in a function that is not async; `None` outside a runtime.
+fn waited<T>(work: impl Future<Output = T>) -> Option<T> {
+    let runtime = Handle::try_current().ok()?;
+    Some(tokio::task::block_in_place(|| runtime.block_on(work)))
 }
 
 /// Allows probes, unless the session is read-only.
@@ -56,18 +114,7 @@ fn probing(common: &Common, cluster: Cluster) -> Cluster {
 
 /// Every configured cluster, after prompting for any missing passwords.
 pub fn clusters_to_ask(common: &Common) -> anyhow::Result<Vec<Cluster>> {
-    if common.cluster.is_some() {
-        bail!("this command covers all clusters: leave out --cluster");
-    }
-    let Some(config) = config(common)? else {
-        return Ok(vec![cluster_to_ask(common)?]);
-    };
-    let path = path(common)?;
-    let ask = |cluster: Cluster| {
-        understood(&cluster).with_context(|| format!("in {}", path.display()))?;
-        with_passwords(probing(common, cluster))
-    };
-    config.clusters.into_values().map(ask).collect()
+    Options::from(common).clusters_to_ask()
 }
 
 /// Validates the settings that the config parser cannot check: colours and accepted ids.
@@ -104,6 +151,11 @@ fn config(common: &Common) -> anyhow::Result<Option<Config>> {
         return Ok(None);
     }
     Ok(Some(config::file::load(&path)?))
+}
+
+/// Whether a configuration is named, or the default one exists.
+pub(super) fn is_configured(common: &Common) -> bool {
+    common.config.is_some() || default_path().is_ok_and(|path| path.exists())
 }
 
 fn path(common: &Common) -> anyhow::Result<PathBuf> {
@@ -146,11 +198,11 @@ fn commands(common: &Common, config: &Config) -> anyhow::Result<Vec<&'static Com
 /// Like `cluster`, for commands that query the cluster: prompts once for each password whose
 /// variable is not set, if there is a terminal.
 pub fn cluster_to_ask(common: &Common) -> anyhow::Result<Cluster> {
-    with_passwords(cluster(common)?)
+    Options::from(common).cluster_to_ask()
 }
 
 fn with_passwords(mut cluster: Cluster) -> anyhow::Result<Cluster> {
-    if !(io::stdin().is_terminal() && io::stderr().is_terminal()) {
+    if !Questions::Allowed.are_answered() {
         return Ok(cluster);
     }
     let name = cluster.name.clone();
@@ -177,25 +229,47 @@ pub fn default_path() -> anyhow::Result<PathBuf> {
     Ok(folders.config_dir().join("rmqtop").join("config.toml"))
 }
 
-/// The node name of the broker on this host, which may be a long name.
-fn answering(password: &SecretSource) -> Option<NodeName> {
-    let Ok(Target::Api(target)) = Target::parse("http://127.0.0.1:15672") else {
-        return None;
+/// The login for the broker on this host, and its node name if it answers, which may be a long name.
+fn local_login(questions: Questions) -> anyhow::Result<(String, SecretSource, Option<NodeName>)> {
+    let Target::Api(target) = Target::parse("http://127.0.0.1:15672")? else {
+        bail!("the local broker has no URL");
     };
-    let (runtime, password) = (Handle::try_current().ok()?, password.read().ok()?);
-    tokio::task::block_in_place(|| runtime.block_on(node_at(&target, "guest", &password)))
-}
-
-/// The local broker with the default user, which may log in only from localhost.
-fn local_broker() -> anyhow::Result<Cluster> {
-    let password = match std::env::var_os("RMQTOP_PASSWORD") {
-        Some(_) => SecretSource::Env("RMQTOP_PASSWORD".to_owned()),
+    let node_for = |user: &str, password: &SecretSource| {
+        waited(node_at(&target, user, &password.read().ok()?)).flatten()
+    };
+    let password = match std::env::var_os(PASSWORD_ENV) {
+        Some(_) => SecretSource::Env(PASSWORD_ENV.to_owned()),
         None => SecretSource::Guest,
     };
+    let node = node_for(GUEST, &password);
+    let is_refused = |secret: SecretString| {
+        waited(accepts(&target, &ApiAccess::default(), GUEST, &secret)) == Some(Some(false))
+    };
+    if node.is_some() || !password.read().is_ok_and(is_refused) {
+        return Ok((GUEST.to_owned(), password, node));
+    }
+    say(
+        "the broker on this machine refuses guest; name another user with --url \
+         http://USER@localhost:15672, or once with `rmqtop init local --username USER`",
+    );
+    if !questions.are_answered() {
+        return Ok((GUEST.to_owned(), password, None));
+    }
+    let user = login::ask_user("localhost")?;
+    let typed = login::password_of_variable().filter(|_| user != GUEST);
+    let typed = typed.map_or_else(|| login::ask_password(&user, "localhost"), Ok)?;
+    let password = SecretSource::Typed(Typed::new(typed));
+    let node = node_for(&user, &password);
+    Ok((user, password, node))
+}
+
+/// The broker on this host, with the default user unless it refuses that.
+fn local_broker(questions: Questions) -> anyhow::Result<Cluster> {
+    let (username, password, node) = local_login(questions)?;
     let name = system::machine_name();
     let short = name.split('.').next().unwrap_or_default().to_owned();
     let host = HostName::parse(&short)?;
-    let node = match answering(&password) {
+    let node = match node {
         Some(node) => node,
         None => NodeName::parse(&format!("rabbit@{short}"))?,
     };
@@ -215,7 +289,7 @@ fn local_broker() -> anyhow::Result<Cluster> {
         scheme: Scheme::Http,
         port: 15672,
         path_prefix: String::new(),
-        username: "guest".to_owned(),
+        username,
         password,
         ca_file: None,
         client_cert: None,

@@ -1,10 +1,14 @@
 //! Owns what can be learnt from a management API alone: the members, their ports, and the rights of
 //! the user.
 
+#[cfg(test)]
+mod tests;
+
 use super::found::LeadsTo;
 use super::target::{ApiTarget, short};
 use crate::config::Scheme;
 use crate::config::secret::SecretSource;
+use crate::invocation::api::WATCHERS;
 use crate::model::certificate::TlsFault;
 use crate::model::name::{HostName, NodeName};
 use crate::model::observation::FailureKind;
@@ -16,11 +20,14 @@ use crate::remote::way::{Endpoint, Way};
 use futures_util::future::join_all;
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-const LIMIT: Duration = Duration::from_secs(10);
+pub(super) const LIMIT: Duration = Duration::from_secs(10);
+/// How long a name may take to resolve.
+const LOOKUP_LIMIT: Duration = Duration::from_secs(3);
 /// How long to wait for a local node to report its name.
 const SOON: Duration = Duration::from_secs(1);
 
@@ -36,7 +43,7 @@ pub struct ApiAccess {
 }
 
 impl ApiAccess {
-    fn trust(&self, scheme: Scheme) -> Trust {
+    pub(super) fn trust(&self, scheme: Scheme) -> Trust {
         Trust {
             scheme,
             ca_file: self.ca_file.clone(),
@@ -65,6 +72,8 @@ pub(super) struct ApiFacts {
     /// The logged-in user and its tags, if the API reports them.
     pub(super) users: Option<Vec<(String, Vec<String>)>>,
     pub(super) members: Vec<ApiMember>,
+    /// Every member that the user may know of, also if one entry stands for all.
+    pub(super) nodes: BTreeSet<NodeName>,
     /// The ports on which the members themselves listen with the target's scheme.
     pub(super) listed: Vec<u16>,
     pub(super) gaps: Vec<String>,
@@ -111,7 +120,8 @@ impl<'a> ApiSession<'a> {
         self.user.unwrap_or("the token's user")
     }
 
-    async fn get(&self, path: &str) -> Result<Value, String> {
+    /// The status and the body.
+    async fn send(&self, path: &str) -> Result<(u16, String), String> {
         let url = format!("{}/{path}", self.base);
         let request = self.client.get(&url).timeout(LIMIT);
         let request = match self.user {
@@ -124,13 +134,27 @@ impl<'a> ApiSession<'a> {
         };
         let answer = trace::send(request).await.map_err(explained)?;
         let status = answer.status().as_u16();
-        let text = answer.text().await.map_err(explained)?;
+        Ok((status, answer.text().await.map_err(explained)?))
+    }
+
+    async fn get(&self, path: &str) -> Result<Value, String> {
+        let (status, text) = self.send(path).await?;
         let (base, user) = (&self.base, self.who());
+        let url = format!("{base}/{path}");
         match status {
             200 => serde_json::from_str(&text)
                 .map_err(|_error| format!("{url}: this is not the management API of RabbitMQ")),
+            401 if text.contains("Not management user") => Err(format!(
+                "{base}: {user} has no tag for the management API; it needs management, or \
+                 monitoring to see the whole cluster"
+            )),
+            401 if text.contains("via localhost") => Err(format!(
+                "{base}: {user} may log in only from the broker's own host; name another user, as \
+                 in http://USER@HOST:15672"
+            )),
             401 => Err(format!(
-                "{base}: the login of {user} is refused, or it has no tag for the management API"
+                "{base}: the login of {user} is refused: the user or the password is wrong (in a \
+                 URL, write % as %25)"
             )),
             code => Err(format!("{url}: status {code}")),
         }
@@ -140,8 +164,12 @@ impl<'a> ApiSession<'a> {
 /// The option that mends a failure, as the end of its sentence.
 pub(super) fn advice(kind: FailureKind, words: &str) -> &'static str {
     match (kind == FailureKind::Tls).then(|| TlsFault::of(words)) {
-        Some(TlsFault::Authority) => "; name the authority of its certificate with --ca-file",
-        Some(TlsFault::Client) => "; give it a certificate that it trusts with --client-cert",
+        Some(TlsFault::Authority) => {
+            "; name the authority of its certificate with rmqtop init --ca-file"
+        }
+        Some(TlsFault::Client) => {
+            "; give it a certificate that it trusts with rmqtop init --client-cert"
+        }
         Some(TlsFault::Name) => "; its address must be a name in its certificate",
         Some(TlsFault::Other) | None => "",
     }
@@ -186,7 +214,7 @@ async fn try_names(
     }
 }
 
-fn base(target: &ApiTarget) -> String {
+pub(super) fn base(target: &ApiTarget) -> String {
     format!(
         "{}://{}:{}{}/api",
         target.scheme(),
@@ -204,6 +232,42 @@ pub async fn node_at(target: &ApiTarget, user: &str, password: &SecretString) ->
     NodeName::parse(&word(&answer, "node")?).ok()
 }
 
+/// Whether the API accepts a login; `None` if it does not say in time.
+pub(crate) async fn accepts(
+    target: &ApiTarget,
+    access: &ApiAccess,
+    user: &str,
+    password: &SecretString,
+) -> Option<bool> {
+    let door = ApiSession::new(target, access, Some(user), password).ok()?;
+    let answer = tokio::time::timeout(SOON * 3, door.send("whoami")).await;
+    let (status, _) = answer.ok()?.ok()?;
+    matches!(status, 200 | 401).then_some(status == 200)
+}
+
+/// The cluster's name, and the ports of the listeners that the target's user may see.
+pub(super) async fn identity(target: &ApiTarget, access: &ApiAccess) -> Option<(String, Vec<u16>)> {
+    let token = access.token().await.ok()?;
+    let user = target.user.as_deref().unwrap_or("guest");
+    let secret = token.as_ref().or(target.password.as_ref())?;
+    let door = ApiSession::new(target, access, token.is_none().then_some(user), secret).ok()?;
+    let overview = door
+        .get("overview?columns=cluster_name,listeners")
+        .await
+        .ok()?;
+    let ports = rows(overview.get("listeners")).filter_map(port_of);
+    Some((word(&overview, "cluster_name")?, ports.collect()))
+}
+
+/// The address of a broker that has no other members.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Alone {
+    /// Its host name, if it answers there: that lasts longer than a tunnel or a VIP.
+    ByName,
+    /// The target: its host name may be another broker's on this machine.
+    ByTarget,
+}
+
 /// Queries the API as `user`, or with the token of `access`.
 ///
 /// # Errors
@@ -214,22 +278,35 @@ pub(super) async fn ask(
     user: &str,
     password: Option<&SecretString>,
     access: &ApiAccess,
+    alone: Alone,
 ) -> Result<ApiFacts, String> {
     let token = access.token().await?;
     let user = token.is_none().then_some(user);
     let Some(secret) = token.as_ref().or(password) else {
         let base = base(target);
         return Err(format!(
-            "{base} asks for a password: set RMQTOP_PASSWORD, or name one in the URL (it is used \
-             and never saved)"
+            "{base} asks for a password: name the user in the URL, as in http://USER@HOST:15672, \
+             and set RMQTOP_PASSWORD; or write USER:PASSWORD@ (it is used and never saved)"
         ));
     };
     let door = ApiSession::new(target, access, user, secret)?;
-    let whoami = door.get("whoami").await?;
+    let tags = tags(&door.get("whoami").await?);
     let overview = door
         .get("overview?columns=node,cluster_name,rabbitmq_version,listeners")
         .await?;
-    let nodes = door.get("nodes?columns=name").await?;
+    let is_watcher = |tags: &Vec<String>| tags.iter().any(|tag| WATCHERS.contains(&tag.as_str()));
+    let sees_nodes = tags.as_ref().is_none_or(is_watcher);
+    let own = word(&overview, "node").and_then(|node| NodeName::parse(&node).ok());
+    let nodes = if sees_nodes {
+        listed_nodes(&door.get("nodes?columns=name").await?)
+    } else {
+        nodes_of_vhosts(
+            &door
+                .get("vhosts?columns=cluster_state")
+                .await
+                .unwrap_or_default(),
+        )
+    };
     let mut facts = ApiFacts {
         cluster_name: word(&overview, "cluster_name"),
         version: word(&overview, "rabbitmq_version"),
@@ -237,18 +314,30 @@ pub(super) async fn ask(
         prefix: target.prefix.clone(),
         user: user.map(str::to_owned),
         users: user
-            .zip(tags(&whoami))
+            .zip(tags)
             .map(|(user, tags)| vec![(user.to_owned(), tags)]),
+        nodes: nodes.into_iter().chain(own.clone()).collect(),
         ..ApiFacts::default()
     };
-    let mut members = members(&nodes).await;
-    try_names(&mut members, target, &overview, access).await;
-    facts.take_members(target, &overview, members);
-    if facts.members.is_empty() {
+    let Some(node) = own.or_else(|| facts.nodes.first().cloned()) else {
         let (base, user) = (&door.base, door.who());
         return Err(format!(
-            "{base}: {user} cannot see any node; it needs the tag monitoring"
+            "{base}: {user} cannot see any node; it needs permissions in a virtual host, or the tag \
+             monitoring"
         ));
+    };
+    if facts.nodes.len() == 1 && (alone == Alone::ByTarget || !sees_nodes) {
+        facts.members.push(ApiMember {
+            name: short(node.host_part()).to_owned(),
+            leads_to: LeadsTo::Host,
+            ..front(target, node)
+        });
+    } else if sees_nodes {
+        let mut members = resolving(&facts.nodes).await;
+        try_names(&mut members, target, &overview, access).await;
+        facts.take_members(target, &overview, members);
+    } else {
+        facts.members.push(front(target, node));
     }
     Ok(facts)
 }
@@ -276,6 +365,7 @@ impl ApiFacts {
             ));
             return;
         }
+        let hosts: Vec<NodeName> = members.keys().cloned().collect();
         for (node, is_found) in members {
             let is_own = own.as_deref() == Some(node.as_str());
             let name = node.host_part();
@@ -292,8 +382,12 @@ impl ApiFacts {
             }
             // The target's port may be forwarded to the one that the node knows.
             let port = ports.get(&node).copied().filter(|_| is_found || !is_own);
+            let is_beside = |it: &&NodeName| short(it.host_part()) == short(name) && **it < node;
             self.members.push(ApiMember {
-                name: short(name).to_owned(),
+                name: match hosts.iter().find(is_beside) {
+                    Some(_) => format!("{}-{}", short(name), node.name_part()),
+                    None => short(name).to_owned(),
+                },
                 leads_to: LeadsTo::Host,
                 address,
                 port: port.or(is_own.then_some(target.port)),
@@ -340,154 +434,47 @@ fn tags(whoami: &Value) -> Option<Vec<String>> {
 
 /// The port of each member's API with this scheme, as the overview lists it.
 fn ports(overview: &Value, scheme: Scheme) -> BTreeMap<NodeName, u16> {
-    let rows = overview.get("listeners").and_then(Value::as_array);
-    let rows = rows.into_iter().flatten();
-    rows.filter(|row| row.get("protocol").and_then(Value::as_str) == Some(&scheme.to_string()))
+    rows(overview.get("listeners"))
+        .filter(|row| row.get("protocol").and_then(Value::as_str) == Some(&scheme.to_string()))
         .filter_map(|row| {
             let node = NodeName::parse(row.get("node")?.as_str()?).ok()?;
-            Some((node, u16::try_from(row.get("port")?.as_u64()?).ok()?))
+            Some((node, port_of(row)?))
         })
         .collect()
 }
 
+fn rows(list: Option<&Value>) -> impl Iterator<Item = &Value> {
+    list.and_then(Value::as_array).into_iter().flatten()
+}
+
+fn port_of(listener: &Value) -> Option<u16> {
+    u16::try_from(listener.get("port")?.as_u64()?).ok()
+}
+
+fn listed_nodes(nodes: &Value) -> Vec<NodeName> {
+    let names = rows(Some(nodes)).filter_map(|row| row.get("name")?.as_str());
+    names.filter_map(|it| NodeName::parse(it).ok()).collect()
+}
+
+/// A user without the tag `monitoring` may not list the nodes, but its virtual hosts name them.
+fn nodes_of_vhosts(vhosts: &Value) -> Vec<NodeName> {
+    let states = rows(Some(vhosts)).filter_map(|row| row.get("cluster_state")?.as_object());
+    let names = states.flat_map(serde_json::Map::keys);
+    names.filter_map(|it| NodeName::parse(it).ok()).collect()
+}
+
 /// The members, each with whether its host name resolves on this machine.
-async fn members(nodes: &Value) -> BTreeMap<NodeName, bool> {
-    let rows = nodes.as_array().into_iter().flatten();
-    let names = rows.filter_map(|row| NodeName::parse(row.get("name")?.as_str()?).ok());
-    let asked = names.map(|node| async move {
-        let found = tokio::net::lookup_host((node.host_part(), 0)).await;
-        let is_found = found.is_ok_and(|mut found| found.next().is_some());
-        (node, is_found)
+async fn resolving(nodes: &BTreeSet<NodeName>) -> BTreeMap<NodeName, bool> {
+    let asked = nodes.iter().map(|node| async move {
+        let is_found = !addresses_of(node.host_part()).await.is_empty();
+        (node.clone(), is_found)
     });
     join_all(asked).await.into_iter().collect()
 }
 
-#[cfg(test)]
-mod tests {
-    use super::{ApiAccess, ApiFacts, LeadsTo, ask};
-    use crate::discover::Target;
-    use crate::model::name::NodeName;
-    use serde_json::json;
-    use wiremock::matchers::{header, path_regex};
-    use wiremock::{Mock, MockServer, ResponseTemplate};
-
-    fn found(is_resolved: [bool; 2]) -> ApiFacts {
-        let Ok(Target::Api(target)) = Target::parse("https://b-12.mq.example.com:443") else {
-            panic!("this is a URL");
-        };
-        let names = ["rabbit@ip-10-0-0-1.internal", "rabbit@ip-10-0-0-2.internal"];
-        let names = names.map(|name| NodeName::parse(name).unwrap());
-        let overview = json!({"node": names[1].as_str(), "listeners":
-            [{"protocol": "https", "port": 15671, "node": names[0].as_str()}]});
-        let mut facts = ApiFacts::default();
-        facts.take_members(
-            &target,
-            &overview,
-            names.into_iter().zip(is_resolved).collect(),
-        );
-        facts
-    }
-
-    #[tokio::test]
-    async fn the_token_the_prefix_and_the_files_are_used() {
-        let server = MockServer::start().await;
-        let nodes = json!([{"name": "rabbit@localhost"}]);
-        Mock::given(header("authorization", "Bearer t0ken"))
-            .and(path_regex("^/mq/api/"))
-            .respond_with(ResponseTemplate::new(200).set_body_json(nodes))
-            .mount(&server)
-            .await;
-        let Ok(Target::Api(target)) = Target::parse(&format!("{}/mq", server.uri())) else {
-            panic!("this is a URL");
-        };
-        let token = ApiAccess {
-            token_command: Some("echo t0ken".to_owned()),
-            ..ApiAccess::default()
-        };
-        let facts = ask(&target, "guest", None, &token).await.unwrap();
-        assert_eq!((facts.members.len(), facts.user), (1, None));
-        let file = || Some("/none/x.pem".into());
-        for (ca_file, client_cert) in [(file(), None), (None, file())] {
-            let access = ApiAccess {
-                ca_file,
-                client_cert,
-                ..token.clone()
-            };
-            let words = ask(&target, "guest", None, &access).await.unwrap_err();
-            assert!(words.contains("/none/x.pem"), "{words}");
-        }
-    }
-
-    #[test]
-    fn one_address_represents_members_that_do_not_resolve() {
-        let facts = found([false, false]);
-        let [front] = facts.members.as_slice() else {
-            panic!("{facts:?}");
-        };
-        assert_eq!(front.leads_to, LeadsTo::Cluster);
-        assert_eq!((front.name.as_str(), front.port), ("b-12", Some(443)));
-        assert_eq!(front.address, "b-12.mq.example.com");
-        assert_eq!(front.node.as_str(), "rabbit@ip-10-0-0-1.internal");
-        assert_eq!(facts.gaps.len(), 1);
-    }
-
-    #[test]
-    fn resolvable_members_get_their_own_addresses() {
-        let facts = found([true, true]);
-        let addresses: Vec<_> = facts.members.iter().map(|it| it.address.as_str()).collect();
-        assert_eq!(addresses, ["ip-10-0-0-1.internal", "ip-10-0-0-2.internal"]);
-        let ports: Vec<_> = facts.members.iter().map(|it| it.port).collect();
-        assert_eq!(ports, [Some(15671), Some(443)]);
-    }
-
-    #[tokio::test]
-    async fn members_that_resolve_but_do_not_answer_are_behind_the_target() {
-        let server = MockServer::start().await;
-        let names = ["a@localhost", "b@localhost"];
-        let listeners = names.map(|node| json!({"protocol": "http", "port": 1, "node": node}));
-        let answers = [
-            ("nodes", json!(names.map(|name| json!({"name": name})))),
-            ("overview|whoami", json!({"listeners": listeners})),
-        ];
-        for (path, answer) in answers {
-            let answer = ResponseTemplate::new(200).set_body_json(answer);
-            let mock = Mock::given(path_regex(path)).respond_with(answer);
-            mock.mount(&server).await;
-        }
-        let Ok(Target::Api(target)) = Target::parse(&server.uri()) else {
-            panic!("this is a URL");
-        };
-        let (password, access) = ("x".into(), ApiAccess::default());
-        let facts = ask(&target, "a", Some(&password), &access).await.unwrap();
-        let found: Vec<_> = facts
-            .members
-            .iter()
-            .map(|it| (it.leads_to, it.port))
-            .collect();
-        assert_eq!(found, [(LeadsTo::Cluster, Some(target.port))]);
-    }
-
-    #[test]
-    fn each_fault_of_tls_has_its_option() {
-        use rustls::{AlertDescription, CertificateError, Error};
-        let other_name = CertificateError::NotValidForNameContext {
-            expected: "10.0.0.1".try_into().unwrap(),
-            presented: Vec::new(),
-        };
-        for (error, option) in [
-            (CertificateError::UnknownIssuer.into(), "--ca-file"),
-            (other_name.into(), "a name in its certificate"),
-            (
-                Error::AlertReceived(AlertDescription::CertificateRequired),
-                "--client-cert",
-            ),
-            (
-                Error::AlertReceived(AlertDescription::UnknownCA),
-                "--client-cert",
-            ),
-        ] {
-            let advice = super::advice(super::FailureKind::Tls, &error.to_string());
-            assert!(advice.ends_with(option), "{error}: {advice}");
-        }
-    }
+/// The addresses of a host; none if its name does not resolve in time.
+pub(crate) async fn addresses_of(host: &str) -> Vec<IpAddr> {
+    let found = tokio::time::timeout(LOOKUP_LIMIT, tokio::net::lookup_host((host, 0))).await;
+    let found = found.ok().and_then(Result::ok).into_iter().flatten();
+    found.map(|address| address.ip()).collect()
 }

@@ -5,7 +5,7 @@ mod members;
 #[cfg(test)]
 mod tests;
 
-use super::api::{self, ApiAccess, ApiFacts};
+use super::api::{self, Alone, ApiAccess, ApiFacts};
 use super::balancer::{Backend, Page};
 use super::found::{Discovered, FoundBalancer, FoundHost, LeadsTo};
 use super::host::{self, BrokerFacts, HostFacts};
@@ -92,6 +92,27 @@ pub async fn find(start: &Start) -> Result<Discovered, FindError> {
     Ok(found)
 }
 
+/// The cluster of a management API as the target's own login sees it, and the names of its members.
+pub(crate) async fn by_url(
+    target: &ApiTarget,
+) -> Result<(Discovered, BTreeSet<NodeName>), FindError> {
+    let (user, access) = (
+        target.user.as_deref().unwrap_or("guest"),
+        ApiAccess::default(),
+    );
+    let facts = api::ask(
+        target,
+        user,
+        target.password.as_ref(),
+        &access,
+        Alone::ByTarget,
+    )
+    .await;
+    let facts = facts.map_err(FindError::Api)?;
+    let members = facts.nodes.clone();
+    Ok((by_api_alone(facts), members))
+}
+
 /// Takes the scheme and the prefix of the given URL, which are known to work. The port of a load
 /// balancer says nothing about the hosts behind it.
 fn take_api(found: &mut Discovered, facts: ApiFacts) {
@@ -125,6 +146,7 @@ async fn ask_api(start: &Start, target: &ApiTarget) -> Result<ApiFacts, String> 
         user.as_deref().unwrap_or("guest"),
         password.as_ref(),
         &start.access,
+        Alone::ByName,
     )
     .await
 }

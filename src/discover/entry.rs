@@ -7,6 +7,7 @@ mod update;
 
 use super::ApiAccess;
 use super::found::{Discovered, FoundBalancer, FoundHost, LeadsTo, Reached};
+use super::url::BrokerUrl;
 use crate::config::Cluster;
 use crate::config::file::{self, ConfigError};
 use crate::model::inventory::HostEntry;
@@ -132,6 +133,40 @@ pub fn into_text(
     whole.push('\n');
     whole.push_str(&render(found, choices));
     Ok((whole, vec![format!("cluster {} is new", choices.name)]))
+}
+
+/// A cluster's own name as one that needs no quoting in a shell.
+pub(crate) fn plain_name(own: &str) -> String {
+    let own = own.split('@').next_back().unwrap_or_default();
+    let plain = own.replace(|c: char| !c.is_ascii_alphanumeric() && c != '_', "-");
+    match plain.trim_matches('-') {
+        "" => "rabbitmq".to_owned(),
+        name => name.to_owned(),
+    }
+}
+
+/// The table `amqp` that follows a new entry which was found by `url`. The TLS of a URL holds for AMQP
+/// too, which gets the same password.
+pub(crate) fn amqp_table(url: &BrokerUrl, found: &Discovered, choices: &Choices) -> String {
+    let name = toml_edit::Key::new(&choices.name).to_string();
+    let mut lines = vec![format!("\n[clusters.{name}.amqp]")];
+    // Members at their own addresses tell their own ports; the URL's may be a load balancer's.
+    let is_only_way = found.hosts.iter().all(|host| host.address == url.host);
+    let port = url
+        .amqp_port()
+        .filter(|_| is_only_way && found.hosts.len() == 1);
+    lines.extend(port.map(|port| format!("port = {port}")));
+    if url.is_tls() {
+        lines.push("tls = true  # false sends the password unencrypted".to_owned());
+        let files = given(&choices.access).into_iter();
+        let files = files.filter(|(key, _)| *key != "token_command");
+        lines.extend(files.map(|(key, value)| format!("{key} = {}", quoted(&value))));
+    } else {
+        lines.push(
+            "# tls = true  # without it, TLS is used only if a broker requires it".to_owned(),
+        );
+    }
+    lines.join("\n") + "\n"
 }
 
 fn quoted(word: &str) -> String {

@@ -1,8 +1,8 @@
 //! Owns the targets an operator may name: an SSH destination, or the URL of a management API. Also
 //! guesses the destination of another host from one that works.
 
+use super::url::{BrokerUrl, UrlError};
 use crate::config::Scheme;
-use percent_encoding::percent_decode_str;
 use secrecy::SecretString;
 use std::fmt;
 use std::net::IpAddr;
@@ -73,51 +73,48 @@ impl Target {
     ///
     /// If it is neither an SSH destination nor a management URL.
     pub fn parse(text: &str) -> Result<Self, TargetError> {
+        if let Some(url) = Self::url(text)? {
+            let first = url.candidates().into_iter().next();
+            return first.map(Self::Api).ok_or_else(|| UrlError::Address.into());
+        }
         let fault = |text: &str, why: &str| TargetError {
             text: text.to_owned(),
             why: why.to_owned(),
         };
-        let (text, lower) = (text.trim(), text.trim().to_ascii_lowercase());
-        if !lower.starts_with("http://") && !lower.starts_with("https://") {
-            // These errors do not echo the text, which may contain a password.
-            if text.contains("://") && !text.starts_with("ssh://") {
-                return Err(fault("the URL", "only http, https and ssh are understood"));
-            }
-            let rest = text.strip_prefix("ssh://").unwrap_or(text);
-            let user = rest.rsplit_once('@').map(|(user, _)| user);
-            if user.is_some_and(|user| user.contains(':')) {
-                return Err(fault(
-                    "the destination",
-                    "an SSH destination cannot contain a password",
-                ));
-            }
-            let destination = Destination::parse(text);
-            return destination.map(Self::Ssh).map_err(|why| fault(text, why));
+        let text = text.trim();
+        let rest = text.strip_prefix("ssh://").unwrap_or(text);
+        let user = rest.rsplit_once('@').map(|(user, _)| user);
+        if user.is_some_and(|user| user.contains(':')) {
+            // This error does not echo the text.
+            return Err(fault(
+                "the destination",
+                "an SSH destination cannot contain a password",
+            ));
         }
-        // The error must not reveal a password.
-        let url = crate::model::values::url(text)
-            .map_err(|_error| fault("the URL", "it cannot be read"))?;
-        let is_https = url.scheme() == "https";
-        let host = url.host_str().unwrap_or_default().to_owned();
-        let usual = if is_https { 15671 } else { 15672 };
-        let given = url
-            .port_or_known_default()
-            .map(|port| format!("{host}:{port}"));
-        let has_port = given.is_some_and(|given| lower.contains(&given));
-        let port = url.port_or_known_default().filter(|_| has_port);
-        let path = url.path().trim_end_matches('/');
-        let prefix = path.strip_suffix("/api").unwrap_or(path).to_owned();
-        let decoded = |word: &str| percent_decode_str(word).decode_utf8_lossy().into_owned();
-        Ok(Self::Api(ApiTarget {
-            is_https,
-            host,
-            port: port.unwrap_or(usual),
-            prefix,
-            user: Some(url.username())
-                .filter(|user| !user.is_empty())
-                .map(decoded),
-            password: url.password().map(|word| SecretString::from(decoded(word))),
-        }))
+        let destination = Destination::parse(text);
+        destination.map(Self::Ssh).map_err(|why| fault(text, why))
+    }
+
+    /// The URL, if a target is meant as one: it has a scheme other than `ssh`, or else a port, which
+    /// `ssh` takes only after its scheme.
+    pub(crate) fn url(text: &str) -> Result<Option<BrokerUrl>, TargetError> {
+        let parsed = text.parse::<BrokerUrl>();
+        if text.trim().starts_with("ssh://") {
+            Ok(None)
+        } else if text.contains("://") {
+            Ok(Some(parsed?))
+        } else {
+            Ok(parsed.ok().filter(|url| url.port.is_some()))
+        }
+    }
+}
+
+impl From<UrlError> for TargetError {
+    fn from(error: UrlError) -> Self {
+        Self {
+            text: "the URL".to_owned(),
+            why: error.to_string(),
+        }
     }
 }
 
@@ -199,7 +196,7 @@ impl fmt::Display for Destination {
 }
 
 /// A host name without its domain; an IP address is returned unchanged.
-pub(super) fn short(host: &str) -> &str {
+pub(crate) fn short(host: &str) -> &str {
     if host.parse::<IpAddr>().is_ok() {
         return host;
     }
@@ -264,11 +261,13 @@ mod tests {
         assert_eq!(api("https://MQ1:443").port, 443);
         assert_eq!(api("https://mq1").port, 15671);
         assert_eq!(api("HTTP://mq1").port, 15672);
+        assert_eq!(api("u:p@mq1:81").port, 81);
+        assert_eq!(ssh("root@fd00::1").host, "fd00::1");
         let bad = [
             "http://u:canary@[",
             "FTP://u:canary@mq1",
-            "amqp://u:canary@mq1",
-            "u:canary@mq1:15672",
+            "amqp://u:canary@mq1:port",
+            "u:canary@mq1",
             "ssh://u:canary@mq1",
         ];
         for text in bad {

@@ -45,6 +45,9 @@ const CONNECT: Duration = Duration::from_secs(10);
 /// How long closing the connection may take.
 const CLOSE: Duration = Duration::from_secs(3);
 
+const WITHOUT_TLS: &str = "; if the broker has no AMQP with TLS, allow an unencrypted login with an \
+                           amqp:// URL, or with `tls = false` in the table amqp";
+
 /// The AMQP password and TLS certificates.
 #[derive(Debug, Clone)]
 pub(super) struct Login {
@@ -182,7 +185,11 @@ impl Courier {
         } else {
             self.way.once(&to).await
         };
-        let near = near.map_err(|fault| (fault.kind, fault.words))?;
+        let near = near.map_err(|fault| {
+            let is_closed = at.with_tls && fault.kind == FailureKind::Refused;
+            let advice = if is_closed { WITHOUT_TLS } else { "" };
+            (fault.kind, fault.words + advice)
+        })?;
         let near = relay::open(&near, Arc::clone(stand_ins)).await;
         let near = near.map_err(|fault| (fault.kind, fault.words))?;
         let uri = AMQPUri {

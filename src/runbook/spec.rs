@@ -208,6 +208,15 @@ impl RunbookSpec {
             says.then_some(2)
         }
     }
+
+    /// A rank after all of `rank`, if the text is a mistyped name or a mistyped word of its own name.
+    pub(crate) fn typo_rank(&self, typed: &str) -> Option<u8> {
+        let names = self.known_as.iter().copied().chain([self.name]);
+        let names = names.chain(self.name.split('-'));
+        let distance = names.map(|name| strsim::osa_distance(name, typed)).min()?;
+        let distance = u8::try_from(distance).ok()?;
+        (usize::from(distance) <= (typed.len() / 4).min(3)).then(|| 4 + distance)
+    }
 }
 
 impl Action {

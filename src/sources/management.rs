@@ -194,6 +194,16 @@ fn failure_of(answer: &Answer) -> SourceFailure {
             FailureKind::Forbidden,
             "the user is not allowed to see this; it needs the tag monitoring",
         ),
+        // Every release has these pages.
+        404 if ["/api/overview", "/api/whoami"]
+            .iter()
+            .any(|it| answer.subject.contains(it)) =>
+        {
+            (
+                FailureKind::Absent,
+                "no management API is at this path; if the broker has management.path_prefix, set path_prefix",
+            )
+        }
         404 | 405 => (FailureKind::Absent, "not supported there"),
         500..=599 => (FailureKind::Server, "the server failed"),
         _ => (FailureKind::Server, "the request was refused"),

@@ -1,5 +1,7 @@
 //! The screen that lists all configured clusters.
 
+use super::scene::Scene;
+use super::stage::Stage;
 use crossterm::event::KeyCode;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -80,7 +82,7 @@ fn the_selection_stays_on_the_list_and_enter_opens_it() {
 
 #[test]
 fn with_one_cluster_the_palette_says_that_there_is_no_other() {
-    let mut stage = super::stage::Stage::on(&super::screens::healthy());
+    let mut stage = Stage::on(&super::screens::healthy());
     stage.types(":cluster");
     assert_eq!(stage.press("enter"), []);
     assert!(stage.app.modals.is_empty());
@@ -89,4 +91,13 @@ fn with_one_cluster_the_palette_says_that_there_is_no_other() {
             .text(80, 24)
             .contains("no other cluster is configured")
     );
+}
+
+#[test]
+fn the_palette_finds_a_runbook_by_a_synonym_or_a_mistyped_name() {
+    for (typed, runbook) in [(":peek", "queue-look"), (":pruge", "queue-purge")] {
+        let mut stage = Stage::on(&Scene::healthy("4.3.6"));
+        stage.types(typed);
+        assert!(stage.text(120, 40).contains(runbook), "{typed}");
+    }
 }

@@ -102,8 +102,11 @@ impl Palette {
             .filter(is_listed)
             .filter_map(|spec| Some((rank(spec)?, Entry::Command(spec))));
         let runbooks = Runbook::iter().map(Runbook::spec).filter_map(|spec| {
-            let rank = spec.rank(&wanted).or_else(|| gapped(spec.name, &wanted))?;
-            Some((rank, Entry::Runbook(spec)))
+            let rank = spec.rank(&wanted).or_else(|| spec.typo_rank(&wanted));
+            Some((
+                rank.or_else(|| gapped(spec.name, &wanted))?,
+                Entry::Runbook(spec),
+            ))
         });
         let clusters = self.clusters.iter().filter_map(|name| {
             let entry = Entry::Cluster(name.clone());

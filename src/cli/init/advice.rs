@@ -21,7 +21,8 @@ pub(super) fn advise(found: &Discovered, choices: &Choices) {
             tags.push("monitoring".to_owned());
             let tags = tags.join(" ");
             say(format!(
-                "\nthe user {user} lacks the tag monitoring; on a broker's host:"
+                "\nthe user {user} lacks the tag monitoring, so nodes and other users' virtual hosts \
+                 are hidden; to show them, on a broker's host:"
             ));
             say(format!("  rabbitmqctl set_user_tags {user} {tags}"));
         }

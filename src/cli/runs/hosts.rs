@@ -2,8 +2,8 @@
 //! can resume a run whose machine was lost.
 
 use super::{Row, RunsArgs, cells, print_one, print_rows};
+use crate::cli::Options;
 use crate::cli::output::{Out, announce, failed, say};
-use crate::cli::{Common, select};
 use crate::engine::Engine;
 use crate::engine::copies::{Abroad, HostCopies};
 use crate::executor::journal;
@@ -26,12 +26,12 @@ struct KeptRow<'a> {
 
 /// Prints the runs stored on the hosts: all of them, or one.
 pub(super) async fn run(
-    common: &Common,
+    options: &Options,
     args: &RunsArgs,
     id: Option<&RunId>,
     out: &Out,
 ) -> anyhow::Result<u8> {
-    let cluster = select::cluster(common)?;
+    let cluster = options.cluster()?;
     announce(&cluster);
     let engine = Engine::open(&cluster);
     let found = engine.copies(id).await;
@@ -48,7 +48,7 @@ pub(super) async fn run(
     match id {
         None => list(&found, args, out)?,
         Some(id) => match found.runs.get(id).map(Abroad::record) {
-            Some(Ok(record)) => print_one(common, &record, args.format, out)?,
+            Some(Ok(record)) => print_one(options, &record, args.format, out)?,
             Some(Err(why)) => bail!(why),
             None => bail!("{} has no journal of {id}", and(&found.answered)),
         },

@@ -14,6 +14,7 @@ use toml::Spanned;
 #[serde(deny_unknown_fields)]
 pub(super) struct RawAmqp {
     port: Option<Spanned<u16>>,
+    tls: Option<bool>,
     ca_file: Option<PathBuf>,
     client_cert: Option<PathBuf>,
     username: Option<Spanned<String>>,
@@ -48,7 +49,7 @@ pub(super) fn validate(raw: Spanned<RawAmqp>, folder: &Path) -> Result<(AmqpEntr
     let entry = AmqpEntry {
         port: raw.port.map(Spanned::into_inner),
         user,
-        tls: if has_certificate {
+        tls: if raw.tls.unwrap_or(has_certificate) {
             AmqpTls::Always
         } else {
             AmqpTls::IfNeeded

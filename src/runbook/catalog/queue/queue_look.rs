@@ -14,7 +14,7 @@ use crate::runbook::prelude::*;
 
 pub(in crate::runbook) static LOOK: Entry = RunbookSpec {
     name: "queue-look",
-    known_as: &["get_messages"],
+    known_as: &["get_messages", "peek", "browse"],
     group: Group::Queues,
     words: "show a queue's next messages without removing them",
     details: "The messages are fetched and requeued; a stream is only read. Their contents are \

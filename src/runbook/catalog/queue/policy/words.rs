@@ -3,6 +3,7 @@
 
 use crate::invocation::quoted;
 use crate::model::broker::Policy;
+use crate::model::inventory::Access;
 use crate::model::list::Tally;
 use crate::model::policy::effect::{Policies, Preview, Shift};
 use crate::model::policy::{ApplyTo, PolicyName, PolicyRule, Support};
@@ -214,7 +215,14 @@ pub(super) fn undo(target: Target<'_>, back: Option<&Action>, name: &PolicyName)
         );
     };
     let cluster = quoted(&target.model.inventory.cluster);
-    format!("to undo: rmqtop run {back} --cluster {cluster} --execute")
+    let hosts = &target.model.inventory.hosts;
+    // Such a cluster may be in no configuration.
+    let or = if hosts.iter().all(|host| host.access == Access::None) {
+        " (for a URL, with --url instead of --cluster)"
+    } else {
+        ""
+    };
+    format!("to undo{or}: rmqtop run {back} --cluster {cluster} --execute")
 }
 
 /// The warning for removing a policy that rmqtop cannot restore.

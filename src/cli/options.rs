@@ -1,0 +1,238 @@
+//! Owns the whole command line: the released `Cli`, which can gain no field, with the options that
+//! came later; and its usage errors, which never repeat a password.
+
+use super::{Cli, Command, Common, select};
+use crate::action::Runbook;
+use crate::discover::url::{BrokerUrl, masked};
+use crate::invocation::quoted;
+use anyhow::Context;
+use clap::builder::StyledStr;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches};
+use std::ffi::OsString;
+use strum::IntoEnumIterator;
+
+const URL_ENV: &str = "RMQTOP_URL";
+const EXPECTED: &str = "expected a URL such as http://USER@HOST:15672 or amqp://USER@HOST/VHOST";
+/// The ids of `--url URL`, and of the URL on its own.
+const FLAG: &str = "url";
+const WORD: &str = "broker";
+/// How other clients of RabbitMQ are told a broker and a login.
+const FOREIGN_FLAGS: [&str; 11] = [
+    "-H",
+    "-P",
+    "-U",
+    "-u",
+    "-p",
+    "--host",
+    "--port",
+    "--uri",
+    "--user",
+    "--username",
+    "--password",
+];
+const MOST_SUGGESTIONS: usize = 4;
+
+/// Options of every command.
+#[derive(Debug, Clone)]
+pub(super) struct Options {
+    pub(super) common: Common,
+    url: Option<BrokerUrl>,
+}
+
+impl From<&Common> for Options {
+    fn from(common: &Common) -> Self {
+        let common = common.clone();
+        Self { common, url: None }
+    }
+}
+
+impl Options {
+    /// The URL to use instead of a configuration: that of the command line, or that of the variable
+    /// if there is no configuration.
+    pub(super) fn url(&self) -> anyhow::Result<Option<BrokerUrl>> {
+        if self.url.is_some() {
+            return Ok(self.url.clone());
+        }
+        let text = std::env::var(URL_ENV).ok();
+        let is_used = |text: &String| !text.is_empty() && !select::is_configured(&self.common);
+        let url = text.filter(is_used).map(|text| text.parse()).transpose();
+        url.with_context(|| format!("{URL_ENV}: {EXPECTED}"))
+    }
+
+    /// The same options for the cluster of this name, unless they name one.
+    pub(super) fn or_cluster(&self, name: Option<String>) -> Self {
+        let mut options = self.clone();
+        options.common.cluster = options.common.cluster.or(name);
+        options
+    }
+
+    /// The options that choose the cluster, as a suggested command repeats them.
+    pub(super) fn chosen(&self) -> String {
+        // The variable needs no repeating, unless its virtual host would change what a command means.
+        let url = self.url().ok().flatten();
+        let url = url.filter(|url| self.url.is_some() || url.vhost.is_some());
+        let file = self.common.config.as_ref();
+        let options = [
+            ("config", file.map(|it| it.to_string_lossy().into_owned())),
+            (
+                "cluster",
+                self.common.cluster.clone().filter(|_| url.is_none()),
+            ),
+            (FLAG, url.map(|url| url.to_string())),
+        ];
+        let given = options.into_iter();
+        given
+            .filter_map(|(key, value)| Some(format!(" --{key} {}", quoted(&value?))))
+            .collect()
+    }
+}
+
+/// The command line without a URL on its own.
+fn strict() -> clap::Command {
+    let url = Arg::new(FLAG).long(FLAG).value_name("URL").global(true);
+    Cli::command().arg(url.help_heading("Global options").help(
+        "A broker's URL, instead of a configuration; without either, RMQTOP_URL. The password may \
+         also come from RMQTOP_PASSWORD or a prompt",
+    ))
+}
+
+pub(super) fn command() -> clap::Command {
+    let url = Arg::new(WORD).value_name("URL").help_heading("Arguments");
+    strict().arg(url.help(
+        "The same as --url: the management UI's address, HOST:15672, or amqp://USER@HOST/VHOST",
+    ))
+}
+
+/// Parses the program's arguments, the first of which is its name.
+pub(super) fn parse(args: &[OsString]) -> Result<(Option<Command>, Options), clap::Error> {
+    let matches = matched(args)?;
+    let cli = Cli::from_arg_matches(&matches)?;
+    let options = Options {
+        url: given_url(&matches, &cli, args)?,
+        common: cli.common,
+    };
+    let Some(vhost) = options.url().ok().flatten().and_then(|url| url.vhost) else {
+        return Ok((cli.command, options));
+    };
+    let matches = in_vhost(command(), vhost.leak()).try_get_matches_from(args)?;
+    Ok((Cli::from_arg_matches(&matches)?.command, options))
+}
+
+/// Replaces the default of every `--vhost` that has one.
+fn in_vhost(command: clap::Command, vhost: &'static str) -> clap::Command {
+    let command = command.mut_args(|arg| {
+        if arg.get_id() == "vhost" && !arg.get_default_values().is_empty() {
+            arg.default_value(vhost)
+        } else {
+            arg
+        }
+    });
+    command.mut_subcommands(|sub| in_vhost(sub, vhost))
+}
+
+fn matched(args: &[OsString]) -> Result<ArgMatches, clap::Error> {
+    // A plain word is a mistyped subcommand rather than a host.
+    let is_plain = |matches: &ArgMatches| {
+        let word = matches.get_one::<String>(WORD);
+        word.is_some_and(|it| !it.contains([':', '.', '@']) && it != "localhost")
+    };
+    let lenient = || command().ignore_errors(true).try_get_matches_from(args);
+    let (command, kind) = match command().try_get_matches_from(args) {
+        Ok(matches) if !is_plain(&matches) => return Ok(matches),
+        Err(error) if !lenient().is_ok_and(|it| is_plain(&it)) => (command(), error.kind()),
+        Ok(_) | Err(_) => (strict(), ErrorKind::InvalidSubcommand),
+    };
+    // clap quotes arguments in its errors, so the one to show is made without the passwords.
+    let shown = args.iter().map(|arg| masked(&arg.to_string_lossy()));
+    let error = command.try_get_matches_from(shown).err();
+    Err(with_tips(error.unwrap_or(clap::Error::new(kind)), args))
+}
+
+fn given_url(
+    matches: &ArgMatches,
+    cli: &Cli,
+    args: &[OsString],
+) -> Result<Option<BrokerUrl>, clap::Error> {
+    let refuse = |kind, words: &str| Err(command().error(kind, words));
+    let conflict = |words| refuse(ErrorKind::ArgumentConflict, words);
+    let [flag, word] = [FLAG, WORD].map(|id| matches.get_one::<String>(id));
+    let text = flag.or(word);
+    // As a file, a queue or a cluster, it would be repeated in errors and in the journal.
+    let is_stray = |arg: &str| text.is_none_or(|it| it != arg) && is_url_with_password(arg);
+    let is_init = matches!(cli.command, Some(Command::Init(_)));
+    let words = args.iter().filter_map(|arg| arg.to_str());
+    if !is_init && words.map(value_of).any(is_stray) {
+        let words = "a URL with a password is in the place of another value; write --url before it";
+        return refuse(ErrorKind::InvalidValue, words);
+    }
+    let Some(text) = text else {
+        return Ok(None);
+    };
+    if flag.is_some() && word.is_some() {
+        conflict("give only one URL")
+    } else if is_init || matches!(cli.command, Some(Command::Demo(_))) {
+        conflict("init takes its URL as a TARGET, and demo takes none")
+    } else if cli.common.cluster.is_some() || cli.common.config.is_some() {
+        conflict("a URL cannot be used with --cluster or --config: it replaces the configuration")
+    } else {
+        text.parse().map(Some).or_else(|why| {
+            let words = format!("the URL: {why}; {EXPECTED}");
+            refuse(ErrorKind::InvalidValue, &words)
+        })
+    }
+}
+
+/// The value of `--key=value`; any other argument as it is.
+fn value_of(arg: &str) -> &str {
+    let pair = arg.strip_prefix("--").and_then(|it| it.split_once('='));
+    pair.map_or(arg, |(_, value)| value)
+}
+
+fn is_url_with_password(text: &str) -> bool {
+    let is_complete = |url: BrokerUrl| url.protocol.is_some() && url.password.is_some();
+    text.contains("://") && text.parse().is_ok_and(is_complete)
+}
+
+/// Adds what was probably meant: a runbook by one of its other names, or a URL.
+fn with_tips(mut error: clap::Error, args: &[OsString]) -> clap::Error {
+    let context = |kind| error.get(kind).map(ToString::to_string);
+    let subcommand = context(ContextKind::InvalidSubcommand);
+    let wrong = subcommand.clone().or(context(ContextKind::InvalidArg));
+    let wrong = wrong.unwrap_or_default();
+    let is_unexpected = subcommand.is_some() || error.kind() == ErrorKind::UnknownArgument;
+    let is_in_url = wrong.contains("://") || FOREIGN_FLAGS.contains(&wrong.as_str());
+    if is_unexpected && is_in_url {
+        let tip = "name a broker and its user with --url, as in --url http://USER@HOST:15672";
+        let tips = ContextValue::StyledStrs(vec![StyledStr::from(tip)]);
+        error.insert(ContextKind::Suggested, tips);
+    } else if let Some(typed) = subcommand {
+        let is_runbook = args.iter().any(|arg| arg == "plan" || arg == "run");
+        let before = if is_runbook { "" } else { "plan " };
+        let names = runbooks_like(&typed.to_lowercase()).into_iter();
+        let mut names: Vec<String> = names.map(|name| format!("{before}{name}")).collect();
+        if let Some(ContextValue::Strings(similar)) = error.get(ContextKind::SuggestedSubcommand)
+            && (!is_runbook || names.is_empty())
+        {
+            names.splice(..0, similar.iter().cloned());
+        }
+        if !names.is_empty() {
+            let names = ContextValue::Strings(names);
+            error.insert(ContextKind::SuggestedSubcommand, names);
+        }
+    }
+    error
+}
+
+/// The runbooks that the console would offer first for this text.
+fn runbooks_like(typed: &str) -> Vec<&'static str> {
+    let specs = Runbook::iter().map(Runbook::spec);
+    let mut ranked: Vec<(u8, &str)> = specs
+        .filter_map(|spec| Some((spec.rank(typed).or(spec.typo_rank(typed))?, spec.name)))
+        .collect();
+    ranked.sort_by_key(|(rank, _)| *rank);
+    // The first two ranks are matches of a name.
+    let worst = ranked.first().map_or(0, |(best, _)| *best.max(&1));
+    let good = ranked.into_iter().filter(|(rank, _)| *rank <= worst);
+    good.map(|(_, name)| name).take(MOST_SUGGESTIONS).collect()
+}
