@@ -242,7 +242,7 @@ checks! {
     /// The broker reserves these requests for the tag `administrator`.
     MAY_ADMINISTER "P98" Forbids "the user is an administrator" => |target| rule::rights(target, ADMINISTRATORS);
     /// Shown only if it fails, like the next three.
-    MAY_MONITOR "P105" Forbids "the user may see the members" => |target| rule::rights(target, WATCHERS);
+    MAY_MONITOR "P105" Forbids "the user may see the whole cluster" => |target| rule::rights(target, WATCHERS);
     HOST_ACCESS "P106" Forbids "the configuration gives the access that the runbook needs" => by_runbook;
     VHOST_THERE "P107" Forbids "the virtual host exists" => by_runbook;
     /// Known only for an administrator. For others the broker decides when the step is sent.

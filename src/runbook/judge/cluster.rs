@@ -179,7 +179,7 @@ pub(crate) fn whole(target: Target<'_>) -> Answer {
         return unknown(HIDDEN);
     }
     let (mut away, mut gaps, mut good) = (Vec::new(), Vec::new(), Vec::new());
-    let mut instead = None;
+    let (mut instead, mut doubts) = (None, Vec::new());
     for view in model.nodes(now) {
         let node = &view.name;
         if model.is_member(node, now) == Some(false) {
@@ -195,7 +195,7 @@ pub(crate) fn whole(target: Target<'_>) -> Answer {
         } else if view.draining == Some(false) {
             good.push(format!("{node} runs"));
         } else if view.draining.is_none() {
-            gaps.push(format!(
+            doubts.push(format!(
                 "whether {node} is in maintenance mode is not known"
             ));
         } else {
@@ -205,12 +205,17 @@ pub(crate) fn whole(target: Target<'_>) -> Answer {
             });
         }
     }
-    let verdict = match (away.is_empty(), gaps.is_empty()) {
-        (false, _) => Verdict::Failed,
-        (true, false) => Verdict::CannotTell,
-        (true, true) => Verdict::Passed,
+    // Older releases show maintenance mode only over SSH, and a request needs only that all members run.
+    if target.action.requirements().runs_commands() {
+        gaps.append(&mut doubts);
+    }
+    let verdict = match (away.is_empty(), gaps.is_empty(), doubts.is_empty()) {
+        (false, ..) => Verdict::Failed,
+        (true, false, _) => Verdict::CannotTell,
+        (true, true, false) => Verdict::Warning,
+        (true, true, true) => Verdict::Passed,
     };
-    let answer = Answer::new(verdict, [away, gaps, good].concat());
+    let answer = Answer::new(verdict, [away, gaps, doubts, good].concat());
     Answer { instead, ..answer }
 }
 
