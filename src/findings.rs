@@ -11,6 +11,7 @@ pub mod expected;
 mod flow;
 mod fold;
 mod front;
+mod hidden;
 mod impact;
 pub mod needs;
 mod queue;
@@ -198,6 +199,7 @@ pub(crate) static ALL_CHECKS: &[Check] = &[
     front::strain::CHECK,
     broker::restart::CHECK,
     broker::renamed::CHECK,
+    hidden::CHECK,
 ];
 
 /// The checks of the first release; `explanations` covers the later ones too.
@@ -270,7 +272,7 @@ impl Finding {
 
     /// Whether it only says what happened lately, or what rmqtop does not look at.
     pub(crate) fn is_note(&self) -> bool {
-        self.severity == Severity::Info && matches!(self.id.as_str(), "N12" | "H4" | "S12")
+        self.severity == Severity::Info && matches!(self.id.as_str(), "N12" | "H4" | "S12" | "S13")
     }
 
     fn evidence(mut self, lines: impl IntoIterator<Item = String>) -> Self {

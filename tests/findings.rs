@@ -71,6 +71,8 @@ mod stories;
 mod strain;
 #[path = "findings/takeover.rs"]
 mod takeover;
+#[path = "findings/tenant.rs"]
+mod tenant;
 #[path = "findings/unseen_vip.rs"]
 mod unseen_vip;
 #[path = "findings/vip.rs"]

@@ -24,7 +24,8 @@ pub struct ClusterLine {
     pub count: usize,
     /// The worst finding.
     pub worst: Option<String>,
-    /// How many members it has.
+    /// How many members it has; 0, and null in JSON, if they are hidden from the user.
+    #[serde(serialize_with = "null_if_hidden")]
     pub members: usize,
     /// How many members are running.
     pub running: usize,
@@ -56,12 +57,20 @@ impl ClusterLine {
             severity: findings::worst(findings).filter(|_| !found.is_empty()),
             count: found.len(),
             worst: found.first().map(|finding| finding.title.clone()),
-            members,
+            members: if model.sees_members() { members } else { 0 },
             running,
             vips: vips.iter().map(|vip| vip.verdict.to_string()).collect(),
             connections: model.connection_count(now),
             messages: model.figures(now).messages,
             at: now,
+        }
+    }
+
+    /// `2/3`: how many members run, of how many.
+    pub(crate) fn strength(&self) -> String {
+        match self.members {
+            0 => "hidden".to_owned(),
+            members => format!("{}/{members}", self.running),
         }
     }
 
@@ -73,6 +82,14 @@ impl ClusterLine {
             more => format!("{worst} (and {more} more)"),
         }
     }
+}
+
+#[expect(
+    clippy::trivially_copy_pass_by_ref,
+    reason = "serde passes a reference"
+)]
+fn null_if_hidden<S: serde::Serializer>(members: &usize, to: S) -> Result<S::Ok, S::Error> {
+    (*members > 0).then_some(members).serialize(to)
 }
 
 /// A cluster with its latest summary.

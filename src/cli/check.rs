@@ -115,11 +115,9 @@ pub async fn run(clusters: &[Cluster], args: &CheckArgs, out: &Out) -> anyhow::R
             } else {
                 lines.next()
             };
-            out.line(&format!(
-                "{} | {}",
-                first.unwrap_or_default(),
-                figures.join(" ")
-            ))?;
+            let figures = (!figures.is_empty()).then(|| figures.join(" "));
+            let parts: Vec<String> = first.into_iter().chain(figures).collect();
+            out.line(&parts.join(" | "))?;
             for line in lines {
                 out.line(&line)?;
             }
@@ -239,8 +237,10 @@ impl Checked {
         let first = all.into_iter().rev().max_by_key(|(severity, _)| *severity);
         let calm = if self.findings.iter().any(|it| it.expected) {
             "nothing is wrong, apart from what a run in progress causes"
-        } else {
+        } else if self.model.sees_members() {
             "nothing is wrong"
+        } else {
+            "nothing is wrong in what this user sees"
         };
         let words = first.map_or_else(|| calm.to_owned(), |(_, words)| words);
         format!("{status} {}: {words}{more}", self.cluster)
@@ -297,7 +297,8 @@ fn figures(model: &Model, now: Moment) -> Vec<(String, String)> {
     let limit = |limit: Option<u64>| limit.map_or_else(String::new, |limit| limit.to_string());
     let (running, members) = model.strength(now);
     let running = format!("{running};;;0;{members}");
-    let mut figures = vec![("nodes".to_owned(), running)];
+    let nodes = model.sees_members().then(|| ("nodes".to_owned(), running));
+    let mut figures: Vec<_> = nodes.into_iter().collect();
     let totals = model.figures(now);
     let counts = [
         (

@@ -178,7 +178,7 @@ fn table(lines: &[ClusterLine], out: &Out) -> Vec<String> {
             "{:width$}  {state}  {:8}  {:>7}  {:9}  {:>11}  {:>8}  {}",
             line.cluster,
             line.version.as_deref().unwrap_or("–"),
-            format!("{}/{}", line.running, line.members),
+            line.strength(),
             if line.vips.is_empty() {
                 "–".to_owned()
             } else {

@@ -237,7 +237,7 @@ fn alarms(model: &Model, now: Moment) -> Option<Vec<AlarmPart>> {
 
 /// Every partition that a node reports, once per member.
 fn partitions(model: &Model, now: Moment) -> Option<Vec<PartitionPart>> {
-    model.views(now).next()?;
+    model.views(now).next().filter(|_| model.sees_members())?;
     let mut found: Vec<PartitionPart> = Vec::new();
     let rows = model.views(now).flat_map(|(_, report)| &report.nodes);
     for row in rows.filter(|row| !row.partitions.is_empty()) {

@@ -162,7 +162,7 @@ fn rank(finding: &Finding, apart: Option<&Root>) -> u8 {
         "N5" => 1,
         // What stops messages comes after what stops members and clients.
         "D23" | "D24" | "H4" | "H6" | "N12" | "Q11" | "Q12" | "Q13" | "Q14" | "Q15" | "Q16"
-        | "S12" => 3,
+        | "S12" | "S13" => 3,
         _ => 2,
     }
 }

@@ -31,7 +31,8 @@ pub(super) fn add(model: &Model, findings: &mut [Finding], now: Moment) {
         finding
             .impact
             .extend(queues.remove(&key).into_iter().flatten());
-        if finding.impact.is_empty() {
+        // S13 is on screen for good, and its title says all.
+        if finding.impact.is_empty() && finding.id != "S13" {
             let means = explanation(&finding.id).map(|explained| explained.means);
             finding.impact.extend(means.map(first_sentence));
         }

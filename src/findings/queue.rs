@@ -125,6 +125,8 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     found.extend(unsynchronised(model, suspects));
     // S5 reports rows that could not be read.
     let gap = gap.filter(|_| page.skipped_rows == 0);
+    // S13 reports that other virtual hosts are hidden.
+    let gap = gap.filter(|_| model.own_queues(now).is_err());
     found.extend(gap.map(|gap| unseen(model, &gap)));
     found.extend(deserted(model, page, now));
     found.extend(looping(model));

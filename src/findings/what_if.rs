@@ -93,6 +93,11 @@ fn majority(model: &Model, without: &Without, now: Moment) -> Option<Effect> {
     if without.nodes.is_empty() {
         return None;
     }
+    if !model.sees_members() {
+        let words =
+            "whether a majority would run is not known: the members are hidden from this user";
+        return Some(Effect::new(Severity::Unknown, words.to_owned()));
+    }
     let mut members = model.nodes(now);
     members.retain(|node| node.member != Some(false));
     let (left, all) = (model.together(&members, &without.nodes, now), members.len());

@@ -95,6 +95,10 @@ impl Linted {
         let mut linted = Self::read(model, now);
         linted.defects.extend(members::lint(model, now));
         linted.defects.extend(vrrp::lint(model, now));
+        if !model.sees_members() {
+            let words = "the rules about members were skipped: the user lacks the tag monitoring";
+            linted.hints.push(words.to_owned());
+        }
         let flags = model.resources.of(&Subject::Resources(Resource::Flags));
         if flags.and_then(|it| it.last()).is_none() {
             linted.add_skipped("the feature flags");

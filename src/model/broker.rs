@@ -43,6 +43,8 @@ pub enum ViewScope {
     /// Only itself, because a silent peer delays queries to the others: a node that is missing here may
     /// still be a member.
     Itself,
+    /// Only the node that answered, because the user lacks the tag `monitoring`.
+    Hidden,
 }
 
 impl BrokerReport {
@@ -51,10 +53,11 @@ impl BrokerReport {
         self.nodes.iter().find(|row| row.name == *name)
     }
 
-    /// Whether a member other than `name` answered.
+    /// Whether a member other than `name` answered. If the members are hidden, any other node may be one.
     pub fn is_by_mate_of(&self, name: &NodeName) -> bool {
         let by = self.answered_by.as_ref();
-        by.is_some_and(|by| by != name) && self.node(name).is_some()
+        let is_mate = self.scope == ViewScope::Hidden || self.node(name).is_some();
+        by.is_some_and(|by| by != name) && is_mate
     }
 
     /// Whether this node counts `name` as a member; `None` if its answer does not cover that.

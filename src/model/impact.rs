@@ -89,6 +89,15 @@ impl Model {
         }
     }
 
+    /// Like `all_queues`, but a user who sees only its own virtual hosts gets all queues of those.
+    pub(crate) fn own_queues(&self, now: Moment) -> Result<&QueuePage, String> {
+        let (page, _) = self.listed_queues(now)?;
+        if !self.sees_members() && page.total == Some(page.rows.len() as u64) {
+            return Ok(page);
+        }
+        self.all_queues(now)
+    }
+
     fn unlisted(&self, now: Moment) -> String {
         match (self.queues.failure(), self.queues.age(now)) {
             (Some(failure), _) => format!("the queues could not be listed: {failure}"),

@@ -147,6 +147,9 @@ impl Model {
     }
 
     fn spare_members(&self, now: Moment) -> Option<Redundancy> {
+        if !self.sees_members() {
+            return Some(Redundancy::new(Layer::Members, None, 1, "they are hidden"));
+        }
         let mut members = self.nodes(now);
         members.retain(|node| node.member != Some(false));
         let (running, all) = (

@@ -50,7 +50,7 @@ pub(crate) struct Limits {
 }
 
 /// A complete response.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Answer {
     pub(crate) status: StatusCode,
     pub(crate) body: String,
@@ -84,6 +84,8 @@ struct State {
     rejected: BTreeMap<String, (SourceFailure, Instant)>,
     /// Keyed by URL. The broker logs each denial, and counts it as a refused login.
     forbidden: BTreeMap<String, (SourceFailure, Instant)>,
+    /// What `whoami` answered at the last login.
+    greeting: Option<Answer>,
 }
 
 #[derive(Debug)]
@@ -192,13 +194,25 @@ impl Client {
         self.send(url, limit, Body::Long(into)).await
     }
 
-    async fn send(&self, url: &str, limit: Duration, body: Body) -> Result<Answer, SourceFailure> {
+    /// What `whoami` answered at the last login. Logs in at the server of `url` if that is due.
+    pub(crate) async fn greeting(&self, url: &str) -> Result<Option<Answer>, SourceFailure> {
+        self.admit(url).await?;
+        Ok(self.state().greeting.clone())
+    }
+
+    /// Returns once `url` may be requested.
+    async fn admit(&self, url: &str) -> Result<Arc<Ready>, SourceFailure> {
         if let Err(failure) = self.check_rejected(url) {
             // Nothing is sent, but a closed port must not be reported as a rejected login.
             return Err(self.why_closed(url).await.unwrap_or(failure));
         }
         let ready = self.ready().await?;
         self.log_in(&ready, url).await?;
+        Ok(ready)
+    }
+
+    async fn send(&self, url: &str, limit: Duration, body: Body) -> Result<Answer, SourceFailure> {
+        let ready = self.admit(url).await?;
         let answer = self.fetch(&ready, url, limit, body).await?;
         if answer.status == StatusCode::UNAUTHORIZED {
             return Err(Box::pin(self.denial(&ready, url, &answer)).await);

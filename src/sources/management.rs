@@ -49,7 +49,7 @@ pub(crate) use vhost::WholeVhost;
 
 use super::AskOne;
 use super::client::Answer;
-use crate::model::broker::BrokerReport;
+use crate::model::broker::{BrokerReport, ViewScope};
 use crate::model::name::{HostName, NodeName};
 use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceId, SourceKind};
 use std::sync::Arc;
@@ -123,12 +123,32 @@ impl NodeView {
     }
 
     async fn ask_whole(&self) -> Result<BrokerReport, SourceFailure> {
-        let report = self.ask_with_versions().await?;
+        let report = self.ask_as_permitted().await?;
         let OneNode { api, host, node } = &self.0;
         api.learn(host, report.answered_by.as_ref());
-        api.learn_members(host, report.nodes.iter().map(|row| &row.name));
+        if report.scope == ViewScope::Cluster {
+            api.learn_members(host, report.nodes.iter().map(|row| &row.name));
+        }
         api.accept(&report, host, node)?;
         Ok(report)
+    }
+
+    /// The view with all members, or only with the node that answers if the user may see no more.
+    async fn ask_as_permitted(&self) -> Result<BrokerReport, SourceFailure> {
+        let OneNode { api, host, node } = &self.0;
+        if !tags::is_tenant(api, host).await? {
+            match self.ask_with_versions().await {
+                Err(denial) if denial.kind == FailureKind::Forbidden => {
+                    // The tag may just have been taken away.
+                    api.ask_for_user(host).await;
+                    if !tags::is_tenant(api, host).await? {
+                        return Err(denial);
+                    }
+                }
+                outcome => return outcome,
+            }
+        }
+        rows::tenant_view(node, &expect_ok(self.0.get(OVERVIEW).await?)?)
     }
 
     async fn ask_with_versions(&self) -> Result<BrokerReport, SourceFailure> {
@@ -155,7 +175,11 @@ impl NodeView {
         let (name, version) = tokio::join!(self.0.get(CLUSTER_NAME), self.0.get(VERSION));
         // Releases before 4.0.5 have no dedicated version endpoint.
         let version = version.and_then(expect_ok).ok();
-        rows::own_view(&self.0.node, &expect_ok(name?)?, version.as_ref())
+        let mut report = rows::own_view(&self.0.node, &expect_ok(name?)?, version.as_ref())?;
+        if tags::is_tenant(&self.0.api, &self.0.host).await? {
+            report.scope = ViewScope::Hidden;
+        }
+        Ok(report)
     }
 }
 

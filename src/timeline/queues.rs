@@ -23,7 +23,7 @@ impl Leaders {
         if generation == self.generation {
             return Vec::new();
         }
-        let Ok(page) = model.all_queues(now) else {
+        let Ok(page) = model.own_queues(now) else {
             return Vec::new();
         };
         let mut new: Vec<(u64, usize)> = Vec::with_capacity(page.rows.len());

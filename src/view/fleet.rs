@@ -129,7 +129,7 @@ fn figures(line: &ClusterLine, now: Moment) -> [String; 6] {
     };
     [
         format!("{:8}", line.version.as_deref().unwrap_or("–")),
-        format!("{:>7}", format!("{}/{}", line.running, line.members)),
+        format!("{:>7}", line.strength()),
         format!("{vips:8}"),
         format!("{:>7}", figure(line.connections)),
         format!("{:>8}", figure(line.messages)),

@@ -127,7 +127,11 @@ fn counts(scene: &Scene<'_>) -> Vec<Vec<Span<'static>>> {
         .filter(|node| node.state != NodeState::Running && scene.expected.contains(&node.name))
         .count();
     let doubt = Doubt { unknown, explained };
-    let mut parts = vec![ratio(scene, "nodes", running, nodes.len(), doubt)];
+    let mut parts = vec![if model.sees_members() {
+        ratio(scene, "nodes", running, nodes.len(), doubt)
+    } else {
+        vec![scene.span(Role::Dim, "nodes hidden")]
+    }];
     let balancers: Vec<_> = model.inventory.balancers().collect();
     if !balancers.is_empty() {
         let states = balancers

@@ -13,7 +13,7 @@ use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
 use std::time::Duration;
 
 /// Only the first member is declared.
-fn managed() -> Scene {
+pub(super) fn managed() -> Scene {
     let all = Scene::unseen().model.inventory;
     let mut entry = all.hosts[0].clone();
     (entry.access, entry.keepalived, entry.balancer) = (Access::None, Keepalived::Absent, None);

@@ -234,7 +234,7 @@ fn majority(model: &Model, nodes: &[NodeView<'_>], now: Moment) -> Option<Findin
             away.push(node);
         }
     }
-    if all < 2 || away.len() * 2 < all {
+    if all < 2 || away.len() * 2 < all || !model.sees_members() {
         return None;
     }
     let title = majority_title(&away, all);

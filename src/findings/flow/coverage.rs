@@ -75,7 +75,7 @@ fn unexplained_failure(model: &Model, now: Moment) -> Option<&SourceFailure> {
     let failure = model.flow.failure().or_else(|| model.links.failure())?;
     let whole = model
         .views(now)
-        .filter(|(_, it)| it.scope == ViewScope::Cluster)
+        .filter(|(_, it)| it.scope != ViewScope::Itself)
         .count();
     let is_settled = |node: &NodeName| {
         model

@@ -364,7 +364,11 @@ impl Model {
             0 if nodes.iter().any(|view| view.state == NodeState::Unknown) => {
                 Reach::Unknown("the state of some nodes is not known".to_owned())
             }
+            0 if !self.sees_members() => {
+                Reach::Unknown("the other members are hidden from this user".to_owned())
+            }
             0 => Reach::Shut("no node runs".to_owned()),
+            _ if !self.sees_members() => Reach::Open("a node answers".to_owned()),
             1 => Reach::Open("1 node runs".to_owned()),
             several => Reach::Open(format!("{several} nodes run")),
         }

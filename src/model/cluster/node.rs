@@ -55,6 +55,9 @@ const ONE_SURVEY: Duration = Duration::from_secs(1);
 /// The queries to one host begin at most this far apart.
 const ONE_LOOK: Duration = Duration::from_millis(500);
 
+/// The tags with which a user may list the nodes.
+const WATCHER_TAGS: [&str; 2] = ["monitoring", "administrator"];
+
 /// The nodes' conflicting reports about a member.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Disagreement {
@@ -153,11 +156,24 @@ impl NodeView<'_> {
 }
 
 impl Model {
+    /// Whether the broker lists its members to this user, according to its newest answer. If not,
+    /// `members` has only those that are declared or that answered, and says nothing about their number.
+    pub(crate) fn sees_members(&self) -> bool {
+        let newest = self.brokers.values().max_by_key(|it| it.seen_at());
+        match newest.and_then(|it| it.last()) {
+            Some(report) => report.scope != ViewScope::Hidden,
+            None => self.user.last().is_none_or(|it| it.has_any(&WATCHER_TAGS)),
+        }
+    }
+
     /// Every member declared or seen, sorted by the inventory's order, then by name.
     pub fn members(&self) -> Vec<NodeName> {
+        // Behind one address, nothing can be learnt about a hidden member other than the one that answers.
+        let can_be_seen = !self.inventory.api.is_shared || self.sees_members();
         let mut members: Vec<NodeName> = self
             .inventory
             .nodes()
+            .filter(|_| can_be_seen)
             .map(|(_, node)| node.clone())
             .collect();
         let seen: BTreeSet<&NodeName> = self
@@ -192,6 +208,10 @@ impl Model {
         let own = host
             .and_then(|host| self.brokers.get(&host.name))
             .and_then(|r| r.last());
+        let own = own.or_else(|| {
+            let mut reports = self.brokers.values().filter_map(|it| it.last());
+            reports.find(|report| report.answered_by.as_ref() == Some(name))
+        });
         NodeView {
             name: name.clone(),
             host,

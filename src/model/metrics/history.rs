@@ -51,7 +51,11 @@ impl History {
             return;
         }
         self.seen_at = seen_at;
-        let figures = model.figures(now);
+        let figures = if model.sees_members() {
+            model.figures(now)
+        } else {
+            model.figures_of_one_side(now)
+        };
         let count = |figure: Option<u64>| figure.map(|figure| figure as f64);
         self.samples.push_back(Sample {
             at: now,

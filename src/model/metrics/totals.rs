@@ -90,9 +90,12 @@ impl Model {
         bare.map(|(name, _)| name).collect()
     }
 
-    /// Whether the broker's totals cover all members. In a partition each side counts only itself.
+    /// Whether the broker's totals cover the cluster. In a partition each side counts only itself, and a
+    /// user who does not monitor gets the totals of its own virtual hosts.
     fn counts_all(&self, now: Moment) -> bool {
-        self.partitioned(now).is_empty() && self.uncounted_members(now).is_empty()
+        self.sees_members()
+            && self.partitioned(now).is_empty()
+            && self.uncounted_members(now).is_empty()
     }
 
     /// The figures of the whole cluster; nothing is known while they lack a member that runs.
@@ -110,7 +113,7 @@ impl Model {
         let mut totals = self.current_totals(now).cloned().unwrap_or_default();
         if totals.messages.is_none()
             && !self.counts_apart
-            && let Ok(page) = self.all_queues(now)
+            && let Ok(page) = self.own_queues(now)
         {
             let sum = |count: fn(&QueueRow) -> Option<u64>| {
                 page.rows.iter().map(count).collect::<Tally>().whole()
@@ -148,7 +151,7 @@ impl Model {
         let counted = self.current_totals(now).filter(|_| self.counts_all(now));
         let counted = counted.and_then(|totals| totals.objects.connections);
         counted.or_else(|| {
-            let members = self.members();
+            let members = self.sees_members().then(|| self.members())?;
             let own = members
                 .iter()
                 .filter(|name| self.is_member(name, now) != Some(false))

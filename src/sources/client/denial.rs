@@ -22,6 +22,9 @@ impl Client {
             let answer = self.fetch(ready, &whoami, self.limits.time, Body::Short);
             let answer = answer.await?;
             if answer.status != StatusCode::UNAUTHORIZED {
+                if answer.status.is_success() {
+                    self.state().greeting = Some(answer);
+                }
                 return Ok(());
             }
             Err(match reason(&answer.body) {

@@ -3,6 +3,7 @@
 use super::health_tool::HealthTool;
 use super::rows::KnownQueues;
 use crate::config::{Cluster, Management};
+use crate::invocation::api::WATCHERS;
 use crate::model::broker::{ApiUser, BrokerReport};
 use crate::model::list::Page;
 use crate::model::name::{HostName, NodeName};
@@ -44,8 +45,8 @@ pub(crate) struct Api {
     company: Mutex<BTreeMap<HostName, usize>>,
     /// The contents of the last list of queues.
     queues: Mutex<KnownQueues>,
-    /// Whether the user has a tag with which the broker counts everything; `None` until it has said.
-    is_monitor: Mutex<Option<bool>>,
+    /// The user with its tags; `None` until the broker has said.
+    tagged: Mutex<Option<ApiUser>>,
     /// How many queues the last list lacked.
     pub(super) hidden_queues: AtomicU64,
     /// The surveys under way.
@@ -128,7 +129,7 @@ impl Api {
             is_shared: AtomicBool::new(false),
             company: Mutex::default(),
             queues: Mutex::default(),
-            is_monitor: Mutex::default(),
+            tagged: Mutex::default(),
             hidden_queues: AtomicU64::new(0),
             surveys: Surveys::default(),
             patience,
@@ -139,27 +140,48 @@ impl Api {
     /// Drops the total of a list unless the user monitors. The broker tells others only of their own
     /// queues and clients, and calls that the total (`rabbit_mgmt_wm_overview`; seen on 4.0.5).
     pub(super) async fn bounded<T>(&self, host: &HostName, mut page: Page<T>) -> Page<T> {
-        if *self.monitors() != Some(true) {
-            let answer = self.get(host, OWN_WORD).await.and_then(super::expect_ok);
-            if let Ok(user) = answer.and_then(|answer| super::rows::user(&answer)) {
-                self.learn_user(&user);
-            }
+        if self.monitors() != Some(true) {
+            self.ask_for_user(host).await;
         }
-        if *self.monitors() == Some(false) {
+        if self.monitors() == Some(false) {
             page.exist = None;
         }
         page
     }
 
-    /// Remembers whether the user monitors; a tag can be taken away at any time.
-    pub(super) fn learn_user(&self, user: &ApiUser) {
-        *self.monitors() = Some(user.has_any(&["monitoring", "administrator"]));
+    /// Reads the user's tags anew; if that fails, the known ones stay.
+    pub(super) async fn ask_for_user(&self, host: &HostName) {
+        let answer = self.get(host, OWN_WORD).await.and_then(super::expect_ok);
+        if let Ok(user) = answer.and_then(|answer| super::rows::user(&answer)) {
+            self.learn_user(&user);
+        }
     }
 
-    fn monitors(&self) -> MutexGuard<'_, Option<bool>> {
-        self.is_monitor
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+    /// Remembers the user's tags; they can be given or taken away at any time.
+    pub(super) fn learn_user(&self, user: &ApiUser) {
+        *self.tagged() = Some(user.clone());
+    }
+
+    /// The user as the broker last described it, which it does at the login.
+    pub(super) async fn known_user(
+        &self,
+        host: &HostName,
+    ) -> Result<Option<ApiUser>, SourceFailure> {
+        if self.tagged().is_none() {
+            let greeting = Box::pin(self.client.greeting(&self.url(host, OWN_WORD)?)).await?;
+            if let Some(user) = greeting.and_then(|it| super::rows::user(&it).ok()) {
+                self.learn_user(&user);
+            }
+        }
+        Ok(self.tagged().clone())
+    }
+
+    fn monitors(&self) -> Option<bool> {
+        self.tagged().as_ref().map(|user| user.has_any(WATCHERS))
+    }
+
+    fn tagged(&self) -> MutexGuard<'_, Option<ApiUser>> {
+        self.tagged.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Allows a rejected password to be retried.
@@ -343,6 +365,7 @@ impl Api {
     }
 
     pub(super) async fn get(&self, host: &HostName, path: &str) -> Result<Answer, SourceFailure> {
+        super::tags::check_path(self, host, path).await?;
         let answer = self.client.get(&self.url(host, path)?).await?;
         match self.tools.get(host) {
             Some(tool) => tool.instead_of(path, answer).await,
@@ -363,6 +386,7 @@ impl Api {
         limit: Duration,
         into: Option<Sender<Bytes>>,
     ) -> Result<Answer, SourceFailure> {
+        super::tags::check_path(self, host, path).await?;
         let url = self.url(host, path)?;
         self.client.get_within(&url, limit, into).await
     }

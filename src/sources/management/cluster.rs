@@ -151,7 +151,11 @@ impl ClusterView {
             Box::pin(super::tags::check_flags(&self.api, host)).await?;
         }
         let answer = self.api.get(host, call.path).await?;
-        (call.read)(&call.accepts(answer)?)
+        let answer = call.accepts(answer)?;
+        if call.kind == SourceKind::Totals && super::tags::is_tenant(&self.api, host).await? {
+            return rows::tenant_totals(&answer).map(Payload::Totals);
+        }
+        (call.read)(&answer)
     }
 
     /// Tries the nodes in turn until one gives an answer that is valid for the cluster.

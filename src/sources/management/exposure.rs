@@ -3,7 +3,7 @@
 
 use super::lists::{MIRRORS, PLAIN, count};
 use super::wire::text_at;
-use super::{Api, CLUSTER_NAME, ClusterView, expect_ok, parse_aside, rows, wire};
+use super::{Api, CLUSTER_NAME, ClusterView, expect_ok, parse_aside, rows, tags, wire};
 use crate::model::broker::QueueFigures;
 use crate::model::exposure::{Client, ExposedQueue, Exposure, QueueId, Subscription};
 use crate::model::fate::topology::Contents;
@@ -73,8 +73,12 @@ impl ExposureReader {
         // Queues that were deleted since the first count are not hidden.
         let all = self.queues.min(count(&self.api, &self.host).await?);
         let hidden = all.filter(|all| *all > queues.len() as u64);
+        let hidden = hidden.map(|all| format!("{} of {all} queues are visible", queues.len()));
+        // For such a user the broker does not count the others either.
+        let is_tenant = tags::is_tenant(&self.api, &self.host).await?;
+        let own = "only the queues of this user's virtual hosts are visible";
         Ok(Exposure {
-            hidden: hidden.map(|all| format!("{} of {all} queues are visible", queues.len())),
+            hidden: hidden.or_else(|| is_tenant.then(|| own.to_owned())),
             queues,
             ..Exposure::default()
         })

@@ -4,7 +4,7 @@
 mod queues;
 
 use super::wire::{self, count_at, text_at};
-use super::{Api, ClusterView, expect_ok};
+use super::{Api, ClusterView, expect_ok, tags};
 use crate::model::flow::{ChannelUse, ExchangeFlow, FlowReport, Series, Totals, UNROUTABLE_SPAN};
 use crate::model::inventory::Thresholds;
 use crate::model::name::{HostName, NodeName, VhostName};
@@ -191,6 +191,10 @@ impl Flow {
             totals: totals(&overview),
             ..FlowReport::default()
         };
+        if tags::is_tenant(member.api, member.host).await? {
+            // The broker counts the new connections of all users, but lists only this user's.
+            report.totals.opened = Series::default();
+        }
         if overview.get("disable_stats") == Some(&Value::Bool(true)) {
             report.omitted.push("the brokers keep no statistics".into());
             return Ok(report);

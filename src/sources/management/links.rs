@@ -3,7 +3,6 @@
 
 use super::wire::text_at;
 use super::{Api, tags};
-use crate::invocation::api::POLICYMAKERS;
 use crate::model::links::{Link, LinkKind, LinkReport};
 use crate::model::name::{HostName, NodeName, VhostName};
 use crate::model::observation::SourceFailure;
@@ -17,6 +16,8 @@ const START: Duration = Duration::from_secs(1);
 const MISSING: &str = "missing";
 
 pub(super) async fn all(api: &Api, host: &HostName) -> Result<LinkReport, SourceFailure> {
+    // An empty report would say that there are none.
+    tags::check_path(api, host, "shovels").await?;
     let report = list(api, host).await?;
     if !report
         .links
@@ -88,9 +89,6 @@ async fn list(api: &Api, host: &HostName) -> Result<LinkReport, SourceFailure> {
 
 /// The links that are defined; `None` if this user may not know.
 async fn definitions(api: &Api, host: &HostName) -> Result<Option<Vec<Link>>, SourceFailure> {
-    if tags::lacks(api, host, POLICYMAKERS).await? {
-        return Ok(None);
-    }
     let listed = api.optional_rows(
         host,
         "parameters?columns=component,vhost,name,value.resource-cleanup-mode",

@@ -3,12 +3,12 @@
 //! in full, and only their counts are kept.
 
 use super::cluster::OneThing;
-use super::{Api, expect_ok, lists, parse_aside, wire};
+use super::{Api, expect_ok, lists, parse_aside, tags, wire};
 use crate::model::name::HostName;
 use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceKind};
 use crate::model::queue::depths::FEW;
 use crate::model::resource::{
-    Cell, Holds, ResourceField, ResourcePage, ResourceRow, ResourceSpec, Shape,
+    Cell, Holds, Resource, ResourceField, ResourcePage, ResourceRow, ResourceSpec, Shape,
 };
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
@@ -31,6 +31,9 @@ impl OneThing for AllOf {
 
     async fn ask(&self, api: &Api, host: &HostName) -> Result<Payload, SourceFailure> {
         let spec = self.0;
+        if spec.kind == Resource::Flags {
+            Box::pin(tags::check_flags(api, host)).await?;
+        }
         let path = self.path(api, host).await?;
         let limit = SourceKind::Resources.spec().limit;
         let answer = expect_ok(api.get_within(host, &path, limit, None).await?);

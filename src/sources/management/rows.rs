@@ -80,12 +80,14 @@ macro_rules! wire {
 
 mod client;
 mod exporter;
+mod own;
 mod queue;
 mod report;
 mod vhost;
 
 pub(super) use client::{channels, connections, ends_by_name};
 pub(super) use exporter::{Exporter, exporters, stopped};
+pub(super) use own::{own_view, tenant_view};
 pub(super) use queue::{Known as KnownQueues, each_queue, queues, single as queue_row};
 pub(super) use report::queue;
 pub(super) use vhost::{bindings, exchanges, exposed_queues, vhost_queues};
@@ -179,35 +181,10 @@ fn leave_strangers_out(rows: &mut [NodeRow]) {
     }
 }
 
-/// The node that served an overview; hidden from users without the `monitoring` tag.
+/// The node that served an overview. One with statistics names it only to a user who monitors.
 pub(super) fn identity(overview: &Answer) -> Result<Option<NodeName>, SourceFailure> {
     let head: Overview<'_> = wire::whole(overview)?;
     Ok(wire::node(head.node))
-}
-
-/// A node's report on itself only: its cluster name, its version, and the fact that it responds.
-pub(super) fn own_view(
-    node: &NodeName,
-    name: &Answer,
-    version: Option<&Answer>,
-) -> Result<BrokerReport, SourceFailure> {
-    let name: ClusterName<'_> = wire::whole(name)?;
-    let version = version.and_then(|answer| serde_json::from_str::<String>(&answer.body).ok());
-    Ok(BrokerReport {
-        answered_by: Some(node.clone()),
-        cluster_name: wire::text(name.name),
-        version: version.map(|text| Version::parse(&text)),
-        nodes: vec![NodeRow {
-            name: node.clone(),
-            node_type: None,
-            running: Some(true),
-            being_drained: None,
-            partitions: Vec::new(),
-            stats: None,
-        }],
-        scope: ViewScope::Itself,
-        ..BrokerReport::default()
-    })
 }
 
 fn objects(raw: Raw<'_>) -> ObjectTotals {
@@ -315,10 +292,24 @@ pub(super) fn totals(answer: &Answer) -> Result<MessageTotals, SourceFailure> {
         let text = format!("{}: this user sees only its own queues", answer.subject);
         return Err(SourceFailure::new(FailureKind::Forbidden, text));
     }
+    Ok(figures(&overview))
+}
+
+/// Message counts and rates of the virtual hosts of a user who may not see the nodes. The objects are
+/// left out: such a user is told only of its own connections.
+pub(super) fn tenant_totals(answer: &Answer) -> Result<MessageTotals, SourceFailure> {
+    Ok(MessageTotals {
+        objects: ObjectTotals::default(),
+        churn: Churn::default(),
+        ..figures(&wire::whole(answer)?)
+    })
+}
+
+fn figures(overview: &Overview<'_>) -> MessageTotals {
     let stats_disabled = wire::flag(overview.disable_stats);
     let queues: Totals<'_> = wire::object(overview.queue_totals);
     let stats: Flow<'_> = wire::object(overview.message_stats);
-    Ok(MessageTotals {
+    MessageTotals {
         messages: wire::count(queues.messages),
         ready: wire::count(queues.messages_ready),
         unacknowledged: wire::count(queues.messages_unacknowledged),
@@ -337,7 +328,7 @@ pub(super) fn totals(answer: &Answer) -> Result<MessageTotals, SourceFailure> {
         },
         stats_disabled,
         listeners: listeners(overview.listeners),
-    })
+    }
 }
 
 /// The names of all members, from a list of nodes.
@@ -346,7 +337,8 @@ pub(super) fn members(answer: &Answer) -> Result<Vec<NodeName>, SourceFailure> {
     Ok(wire::rows(answer, name)?.rows)
 }
 
-/// The number of queues; `None` for a user who may not see the nodes and so counts only its own.
+/// The number of queues; `None` if the overview names no node. For a user who may not see the nodes, the
+/// broker counts only those of that user's virtual hosts.
 pub(super) fn queue_count(overview: &Answer) -> Result<Option<u64>, SourceFailure> {
     let head: Overview<'_> = wire::whole(overview)?;
     let queues = objects(head.object_totals).queues;

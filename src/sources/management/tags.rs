@@ -1,13 +1,27 @@
 //! Owns what is not asked at all, because the tags of the user do not allow it. The broker logs each
 //! denial and counts it as a refused login, so regular polling must cause none.
 
-use super::{Api, expect_ok, rows, wire};
-use crate::invocation::api::ADMINISTRATORS;
+use super::{Api, expect_ok, wire};
+use crate::invocation::api::{ADMINISTRATORS, POLICYMAKERS, WATCHERS};
 use crate::model::broker::Version;
 use crate::model::name::HostName;
 use crate::model::observation::{FailureKind, SourceFailure};
 use crate::model::releases::Feature;
+use crate::model::text::Shown;
 use serde_json::Value;
+
+/// The tags of which a GET of `path` needs one on every release (`is_authorized` of each
+/// `rabbit_mgmt_wm_*`); `None` if any user of the API may ask.
+fn needed_for(path: &str) -> Option<&'static [&'static str]> {
+    let route = path.split('?').next().unwrap_or_default();
+    match (route.split('/').next().unwrap_or_default(), route) {
+        ("nodes" | "auth" | "shovels" | "federation-links", _) => Some(WATCHERS),
+        ("parameters", _) => Some(POLICYMAKERS),
+        // Early releases show the limits of users to everybody, but not the users themselves.
+        (_, "users" | "user-limits" | "permissions" | "definitions") => Some(ADMINISTRATORS),
+        _ => None,
+    }
+}
 
 /// Whether the user is known to have none of these tags.
 pub(super) async fn lacks(
@@ -15,8 +29,32 @@ pub(super) async fn lacks(
     host: &HostName,
     tags: &[&str],
 ) -> Result<bool, SourceFailure> {
-    let user = expect_ok(api.get(host, "whoami").await?).and_then(|it| rows::user(&it));
-    Ok(user.is_ok_and(|it| !it.has_any(tags)))
+    let user = api.known_user(host).await?;
+    Ok(user.is_some_and(|it| !it.has_any(tags)))
+}
+
+/// Whether the broker shows this user only its own virtual hosts, and no node.
+pub(super) async fn is_tenant(api: &Api, host: &HostName) -> Result<bool, SourceFailure> {
+    lacks(api, host, WATCHERS).await
+}
+
+/// Fails if the broker is known to deny `path` to this user.
+pub(super) async fn check_path(
+    api: &Api,
+    host: &HostName,
+    path: &str,
+) -> Result<(), SourceFailure> {
+    let Some(tags) = needed_for(path) else {
+        return Ok(());
+    };
+    let user = api.known_user(host).await?;
+    let Some(user) = user.filter(|it| !it.has_any(tags)) else {
+        return Ok(());
+    };
+    let route = Shown::new(path.split('?').next().unwrap_or_default());
+    let (name, tags) = (user.name, tags.join(" or "));
+    let text = format!("the user {name} lacks a tag: /api/{route} needs {tags}");
+    Err(SourceFailure::new(FailureKind::Forbidden, text))
 }
 
 /// Fails if this release hides its feature flags from this user.

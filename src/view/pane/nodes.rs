@@ -116,7 +116,13 @@ impl Listing for Nodes {
 }
 
 fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
-    let body = titled::<Nodes>(buf, area, scene, Vec::new());
+    let hidden = (!scene.app.model.sees_members()).then(|| {
+        scene.span(
+            Role::Dim,
+            "  other members and all figures need the tag monitoring",
+        )
+    });
+    let body = titled::<Nodes>(buf, area, scene, hidden.into_iter().collect());
     table::draw::<Nodes>(buf, body, scene);
 }
 

@@ -136,6 +136,8 @@ fn messages(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         title.extend(doubt(scene, "of one side of the partition"));
     } else if model.current_totals(scene.at).is_none() || model.keeps_no_statistics(scene.at) {
         title.extend(doubt(scene, &why_no_totals(scene)));
+    } else if !model.sees_members() {
+        title.push(scene.span(Role::Dim, "  in this user's virtual hosts"));
     } else if let Some(bare) = super::uncounted(scene) {
         title.extend(doubt(scene, &format!("too low: {bare}")));
     } else if let missing @ 1.. = scene.app.changes.depth.unavailable {

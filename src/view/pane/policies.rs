@@ -160,7 +160,8 @@ fn operators(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) -> Rect {
 fn caveats(scene: &Scene<'_>) -> Vec<Span<'static>> {
     let model = &scene.app.model;
     let mut spans = aged(scene, &model.policies, SourceKind::Policies);
-    if let Some(gap) = model.queues.last().and_then(|page| page.gap("queues")) {
+    let gap = model.queues.last().and_then(|page| page.gap("queues"));
+    if let Some(gap) = gap.filter(|_| model.own_queues(scene.at).is_err()) {
         spans.push(scene.span(Role::Unknown, format!("  {gap}")));
     }
     spans
@@ -176,7 +177,7 @@ fn empty(scene: &Scene<'_>) -> (Role, String) {
     if let Some(why) = unanswered::<PolicyList>(scene) {
         return why;
     }
-    match app.model.all_queues(scene.now) {
+    match app.model.own_queues(scene.now) {
         Ok(_) => (
             Role::Dim,
             "no policy: every queue is as it was declared".to_owned(),

@@ -1,7 +1,8 @@
 //! A 401 for one path, after a good login.
 
 use super::{POLICIES, WHOAMI, asked, bench, host, json, serve};
-use crate::model::observation::FailureKind;
+use crate::model::broker::ViewScope;
+use crate::model::observation::{FailureKind, SourceKind};
 use wiremock::Mock;
 use wiremock::matchers::{any, path};
 
@@ -59,4 +60,37 @@ async fn a_monitoring_user_does_not_ask_for_parameters_and_says_so() {
     let links = super::super::links::all(&bench.api, &host("node1")).await;
     assert!(links.unwrap().omitted[0].raw().contains("policymaker"));
     assert!(!asked(&server).await.concat().contains("parameters"));
+}
+
+/// The answers of 3.10.8 and 4.3 to a user with the tag `policymaker`.
+#[tokio::test]
+async fn a_user_of_one_vhost_asks_nothing_that_is_denied() {
+    let user = json(200, r#"{"name":"shop","tags":["policymaker"]}"#);
+    let server = serve(WHOAMI, user).await;
+    let overview = r#"{"node":"rabbit@node1","rabbitmq_version":"3.10.8",
+        "object_totals":{"queues":1,"connections":2},"queue_totals":{"messages":7}}"#;
+    let answer = Mock::given(path("/api/overview")).respond_with(json(200, overview));
+    answer.mount(&server).await;
+    let bench = bench(&[&server.uri()]);
+    let report = bench.broker().await.unwrap();
+    assert_eq!(
+        (report.scope, report.objects.queues),
+        (ViewScope::Hidden, None)
+    );
+    assert_eq!(report.version.unwrap().to_string(), "3.10.8");
+    let totals = bench.ask(SourceKind::Totals).await.outcome.unwrap();
+    let totals = totals.try_as_totals().unwrap();
+    assert_eq!(
+        (totals.messages, totals.objects.connections),
+        (Some(7), None)
+    );
+    let links = bench.ask(SourceKind::Links).await.outcome.unwrap_err();
+    assert!(links.to_string().contains("needs monitoring"), "{links}");
+    for denied in ["nodes/a?memory=true", "auth/attempts/a", "users"] {
+        let failure = bench.api.get(&host("node1"), denied).await.unwrap_err();
+        assert_eq!(failure.kind, FailureKind::Forbidden);
+    }
+    let mut paths = asked(&server).await;
+    paths.retain(|it| it != WHOAMI && it != "/api/overview");
+    assert_eq!(paths, [""; 0]);
 }

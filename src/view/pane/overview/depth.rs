@@ -62,7 +62,7 @@ fn ranking(
     let cut = scene.theme.sign(Glyph::Ellipsis);
     if queues.is_empty() {
         let model = &scene.app.model;
-        let is_known = model.all_queues(scene.at).is_ok();
+        let is_known = model.own_queues(scene.at).is_ok();
         let words = match (is_known, scene.app.changes.depth.is_counted) {
             _ if Loaded::by(&model.queues) == Loaded::NotYet => unasked(scene),
             (true, true) => none.to_owned(),
