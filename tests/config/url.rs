@@ -144,6 +144,12 @@ async fn a_read_only_cluster_stays_so_under_its_url() {
         let (_, text) = desk.rmqtop(&[], &resume);
         assert_eq!(text.contains("prod as read_only"), is_it, "{text}");
     }
+    let probe = "name = 'mq', ssh = 'watcher@mq', probe = '/usr/local/sbin/probe'";
+    for (keys, is_it) in [("", true), ("api_changes = true", false)] {
+        desk.configure(&entry(keys, port, NODE).replace("name = 'mq'", probe));
+        let (_, text) = desk.rmqtop(&[], &resume);
+        assert_eq!(text.contains("prod as read_only"), is_it, "{text}");
+    }
     desk.configure("[clusters.prod");
     let (code, text) = desk.rmqtop(&[], &resume);
     assert!(code == 1 && text.contains("config.toml:1"), "{text}");

@@ -2,6 +2,7 @@
 //! the configuration forbids for a cluster stays forbidden under its URL.
 
 use crate::cli::login::{self, GUEST, Questions};
+use crate::cli::output::say;
 use crate::config::secret::{SecretSource, Typed};
 use crate::config::{AccessRule, Cluster, Config, file};
 use crate::discover::cluster::by_url;
@@ -43,14 +44,20 @@ pub(super) async fn cluster(url: &BrokerUrl, config: Option<Config>) -> anyhow::
         cluster.management.password = SecretSource::Typed(Typed::new(password));
     }
     cluster.color = twin.and_then(|twin| twin.color.clone());
-    if watched.is_some() {
+    if let Some((watched, _)) = watched {
+        if watched.access != AccessRule::ReadOnly {
+            say(format_args!(
+                "{url} is the cluster {}, which has a probe and no api_changes, so it counts as read_only",
+                watched.name
+            ));
+        }
         cluster.access = AccessRule::ReadOnly;
     }
     Ok(cluster)
 }
 
 fn is_watched(cluster: &Cluster) -> bool {
-    cluster.access == AccessRule::ReadOnly || !cluster.probes.is_empty()
+    cluster.access == AccessRule::ReadOnly || cluster.restrictions().needs_host_lock
 }
 
 fn declared(url: &BrokerUrl, found: &Discovered, name: String) -> anyhow::Result<Cluster> {
