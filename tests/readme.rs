@@ -140,7 +140,7 @@ fn runbooks() -> String {
 
 /// The runbooks that need the same, from the last line of their help.
 fn rights() -> String {
-    let cli = Cli::command();
+    let cli = cli::command();
     let mut rows: Vec<(String, Vec<String>)> = Vec::new();
     for runbook in cli.find_subcommand("run").unwrap().get_subcommands() {
         let help = runbook.get_after_help().unwrap().to_string();
