@@ -94,7 +94,7 @@ pub struct LogEntry {
 pub struct LogPage {
     /// In the order in which they were written, by program.
     pub entries: Vec<LogEntry>,
-    /// The logs that cannot be read, each with the missing permission.
+    /// The logs that cannot be read, each with the missing permission or the place that was tried.
     pub closed: Vec<Shown>,
 }
 

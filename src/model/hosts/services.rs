@@ -384,9 +384,14 @@ impl UnitState {
         Self::Other(Shown::new("not found"))
     }
 
-    /// Whether systemd does not have the unit.
+    /// The state of every unit on a host where systemd does not run.
+    pub(crate) fn without_systemd() -> Self {
+        Self::Other(Shown::new("no systemd"))
+    }
+
+    /// Whether the host does not have the unit.
     pub fn is_missing(&self) -> bool {
-        *self == Self::missing()
+        *self == Self::missing() || *self == Self::without_systemd()
     }
 
     /// Whether systemd knows the unit, and reports a state that we know.

@@ -35,6 +35,14 @@ mod tests {
     }
 
     #[test]
+    fn a_log_that_is_not_found_is_named() {
+        let folder = tempfile::tempdir().unwrap();
+        let page = super::lines::read(&run(&folder.path().join("a.log"), "")).unwrap();
+        let place = format!("no log at {}/a.log", folder.path().display());
+        assert!(page.closed[0].raw().contains(&place), "{page:?}");
+    }
+
+    #[test]
     fn syslog_names_are_asked_for_only_while_the_service_is_not_active() {
         let shell = format!(
             "systemctl() {{ case $* in *lb) echo ActiveState=active ;; *) echo inactive ;; esac; }}\n\

@@ -8,8 +8,9 @@
 
 . lib/base.sh
 . lib/process.sh
+. lib/show_unit.sh
 
-systemctl show "$1" --property=LoadState --property=ActiveState --property=SubState --property=StateChangeTimestampMonotonic || exit
+show_unit "$1" --property=LoadState --property=ActiveState --property=SubState --property=StateChangeTimestampMonotonic || exit
 count=0 own=
 for process in $(processes_of keepalived "$1"); do
     [ "$(readlink "$process/root" 2> /dev/null || echo /)" = / ] || continue

@@ -8,6 +8,7 @@
 # Exit codes: 0
 
 . lib/broker_env.sh
+. lib/process.sh
 . lib/property.sh
 
 most=262144
@@ -26,7 +27,7 @@ added() {
         return
     fi
     if [ ! -f "$2" ]; then return; fi
-    if [ "$1" = broker ]; then open_broker_file "$2"; else open_file "$2"; fi || { closed "$2"; return; }
+    if [ "$1" = broker ] && [ -z "$writer" ]; then open_broker_file "$2"; else open_file "$2" "$writer"; fi || { closed "$2"; return; }
     set -- "$1" "$opened" "$3"
     inode=$(stat -L -c %i "$2")
     size=$(stat -L -c %s "$2")
@@ -49,6 +50,26 @@ added() {
     fi
     place=$inode:$from
 }
+# Prints `ACCOUNT PATH` of the log that the process of the node $1 has open. A broker that was started by hand has
+# variables such as RABBITMQ_LOG_BASE that no file or unit shows.
+open_log() (
+    for process in /proc/[0-9]*; do
+        { read -r comm < "$process/comm"; } 2> /dev/null || continue
+        [ "$comm" = beam.smp ] || continue
+        stands_for "$process" beam.smp "$2" ||
+            { [ "$me" != 0 ] && read_uid "$process" && [ "$uid" = "$me" ] && account=$me; } || continue
+        variables=$({ tr '\0' '\n' < "$process/environ"; } 2> /dev/null)
+        name=$(printf '%s\n' "$variables" | sed -n 's/^RABBITMQ_NODENAME=//p')
+        [ -z "$name" ] || [ "${name%@*}" = "${1%@*}" ] || continue
+        name=$(printf '%s\n' "$variables" | sed -n 's/^RABBITMQ_LOGS=//p')
+        name=${name:-$log}
+        for file in "$process"/fd/*; do
+            file=$(readlink "$file" 2> /dev/null)
+            if [ "${file##*/}" = "${name##*/}" ] && [ -f "$file" ]; then echo "$account $file"; return 0; fi
+        done
+    done
+    return 1
+)
 # What monitors such as this one cause is left out: a line for each of their questions.
 # So is the hash of the Erlang cookie, from which the cookie can be guessed.
 quiet() { grep -v -e '/<STATS> ' -e 'cookie hash' -e "> User '.*' authenticated successfully$"; }
@@ -76,7 +97,19 @@ of_broker=$(matches "$2")
 of_haproxy=$(matches "$4" haproxy)
 of_keepalived=$(matches "$5" Keepalived Keepalived_vrrp Keepalived_healthcheckers)
 date '+clock %s %z'
-if [ -n "$1" ] && [ -n "$log" ]; then added broker "$log" "$broker"; broker=$place; fi
+writer=
+if [ -n "$1" ] && [ -n "$log" ]; then
+    # A container without the file logs to its console. What is in a closed folder, `added` reports.
+    if [ ! -e "$log" ] && [ "${in_broker:--}" = - ]; then
+        if found=$(open_log "$1" "$2"); then
+            writer=${found%% *} log=${found#* }
+        elif [ ! -d "${log%/*}" ] || [ -x "${log%/*}" ]; then
+            echo "absent $log"
+        fi
+    fi
+    added broker "$log" "$broker"
+    broker=$place writer=
+fi
 for file in /var/log/haproxy.log /var/log/haproxy/haproxy.log /var/log/keepalived.log; do
     if [ ! -f "$file" ]; then continue; fi
     # shellcheck disable=SC2046 # a list of words
@@ -92,7 +125,7 @@ for file in /var/log/journal/*/system.journal /run/log/journal/*/system.journal;
 done
 echo "units broker=$2 haproxy=$4 keepalived=$5"
 fields=
-if journalctl --help | grep -q output-fields; then
+if journalctl --help 2> /dev/null | grep -q output-fields; then
     fields=--output-fields=MESSAGE,PRIORITY,SYSLOG_IDENTIFIER,_TRANSPORT,_SYSTEMD_UNIT,UNIT
 fi
 now=$(journalctl --quiet --no-pager --output=cat --lines=1 --show-cursor 2> /dev/null | sed -n 's/^-- cursor: //p')

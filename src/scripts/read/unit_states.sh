@@ -6,11 +6,18 @@
 # Exit codes: 0, or that of systemctl
 
 . lib/base.sh
+. lib/show_unit.sh
 
-systemctl show "$1" "$2" --property=LoadState --property=ActiveState --property=SubState \
+broker=$1 haproxy=$2
+set -- --property=LoadState --property=ActiveState --property=SubState \
     --property=Result --property=NRestarts --property=ExecMainCode --property=ExecMainStatus \
     --property=ExecMainExitTimestampMonotonic --property=InactiveExitTimestampMonotonic \
-    --property=StateChangeTimestampMonotonic --property=TimeoutStartUSec || exit
+    --property=StateChangeTimestampMonotonic --property=TimeoutStartUSec
+if has_systemd; then
+    systemctl show "$broker" "$haproxy" "$@"
+else
+    show_unit "$broker" "$@" && echo && show_unit "$haproxy" "$@"
+fi || exit
 echo
 read -r uptime _ < /proc/uptime && echo "uptime=$uptime"
 sockets=$(ss -Hltn 2>/dev/null) && echo sockets=known &&

@@ -79,6 +79,8 @@ fn is_there(unit: &Unit<'_>) -> bool {
 fn state(unit: &Unit<'_>) -> Option<UnitState> {
     if is_there(unit) {
         unit.get("ActiveState").map(|word| UnitState::parse(word))
+    } else if unit.get("Manager") == Some(&"none") {
+        Some(UnitState::without_systemd())
     } else {
         Some(UnitState::missing())
     }
@@ -218,6 +220,15 @@ mod tests {
         assert_eq!(report.broker.unwrap().exit, None);
         parse(&output("ActiveState=active\n")).unwrap_err();
         parse(&output("")).unwrap_err();
+    }
+
+    #[test]
+    fn a_host_without_systemd_has_no_units() {
+        let none = "LoadState=not-found\nActiveState=inactive\nManager=none\n\n".repeat(2);
+        let report = parse(&output(&format!("{none}sockets=known\nlistens=*:5672\n"))).unwrap();
+        let unit = report.rabbitmq.unwrap();
+        assert!(unit.is_missing() && unit == UnitState::without_systemd());
+        assert_eq!((report.broker, report.listening.unwrap().len()), (None, 1));
     }
 
     #[test]

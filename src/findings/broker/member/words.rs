@@ -361,6 +361,11 @@ fn down(node: &NodeView<'_>, host: &str) -> String {
             format!("its service failed: {how}")
         }
         Some(UnitState::Deactivating) => format!("its {} is being stopped", noun(node)),
+        Some(unit) if unit.is_missing() => {
+            format!(
+                "cause not known; next: read its log on {host}, and start it as before: it has no service"
+            )
+        }
         Some(_) | None => format!(
             "cause not known; next: {} on {host}",
             asks(node, ServiceNames::status_of)

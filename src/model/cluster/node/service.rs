@@ -110,6 +110,9 @@ impl Service {
         let unit = self.unit.as_ref().map_or("unknown", UnitState::word);
         let noun = self.noun();
         let mut words = vec![format!("its {noun} is {unit}")];
+        if self.unit == Some(UnitState::without_systemd()) {
+            words = vec!["systemd does not run".to_owned()];
+        }
         if let Some(life) = &self.life {
             if !life.sub_state.is_empty() && life.sub_state.raw() != unit {
                 words = vec![format!("its {noun} is {unit} ({})", life.sub_state)];

@@ -66,6 +66,12 @@ pub(super) fn read(text: &str) -> Option<LogPage> {
                 let words = format!("{path} can only be read by root and the group {group}");
                 reader.page.closed.push(Shown::new(&words));
             }
+            "absent" => {
+                let words = format!(
+                    "the broker has no log at {rest}; if it logs to another folder, set log.dir in rabbitmq.conf"
+                );
+                reader.page.closed.push(Shown::new(&words));
+            }
             "next" => is_whole = true,
             _ => {}
         }
