@@ -12,6 +12,7 @@ use crate::lint::cluster::{self, Linted};
 use crate::lint::{Defect, Place, rules, shown};
 use crate::model::Model;
 use crate::model::escape;
+use crate::model::inventory::Access;
 use crate::model::observation::SourceKind;
 use crate::model::resource::Resource;
 use crate::model::subject::Subject;
@@ -133,7 +134,9 @@ pub(super) async fn run_with(args: &LintArgs, options: &Options, out: &Out) -> a
         let cluster = options.cluster_to_ask()?;
         announce(&cluster);
         let linted = of_cluster(&cluster).await;
-        if linted.sources.is_empty() && linted.defects.is_empty() {
+        let mut hosts = cluster.inventory.hosts.iter();
+        let has_ssh = hosts.any(|host| host.access != Access::None);
+        if has_ssh && linted.sources.is_empty() && linted.defects.is_empty() {
             bail!(
                 "no file of the cluster {} could be read: see `rmqtop status`, or name files",
                 cluster.name
@@ -281,6 +284,8 @@ fn text(linted: &Linted, out: &Out) -> anyhow::Result<()> {
     let Some(first) = linted.first() else {
         let words = if linted.unread.is_empty() {
             "nothing is wrong, as far as lint checks"
+        } else if linted.sources.is_empty() {
+            "no problems in what could be checked"
         } else {
             "no problems in the files that could be read"
         };

@@ -13,8 +13,9 @@ use crate::model::Model;
 use crate::model::front::Front;
 use crate::model::inventory::{Access, HostEntry, Keepalived};
 use crate::model::moment::Moment;
-use crate::model::observation::SourceKind;
+use crate::model::observation::{FailureKind, SourceKind};
 use crate::model::resource::Resource;
+use crate::model::source::System;
 use crate::model::source::config_check::Fit;
 use crate::model::source::config_files::{ConfigFile, ConfigKind};
 use crate::model::subject::Subject;
@@ -57,12 +58,16 @@ pub struct Linted {
 
 impl Linted {
     /// Checks files without any knowledge of their cluster.
-    pub fn of_files(sources: Vec<Source>) -> Self {
+    pub fn of_files(mut sources: Vec<Source>) -> Self {
+        let joined = Joined::gather(&mut sources);
         let documents = Document::all(&sources);
         let (mut defects, kinds) = (judged(&documents, &Known::default()), kinds_of(&documents));
         let mut unread = coverage::gaps(&documents, &kinds);
         unread.extend(coverage::cap(&mut defects));
         let hints = keepalived::needs_peer(&of(&documents, &kinds, Kind::Keepalived));
+        if let Some(files) = joined {
+            files.split(&mut sources, &mut defects);
+        }
         Self {
             sources,
             defects,
@@ -119,6 +124,7 @@ impl Linted {
         for host in &model.inventory.hosts {
             linted.files_of(model, host, &mut joined);
         }
+        linted.unread.extend(without_ssh(model));
         let known = Known {
             store: model.capability(now).store,
             members: model
@@ -169,13 +175,6 @@ impl Linted {
     fn files_of(&mut self, model: &Model, host: &HostEntry, joined: &mut Vec<Joined>) {
         let name = &host.name;
         if host.access == Access::None {
-            // A host that is reached only through the API has no files to read.
-            if host.balancer.is_none() && host.keepalived != Keepalived::Expected {
-                return;
-            }
-            let why = "your configuration names no SSH destination for it";
-            self.unread
-                .push(format!("the files of {name} could not be read: {why}"));
             return;
         }
         let files = model.config_files.get(name).and_then(|it| it.last());
@@ -239,6 +238,14 @@ impl Linted {
             else {
                 continue;
             };
+            let host = model.inventory.host(&status.source.host);
+            let is_of_host = status.source.kind.spec().silence != Some(System::Api);
+            if is_of_host
+                && failure.kind == FailureKind::NotConfigured
+                && host.is_some_and(|it| it.access == Access::None)
+            {
+                continue;
+            }
             let line = format!(
                 "the rules that need {} were skipped: {failure}",
                 status.source
@@ -297,6 +304,22 @@ impl Linted {
 
     fn add(&mut self, host: &HostEntry, path: &str, lines: &[String]) {
         self.sources.push(source(host, path, lines));
+    }
+}
+
+/// One line for all hosts that have something to check, and no SSH destination.
+fn without_ssh(model: &Model) -> Option<String> {
+    let hosts = &model.inventory.hosts;
+    let skipped = hosts.iter().filter(|host| {
+        let has_front = host.balancer.is_some() || host.keepalived == Keepalived::Expected;
+        host.access == Access::None
+            && (has_front || model.was_asked(SourceKind::Machine, &host.name))
+    });
+    let names: Vec<_> = skipped.map(|host| &host.name).collect();
+    match names.len() {
+        0 => None,
+        all if all == hosts.len() => Some("Host checks skipped: no SSH".to_owned()),
+        _ => Some(format!("Host checks skipped: no SSH to {}", some(names))),
     }
 }
 

@@ -64,7 +64,17 @@ fn of_file(document: &Document, kind: Kind) -> Option<String> {
         )
     };
     let has_settings = document.host().is_some() && rabbitmq::read(text).refused.is_empty();
+    // A host's other files arrive without the lines that no rule needs.
+    let must_have_text = document.host().is_none()
+        || ["/haproxy.cfg", "/keepalived.conf"]
+            .iter()
+            .any(|it| name.ends_with(it));
+    let is_comment = |line: &str| line.trim().is_empty() || line.trim().starts_with(['#', '!']);
     match kind {
+        Kind::Other if must_have_text && text.trim().is_empty() => Some(format!("{name} is empty")),
+        Kind::Other if must_have_text && text.lines().all(is_comment) => {
+            Some(format!("{name} is empty but for comments"))
+        }
         Kind::Template | Kind::Other if !has_settings => {
             Some(format!("{name} is {kind}, and was not checked"))
         }

@@ -56,6 +56,8 @@ impl Document {
                 .next()
                 .is_some_and(|it| it.eq_ignore_ascii_case(name))
         };
+        let ending = self.name.rsplit_once('.');
+        let is_cfg = ending.is_some_and(|(_, it)| it.eq_ignore_ascii_case("cfg"));
         if syntax::limits::exceeded(text).is_some() {
             Kind::Other
         } else if text.starts_with("#!") {
@@ -67,7 +69,7 @@ impl Document {
         } else if begins(&["vrrp_instance", "vrrp_script", "global_defs"]) {
             Kind::Keepalived
         } else if begins(&["listen", "frontend", "backend", "defaults"])
-            || (begins(&["global"]) && is_named("haproxy.cfg"))
+            || (begins(&["global"]) && is_cfg)
         {
             Kind::Haproxy
         } else if !is_named("rabbitmq.conf")

@@ -198,6 +198,16 @@ fn a_source_that_fails_is_named() {
 }
 
 #[test]
+fn hosts_without_ssh_are_one_line() {
+    let mut scene = super::one_address::managed();
+    for kind in [SourceKind::Machine, SourceKind::Firewall] {
+        scene.fails(0, kind, FailureKind::NotConfigured);
+    }
+    let Linted { unread, hints, .. } = Linted::of_hosts(&scene.model, scene.now);
+    assert_eq!([unread, hints].concat(), ["Host checks skipped: no SSH"]);
+}
+
+#[test]
 fn several_files_of_haproxy_are_named_as_the_reason() {
     let given = ["/etc/haproxy/haproxy.cfg", "/etc/haproxy/services.d/mq.cfg"];
     let several = ConfigFile {

@@ -68,6 +68,9 @@ info     nodes, links and other vhosts are hidden: hosted lacks the tag monitori
         rmqtop list "$list"
         expect "$list name the missing tag" says 'lacks a tag'
     done
+    rmqtop lint
+    expect_code 3
+    expect "lint says what it skipped" says 'Host checks skipped: no SSH'
     printf '[clusters.lab.thresholds]\nqueue_messages = 1\n' >> "$CASE_DIR/config.toml"
     for _ in 1 2; do
         api rabbit-node1 exchanges/hosted/amq.default/publish -o /dev/null \
