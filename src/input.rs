@@ -33,6 +33,13 @@ enum InputError {
     TooLarge(u64),
     #[error("line {0} is not UTF-8; save the file as UTF-8")]
     Legacy(usize),
+    #[error("line {line} has {name} (U+{code:04X}); {advice}")]
+    Character {
+        line: usize,
+        name: &'static str,
+        code: u32,
+        advice: &'static str,
+    },
 }
 
 impl From<InputError> for io::Error {
@@ -98,11 +105,11 @@ impl Text {
             .replace('\r', "\n");
         let is_damaged = |line: &str| {
             self.legacy_line.is_some()
-                && before_comment(line).any(|c| c == char::REPLACEMENT_CHARACTER)
+                && code_of(line).any(|(c, _)| c == char::REPLACEMENT_CHARACTER)
         };
         match text.lines().position(is_damaged) {
             Some(index) => Err(InputError::Legacy(index + 1).into()),
-            None => Ok(text),
+            None => pasted_character(&text).map_or(Ok(text), |error| Err(error.into())),
         }
     }
 
@@ -120,17 +127,49 @@ impl Text {
     }
 }
 
-fn before_comment(line: &str) -> impl Iterator<Item = char> {
+/// The character that makes this TOML invalid, if it only looks like a valid one. Web pages and word
+/// processors put those in, and the parser's own error would blame something else.
+fn pasted_character(text: &str) -> Option<InputError> {
+    if text.is_ascii() {
+        return None;
+    }
+    let at = toml::from_str::<toml::Table>(text).err()?.span()?.start;
+    let index = text.get(..at)?.matches('\n').count();
+    let mut bare = code_of(text.lines().nth(index)?).filter(|(_, is_quoted)| !is_quoted);
+    bare.find_map(|(c, _)| {
+        let (name, advice) = match c {
+            '\u{a0}' | '\u{202f}' => ("a no-break space", "type a plain space"),
+            '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}' => {
+                ("an invisible character", "type the line again")
+            }
+            '“' | '”' | '„' | '‘' | '’' => ("a curly quote", "type a plain \""),
+            '＝' | '，' | '［' | '］' | '＂' | '＃' => {
+                ("a full-width sign", "type it in ASCII")
+            }
+            _ if c.is_whitespace() && !c.is_ascii() => ("an unusual space", "type a plain space"),
+            _ => return None,
+        };
+        Some(InputError::Character {
+            line: index + 1,
+            name,
+            code: c.into(),
+            advice,
+        })
+    })
+}
+
+/// The characters before the comment of a line, each with whether it is in quotes.
+fn code_of(line: &str) -> impl Iterator<Item = (char, bool)> {
     let (mut quote, mut is_escaped) = (None, false);
-    line.chars().take_while(move |c| {
-        match (quote, *c) {
+    line.chars().map_while(move |c| {
+        match (quote, c) {
             _ if is_escaped => is_escaped = false,
             (Some('"'), '\\') => is_escaped = true,
-            (None, '"' | '\'') => quote = Some(*c),
+            (None, '"' | '\'') => quote = Some(c),
             (Some(open), c) if open == c => quote = None,
             _ => {}
         }
-        quote.is_some() || *c != '#'
+        (quote.is_some() || c != '#').then_some((c, quote.is_some()))
     })
 }
 
@@ -171,6 +210,23 @@ mod tests {
             .toml()
             .unwrap_err();
         assert!(error.to_string().starts_with("line 2 is not UTF-8"));
+    }
+
+    #[rstest::rstest]
+    #[case("a = 1\nport\u{a0}= 1\n", Some("line 2 has a no-break space (U+00A0)"))]
+    #[case("a = “x”\n", Some("line 1 has a curly quote (U+201C)"))]
+    #[case("a\u{200b} = 1\n", Some("line 1 has an invisible character (U+200B)"))]
+    #[case("a = \"\"\"\nx\u{a0}y\"\"\" # \u{a0}\n", None)]
+    #[case("a = 'x\u{a0}' oops\n", None)]
+    fn a_pasted_character_is_named_only_if_it_is_the_fault(
+        #[case] text: &str,
+        #[case] words: Option<&str>,
+    ) {
+        let error = decode(text.as_bytes())
+            .toml()
+            .err()
+            .map(|it| it.to_string());
+        assert_eq!(error.as_ref().and_then(|it| it.split(';').next()), words);
     }
 
     #[test]

@@ -9,7 +9,8 @@ use std::fmt;
 pub(super) fn explain(message: &str) -> String {
     let mut quoted = message.split('`').skip(1).step_by(2);
     if !message.starts_with("unknown field") {
-        return message.lines().next().unwrap_or(message).to_owned();
+        let first = message.lines().next().unwrap_or(message);
+        return wrong_type(first).unwrap_or_else(|| first.to_owned());
     }
     let Some(unknown) = quoted.next() else {
         return message.to_owned();
@@ -36,6 +37,32 @@ pub(super) fn explain(message: &str) -> String {
             known.join(", ")
         ),
     }
+}
+
+/// What to write instead of a value of the wrong type, without the names of Rust's types.
+fn wrong_type(message: &str) -> Option<String> {
+    let (found, expected) = message
+        .strip_prefix("invalid ")?
+        .rsplit_once(", expected ")?;
+    let text = found
+        .strip_prefix("type: string \"")
+        .and_then(|it| it.strip_suffix('"'));
+    let wanted = match expected {
+        "u8" => "a whole number from 0 to 255",
+        "u16" => "a whole number from 0 to 65535",
+        "u32" | "u64" | "usize" => "a whole number, 0 or more",
+        "i32" | "i64" => "a whole number",
+        "f64" => "a number",
+        "a boolean" => "true or false",
+        _ => return None,
+    };
+    Some(match (text, expected) {
+        (Some(word @ ("true" | "false")), "a boolean") => format!("write {word} without quotes"),
+        (Some(number), _) if expected != "a boolean" && number.parse::<i64>().is_ok() => {
+            format!("write the number without quotes: {number}")
+        }
+        _ => format!("invalid {found}, expected {wanted}"),
+    })
 }
 
 /// A string or a list of strings.
@@ -75,5 +102,25 @@ impl<'de> Deserialize<'de> for OneOrMany {
             }
         }
         deserializer.deserialize_any(Words)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[rstest::rstest]
+    #[case(
+        "type: string \"15672\", expected u16",
+        "write the number without quotes: 15672"
+    )]
+    #[case(
+        "type: string \"true\", expected a boolean",
+        "write true without quotes"
+    )]
+    #[case(
+        "value: integer `70000`, expected u16",
+        "invalid value: integer `70000`, expected a whole number from 0 to 65535"
+    )]
+    fn a_value_of_the_wrong_type_gets_advice(#[case] error: &str, #[case] advice: &str) {
+        assert_eq!(super::explain(&format!("invalid {error}")), advice);
     }
 }
