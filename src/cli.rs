@@ -14,6 +14,7 @@ pub mod list;
 mod log_file;
 mod login;
 pub mod man;
+mod messages;
 mod options;
 pub mod outcome;
 pub mod output;

@@ -16,9 +16,7 @@ use crate::executor::lock::LockError;
 use crate::executor::record::RunRecord;
 use crate::guard::{self, Confirmation, Denied, Execute, Mode};
 use crate::invocation::brief;
-use crate::model::message::Looked;
 use crate::model::name::RunId;
-use crate::model::text::Shown;
 use crate::runbook::plan::{Plan, Refusal};
 use anyhow::Context;
 use clap::{Args, ValueEnum};
@@ -251,48 +249,13 @@ pub(super) async fn followed(
         }
     }
     if let Some(looked) = &handle.looked {
-        drop(show_messages(looked, format, out));
+        drop(super::messages::print(looked, format, out));
     }
     let record = handle.record.clone();
     match handle.ended().await {
         Ok(outcome) => Ok(end(&record, &outcome, out)),
         Err(error) => not_prepared(error),
     }
-}
-
-/// Prints the messages that a run peeked at.
-fn show_messages(looked: &Looked, format: Format, out: &Out) -> anyhow::Result<()> {
-    if format == Format::Jsonl {
-        let line = serde_json::json!({ "event": "looked", "looked": looked });
-        return Ok(out.line(&line.to_string())?);
-    }
-    for message in &looked.messages {
-        let exchange = match message.exchange.as_str() {
-            "" => "the default exchange",
-            name => name,
-        };
-        let (number, key, form) = (message.number, &message.key, message.body.form());
-        let title = format!(
-            "message {number}, via {exchange} with key {key}: {form}, digest {}",
-            message.digest
-        );
-        out.line(&out.bold(title))?;
-        let properties = message.properties.iter();
-        let properties = properties.map(|(name, value)| format!("{name}: {value}"));
-        let headers = message.headers.iter();
-        let headers = headers.map(|(name, value)| Shown::new(&format!("header {name}: {value}")));
-        for line in properties.chain(headers.map(|it| it.to_string())) {
-            out.line(&out.dim(format!("  {line}")))?;
-        }
-        for death in &message.deaths {
-            let line = format!("  died in {}: {}", death.queue, death.reason);
-            out.line(&out.dim(line))?;
-        }
-        for line in message.body.lines() {
-            out.line(line.as_str())?;
-        }
-    }
-    Ok(())
 }
 
 /// Reports that a run failed to start or was stopped before starting; nothing was sent.

@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::fmt;
 
-/// How many bytes of a body are shown.
+/// How many bytes of a body are kept. Only the last message of a look is kept whole, so that any message
+/// can be had whole, and a hundred large ones never are.
 pub const SHOWN: usize = 64 << 10;
 /// The bytes per line of a hex dump.
 const HEX: usize = 16;
@@ -29,6 +30,12 @@ pub struct Looked {
 }
 
 impl Looked {
+    /// Whether only the first `SHOWN` bytes of this message's body were kept.
+    pub(crate) fn is_cut(&self, message: &Message) -> bool {
+        let last = self.messages.last().map(|it| it.number);
+        message.bytes > SHOWN as u64 && last != Some(message.number)
+    }
+
     /// Says that some of the messages are no longer where they were.
     pub fn copies(&self) -> Option<String> {
         (self.replaced > 0).then(|| copies(self.replaced))
@@ -61,7 +68,7 @@ pub struct Message {
     pub deaths: Vec<Death>,
     /// The length of its body.
     pub bytes: u64,
-    /// The beginning of its body.
+    /// Its body, or the beginning of it.
     pub body: Body,
 }
 
@@ -101,7 +108,7 @@ impl Default for Body {
 }
 
 impl Body {
-    /// These bytes in readable form; `bytes` are at most `SHOWN` of `length`.
+    /// These bytes in readable form; `bytes` are the first of `length`.
     pub fn of(bytes: &[u8], length: usize) -> Self {
         let is_whole = bytes.len() == length;
         let text = match std::str::from_utf8(bytes) {
@@ -132,6 +139,26 @@ impl Body {
         }
     }
 
+    /// The lines of about its first `SHOWN` bytes, which is all that a screen needs.
+    pub(crate) fn beginning(&self) -> impl Iterator<Item = Shown> {
+        self.lines().iter().scan(SHOWN, move |left, line| {
+            let text = line.raw();
+            let length = match self {
+                Self::Json(_) => text.trim_start().len(),
+                Self::Text(_) => text.len(),
+                Self::Bytes(_) => HEX,
+            };
+            let room = std::mem::replace(left, left.saturating_sub(length.max(1)));
+            (room > 0).then(|| {
+                if length <= room {
+                    return line.clone();
+                }
+                let start = text.char_indices().take_while(|(at, _)| *at < room);
+                Shown::new(&start.map(|(_, c)| c).collect::<String>())
+            })
+        })
+    }
+
     /// The name of its format.
     pub fn form(&self) -> &'static str {
         match self {
@@ -143,7 +170,8 @@ impl Body {
 
     /// A one-line preview.
     pub fn start(&self) -> String {
-        let lines = self.lines().iter().take(20);
+        let lines: Vec<Shown> = self.beginning().take(20).collect();
+        let lines = lines.iter();
         let words = lines.flat_map(|line| line.as_str().split_whitespace());
         words.collect::<Vec<_>>().join(" ")
     }
@@ -306,6 +334,14 @@ mod tests {
     ) {
         let body = Body::of(bytes, length);
         assert_eq!((body.form(), body.start().as_str()), (form, start));
+    }
+
+    #[test]
+    fn a_screen_gets_only_the_beginning_of_a_whole_body() {
+        let shown = |bytes: &[u8]| Body::of(bytes, bytes.len()).beginning().collect::<Vec<_>>();
+        assert_eq!(shown(&vec![b'x'; 200_000])[0].raw().len(), super::SHOWN);
+        assert_eq!(shown(&vec![0; 200_000]).len(), super::SHOWN / super::HEX);
+        assert_eq!(shown(b"a\n\nb").len(), 3);
     }
 
     #[test]

@@ -56,10 +56,13 @@ fn looked<'d>(
     taken: impl IntoIterator<Item = &'d Delivery>,
     replaced: usize,
 ) -> Looked {
+    let taken: Vec<&Delivery> = taken.into_iter().collect();
+    let last = taken.len() as u64;
     let messages = taken.into_iter().zip(1..).map(|(delivery, place)| {
         let mut message = letter(delivery);
         message.number = offset(delivery).unwrap_or(place);
-        let shown = delivery.data.get(..SHOWN).unwrap_or(&delivery.data);
+        let start = delivery.data.get(..SHOWN).filter(|_| place < last);
+        let shown = start.unwrap_or(&delivery.data);
         message.body = Body::of(shown, delivery.data.len());
         message
     });

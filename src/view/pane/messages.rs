@@ -81,7 +81,7 @@ impl Listing for Messages {
         for death in &row.deaths {
             text.extend([" ", death.queue.as_str(), " ", death.reason.as_str()]);
         }
-        for line in row.body.lines() {
+        for line in row.body.beginning() {
             text.extend([" ", line.as_str()]);
         }
     }
@@ -160,8 +160,8 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
     }
     let (form, bytes) = (message.body.form(), message.bytes);
     page.heading(&format!("Body: {form}, {}", format::bytes(bytes)));
-    for line in message.body.lines() {
-        page.verbatim(line);
+    for line in message.body.beginning() {
+        page.verbatim(&line);
     }
     if bytes > SHOWN as u64 {
         let words = format!("the first {} are shown", format::bytes(SHOWN as u64));

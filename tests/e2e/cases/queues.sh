@@ -415,3 +415,23 @@ case_a_consumer_that_acknowledges_nothing_is_reported() {
     ctl node3 close_all_connections 'the test is over'
     eventually 30 "the finding closes" watched '.event == "finding_closed" and .finding.id == "Q7"'
 }
+
+case_a_long_body_is_cut_with_a_notice_and_can_be_had_whole() {
+    local type number
+    for type in classic quorum stream; do
+        declare_queue "long-$type" "$type"
+        for number in 1 2 3; do
+            jq -cn --arg key "long-$type" --arg last "end-$number" '{properties: {}, routing_key: $key,
+                payload: ([range(35000), $last] | tojson), payload_encoding: "string"}' |
+                api rabbit-node1 exchanges/%2F/amq.default/publish -X POST --data-binary @- -o /dev/null
+        done
+        rmqtop run queue-look "long-$type" --from first --execute --format jsonl
+        expect "scripts see which bodies are cut" any_line '.event == "looked" and
+            (.looked.messages | map(.cut) == [true, true, false])' < "$out"
+        rmqtop run queue-look "long-$type" --from first --execute
+        expect_not "the end of the second body" says end-2
+        # shellcheck disable=SC2046 # the options that it advises
+        rmqtop run queue-look "long-$type" --execute $(sed -n 's/^cut after .*; \(.*\) prints this body whole$/\1/p' "$out" | tail -n 1)
+        expect "the advice prints the second body to its end" says '"end-2"'
+    done
+}

@@ -18,7 +18,8 @@ pub(in crate::runbook) static LOOK: Entry = RunbookSpec {
     group: Group::Queues,
     words: "show a queue's next messages without removing them",
     details: "The messages are fetched and requeued; a stream is only read. Their contents are \
-        shown and not saved.",
+        shown and not saved. A body is cut after 64 KiB, except that of the last message: `--limit 3` \
+        prints the third one whole.",
     args: &[
         QUEUE,
         VHOST_OF_CHOICE,

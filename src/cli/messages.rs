@@ -1,0 +1,75 @@
+//! Owns the printing of the messages that a run looked at. A body that is cut always says so.
+
+use super::output::Out;
+use super::run::Format;
+use crate::model::format::bytes;
+use crate::model::message::{Looked, Message, SHOWN};
+use crate::model::text::Shown;
+use serde_json::{Value, json};
+
+/// Prints the messages with their headers, deaths and bodies.
+pub(super) fn print(looked: &Looked, format: Format, out: &Out) -> anyhow::Result<()> {
+    if format == Format::Jsonl {
+        return Ok(out.line(&event(looked).to_string())?);
+    }
+    for message in &looked.messages {
+        print_head(message, out)?;
+        for line in message.body.lines() {
+            out.line(line.as_str())?;
+        }
+        if looked.is_cut(message) {
+            out.line(&out.bold(cut_notice(message)))?;
+        }
+    }
+    Ok(())
+}
+
+fn event(looked: &Looked) -> Value {
+    let mut event = json!({ "event": "looked", "looked": looked });
+    let rows = event
+        .pointer_mut("/looked/messages")
+        .and_then(Value::as_array_mut);
+    for (row, message) in rows.into_iter().flatten().zip(&looked.messages) {
+        if let Some(row) = row.as_object_mut() {
+            row.insert("cut".to_owned(), looked.is_cut(message).into());
+        }
+    }
+    event
+}
+
+fn print_head(message: &Message, out: &Out) -> anyhow::Result<()> {
+    let exchange = match message.exchange.as_str() {
+        "" => "the default exchange",
+        name => name,
+    };
+    let (number, key, form) = (message.number, &message.key, message.body.form());
+    let title = format!(
+        "message {number}, via {exchange} with key {key}: {form}, digest {}",
+        message.digest
+    );
+    out.line(&out.bold(title))?;
+    let properties = message.properties.iter();
+    let properties = properties.map(|(name, value)| format!("{name}: {value}"));
+    let headers = message.headers.iter();
+    let headers = headers.map(|(name, value)| Shown::new(&format!("header {name}: {value}")));
+    for line in properties.chain(headers.map(|it| it.to_string())) {
+        out.line(&out.dim(format!("  {line}")))?;
+    }
+    for death in &message.deaths {
+        let line = format!("  died in {}: {}", death.queue, death.reason);
+        out.line(&out.dim(line))?;
+    }
+    Ok(())
+}
+
+/// Says how much is missing, and which options make this message the last one.
+fn cut_notice(message: &Message) -> String {
+    let number = message.number;
+    let options = if message.headers.contains_key("x-stream-offset") {
+        format!("--from {number} --limit 1")
+    } else {
+        format!("--limit {number}")
+    };
+    let (kept, all) = (bytes(SHOWN as u64), bytes(message.bytes));
+    format!("cut after {kept} of {all}; {options} prints this body whole")
+}
