@@ -71,6 +71,8 @@ pub struct Entry {
     pub follows_pause: bool,
     /// How long before `at` it may have happened, if its list is read rarely.
     unseen_for: Option<Duration>,
+    /// For how long no host held the VIP that moved.
+    vacant_for: Option<Duration>,
 }
 
 /// The kind of a timeline entry: a cluster change, or one of our runs.
@@ -151,6 +153,12 @@ impl Entry {
         })
     }
 
+    /// ` in 0.6 s`, for a move during which no host held the VIP; otherwise empty.
+    pub(crate) fn duration(&self) -> String {
+        let known = self.vacant_for.filter(|_| !self.follows_pause);
+        known.map_or_else(String::new, |it| format!(" in {:.1} s", it.as_secs_f64()))
+    }
+
     fn caveat(&self) -> &'static str {
         if self.follows_pause {
             " (seen after a pause)"
@@ -162,7 +170,7 @@ impl Entry {
     /// Describes the entry.
     pub fn words(&self) -> String {
         match (&self.what, self.vip_move()) {
-            (_, Some(seen)) => seen.words(),
+            (_, Some(seen)) => seen.words() + &self.duration(),
             (Event::Cluster(change), None) => match self.unseen_for.filter(|_| !self.follows_pause)
             {
                 Some(gap) => format!("{} (up to {} earlier)", change.words(), short_age(gap)),
@@ -202,9 +210,10 @@ impl Changes {
         self.depth.look(model, now);
         self.history.look(model, self.depth.unavailable, now);
         let mut found = self.last.look(model, findings, now);
-        for change in &mut found {
-            self.join_moves(change, model, now);
-        }
+        let halves = found
+            .iter_mut()
+            .filter_map(|it| self.join_moves(it, model, now));
+        let halves: Vec<Entry> = halves.collect();
         let answered = model.sources.values();
         let answered = answered.filter(|status| status.answered_at.is_some());
         let answered = answered.count();
@@ -235,6 +244,7 @@ impl Changes {
                 self.add(what, subject.clone(), cause, now);
                 if let Some(entry) = self.entries.back_mut() {
                     entry.unseen_for = unseen_for;
+                    entry.complete(&halves);
                 }
             }
         }
@@ -323,6 +333,7 @@ impl Changes {
             cause,
             follows_pause: false,
             unseen_for: None,
+            vacant_for: None,
         });
         self.count += 1;
         if self.entries.len() > KEPT {

@@ -239,6 +239,7 @@ fn nodes(model: &Model, now: Moment, out: &Out) -> Vec<String> {
         let figure = |value: Option<u64>| value.map_or_else(|| "–".to_owned(), bytes);
         let state = match (view.state, view.draining) {
             (NodeState::Running, _) if partitioned.contains(&view.name) => PARTITIONED,
+            _ if view.is_outside() => crate::model::node::OUTSIDE,
             (NodeState::Running, Some(true)) => "drained",
             (state, _) => state.words(),
         };

@@ -75,6 +75,9 @@ pub fn direct(words: impl Into<String>) -> Mark {
 
 /// A member's state.
 pub fn node(view: &NodeView<'_>) -> Mark {
+    if view.is_outside() {
+        return Mark::new(Glyph::Warning, Role::Warn, crate::model::node::OUTSIDE);
+    }
     if view.state == NodeState::Running && view.draining == Some(true) {
         return Mark::new(Glyph::Resting, Role::Warn, "in maintenance");
     }

@@ -68,3 +68,20 @@ fn filters_and_scripts_get_the_state_that_is_shown() {
     stage.press("2");
     assert_eq!(super::columns::matching(&mut stage, "state:partitioned"), 3);
 }
+
+#[test]
+fn a_node_that_left_is_not_shown_like_a_member() {
+    let mut cluster = Scene::healthy("3.10.8");
+    for by in 0..3 {
+        let mut report = view(by, "3.10.8", &[]);
+        let is_third = |name| name == node(2);
+        report
+            .nodes
+            .retain(|row| is_third(row.name.clone()) == (by == 2));
+        cluster.sees(by, Payload::Management(report));
+    }
+    let mut stage = Stage::on(&cluster);
+    stage.press("2");
+    let wanted: [&[&str]; 2] = [&["node2", "running"], &["node3", "not a member"]];
+    shows(&stage.text(80, 24), &wanted);
+}

@@ -4,15 +4,17 @@ use super::cluster::Cluster;
 use super::plans::{kept, run_events};
 use super::policies::article;
 use super::queues;
-use super::scene::{Scene, Vip, addresses};
+use super::scene::{Scene, Vip, addresses, keepalived, services};
 use super::screens::{app_stopped, healthy, held_twice, nobody_holds};
 use super::stage::{Stage, shows};
 use rmqtop::app::changes::{Changes, Event};
 use rmqtop::app::msg::Msg;
 use rmqtop::executor::event::RunOutcome;
 use rmqtop::executor::record::Writer;
+use rmqtop::model::host::UnitState;
 use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
 use rmqtop::model::subject::Subject;
+use rmqtop::model::vrrp::{Check, Daemon};
 use std::time::Duration;
 
 /// The timeline after the cluster passes through these states.
@@ -23,6 +25,50 @@ fn after(clusters: &[Scene]) -> Stage {
     }
     stage.press("0");
     stage
+}
+
+#[test]
+fn a_handover_is_one_move_and_an_outage_is_two() {
+    let moved = "VIP 192.168.0.200 moved from rabbit-node1 to rabbit-node2 in 0.6 s";
+    for (vacant_ms, moves) in [(600, 1), (6000, 2)] {
+        let (mut scene, mut changes) = (healthy(), Changes::default());
+        changes.look(&scene.model, &[], None, scene.now);
+        scene.sees(0, Payload::Vip(addresses(0, Vip::Absent)));
+        changes.look(&scene.model, &[], None, scene.now);
+        scene.passes(Duration::from_millis(vacant_ms));
+        scene.sees(1, Payload::Vip(addresses(1, Vip::Held)));
+        changes.look(&scene.model, &[], None, scene.now);
+        assert_eq!(changes.moves().count(), moves);
+        assert_eq!(changes.entries().any(|it| it.words() == moved), moves == 1);
+    }
+}
+
+#[test]
+fn a_move_is_explained_by_the_failed_check_and_then_by_haproxy() {
+    let (mut scene, mut changes) = (healthy(), Changes::default());
+    let mut cause = |scene: &mut Scene| {
+        changes.look(&scene.model, &[], None, scene.now);
+        let last = changes.moves().next();
+        last.and_then(|it| it.cause).unwrap_or_default().to_owned()
+    };
+    cause(&mut scene);
+    let mut report = keepalived(0, Daemon::Active);
+    report.config.as_mut().unwrap().instances[0].checks = vec![Check {
+        name: "chk".into(),
+        weight: -20,
+        notices: Duration::ZERO,
+    }];
+    let failed = "VRRP_Script(chk) failed (exited with status 1)";
+    report.log.push(failed.into());
+    scene.sees(0, Payload::Keepalived(report));
+    scene.sees(0, Payload::Vip(addresses(0, Vip::Absent)));
+    scene.sees(1, Payload::Vip(addresses(1, Vip::Held)));
+    assert_eq!(cause(&mut scene), "the check chk failed on rabbit-node1");
+    let mut units = services(0);
+    units.haproxy = Some(UnitState::Failed);
+    scene.sees(0, Payload::Services(units));
+    scene.fails(0, SourceKind::Haproxy, FailureKind::Refused);
+    assert_eq!(cause(&mut scene), "HAProxy failed on rabbit-node1");
 }
 
 #[test]

@@ -7,6 +7,7 @@ use crate::executor::event::RunOutcome;
 use crate::findings::Finding;
 use crate::model::Model;
 use crate::model::balancer::ServerStatus;
+use crate::model::host::UnitState;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
 use crate::model::node::NodeState;
@@ -32,6 +33,31 @@ impl VipMove<'_> {
         self.from.iter().find(|host| !self.to.contains(host))
     }
 
+    /// The fault of the old holder's HAProxy, if a check of its keepalived can have reacted to it.
+    fn haproxy_fault(&self, model: &Model, now: Moment) -> Option<String> {
+        let from = self.left()?;
+        let logged = model.logged(from, self.address, now)?;
+        let mut checks = model.instance(from, self.address, now)?.checks.iter();
+        let may_have_failed = checks.any(|check| logged.passes(check) != Some(true));
+        let has_haproxy = model.inventory.host(from)?.balancer.is_some();
+        let is_down = has_haproxy && model.haproxy_runs(from, now) == Some(false);
+        let how = match model.service(from, now).and_then(|it| it.haproxy.as_ref()) {
+            Some(UnitState::Failed) => "failed",
+            Some(UnitState::Inactive | UnitState::Deactivating) => "stopped",
+            Some(_) | None => "is down",
+        };
+        (may_have_failed && is_down).then(|| format!("HAProxy {how} on {from}"))
+    }
+
+    /// The check that failed on the old holder, and so lowered its priority.
+    fn failed_check(&self, model: &Model, now: Moment) -> Option<String> {
+        let from = self.left()?;
+        let logged = model.logged(from, self.address, now)?;
+        let mut checks = model.instance(from, self.address, now)?.checks.iter();
+        let failed = checks.find(|check| logged.passes(check) == Some(false))?;
+        Some(format!("the check {} failed on {from}", failed.name))
+    }
+
     /// Why the address left its holder, judging by the current state of both hosts.
     fn why(&self, model: &Model, now: Moment) -> Option<String> {
         let from = self.left()?;
@@ -39,9 +65,15 @@ impl VipMove<'_> {
         if matches!(report.daemon, Daemon::Inactive | Daemon::Failed) {
             return Some(format!("keepalived stopped on {from}"));
         }
+        if let Some(why) = self.haproxy_fault(model, now) {
+            return Some(why);
+        }
         let instance = model.instance(from, self.address, now)?;
         if let Some(why) = report.logged(instance).fault(instance) {
             return Some(format!("{from} is in FAULT{why}"));
+        }
+        if let Some(why) = self.failed_check(model, now) {
+            return Some(why);
         }
         let (holders, _) = model.holders.get(&self.address)?;
         let to = holders.first()?;
@@ -95,7 +127,7 @@ impl Changes {
     pub(super) fn explain_move(&mut self, model: &Model, run: Option<&str>, now: Moment) {
         let recent = self.entries.iter_mut().rev();
         let recent = recent.take_while(|entry| now.since(entry.at) < EXPLAINED_WITHIN);
-        // A handover is often seen as two moves, with no holder or two in between.
+        // A slow handover is two moves, with no holder or two in between.
         let mut left =
             recent.filter(|entry| entry.vip_move().is_some_and(|seen| seen.left().is_some()));
         if let Some(entry) = left
@@ -103,7 +135,11 @@ impl Changes {
             .filter(|entry| self.explained != Some(entry.number))
         {
             let why = entry.vip_move().and_then(|seen| seen.why(model, now));
-            self.explained = why.is_some().then_some(entry.number);
+            // What made a check fail may show only with a later poll.
+            let check = entry
+                .vip_move()
+                .and_then(|seen| seen.failed_check(model, now));
+            self.explained = (why.is_some() && check.is_none()).then_some(entry.number);
             entry.cause = why.or(entry.cause.take()).or_else(|| run.map(during));
         }
     }

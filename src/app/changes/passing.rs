@@ -1,7 +1,7 @@
 //! Owns taking back entries of the timeline that never happened. Sources answer at different times, so
 //! a new answer beside an old one can look like a state of its own.
 
-use super::{Changes, Event};
+use super::{Changes, Entry, Event};
 use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::subject::Subject;
@@ -12,32 +12,62 @@ use std::time::Duration;
 const MOMENT: Duration = Duration::from_secs(1);
 /// SSH gives up on a silent host within this time (`ServerAliveInterval` and `ServerAliveCountMax`).
 const SILENCE_SHOWS: Duration = Duration::from_secs(3);
+/// A standby takes over within three of its adverts and a little more. A longer time without a holder is an
+/// outage, and keeps its own entry.
+const HANDOVER: Duration = Duration::from_secs(5);
+
+impl Entry {
+    /// Takes over what is known from the first half of this move, if that is among `halves`.
+    pub(super) fn complete(&mut self, halves: &[Self]) {
+        let half = halves.iter().find(|it| it.about == self.about);
+        if let Some(half) = half.filter(|_| self.vip_move().is_some()) {
+            let was_vacant = half.vip_move().is_some_and(|it| it.to.is_empty());
+            self.vacant_for = was_vacant.then(|| self.at.since(half.at));
+            self.cause = half.cause.clone().or(self.cause.take());
+        }
+    }
+}
 
 impl Changes {
-    /// A host that dies with the VIP seems to share it with its successor, until its silence shows.
-    /// Makes one move of these two.
-    pub(super) fn join_moves(&mut self, change: &mut Change, model: &Model, now: Moment) {
+    /// A handover is seen in two halves, with no holder or two in between; and a host that dies with the
+    /// VIP seems to share it with its successor, until its silence shows. Makes one move of these, and
+    /// returns the first half, which it removes.
+    pub(super) fn join_moves(
+        &mut self,
+        change: &mut Change,
+        model: &Model,
+        now: Moment,
+    ) -> Option<Entry> {
         let Change::Vip {
             address,
+            to,
             left: Some(left),
             ..
         } = change
         else {
-            return;
+            return None;
         };
-        let last = self
+        let (number, last) = self
             .entries()
             .filter_map(|it| Some((it.number, it.vip_move()?)))
-            .find(|(_, it)| it.address == *address);
-        let is_gone =
-            |host, since| !model.watches_addresses(host, now) && now.since(since) < SILENCE_SHOWS;
-        let unreal = last.filter(|(_, last)| {
-            matches!(last.from, [old] if last.to.contains(old) && is_gone(old, last.at))
-        });
-        if let Some((number, from)) = unreal.map(|(number, it)| (number, it.from.to_vec())) {
-            *left = from;
-            self.entries.retain(|entry| entry.number != number);
+            .find(|(_, it)| it.address == *address)?;
+        let [old] = last.from else {
+            return None;
+        };
+        let since = now.since(last.at);
+        let has_passed = matches!(to.holders.as_slice(), [new] if new != old);
+        let is_gone = !model.watches_addresses(old, now) && since < SILENCE_SHOWS;
+        let is_one = if last.to.contains(old) {
+            is_gone || (has_passed && since < MOMENT)
+        } else {
+            last.to.is_empty() && has_passed && since < HANDOVER
+        };
+        if !is_one {
+            return None;
         }
+        *left = vec![old.clone()];
+        let place = self.entries.iter().rposition(|it| it.number == number)?;
+        self.entries.remove(place)
     }
 
     /// Removes the entry that `change` ends, if it is newer than `MOMENT`. Returns whether the state

@@ -55,6 +55,9 @@ const ONE_SURVEY: Duration = Duration::from_secs(1);
 /// The queries to one host begin at most this far apart.
 const ONE_LOOK: Duration = Duration::from_millis(500);
 
+/// The state of a node that runs outside the cluster, in words.
+pub(crate) const OUTSIDE: &str = "not a member";
+
 /// The tags with which a user may list the nodes.
 const WATCHER_TAGS: [&str; 2] = ["monitoring", "administrator"];
 
@@ -145,6 +148,11 @@ pub struct NodeView<'a> {
 }
 
 impl NodeView<'_> {
+    /// Whether it runs, but outside the cluster: it left, or never joined.
+    pub(crate) fn is_outside(&self) -> bool {
+        self.state == NodeState::Running && self.member == Some(false)
+    }
+
     /// Its state judged without `rabbitmqctl` on its host.
     pub fn state_without_tool(&self) -> NodeState {
         let known = Evidence {

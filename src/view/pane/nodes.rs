@@ -104,11 +104,14 @@ impl Listing for Nodes {
     }
 
     fn health(row: &Member<'_>) -> Health {
-        Health::of(row.state == NodeState::Running && row.draining != Some(true) && !row.is_partitioned && row.alarms.is_empty())
+        Health::of(row.state == NodeState::Running && row.draining != Some(true) && !row.is_outside() && !row.is_partitioned && row.alarms.is_empty())
     }
 
     fn text(row: &Member<'_>, text: &mut String) {
         text.extend([row.name.as_str(), " ", row.state.words()]);
+        if row.is_outside() {
+            text.extend([" ", crate::model::node::OUTSIDE]);
+        }
         if row.is_partitioned {
             text.extend([" ", &words::partitioned().words]);
         }

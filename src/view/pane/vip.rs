@@ -330,7 +330,8 @@ fn moves(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     }
     let body = paint::section(buf, area, scene, title, Focused::No);
     let mut lines = paint::lines(body);
-    for seen in moves() {
+    let entries = scene.app.changes.entries();
+    for (entry, seen) in entries.filter_map(|it| Some((it, it.vip_move()?))) {
         let Some(at) = lines.next() else { break };
         if let Some(cause) = seen.cause
             && let Some(below) = lines.next()
@@ -367,7 +368,7 @@ fn moves(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
                 scene.sign(Role::Dim, Glyph::Arrow),
                 Span::raw(" "),
                 side(seen.to),
-                scene.span(Role::Dim, seen.caveat),
+                scene.span(Role::Dim, entry.duration() + seen.caveat),
             ],
         );
     }

@@ -113,7 +113,11 @@ fn path(model: &Model, now: Moment) -> Vec<Branch> {
             Subject::Node(name.clone()),
             depth,
             format!("{name} {}", view.state.words()),
-            Health::of(view.state == NodeState::Running && view.draining != Some(true)),
+            Health::of(
+                view.state == NodeState::Running
+                    && view.draining != Some(true)
+                    && !view.is_outside(),
+            ),
         ));
     }
     rows
