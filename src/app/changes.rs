@@ -233,7 +233,7 @@ impl Changes {
             if let Change::Node { node, .. } = change {
                 self.states.insert(node.clone(), now);
             }
-            let passed = self.forget_passing(subject, change, now);
+            let passed = self.forget_passing(subject, change, now) || self.settle_move(change, now);
             if !(self.is_announced(&found, subject, change) || passed || goes_on(change, findings))
             {
                 let unseen_for = self.unseen_for(change, model, now);

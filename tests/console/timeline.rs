@@ -44,6 +44,24 @@ fn a_handover_is_one_move_and_an_outage_is_two() {
 }
 
 #[test]
+fn a_verdict_that_settles_after_a_move_is_no_entry() {
+    let (mut scene, mut changes) = (healthy(), Changes::default());
+    changes.look(&scene.model, &[], None, scene.now);
+    let mut verdicts = Vec::new();
+    scene.sees(0, Payload::Vip(addresses(0, Vip::Absent)));
+    scene.sees(1, Payload::Vip(addresses(1, Vip::Held)));
+    for priority in [200, 1] {
+        let mut report = keepalived(0, Daemon::Active);
+        report.config.as_mut().unwrap().instances[0].priority = Some(priority);
+        scene.sees(0, Payload::Keepalived(report));
+        changes.look(&scene.model, &[], None, scene.now);
+        verdicts.push(scene.model.vips(scene.now)[0].verdict.to_string());
+    }
+    assert_eq!(verdicts, ["wrong_holder", "ok"]);
+    assert_eq!(changes.entries().count(), 1);
+}
+
+#[test]
 fn a_move_is_explained_by_the_failed_check_and_then_by_haproxy() {
     let (mut scene, mut changes) = (healthy(), Changes::default());
     let mut cause = |scene: &mut Scene| {

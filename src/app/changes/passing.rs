@@ -5,6 +5,7 @@ use super::{Changes, Entry, Event};
 use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::subject::Subject;
+use crate::model::vip::VipVerdict;
 use crate::timeline::Change;
 use std::time::Duration;
 
@@ -68,6 +69,34 @@ impl Changes {
         *left = vec![old.clone()];
         let place = self.entries.iter().rposition(|it| it.number == number)?;
         self.entries.remove(place)
+    }
+
+    /// The verdict right after a move lacks the answers of the other sources. If it turns out well,
+    /// corrects the move's entry and returns `true`: there is nothing more to report.
+    pub(super) fn settle_move(&mut self, change: &Change, now: Moment) -> bool {
+        let Change::Vip {
+            address,
+            to: settled,
+            left: None,
+            ..
+        } = change
+        else {
+            return false;
+        };
+        let recent = self.entries.iter_mut().rev();
+        let mut recent = recent.take_while(|entry| now.since(entry.at) < SILENCE_SHOWS);
+        let last = recent.find(|entry| entry.about == Subject::Vip(*address));
+        if let Some(Event::Cluster(before)) = last.map(|entry| &mut entry.what)
+            && let Change::Vip {
+                to, left: Some(_), ..
+            } = &mut **before
+            && to.holders == settled.holders
+            && settled.verdict == VipVerdict::Ok
+        {
+            to.verdict = VipVerdict::Ok;
+            return true;
+        }
+        false
     }
 
     /// Removes the entry that `change` ends, if it is newer than `MOMENT`. Returns whether the state
