@@ -396,12 +396,6 @@ impl Model {
         self.sources.get(&SourceId::new(kind, host.clone()).key())
     }
 
-    pub(crate) fn sees_members(&self) -> bool {
-        self.user
-            .last()
-            .is_none_or(|it| it.has_any(&["monitoring", "administrator"]))
-    }
-
     /// Whether the configuration lets runbooks run commands on this host.
     pub(crate) fn takes_commands(&self, host: &inventory::HostEntry) -> bool {
         host.access != inventory::Access::None && !self.restrictions.probed.contains(&host.name)
