@@ -19,7 +19,7 @@ make_tenant() { # tag
     put queues/url-shop/mail '{"durable":true}'
 }
 
-remove_tenant() {
+remove_url_tenant() {
     api rabbit-node1 users/url-tenant -X DELETE
     api rabbit-node1 vhosts/url-shop -X DELETE
 }
@@ -50,7 +50,7 @@ case_every_pasted_url_leads_to_the_cluster() {
     unconfigured "amqp://$tenant@rabbit-node2/url-shop" run queue-delete mail --execute --confirm mail
     expect_code 2
     expect "the reason" says 'lab as read_only'
-    remove_tenant
+    remove_url_tenant
 }
 
 case_a_user_with_one_virtual_host_can_init() {
@@ -66,7 +66,7 @@ case_a_user_with_one_virtual_host_can_init() {
     unconfigured init --yes "$tenant@rabbit-node2:15672"
     expect_code 1
     expect "the missing tag" says 'it needs management'
-    remove_tenant
+    remove_url_tenant
 }
 
 case_a_url_is_enough_to_replay_and_to_set_a_policy() {
@@ -82,5 +82,5 @@ case_a_url_is_enough_to_replay_and_to_set_a_policy() {
     expect "the policy is in the URL's virtual host" api rabbit-node1 policies/url-shop/cap
     unconfigured runs --format json
     expect_not "the password in the journal" grep -r qzx "$CASE_DIR/state"
-    remove_tenant
+    remove_url_tenant
 }
