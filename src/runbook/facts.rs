@@ -70,6 +70,10 @@ const STAGES: [fn(Asked<'_>) -> Vec<Fact>; 8] = [
 
 /// The facts to fetch next, together; none if the plan can be made.
 pub(crate) fn missing(asked: Asked<'_>, is_known: impl Fn(&Fact) -> bool) -> Vec<Fact> {
+    // Nothing else would change that refusal.
+    if rights::check(asked).is_err() {
+        return Vec::new();
+    }
     let mut stages = STAGES.iter().map(|stage| {
         let mut facts = stage(asked);
         facts.retain(|it| !is_known(it));

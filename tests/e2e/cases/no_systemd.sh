@@ -20,6 +20,11 @@ case_a_host_without_systemd_is_watched() {
     expect "its node runs, and its services are read" shows '
         any(.nodes[]; .name == "'"$(node_of rabbit-node3)"'" and .state == "running")
         and any(.sources[]; .source == "services" and .error == null) and all(.findings[]; .id != "S1")'
+    declare_queue mail classic
+    put_message mail
+    on_bare_host : run queue-purge mail --execute --confirm mail --confirm local
+    expect_code 0
+    expect_same "a queue is purged" '' "$(numbers_in mail)"
     # The settings name another folder than the one that the running broker got.
     local moved='mount -t tmpfs none /etc/rabbitmq && echo LOG_BASE=/nowhere > /etc/rabbitmq/rabbitmq-env.conf'
     on_bare_host "$moved" logs --format json

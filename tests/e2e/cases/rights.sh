@@ -183,6 +183,36 @@ case_a_user_of_one_vhost_runs_what_the_broker_allows() {
     remove_shop tenant
 }
 
+# Each request may reach another member.
+case_runbooks_work_through_a_load_balancer() {
+    local user
+    use_up_lab
+    stock_shop
+    add_shop_user tenant policymaker '.*'
+    each api_behind_haproxy -- "${LAB_BALANCERS[@]}"
+    each hide_from_operator 'tcp dport 15672' -- "${LAB_HOSTS[@]}"
+    for user in tenant "$LAB_USER"; do
+        through_the_vip "$user" queue-look orders
+        expect "the messages" says order-3
+        through_the_vip "$user" queue-move orders --to spare --limit 1
+        through_the_vip "$user" policy-set "$user" --pattern "^$user" --definition '{"max-length":5}'
+        through_the_vip "$user" policy-clear "$user"
+    done
+    expect "two have moved" grep -qE '^spare\s+2$' <(ctl node1 list_queues -p shop name messages)
+    through_the_vip tenant queue-delete spare
+    expect_not "it is still there" grep -q spare <(ctl node1 list_queues -p shop)
+    reconcile_vhosts false
+    ctl node2 eval 'rabbit_vhost_sup_sup:stop_and_delete_vhost(<<"shop">>).'
+    unconfigured "http://$LAB_USER@$LAB_VIP:8080" run vhost-start shop --execute
+    expect_code 0
+    expect_same "it runs there" true "$(ctl node2 eval 'rabbit_vhost_sup_sup:is_vhost_alive(<<"shop">>).')"
+}
+
+through_the_vip() { # user runbook argument...
+    unconfigured "http://$1@$LAB_VIP:8080" run "${@:2}" --vhost shop --execute --confirm "$3" --confirm my_rabbitmq_cluster
+    expect_code 0
+}
+
 case_a_probe_only_watches_unless_the_configuration_opts_in() {
     declare_queue mail classic
     put_message mail
