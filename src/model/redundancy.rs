@@ -85,7 +85,7 @@ impl Model {
     pub(crate) fn is_single_broker(&self) -> bool {
         let inventory = &self.inventory;
         let has_front = inventory.balancers().next().is_some() || !inventory.vips.is_empty();
-        !has_front && self.members().len() == 1
+        !has_front && self.sees_members() && self.members().len() == 1
     }
 
     fn spare_holders(&self, now: Moment) -> Option<Redundancy> {
