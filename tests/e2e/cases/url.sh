@@ -84,3 +84,20 @@ case_a_url_is_enough_to_replay_and_to_set_a_policy() {
     expect_not "the password in the journal" grep -r qzx "$CASE_DIR/state"
     remove_url_tenant
 }
+
+case_a_run_by_url_is_resumed_as_its_hint_says() {
+    local hint url=amqp://$LAB_USER@rabbit-node1
+    declare_queue from quorum
+    declare_queue to classic
+    put_many from "$MANY"
+    start move as_operator "$RMQTOP" --url "$url" run queue-move from --to to --execute --confirm from --format jsonl
+    while_running "some messages have moved" has_moved_some
+    signal_rmqtop TERM
+    eventually 60 "the run is over" gone "${background[-1]}"
+    read -ra hint < <(sed -n 's/^to resume it: rmqtop //p' "$CASE_DIR/move.err")
+    unconfigured resume "${hint[-1]}"
+    expect "that the URL is missing" says 'give --url URL'
+    unconfigured "${hint[@]}" --execute --confirm from
+    expect_code 0
+    expect "every message, in order" cmp <(seq 0 $((MANY - 1))) <(numbered list to $((2 * MANY)))
+}
