@@ -216,7 +216,7 @@ checks! {
     NO_STRANGER "P66" Forbids "the server is a member of this cluster" => by_runbook;
     TAKEN_OVER "P81" Warns "the VRRP settings let another host take the VIP" => by_runbook;
     /// Shown only if it fails.
-    MANAGED "P90" Forbids "HAProxy and keepalived run as their services" => by_runbook;
+    MANAGED "P90" Forbids "the programs run as their services" => by_runbook;
     /// Tested, because no observation shows it.
     CLIENTS_ARRIVE "P82" Forbids "this machine can reach a broker through the VIP" => by_runbook;
     PROGRAMS "P96" Forbids "the hosts have the programs that the plan runs" => by_runbook;

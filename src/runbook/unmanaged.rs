@@ -48,6 +48,12 @@ pub(super) fn forbids(model: &Model, steps: &[Step], now: Moment) -> Option<Answ
         let programs = [Front::Haproxy, Front::Keepalived].into_iter();
         let mut programs =
             programs.filter(|it| has(host, *it) && names.contains(&host.services.of(*it)));
+        if names.contains(&&host.services.broker) && lacks_systemd(model, host, now) {
+            let on = &host.name;
+            let reason =
+                format!("systemd does not run on {on}, so rmqtop cannot start or stop the broker");
+            return Some(no(reason).instead(format!("do it by hand; {OTHER_NAME}")));
+        }
         programs.find_map(|program| {
             let state = state(model, &host.name, program, now)?;
             // A package brings its service along.
@@ -55,6 +61,11 @@ pub(super) fn forbids(model: &Model, steps: &[Step], now: Moment) -> Option<Answ
             (!comes).then(|| state.answer(host, program))
         })
     })
+}
+
+fn lacks_systemd(model: &Model, host: &HostEntry, now: Moment) -> bool {
+    let services = model.service(&host.name, now);
+    services.is_some_and(|it| it.rabbitmq == Some(UnitState::without_systemd()))
 }
 
 /// The answer that forbids relying on the service of this program, if it is of no use.

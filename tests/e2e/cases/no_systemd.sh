@@ -25,6 +25,9 @@ case_a_host_without_systemd_is_watched() {
     on_bare_host : run queue-purge mail --execute --confirm mail --confirm local
     expect_code 0
     expect_same "a queue is purged" '' "$(numbers_in mail)"
+    on_bare_host : plan restart-node "$(node_of rabbit-node3)"
+    expect_code 2
+    expect "why its service cannot be restarted" says 'systemd does not run on'
     # The settings name another folder than the one that the running broker got.
     local moved='mount -t tmpfs none /etc/rabbitmq && echo LOG_BASE=/nowhere > /etc/rabbitmq/rabbitmq-env.conf'
     on_bare_host "$moved" logs --format json
