@@ -103,13 +103,14 @@ case_clients_links_and_vhosts_are_managed_without_ssh() {
     stock_shop
     add_relay shop
     since=$(relay_since)
-    succeeds link-restart relay --vhost shop
-    expect_not "the shovel is the old one" test "$since" = "$(relay_since)"
     add_shop_user app management '.*'
     stay_connected app
     rmqtop run connection-close --user app --execute --confirm app
     expect_code 0
     eventually 20 "the client was closed" gone "${background[-1]}"
+    # By now the shovel is older than a second, which is the resolution of its timestamp.
+    succeeds link-restart relay --vhost shop
+    expect_not "the shovel is the old one" test "$since" = "$(relay_since)"
     succeeds connection-limit 7 --vhost shop
     expect "the limit" grep -q '"max-connections":7' <(api rabbit-node2 vhost-limits/shop)
     reconcile_vhosts false

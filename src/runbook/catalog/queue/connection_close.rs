@@ -127,13 +127,9 @@ pub(in crate::runbook) fn plan(
     let mut checks = policy::changing(target, names)?;
     let (answer, rows) = meant(target, connections, user);
     // The broker lets everybody close their own connections.
-    let own = target.model.user.last().map(|it| &it.name);
-    if user
-        .into_iter()
-        .map(Some)
-        .chain(rows.iter().map(|it| it.user.as_ref()))
-        .any(|it| it != own)
-    {
+    let asker = target.model.user.last();
+    let mut owners = rows.iter().map(|it| it.user.as_ref()).chain(user.map(Some));
+    if owners.any(|owner| owner != asker.map(|it| &it.name)) {
         checks.make(&MAY_ADMINISTER, target);
     }
     checks.found(&CONNECTION_THERE, answer);
@@ -142,8 +138,17 @@ pub(in crate::runbook) fn plan(
         policy::asks(target, id, what, DEADLINE, call)
             .done_when([Question::connections_closed(names)])
     };
-    let steps = if let Some(user) = user {
-        let closed = rows.iter().take(REMEMBERED).map(|row| row.name.clone());
+    // On 3.10 the request for all connections of a user fails, unless an administrator sends it.
+    let at_once = user.filter(|_| asker.is_none_or(|it| it.has_any(ADMINISTRATOR.names)));
+    let found: Vec<Shown> = rows.iter().map(|row| row.name.clone()).collect();
+    let connections = user.map_or(connections, |_| &found);
+    if at_once.is_none() && connections.len() > MOST {
+        let reason =
+            format!("only an administrator can close more than {MOST} connections in one run");
+        return checks.refuse(reason, "name some of those that `rmqtop connections` shows");
+    }
+    let steps = if let Some(user) = at_once {
+        let closed = connections.iter().take(REMEMBERED).cloned();
         let request = ApiCall::CloseUser {
             user: user.clone(),
             reason: reason.clone(),
