@@ -14,8 +14,9 @@ use crate::guard::Permit;
 use crate::model::name::{NodeName, RunId};
 use crate::model::observation::SourceFailure;
 use crate::model::text::Shown;
+use crate::runbook::plan::Plan;
 use crate::system;
-use secrecy::ExposeSecret;
+use secrecy::{ExposeSecret, SecretString};
 use std::path::PathBuf;
 
 /// A run that may begin: it has every lock, and its journal is open.
@@ -60,11 +61,7 @@ impl Engine {
     ) -> Result<Vec<PathBuf>, StartError> {
         let mut kept = Vec::new();
         for node in &record.plan.definitions {
-            let fetched = if record.plan.action.requirements().runs_commands() {
-                self.fleet.definitions(node).await
-            } else {
-                self.fleet.readable_definitions(node).await
-            };
+            let fetched = self.definitions(&record.plan, node).await;
             let json = fetched.map_err(|failure| StartError::Definitions {
                 node: node.clone(),
                 failure,
@@ -73,6 +70,21 @@ impl Engine {
             kept.push(definitions::keep(state, &record.run, node, json)?);
         }
         Ok(kept)
+    }
+
+    /// A host exports everything, whatever the user may read. A plan that needs no host does with the API.
+    async fn definitions(
+        &self,
+        plan: &Plan,
+        node: &NodeName,
+    ) -> Result<SecretString, SourceFailure> {
+        if !plan.has_local_lock() {
+            let exported = self.fleet.definitions(node).await;
+            if exported.is_ok() || plan.action.requirements().runs_commands() {
+                return exported;
+            }
+        }
+        self.fleet.readable_definitions(node).await
     }
 
     /// Like `prepare`, to resume the run of `seen`, which may be another machine's; fails if its journal

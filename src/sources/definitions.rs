@@ -43,13 +43,11 @@ impl DefinitionsOf {
         json.to_owned()
     }
 
-    /// Like `fetch`, from the API. If that fails, the host may still export them.
+    /// Like `fetch`, from the API.
     pub(super) async fn read(&self, api: &Api) -> Result<SecretString, SourceFailure> {
         api.prepare().await?;
-        match Box::pin(readable_export(api, &self.reach.host, LIMIT)).await {
-            Ok(export) => Ok(export.into_json().into()),
-            Err(failure) => self.fetch(api).await.map_err(|_no_better| failure),
-        }
+        let export = Box::pin(readable_export(api, &self.reach.host, LIMIT)).await?;
+        Ok(export.into_json().into())
     }
 
     /// The JSON for `rabbitmqctl import_definitions`.

@@ -467,7 +467,7 @@ fn loss(vhost: &VhostName, rows: &[QueueRow]) -> Vec<String> {
         .collect()
 }
 
-/// What the copy of the definitions has, which comes from the API.
+/// What the copy of the definitions has, even if no host exports them.
 fn copy_note(Target { model, .. }: Target<'_>) -> String {
     match model
         .user
@@ -476,7 +476,7 @@ fn copy_note(Target { model, .. }: Target<'_>) -> String {
     {
         None => copied(" of all definitions"),
         Some(user) => format!(
-            "before anything is sent, the queues, exchanges, bindings and policies that {} may see are \
+            "before anything is sent, at least the queues, exchanges, bindings and policies that {} may see are \
              saved on this machine, without messages; an administrator can restore them",
             user.name
         ),
