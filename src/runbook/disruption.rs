@@ -303,10 +303,36 @@ impl Site<'_> {
         let known = self.model.policies.last().map_or(&[][..], Vec::as_slice);
         let before = Policies::of(known, vhost, Support::of(self.model, self.now));
         let after = rule.map_or_else(|| before.without(name), |it| before.with(it));
+        let is_changed = |it: &Shown| on_exchange(&before, it) != on_exchange(&after, it);
+        if self.model.links.last().is_none() {
+            return self.presumed_links(vhost, &before, is_changed);
+        }
         self.links(vhost, |link| {
             let exchange = link.buffered_exchange.as_ref().and(link.serves.as_ref());
-            exchange.is_some_and(|it| on_exchange(&before, it) != on_exchange(&after, it))
+            exchange.is_some_and(is_changed)
         })
+    }
+
+    /// Where the links are not known, each exchange that a policy federates counts as having one.
+    fn presumed_links(
+        self,
+        vhost: &VhostName,
+        policies: &Policies,
+        is_changed: impl Fn(&Shown) -> bool,
+    ) -> Vec<Disruption> {
+        let whole = self.model.vhost.of(&Subject::Vhost(vhost.clone()));
+        let rows = whole
+            .and_then(|it| it.last())
+            .into_iter()
+            .flat_map(|it| &it.exchanges);
+        let exchanges = rows.map(|it| Shown::new(&it.name)).filter(is_changed);
+        let links = exchanges.filter_map(|exchange| {
+            let upstream = on_exchange(policies, &exchange)
+                .into_iter()
+                .find_map(upstream_of)?;
+            Some(Link::presumed(vhost, upstream, exchange))
+        });
+        links.map(|it| StopLink(Box::new(it))).collect()
     }
 
     /// A link starts anew when its definition or its policy is replaced.
@@ -326,6 +352,15 @@ impl Site<'_> {
             }
         })
     }
+}
+
+/// The upstream, or the set of upstreams, from which this policy federates.
+pub(super) fn upstream_of(rule: &PolicyRule) -> Option<Shown> {
+    let keys = rule.definition.keys();
+    let named = keys
+        .get("federation-upstream")
+        .or(keys.get("federation-upstream-set"));
+    named?.as_str().map(Shown::new)
 }
 
 /// The policies of which one is in force on an exchange.

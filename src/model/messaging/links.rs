@@ -60,6 +60,26 @@ pub(crate) struct Link {
 }
 
 impl Link {
+    /// The link that a federated exchange has if its upstream can be reached.
+    pub(crate) fn presumed(vhost: &VhostName, upstream: Shown, exchange: Shown) -> Self {
+        Self {
+            kind: LinkKind::Federation,
+            vhost: Some(vhost.clone()),
+            name: upstream,
+            serves: Some(exchange.clone()),
+            id: None,
+            node: None,
+            state: "running".into(),
+            reason: None,
+            since: None,
+            buffered_exchange: Some(exchange),
+            keeps_queue: false,
+            destination: None,
+            destination_exchange: None,
+            destination_vhost: None,
+        }
+    }
+
     pub(crate) fn runs(&self) -> bool {
         matches!(self.state.raw(), "running" | "flow")
     }

@@ -157,6 +157,14 @@ case_a_user_of_one_vhost_runs_what_the_broker_allows() {
     eventually 20 "one has moved" shop_has spare 1
     succeeds policy-set cap --vhost shop --pattern '^spare$' --definition '{"max-length":800}'
     expect "the policy" grep -q 800 <(api rabbit-node2 policies/shop/cap)
+    each enable_links -- "${LAB_HOSTS[@]}"
+    put parameters/federation-upstream/shop/origin '{"value":{"uri":"amqp://"}}'
+    put policies/shop/federate '{"pattern":"^sales$","apply-to":"exchanges","definition":{"federation-upstream":"origin"}}'
+    rmqtop plan policy-clear federate --vhost shop
+    expect_code 2
+    expect "a link that it cannot see" says 'federation link origin of sales'
+    api rabbit-node1 policies/shop/federate -X DELETE
+    api rabbit-node1 parameters/federation-upstream/shop/origin -X DELETE
     stay_connected tenant
     rmqtop run connection-close --user tenant --execute --confirm tenant
     expect_code 0

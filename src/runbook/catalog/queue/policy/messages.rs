@@ -2,6 +2,7 @@
 //! the sentences that count what goes, and the question that repeats the check before the change.
 
 use crate::model::policy::{PolicyName, PolicyRule};
+use crate::runbook::disruption::upstream_of;
 use crate::runbook::judge::fate::of_policy;
 use crate::runbook::loss::{self, Consent};
 use crate::runbook::prelude::*;
@@ -53,11 +54,25 @@ pub(in crate::runbook) fn facts(
     (vhost, name): (&VhostName, &PolicyName),
     rule: Option<&PolicyRule>,
 ) -> Vec<Fact> {
-    match of_policy(model, (vhost, name), rule, now) {
-        Err(_unknown) => vec![Fact::Details(Subject::Vhost(vhost.clone()))],
-        Ok(Some(outcome)) if outcome.rests_on_statistics => vec![Fact::NewStatistics],
-        Ok(_) => Vec::new(),
-    }
+    let outcome = of_policy(model, (vhost, name), rule, now);
+    let own = model
+        .policies
+        .last()
+        .into_iter()
+        .flatten()
+        .filter(|it| it.vhost == *vhost);
+    // Without the links, the exchanges show what is federated.
+    let may_stop_links = model.links.last().is_none()
+        && own
+            .filter_map(PolicyRule::of)
+            .any(|it| upstream_of(&it).is_some());
+    let whole =
+        (outcome.is_err() || may_stop_links).then(|| Fact::Details(Subject::Vhost(vhost.clone())));
+    let is_close = outcome.is_ok_and(|it| it.is_some_and(|it| it.rests_on_statistics));
+    whole
+        .into_iter()
+        .chain(is_close.then_some(Fact::NewStatistics))
+        .collect()
 }
 
 pub(super) fn follow_ups(asked: Asked<'_>) -> Vec<Fact> {
