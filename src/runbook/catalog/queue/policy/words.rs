@@ -5,6 +5,7 @@ use crate::invocation::quoted;
 use crate::model::broker::Policy;
 use crate::model::inventory::Access;
 use crate::model::list::Tally;
+use crate::model::policy::DEFAULT_VHOST;
 use crate::model::policy::effect::{Policies, Preview, Shift};
 use crate::model::policy::{ApplyTo, PolicyName, PolicyRule, Support};
 use crate::model::queue::is_unavailable;
@@ -216,13 +217,16 @@ pub(super) fn undo(target: Target<'_>, back: Option<&Action>, name: &PolicyName)
     };
     let cluster = quoted(&target.model.inventory.cluster);
     let hosts = &target.model.inventory.hosts;
-    // Such a cluster may be in no configuration.
-    let or = if hosts.iter().all(|host| host.access == Access::None) {
-        " (for a URL, with --url instead of --cluster)"
-    } else {
-        ""
-    };
-    format!("to undo{or}: rmqtop run {back} --cluster {cluster} --execute")
+    if hosts.iter().any(|host| host.access != Access::None) {
+        return format!("to undo: rmqtop run {back} --cluster {cluster} --execute");
+    }
+    // Such a cluster may be in no configuration, and a URL may have another default for the vhost.
+    let is_default = back.vhost().is_some_and(|it| it.0.raw() == DEFAULT_VHOST);
+    let vhost = if is_default { " --vhost=/" } else { "" };
+    format!(
+        "to undo (for a URL, with --url instead of --cluster): rmqtop run {back}{vhost} --cluster \
+         {cluster} --execute"
+    )
 }
 
 /// The warning for removing a policy that rmqtop cannot restore.
