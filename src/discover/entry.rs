@@ -156,7 +156,7 @@ pub(crate) fn amqp_table(url: &BrokerUrl, found: &Discovered, choices: &Choices)
         .amqp_port()
         .filter(|_| is_only_way && found.hosts.len() == 1);
     lines.extend(port.map(|port| format!("port = {port}")));
-    if url.is_tls() {
+    if url.is_tls() || (found.is_https && url.amqp_port().is_none()) {
         lines.push("tls = true  # false sends the password unencrypted".to_owned());
         let files = given(&choices.access).into_iter();
         let files = files.filter(|(key, _)| *key != "token_command");
