@@ -172,6 +172,9 @@ pub(crate) fn unblocked(model: &Model, now: Moment) -> Answer {
             "the {resource} alarm on {node} would block the copies of the messages"
         ))
         .instead("end the alarm first: alarm-relief"),
+        None if !model.sees_members() && model.checked_alarms(now).is_none() => {
+            moot("not checked: the broker does not tell this user about alarms")
+        }
         None => yes("no member reports an alarm"),
     }
 }

@@ -23,7 +23,8 @@ pub(crate) fn releases(model: &Model, now: Moment) -> Vec<(Version, NodeName)> {
 }
 
 pub(crate) fn one_series(Target { model, now, .. }: Target<'_>) -> Answer {
-    let all = releases(model, now);
+    let mut all = releases(model, now);
+    all.retain(|_| model.sees_members());
     match all.first().zip(all.last()) {
         None => unknown("the releases of the members are not known"),
         Some(((old, _), (new, _))) if old.series() == new.series() => {

@@ -111,10 +111,12 @@ pub(super) fn removed(target: Target<'_>, from: &Version, to: Series) -> Answer 
                 users?
             ))
         }));
-        lines.extend(
-            (model.capability(now).store != Some(MetadataStore::Khepri))
-                .then(|| "4.3 has no Mnesia: feature-enable khepri_db on 4.2".to_owned()),
-        );
+        let step = "4.3 has no Mnesia: feature-enable khepri_db on 4.2";
+        lines.extend(match model.capability(now).store {
+            Some(MetadataStore::Khepri) => None,
+            Some(MetadataStore::Mnesia) => Some(step.to_owned()),
+            None => Some(format!("{step}, unless it is enabled, which is not known")),
+        });
     }
     let kept = kept(model, from, to, now).instead(
         "see quorum-advice and quorum-migrate; then policy-set without those keys, or policy-clear",

@@ -127,9 +127,17 @@ fn advice(target: Target<'_>, version: &Version, steps: &[&Upgrade]) -> Vec<Stri
          does not start if a required flag is disabled{khepri}"
     )];
     lines.extend(stages(version, steps));
-    let order = and(rolling_restart::order(target.model, &[], target.now));
+    let order = rolling_restart::order(target.model, &[], target.now);
+    let order = if target.model.sees_members() {
+        format!(" ({})", and(order))
+    } else {
+        let limit = "this user sees only its own virtual hosts and connections, and no members: others \
+                     may have obstacles too";
+        lines.insert(0, limit.to_owned());
+        String::new()
+    };
     lines.push(format!(
-        "for each release, one node at a time ({order}): upgrade --to VERSION --install-command CMD, \
+        "for each release, one node at a time{order}: upgrade --to VERSION --install-command CMD, \
          which copies its data first"
     ));
     lines.push("after each release, enable its feature flags: the next one needs them".to_owned());
