@@ -3,7 +3,7 @@
 
 use super::{Cli, Command, Common, select};
 use crate::action::Runbook;
-use crate::discover::url::{BrokerUrl, masked};
+use crate::discover::url::{BrokerUrl, Protocol, masked};
 use crate::invocation::quoted;
 use anyhow::Context;
 use clap::builder::StyledStr;
@@ -190,8 +190,11 @@ fn value_of(arg: &str) -> &str {
 }
 
 fn is_url_with_password(text: &str) -> bool {
-    let is_complete = |url: BrokerUrl| url.protocol.is_some() && url.password.is_some();
-    text.contains("://") && text.parse().is_ok_and(is_complete)
+    let scheme = text.split_once("://").map(|(scheme, _)| scheme);
+    let has_scheme = scheme.is_some_and(|it| it.parse::<Protocol>().is_ok());
+    // With any other port it may be the name of a queue.
+    let is_brokers = |url: BrokerUrl| matches!(url.port, Some(5671 | 5672 | 15671 | 15672));
+    masked(text) != text && (has_scheme || (scheme.is_none() && text.parse().is_ok_and(is_brokers)))
 }
 
 /// Adds what was probably meant: a runbook by one of its other names, or a URL.

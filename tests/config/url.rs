@@ -177,7 +177,7 @@ async fn a_wrong_command_line_says_what_was_meant_without_the_password() {
     let desk = Desk::new("", "administrator").await;
     let url = desk.url();
     let (flag, foreign) = (format!("--url={url}"), url.replace("http:", "ftp:"));
-    let rows: [(&[&str], &str); 15] = [
+    let rows: [(&[&str], &str); 17] = [
         (&[&url, "--cluster", "x"], "--cluster or --config"),
         (&["--config", "x", "status", &flag], "--cluster or --config"),
         (&[&url, &flag], "only one URL"),
@@ -185,6 +185,8 @@ async fn a_wrong_command_line_says_what_was_meant_without_the_password() {
         (&["status", &url], "with --url"),
         (&["plan", &url], "with --url"),
         (&["what-if", &url], "write --url"),
+        (&["lint", "me:qzx@mq:15672"], "write --url"),
+        (&["lint", "http://me:qzx@mq:99999"], "write --url"),
         (&["--color", &url], "me:***@"),
         (&["-H", "mq"], "with --url"),
         (&["statsu", "--format", "json"], "'status'"),
