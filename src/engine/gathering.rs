@@ -45,8 +45,8 @@ impl Engine {
         // The regular sources come last again, because their answers age soonest.
         for regular in [false, true] {
             let stale = fetched.iter().filter(|(fact, at)| {
-                matches!(fact, Fact::Source(kind)
-                    if is_regular(*kind) == regular && at.elapsed() > tolerated_age(*kind))
+                source_of(fact)
+                    .is_some_and(|it| is_regular(it) == regular && at.elapsed() > tolerated_age(it))
             });
             let stale: Vec<Fact> = stale.map(|(fact, _)| fact.clone()).collect();
             self.fetch(&stale, &mut model).await;
@@ -83,14 +83,28 @@ impl Engine {
         };
         match what {
             Recollection::LastStop => {
-                model.remembered = last_stop(&state, name).unwrap_or_default()
+                model.remembered = last_stop(&state, name).unwrap_or_default();
             }
             Recollection::TakenOut => model.taken_out = taken_out(&state, name).unwrap_or_default(),
             Recollection::Drained => model.drained = drained(&state, name).unwrap_or_default(),
             Recollection::ReplacedBy(run) => {
-                model.replaced = replaced(&state, run).unwrap_or_default()
+                model.replaced = replaced(&state, run).unwrap_or_default();
             }
         }
+    }
+}
+
+/// The source by whose limit a fact goes stale.
+fn source_of(fact: &Fact) -> Option<SourceKind> {
+    match fact {
+        Fact::Source(kind) => Some(*kind),
+        Fact::Details(Subject::Vhost(_)) => Some(SourceKind::Vhost),
+        Fact::Details(Subject::Queue { .. }) => Some(SourceKind::Queue),
+        Fact::Details(_)
+        | Fact::Members
+        | Fact::Journal(_)
+        | Fact::Export(_)
+        | Fact::NewStatistics => None,
     }
 }
 
