@@ -106,7 +106,7 @@ pub trait Backend: Send {
 /// # Errors
 /// Standard input or output is not a terminal, or the terminal failed meanwhile.
 pub async fn run(session: Session) -> anyhow::Result<Leaving> {
-    run_within(session, Restrictions::default()).await
+    Box::pin(run_within(session, Restrictions::default())).await
 }
 
 /// Like `run`, for a configuration whose probes rule runbooks out.

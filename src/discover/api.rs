@@ -300,12 +300,8 @@ pub(super) async fn ask(
     let nodes = if sees_nodes {
         listed_nodes(&door.get("nodes?columns=name").await?)
     } else {
-        nodes_of_vhosts(
-            &door
-                .get("vhosts?columns=cluster_state")
-                .await
-                .unwrap_or_default(),
-        )
+        let vhosts = door.get("vhosts?columns=cluster_state").await;
+        nodes_of_vhosts(&vhosts.unwrap_or_default())
     };
     let mut facts = ApiFacts {
         cluster_name: word(&overview, "cluster_name"),

@@ -172,13 +172,14 @@ impl BrokerUrl {
         let paired = self.paired_port().into_iter();
         let paired = paired.flat_map(|port| [(false, port), (true, port)]);
         let mut places: Vec<(bool, u16)> = match (self.protocol, self.port) {
-            (Some(Protocol::Amqp | Protocol::Amqps), Some(5671 | 5672) | None) => usual.into(),
+            (Some(Protocol::Amqp | Protocol::Amqps), Some(5671 | 5672) | None) | (None, None) => {
+                usual.into()
+            }
             (Some(Protocol::Amqp | Protocol::Amqps), Some(_)) => paired.chain(usual).collect(),
             (Some(_), Some(port)) => vec![(self.is_tls(), port)],
             (Some(Protocol::Http), None) => vec![(false, 15672), (false, 80)],
             (Some(Protocol::Https), None) => vec![(true, 15671), (true, 443)],
             (None, Some(port)) => vec![(false, port), (true, port)],
-            (None, None) => usual.into(),
         };
         places.retain(|(is_https, _)| *is_https || !self.is_tls());
         if self.is_from_browser && self.port.is_none() {

@@ -130,7 +130,7 @@ impl Requirements {
         } else {
             "no SSH"
         };
-        let tags = self.tags.iter().map(|it| it.words());
+        let tags = self.tags.iter().map(Tag::words);
         let sometimes = self
             .administrator
             .map(|when| format!("{} {when}", ADMINISTRATOR.words()));

@@ -58,12 +58,12 @@ impl Changes {
         let since = now.since(last.at);
         let has_passed = matches!(to.holders.as_slice(), [new] if new != old);
         let is_gone = !model.watches_addresses(old, now) && since < SILENCE_SHOWS;
-        let is_one = if last.to.contains(old) {
+        let is_same_move = if last.to.contains(old) {
             is_gone || (has_passed && since < MOMENT)
         } else {
             last.to.is_empty() && has_passed && since < HANDOVER
         };
-        if !is_one {
+        if !is_same_move {
             return None;
         }
         *left = vec![old.clone()];

@@ -92,7 +92,7 @@ impl Known<'_> {
                 ));
             }
             (unknown @ (State::Unknown, _), _) if !requirements.runs_commands() => {
-                verdicts.push(unknown)
+                verdicts.push(unknown);
             }
             _ => {}
         }

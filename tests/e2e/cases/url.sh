@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154
+# shellcheck shell=bash disable=SC2154,SC2034
 # A URL and a password instead of a configuration.
 
 # It needs percent-encoding, and is pasted without.
