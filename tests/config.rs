@@ -11,6 +11,7 @@ mod command_line;
 mod machines;
 #[path = "config/ssh.rs"]
 mod ssh;
+#[cfg(test)]
 #[path = "config/url.rs"]
 mod url;
 
