@@ -137,8 +137,13 @@ impl<'a> Extent<'a> {
             .filter(|(_, client)| disruptions.iter().any(|it| it.closes(client, model)))
             .map(|(shovel, _)| shovel)
             .collect();
+        let presumed = disruptions.iter().filter_map(|it| match it {
+            Disruption::StopLink(link) if model.links.last().is_none() => Some(&**link),
+            _ => None,
+        });
         let links: Vec<&Link> = model
             .all_links()
+            .chain(presumed)
             .filter(|link| {
                 disruptions.iter().any(|it| it.stops(link, series))
                     || (link.kind == LinkKind::Shovel && shovels.contains(&link.name))
