@@ -137,9 +137,11 @@ impl<'a> Extent<'a> {
             .filter(|(_, client)| disruptions.iter().any(|it| it.closes(client, model)))
             .map(|(shovel, _)| shovel)
             .collect();
-        let presumed = disruptions.iter().filter_map(|it| match it {
-            Disruption::StopLink(link) if model.links.last().is_none() => Some(&**link),
-            _ => None,
+        let presumed = disruptions.iter().filter_map(|it| {
+            let Disruption::StopLink(link) = it else {
+                return None;
+            };
+            model.links.last().is_none().then_some(&**link)
         });
         let links: Vec<&Link> = model
             .all_links()
