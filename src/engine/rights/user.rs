@@ -13,6 +13,7 @@ use crate::model::words::{and, some};
 use crate::runbook::requirements::Requirements;
 use crate::runbook::rights::family;
 use crate::runbook::spec::Group;
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Known<'_> {
@@ -32,7 +33,7 @@ impl Known<'_> {
 
     pub(super) fn user_who_changes(&self, group: Group) -> Vec<Need> {
         let runbooks: Vec<Runbook> = family(group).collect();
-        let mut tags: BTreeMap<(Option<&str>, &[&str]), Vec<Runbook>> = BTreeMap::new();
+        let mut tags: BTreeMap<_, Vec<Runbook>> = BTreeMap::new();
         let (mut permissions, mut permitted) = (BTreeSet::new(), Vec::new());
         for runbook in runbooks.iter().copied() {
             let requirements = runbook.requirements();
@@ -40,13 +41,15 @@ impl Known<'_> {
             let sometimes = requirements
                 .administrator
                 .map(|it| (Some(it), ADMINISTRATORS));
-            for tag in always.filter(|(_, it)| *it != WATCHERS).chain(sometimes) {
+            for (when, names) in always.filter(|(_, it)| *it != WATCHERS).chain(sometimes) {
+                // The reverse order puts the administrator last.
+                let tag: (Option<&str>, Reverse<&[&str]>) = (when, Reverse(names));
                 tags.entry(tag).or_default().push(runbook);
             }
             permissions.extend(requirements.permissions);
             permitted.extend(requirements.permissions.first().map(|_| runbook));
         }
-        let tags = tags.into_iter().map(|((when, names), of)| {
+        let tags = tags.into_iter().map(|((when, Reverse(names)), of)| {
             let when = when.map_or_else(String::new, |it| format!(" {it}"));
             let what = format!("the tag {}, for {}{when}", names.join(" or "), and(of));
             self.need(what, self.has(names))
