@@ -158,7 +158,7 @@ case_a_user_of_one_vhost_runs_what_the_broker_allows() {
     succeeds policy-set cap --vhost shop --pattern '^spare$' --definition '{"max-length":800}'
     expect "the policy" grep -q 800 <(api rabbit-node2 policies/shop/cap)
     each enable_links -- "${LAB_HOSTS[@]}"
-    put parameters/federation-upstream/shop/origin '{"value":{"uri":"amqp://"}}'
+    put parameters/federation-upstream/shop/origin '{"value":{"uri":"amqp:///%2F"}}'
     put policies/shop/federate '{"pattern":"^sales$","apply-to":"exchanges","definition":{"federation-upstream":"origin"}}'
     rmqtop plan policy-clear federate --vhost shop
     expect_code 2
