@@ -209,7 +209,7 @@ fn the_console_starts_handles_a_resize_and_quits() {
     let folder = tempfile::tempdir().unwrap();
     let mut seat = Seat::console(&config(folder.path()), 24, 80);
     seat.wait_for("quay");
-    seat.wait_for("1 Over 2 Nodes");
+    seat.wait_for("1 Overview  2 Nodes");
     seat.resize(50, 200);
     seat.wait_for("READ-ONLY");
     seat.resize(20, 60);
@@ -277,7 +277,7 @@ fn signals_restore_the_terminal() {
     for name in ["TERM", "HUP", "INT"] {
         let folder = tempfile::tempdir().unwrap();
         let mut seat = Seat::console(&config(folder.path()), 24, 80);
-        seat.wait_for("1 Over 2 Nodes");
+        seat.wait_for("1 Overview  2 Nodes");
         seat.signal(name);
         seat.ended_cleanly();
     }
