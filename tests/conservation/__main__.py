@@ -76,6 +76,7 @@ def play(scenario: Scenario, binary: str, broker: Broker) -> Result:
             try:
                 trial = build(vhost)
                 result.runbook = trial.command[0]
+                product.prepare_for(result.runbook)
                 vhost.log.append(f"the right answer: {trial.answer.name}")
                 outcome, result.faults = judge(trial, vhost, product)
                 result.label = outcome.label

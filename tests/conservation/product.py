@@ -16,6 +16,12 @@ CLUSTER = "lab"
 # The user of rmqtop; its password is in RMQTOP_PASSWORD.
 OPERATOR = "rmqtop"
 RUN_SECONDS = 300
+# The runbooks that are refused without a host.
+NEED_A_HOST = {"quorum-migrate"}
+# A host's lock is in /run and its journals are in /var/lib. Both are private and empty here, which
+# also hides this machine's own services.
+OWN_HOST = ["unshare", "--mount", "sh", "-ec",
+            'mount -n -t tmpfs run /run; mount -n -t tmpfs lib /var/lib; exec "$@"', "sh"]
 # How the sentences of a plan name each fate.
 FATES = {"dropped": "will be (dropped|deleted for good)", "unknown": "may be dropped",
          "dead-lettered": "will be dead-lettered"}
@@ -56,13 +62,13 @@ def can_accept_loss(binary: str) -> bool:
 
 
 class Product:
-    """Runs without SSH and in a state folder of its own, so that scenarios share no lock."""
+    """Runs without SSH where it can. Its state folder and its "host" are its own, so scenarios share no lock."""
 
     def __init__(self, binary: str, broker: Broker, folder: Path) -> None:
         self.binary = binary
         self.folder = folder
         self.history: list[Ended] = []
-        (folder / "config.toml").write_text(f"""
+        config = f"""
             default_cluster = "{CLUSTER}"
             [clusters.{CLUSTER}.management]
             username = "{OPERATOR}"
@@ -71,14 +77,21 @@ class Product:
             name = "broker"
             address = "{broker.address}"
             node = "{broker.overview['node']}"
-        """)
+        """
+        (folder / "api.toml").write_text(config)
+        (folder / "host.toml").write_text(config + 'ssh = "local"\n')
+        self.launcher = [binary, "--config", str(folder / "api.toml")]
+
+    def prepare_for(self, runbook: str) -> None:
+        if runbook in NEED_A_HOST:
+            self.launcher = [*OWN_HOST, self.binary, "--config", str(self.folder / "host.toml")]
 
     def call(self, command: list[str], kill_when: Callable[[], bool] | None = None) -> Ended:
         homes = {f"XDG_{it.upper()}_HOME": str(self.folder / it) for it in ("state", "config", "cache")}
         out, err = self.folder / "out", self.folder / "err"
         with out.open("wb") as stdout, err.open("wb") as stderr:
             process = subprocess.Popen(
-                [self.binary, "--config", str(self.folder / "config.toml"), *command],
+                [*self.launcher, *command],
                 stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr, env=os.environ | homes)
         try:
             if kill_when:
