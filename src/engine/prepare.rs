@@ -11,7 +11,6 @@ use crate::executor::lock::{ClusterLock, Holder, LockError};
 use crate::executor::record::RunRecord;
 use crate::executor::state::{StateDir, StateError, StatePlace};
 use crate::guard::Permit;
-use crate::invocation::Change;
 use crate::model::name::{NodeName, RunId};
 use crate::model::observation::SourceFailure;
 use crate::model::text::Shown;
@@ -81,10 +80,7 @@ impl Engine {
     ) -> Result<SecretString, SourceFailure> {
         if !plan.has_local_lock() {
             let exported = self.fleet.definitions(node).await;
-            let mut changes = plan.steps.iter().filter_map(|it| it.change.as_ref());
-            let needs_host =
-                plan.action.requirements().runs_commands() && changes.any(Change::is_command);
-            if exported.is_ok() || needs_host {
+            if exported.is_ok() || plan.action.requirements().runs_commands() {
                 return exported;
             }
         }
