@@ -18,6 +18,21 @@ single_broker() {
     eventually 60 "the broker has the operator's user" make_user
 }
 
+# A migration needs a host. Its scenarios have a private one, which gets these programs of the broker's host.
+lend_programs() {
+    local program
+    mkdir -p "$CASE_DIR/bin"
+    for program in systemctl rabbitmqctl; do
+        cat > "$CASE_DIR/bin/$program" << END
+#!/bin/sh
+exec nsenter --target $(host_init rabbit-node1) --mount --uts --ipc --net --pid -- \\
+    env -i PATH=/usr/sbin:/usr/bin HOME=/root LANG=C.UTF-8 $program "\$@"
+END
+        chmod +x "$CASE_DIR/bin/$program"
+    done
+    PATH=$CASE_DIR/bin:$PATH
+}
+
 # CONSERVATION_ONLY repeats single scenarios, by their numbers or names.
 # Debian's own Python, because another one on the path would not find Debian's pika.
 conserve() { # option...
@@ -25,6 +40,7 @@ conserve() { # option...
     read -ra only <<< "${CONSERVATION_ONLY:-}"
     ((${#only[@]} == 0)) || set -- --verbose --only "${only[@]}"
     single_broker
+    lend_programs
     if ! as_operator /usr/bin/python3 -B "$E2E_DIR/../conservation" "$RMQTOP" \
         "${LAB_ADDRESS[rabbit-node1]}" --seed "${CONSERVATION_SEED:-1}" "$@" > "$report" 2>&1; then
         head -n -12 "$report" | sed -n 1,200p
