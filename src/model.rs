@@ -47,6 +47,7 @@ pub(crate) use cluster::node_release;
 pub use cluster::partition;
 pub use cluster::refused_logins as refusals;
 pub(crate) use cluster::releases;
+pub(crate) use cluster::removed_settings;
 pub use cluster::shutdown;
 pub use cluster::upgrade_paths as series;
 pub use hosts::firewall;

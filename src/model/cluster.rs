@@ -9,5 +9,6 @@ pub(crate) mod node_release;
 pub mod partition;
 pub mod refused_logins;
 pub(crate) mod releases;
+pub(crate) mod removed_settings;
 pub mod shutdown;
 pub mod upgrade_paths;

@@ -244,6 +244,10 @@ checks! {
     UPGRADE_WAY "P75" Warns "there is a supported upgrade path to that release" => by_runbook;
     FLAGS_ENABLED "P76" Warns "every stable feature flag is enabled" => by_runbook;
     KEPT_BY_UPGRADE "P77" Warns "the newer release supports every feature in use" => by_runbook;
+    SETTINGS_ACCEPTED "P140" Forbids "the newer release accepts the members' settings" => by_runbook;
+    SETTINGS_EFFECTIVE "P141" Warns "the members' settings keep their effect" => by_runbook;
+    PLUGINS_BUNDLED "P142" Warns "the newer release has every enabled plugin" => by_runbook;
+    PEERS_VERIFIED "P143" Forbids "the broker's own TLS connections survive the newer Erlang" => by_runbook;
     SIDES_MEET "P74" Forbids "the sides of the partition can reach each other again" => by_runbook;
     FIREWALLS "P86" Forbids "the firewalls let the cluster's traffic in" => by_runbook;
     CLOCKS "P85" Warns "the hosts' clocks agree" => by_runbook;

@@ -81,6 +81,8 @@ mod rotation;
 #[cfg(test)]
 mod unmanaged;
 #[cfg(test)]
+mod upgrade;
+#[cfg(test)]
 mod vip_drill;
 #[cfg(test)]
 mod written;

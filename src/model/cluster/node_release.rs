@@ -19,6 +19,24 @@ pub struct NodeRelease {
     pub(crate) permitted: Vec<String>,
     /// The users of connections whose frames are smaller than 4.1 accepts.
     pub(crate) small_frames: Vec<Shown>,
+    /// `None` if the node could not read them, or an older probe answered.
+    #[serde(default)]
+    pub(crate) extensions: Option<Box<Extensions>>,
+}
+
+/// What a node runs beside the settings of rabbitmq.conf.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Extensions {
+    /// The major release of its Erlang.
+    pub(crate) erlang: u16,
+    /// The plugins that run, without libraries.
+    pub(crate) plugins: Vec<Shown>,
+    /// Each file of Erlang terms with each `application.name` that it sets.
+    pub(crate) terms: Vec<(Shown, Shown)>,
+    /// The shovels and federation upstreams that use TLS and do not say whether to verify the server.
+    pub(crate) unverified_links: Vec<Shown>,
+    /// The same for its LDAP client.
+    pub(crate) is_ldap_unverified: bool,
 }
 
 /// The size of a node's data and the free space beside it, in bytes.

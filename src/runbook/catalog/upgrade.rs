@@ -5,5 +5,6 @@ mod migration_policies;
 mod obstacles;
 pub(super) mod quorum_advice;
 pub(super) mod quorum_migrate;
+mod removals;
 pub(super) mod rolling_upgrade;
 pub(super) mod upgrade_advice;

@@ -1,6 +1,6 @@
 # Reports what decides how the host's programs start: the kernel, SELinux, the cookie's owner, and the
-# broker's files. Of rabbitmq.conf only the values that a lint compares leave the host, of Erlang terms only
-# the names of such settings.
+# broker's files. Of rabbitmq.conf only the values that a lint or an upgrade judges leave the host, of Erlang
+# terms only the names of such settings.
 #
 # Arguments:  NODE BROKER_UNIT
 # Output:     `NAME VALUE` for each fact; `file PATH` and its lines, each after `|`; `end` proves that it is
@@ -56,6 +56,8 @@ for file in "$box_root$new" "$box_root$others"/*.conf; do
         else if (substr($0, at + 1) ~ /^[ \t]*$/) shown = key " ="
         else if (key ~ /^(listeners|loopback_users|disk_free_limit|vm_memory_high_watermark|auth_backends)(\.|$)/ ||
             key ~ /^(cluster_name|cluster_partition_handling|consumer_timeout|default_queue_type|default_user)$/ ||
+            key ~ /^(classic_queue\.default_version|cluster_formation\.node_type|frame_max)$/ ||
+            key ~ /^(mqtt\.max_packet_size_authenticated|raft\.segment_max_entries)$/ ||
             key ~ /^(channel_max|heartbeat|max_message_size|net_ticktime|proxy_protocol|queue_master_locator)$/)
             shown = $0
         else shown = key " = …"

@@ -22,8 +22,10 @@ impl World {
             .iter()
             .filter_map(|it| Some(&self.host(it)?.node))
             .collect();
+        let extensions = json!({ "erlang": if self.release.has_mirrors() { 25 } else { 27 }, "terms": [],
+            "plugins": ["rabbitmq_management"], "unverified_links": [], "is_ldap_unverified": false });
         Reply::says(json!({ "version": self.version_on(at), "members": members, "is_relaxed": !self.release.has_mirrors(),
-            "permitted": [], "small_frames": [] }).to_string())
+            "permitted": [], "small_frames": [], "extensions": extensions }).to_string())
     }
 
     pub(super) fn change_release(&mut self, on: usize, change: &ReleaseChange) -> Progress {

@@ -9,6 +9,7 @@ use crate::model::resource::{ResourcePage, stable_flags};
 use crate::model::series::{KHEPRI_FLAG, Series};
 use crate::runbook::judge::upgrade;
 use crate::runbook::prelude::*;
+use std::collections::BTreeMap;
 
 /// The default of `max_message_size` before 4.0, and from then on.
 const MESSAGE_SIZE: (u64, u64) = (128 << 20, 16 << 20);
@@ -111,12 +112,7 @@ pub(super) fn removed(target: Target<'_>, from: &Version, to: Series) -> Answer 
                 users?
             ))
         }));
-        let step = "4.3 has no Mnesia: feature-enable khepri_db on 4.2";
-        lines.extend(match model.capability(now).store {
-            Some(MetadataStore::Khepri) => None,
-            Some(MetadataStore::Mnesia) => Some(step.to_owned()),
-            None => Some(format!("{step}, unless it is enabled, which is not known")),
-        });
+        lines.extend(stores_before_4_3(target));
     }
     let kept = kept(model, from, to, now).instead(
         "see quorum-advice and quorum-migrate; then policy-set without those keys, or policy-clear",
@@ -124,55 +120,97 @@ pub(super) fn removed(target: Target<'_>, from: &Version, to: Series) -> Answer 
     Answer::gravest(std::iter::once(kept).chain(lines.into_iter().map(no)))
 }
 
-/// The changes of which rmqtop cannot tell whether they will do harm.
-pub(super) fn new_defaults(target: Target<'_>, from: &Version, to: Series) -> Answer {
-    let model = target.model;
-    let reaches = |series| series_of(from) < series && series <= to;
-    let connections = || model.connections.last().into_iter().flat_map(|it| &it.rows);
-    let seen = |names: Option<String>| match (names, model.connections.last()) {
+/// What still depends on Mnesia, or on the first version of classic queues.
+fn stores_before_4_3(target: Target<'_>) -> impl Iterator<Item = String> {
+    let step = "4.3 has no Mnesia: feature-enable khepri_db on 4.2";
+    let metadata = match target.model.capability(target.now).store {
+        Some(MetadataStore::Khepri) => None,
+        Some(MetadataStore::Mnesia) => Some(step.to_owned()),
+        None => Some(format!("{step}, unless it is enabled, which is not known")),
+    };
+    let old = queues(target, |it| {
+        it.argument("x-queue-version").is_some_and(|it| *it == 1)
+    });
+    metadata.into_iter().chain(old.map(|it| {
+        format!(
+            "4.3 refuses to declare a queue with x-queue-version 1: declare {it} anew without it"
+        )
+    }))
+}
+
+/// The connections that a change concerns.
+#[derive(Debug, Clone, Copy)]
+enum Concerns {
+    /// A connection does not show whether it is concerned.
+    Any,
+    Protocol(&'static str),
+    OldAmqplib,
+}
+
+const AMQP_1: Concerns = Concerns::Protocol("AMQP 1");
+
+/// What each series changes for clients, from its release notes.
+#[rustfmt::skip]
+static CLIENT_CHANGES: &[(Series, Concerns, &str)] = &[
+    (Series(3, 11), Concerns::Any, "3.11 takes at most 65536 connections and files on a node, unless ERL_MAX_PORTS is set"),
+    (Series(4, 0), Concerns::Any, "from 4.0 on, the count in an x-death header that a client publishes again does not go up: \
+        such a client has to count its retries in a header of its own"),
+    (Series(4, 0), AMQP_1, "4.0 refuses AMQP 1.0 messages without a body, or with an annotation that does not begin with x-"),
+    (Series(4, 1), Concerns::OldAmqplib, "4.1 refuses amqplib before 0.10.7"),
+    (Series(4, 1), Concerns::Protocol("MQTT"), "4.1 refuses MQTT packets above 16 MiB instead of 256, unless \
+        mqtt.max_packet_size_authenticated is set"),
+    (Series(4, 2), AMQP_1, "from 4.2 on, an AMQP 1.0 message without a header section is not durable, so a classic queue loses \
+        it in a restart"),
+    (Series(4, 2), Concerns::Any, "4.2 does not return a mandatory reply to amq.rabbitmq.reply-to whose requester has gone"),
+    (Series(4, 3), AMQP_1, "4.3 denies amqp_address_v1 and amqp_filter_set_bug to AMQP 1.0 clients"),
+    (Series(4, 3), Concerns::Any, "4.3 denies global_qos, queue_master_locator and transient_nonexcl_queues, also to clients that \
+        rmqtop cannot see now"),
+    (Series(4, 3), Concerns::Any, "4.3 applies consumer_timeout to neither classic queues nor streams, so a stuck consumer keeps \
+        its messages"),
+];
+
+/// Which of those clients are connected; `None` if connections do not show that.
+fn connected(model: &Model, concerns: Concerns) -> Option<String> {
+    let rows = model.connections.last().into_iter().flat_map(|it| &it.rows);
+    let is_old = |it: &&Shown| {
+        it.raw()
+            .strip_prefix("amqplib ")
+            .is_some_and(|it| Version::parse(it).numbers < (0, 10, 7))
+    };
+    let names = match concerns {
+        Concerns::Any => return None,
+        Concerns::Protocol(name) => named(
+            rows.filter(|it| {
+                it.protocol
+                    .as_ref()
+                    .is_some_and(|it| it.raw().contains(name))
+            })
+            .map(|it| it.name.to_string()),
+        ),
+        Concerns::OldAmqplib => named(rows.filter_map(|it| {
+            let library = it.library.as_ref().filter(is_old)?;
+            Some(format!("{library} at {}", it.name))
+        })),
+    };
+    Some(match (names, model.connections.last()) {
         (Some(names), _) => format!("connected now: {names}"),
         (None, Some(_)) => "none is seen now".to_owned(),
         (None, None) => "the connections are not known".to_owned(),
-    };
+    })
+}
+
+/// The changes of which rmqtop cannot tell whether they will do harm.
+pub(super) fn new_defaults(target: Target<'_>, from: &Version, to: Series) -> Answer {
+    let reaches = |series| series_of(from) < series && series <= to;
     let mut lines = Vec::new();
     if reaches(Series(4, 0)) {
         lines = defaults_of_4_0(target);
     }
-    if reaches(Series(4, 1)) {
-        let is_old = |it: &&Shown| {
-            it.raw()
-                .strip_prefix("amqplib ")
-                .is_some_and(|it| Version::parse(it).numbers < (0, 10, 7))
-        };
-        let old = connections().filter_map(|it| {
-            Some(format!(
-                "{} at {}",
-                it.library.as_ref().filter(is_old)?,
-                it.name
-            ))
-        });
-        lines.push(format!(
-            "4.1 refuses amqplib before 0.10.7; {}",
-            seen(named(old))
-        ));
-    }
-    if reaches(Series(4, 3)) {
-        let modern = connections().filter(|it| {
-            it.protocol
-                .as_ref()
-                .is_some_and(|it| it.raw().contains("AMQP 1"))
-        });
-        lines.push(format!(
-            "4.3 denies amqp_address_v1 to AMQP 1.0 clients; {}",
-            seen(named(modern.map(|it| it.name.to_string())))
-        ));
-        lines.push(
-            "4.3 denies global_qos, queue_master_locator and \
-                 transient_nonexcl_queues, also to clients that rmqtop cannot see \
-                 now"
-            .to_owned(),
-        );
-    }
+    let changes = CLIENT_CHANGES.iter().filter(|it| reaches(it.0));
+    lines.extend(changes.map(|(_, concerns, change)| {
+        connected(target.model, *concerns)
+            .map_or_else(|| (*change).to_owned(), |it| format!("{change}; {it}"))
+    }));
     if lines.is_empty() {
         yes("none is known between these releases")
     } else {
@@ -183,7 +221,7 @@ pub(super) fn new_defaults(target: Target<'_>, from: &Version, to: Series) -> An
 /// The features that the cluster uses but the target release no longer has.
 fn kept(model: &Model, version: &Version, to: Series, now: Moment) -> Answer {
     let later = Version::parse(&to.to_string());
-    let mut gone = Vec::new();
+    let mut vhosts: BTreeMap<_, BTreeSet<&VhostName>> = BTreeMap::new();
     let operators = model.operator_policies.last().into_iter().flatten();
     for policy in model.policies.last().into_iter().flatten().chain(operators) {
         let keys = PolicyRule::of(policy).map(|rule| rule.definition.keys());
@@ -194,10 +232,18 @@ fn kept(model: &Model, version: &Version, to: Series, now: Moment) -> Answer {
         let keys = keys.into_iter().flatten().map(|(name, _)| name);
         let lost: Vec<String> = keys.filter(is_lost).collect();
         if !lost.is_empty() {
-            let (lost, name) = (and(lost), &policy.name);
-            gone.push(format!("{to} has no {lost}, which the policy {name} sets"));
+            let same = vhosts.entry((&policy.name, and(lost))).or_default();
+            same.insert(&policy.vhost);
         }
     }
+    let gone = vhosts.into_iter().map(|((name, lost), vhosts)| {
+        let noun = if vhosts.len() == 1 { "vhost" } else { "vhosts" };
+        format!(
+            "{to} has no {lost}, which the policy {name} sets in {noun} {}",
+            some(vhosts)
+        )
+    });
+    let mut gone: Vec<String> = gone.collect();
     let ram = model.nodes(now).into_iter();
     let ram = ram.filter(|view| view.node_type == Some(NodeType::Ram));
     let ram: Vec<_> = ram.map(|view| view.name).collect();

@@ -1,8 +1,8 @@
 //! `upgrade`: a rolling restart that copies each member's data and installs a newer release while it is stopped.
 
 use super::super::cluster::rolling_restart;
-use super::obstacles;
 use super::upgrade_advice::{path, series_of};
+use super::{obstacles, removals};
 use crate::invocation::release::{ReleaseChange, ReleaseVerb};
 use crate::model::broker::Version;
 use crate::model::format::bytes;
@@ -77,6 +77,7 @@ pub(in crate::runbook) static UPGRADE: Entry = RunbookSpec {
         Ask::Of(SourceKind::Connections),
         Ask::Of(SourceKind::Channels),
         Ask::Of(SourceKind::NodeRelease),
+        Ask::Of(SourceKind::Settings),
         Ask::Of(SourceKind::Data),
         Ask::Of(SourceKind::DataSpace),
     ],
@@ -103,6 +104,7 @@ fn check_hop(checks: &mut Checks<'_>, target: Target<'_>, to: &Shown) -> Result<
         )));
     }
     let Some(hop) = hops.first() else {
+        removals::check(checks, target, &from, series);
         return Ok(());
     };
     let patch = hop
@@ -127,6 +129,7 @@ fn check_hop(checks: &mut Checks<'_>, target: Target<'_>, to: &Shown) -> Result<
         &NEW_DEFAULTS,
         obstacles::new_defaults(target, &from, series),
     );
+    removals::check(checks, target, &from, series);
     Ok(())
 }
 

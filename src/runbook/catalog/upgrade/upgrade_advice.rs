@@ -2,7 +2,7 @@
 //! It sends nothing: whoever manages the hosts installs the packages.
 
 use super::super::cluster::rolling_restart;
-use super::obstacles;
+use super::{obstacles, removals};
 use crate::model::broker::Version;
 use crate::model::resource::Resource;
 use crate::model::series::{ALL_UPGRADES, NEWEST, Series, Upgrade, way};
@@ -43,6 +43,7 @@ pub(in crate::runbook) static UPGRADE_ADVICE: Entry = RunbookSpec {
         Ask::Of(SourceKind::Connections),
         Ask::Of(SourceKind::Channels),
         Ask::Of(SourceKind::NodeRelease),
+        Ask::Of(SourceKind::Settings),
     ],
     looks_into: |_| vec![Subject::Resources(Resource::Flags)],
     follow_ups: whole_vhosts,
@@ -108,6 +109,7 @@ pub(in crate::runbook) fn plan(target: Target<'_>, to: Option<Series>) -> Result
     checks.found(&FLAGS_ENABLED, obstacles::flags(target));
     checks.found(&KEPT_BY_UPGRADE, obstacles::removed(target, &version, to));
     checks.found(&NEW_DEFAULTS, obstacles::new_defaults(target, &version, to));
+    removals::check(&mut checks, target, &version, to);
     checks.plan(target, advice(target, &version, &steps), Vec::new())
 }
 
