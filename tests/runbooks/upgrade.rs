@@ -33,7 +33,7 @@ fn model(version: &str, conf: &str, extensions: &Value) -> Model {
     }
     for member in 0..3 {
         let release = json!({ "version": version, "members": [node(member)], "is_relaxed": false,
-            "permitted": [], "small_frames": [], "extensions": all });
+            "max_message_size": 1_048_576, "permitted": [], "small_frames": [], "extensions": all });
         let settings = SettingsReport {
             files: vec![(FILE.into(), conf.lines().map(str::to_owned).collect())],
             ..SettingsReport::default()
@@ -162,6 +162,24 @@ fn hosts_that_did_not_answer_pass_nothing(#[case] id: &str, #[case] expected: Ve
     assert_eq!(check(&upgrade("3.13"), &model, id).0, expected);
 }
 
+#[rstest]
+#[case("rabbitmq_mqtt", "rabbit.max_message_size", Verdict::Failed)]
+#[case("rabbitmq_stomp", "rabbit.max_message_size", Verdict::Passed)]
+#[case(
+    "rabbitmq_mqtt",
+    "rabbitmq_mqtt.max_packet_size_authenticated",
+    Verdict::CannotTell
+)]
+fn the_size_limits_of_advanced_config_count_if_mqtt_runs(
+    #[case] plugin: &str,
+    #[case] term: &str,
+    #[case] expected: Verdict,
+) {
+    let extensions = json!({ "plugins": [plugin], "terms": [["advanced.config", term]] });
+    let (verdict, said) = check(&upgrade("4.1"), &model("4.0.5", "", &extensions), "P140");
+    assert_eq!(verdict, expected, "{said}");
+}
+
 #[test]
 fn ignored_settings_and_foreign_plugins_are_warned_of() {
     let extensions = json!({ "plugins": ["rabbitmq_shovel", "rabbitmq_delayed_message_exchange"],
@@ -179,19 +197,19 @@ fn ignored_settings_and_foreign_plugins_are_warned_of() {
 }
 
 #[rstest]
-#[case("3.12.13", "3.13", "", json!({ "unverified_links": ["shovel a"] }), Verdict::Failed)]
-#[case("3.11.28", "3.12", "", json!({ "unverified_links": ["shovel a"] }), Verdict::Warning)]
-#[case("3.12.13", "3.13", "", json!({ "unverified_links": ["shovel a"], "erlang": 26 }), Verdict::Passed)]
-#[case("3.12.13", "3.13", "", json!({ "is_ldap_unverified": true }), Verdict::Failed)]
-#[case("3.12.13", "3.13", "auth_ldap.ssl_options.verify = …", json!({ "is_ldap_unverified": true }), Verdict::Passed)]
+#[case("3.12.13", "3.13", "", &json!({ "unverified_links": ["shovel a"] }), Verdict::Failed)]
+#[case("3.11.28", "3.12", "", &json!({ "unverified_links": ["shovel a"] }), Verdict::Warning)]
+#[case("3.12.13", "3.13", "", &json!({ "unverified_links": ["shovel a"], "erlang": 26 }), Verdict::Passed)]
+#[case("3.12.13", "3.13", "", &json!({ "is_ldap_unverified": true }), Verdict::Failed)]
+#[case("3.12.13", "3.13", "auth_ldap.ssl_options.verify = …", &json!({ "is_ldap_unverified": true }), Verdict::Passed)]
 fn tls_clients_have_to_say_whether_they_verify_before_erlang_26(
     #[case] from: &str,
     #[case] to: &str,
     #[case] conf: &str,
-    #[case] extensions: Value,
+    #[case] extensions: &Value,
     #[case] expected: Verdict,
 ) {
-    let (verdict, said) = check(&upgrade(to), &model(from, conf, &extensions), "P143");
+    let (verdict, said) = check(&upgrade(to), &model(from, conf, extensions), "P143");
     assert_eq!(verdict, expected, "{said}");
 }
 

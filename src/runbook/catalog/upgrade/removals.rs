@@ -213,27 +213,39 @@ fn hidden(line: &Line<'_>) -> String {
 
 /// From 4.1 on, the MQTT plugin does not start if its packets may be larger than a message.
 fn oversized_packets(member: &Member<'_>) -> Result<Option<String>, String> {
-    let (message, packet) = (member.last("max_message_size"), member.last(PACKET_SIZE));
-    let size = |line: Option<&Line<'_>>| match line {
-        None => Ok(SIZE_LIMIT),
-        Some(line) => line
-            .value
-            .and_then(|it| it.parse::<u64>().ok())
-            .ok_or_else(|| hidden(line)),
-    };
-    let fits = size(packet).and_then(|packet| Ok(packet <= size(message)?));
-    let Some(line) = packet.or(message).filter(|_| fits != Ok(true)) else {
-        return Ok(None);
-    };
-    let plugins = &member.extensions()?.plugins;
-    if !plugins.iter().any(|it| it.raw() == "rabbitmq_mqtt") || fits? {
+    let Extensions { plugins, terms, .. } = member.extensions()?;
+    if !plugins.iter().any(|it| it.raw() == "rabbitmq_mqtt") {
         return Ok(None);
     }
-    Ok(Some(format!(
-        "{} leaves {PACKET_SIZE} above max_message_size (both 16 MiB by default), with which 4.1 and later do \
-         not boot: set both, the first no higher",
-        line.place
-    )))
+    let file_of = |name: &str| terms.iter().find(|it| it.1.raw() == name).map(|it| &it.0);
+    if let Some(file) = file_of(&format!("rabbitmq_{PACKET_SIZE}")) {
+        return Err(format!(
+            "whether {PACKET_SIZE} in {file} exceeds max_message_size is not known; move it to rabbitmq.conf"
+        ));
+    }
+    let limit = |key| {
+        let line = member.last(key)?;
+        let size = line.value.and_then(|it| it.parse::<u64>().ok());
+        Some(
+            size.map(|it| (it, line.place.clone()))
+                .ok_or_else(|| hidden(line)),
+        )
+    };
+    // Erlang terms override rabbitmq.conf.
+    let in_force = member.release.clone()?.max_message_size;
+    let message = match in_force.zip(file_of("rabbit.max_message_size")) {
+        Some((size, file)) => Some((size, file.to_string())),
+        None => limit("max_message_size").transpose()?,
+    };
+    let packet = limit(PACKET_SIZE).transpose()?;
+    let [largest, allowed] =
+        [&packet, &message].map(|it| it.as_ref().map_or(SIZE_LIMIT, |it| it.0));
+    Ok(packet.or(message).filter(|_| largest > allowed).map(|(_, place)| {
+        format!(
+            "{place} leaves {PACKET_SIZE} above max_message_size (both 16 MiB by default), with which 4.1 and \
+             later do not boot: set it no higher than max_message_size"
+        )
+    }))
 }
 
 fn effective(members: &[Member<'_>], span: Span) -> Answer {
