@@ -2,6 +2,7 @@
 //! `runbook` plans it, `guard` permits it, `executor` runs it.
 
 mod manner;
+pub(crate) mod migration_options;
 pub(crate) mod restore_source;
 mod target;
 
@@ -383,7 +384,9 @@ pub enum Action {
         vhost: VhostName,
         /// Set if clients are kept out meanwhile.
         pause: Option<Shown>,
-        /// Set if the operator vouches for what clients declare.
+        /// Set if the operator vouches for what clients declare. `--ready-only` and `--undo` follow after
+        /// NULs.
+        #[serde(flatten, with = "migration_options")]
         ready: Option<Shown>,
     },
     /// Enables feature flags.

@@ -6,6 +6,7 @@ pub mod copies;
 pub mod follow;
 mod gathering;
 mod locks;
+mod migration;
 pub mod prepare;
 mod probes;
 pub mod rights;

@@ -34,7 +34,7 @@ pub mod user;
 
 use crate::model::inventory::ServiceNames;
 use crate::model::mode::MayProbe;
-use crate::model::name::{DataPath, NodeName, RunId, ServiceName};
+use crate::model::name::{DataPath, NodeName, RunId, ServiceName, VhostName};
 use crate::model::source::adverts;
 use crate::model::source::files::START_LOG;
 use crate::scripts::lib::REPEAT;
@@ -200,6 +200,13 @@ pub enum Read {
         /// The node asked.
         node: NodeName,
     },
+    /// What a migration must know beyond the management API, as JSON.
+    Declarations {
+        /// The node asked.
+        node: NodeName,
+        /// The virtual host whose queues are described.
+        vhost: Option<VhostName>,
+    },
 }
 
 fn eval(node: &NodeName, expression: &str) -> Argv {
@@ -258,6 +265,7 @@ impl Read {
                 let words = ["eval", REPLICAS];
                 bounded("rabbitmqctl", node, Duration::from_secs(25), &words)
             }
+            Self::Declarations { node, vhost } => migration::declarations(node, vhost.as_ref()),
             Self::NodeRelease { node } => eval(node, NODE_RELEASE),
             Self::Programs { of } => script(PROGRAMS, [&of.join(" ")]),
             Self::Nothing => Argv::new("true", []),
@@ -303,6 +311,7 @@ impl Read {
                 | Self::Streams { .. }
                 | Self::Replicas { .. }
                 | Self::NodeRelease { .. }
+                | Self::Declarations { .. }
                 | Self::Programs { .. }
         )
     }

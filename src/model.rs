@@ -66,7 +66,7 @@ pub(crate) use messaging::stranded;
 pub(crate) use messaging::streams;
 pub(crate) use messaging::vhost;
 pub(crate) use messaging::{
-    census, definitions, exposure, limits, links, permissions, quorum_advice,
+    census, declarations, definitions, exposure, limits, links, permissions, quorum_advice,
 };
 pub use metrics::history;
 pub use metrics::totals;
@@ -142,6 +142,10 @@ pub struct Model {
     pub(crate) counter_history: BTreeMap<HostName, haproxy_counters::CounterHistory>,
     /// The definitions that a plan restores, or why they cannot be read.
     pub(crate) saved_definitions: Option<Result<definitions::SavedDefinitions, String>>,
+    /// What a member said for a plan that migrates queues, or why none did.
+    pub(crate) declarations: Option<Result<declarations::Declarations, String>>,
+    /// The migrations that a plan undoes or finishes, or why their journals cannot be used.
+    pub(crate) migrations: BTreeMap<name::RunId, Result<fate::migration::PastMigration, String>>,
     /// What the configuration forbids beyond its inventory.
     pub(crate) restrictions: mode::Restrictions,
 }

@@ -54,6 +54,7 @@ table! {
         COOKIE_SEALED = "read/cookie_sealed.sh",
         DATA_DIRECTORY = "read/data_directory.sh",
         DATA_SETTINGS = "read/data_settings.sh",
+        DECLARATIONS = "read/declarations.erl",
         FIREWALL = "read/firewall.sh",
         HAPROXY_OUTLINE = "read/haproxy_outline.sh",
         HEALTH = "read/health.erl",

@@ -1,5 +1,6 @@
 //! What an action acts on.
 
+use super::migration_options::MigrationOptions;
 use super::{Action, RestartManner, Runbook};
 use crate::model::limits::LimitOwner;
 use crate::model::name::{HostName, NodeName, QueueName, RunId, VhostName};
@@ -96,6 +97,12 @@ impl Action {
     #[expect(clippy::wildcard_enum_match_arm, reason = "most actions name none")]
     pub(crate) fn vhost(&self) -> Option<&VhostName> {
         match self {
+            // Its journal knows the virtual host.
+            Self::QuorumMigrate { ready, .. }
+                if MigrationOptions::of(ready.as_ref()).undo.is_some() =>
+            {
+                None
+            }
             Self::QueueLook { vhost, .. }
             | Self::QueueReplay { vhost, .. }
             | Self::QueueMove { vhost, .. }

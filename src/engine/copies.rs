@@ -14,6 +14,7 @@ use crate::invocation::Read;
 use crate::model::name::{HostName, RunId};
 use crate::model::text::Shown;
 use crate::model::words::and;
+use crate::runbook::plan::Step;
 use futures_util::future::join_all;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -78,14 +79,22 @@ impl Abroad {
     }
 
     /// The first host that the plan changes and that has no copy of this plan.
-    fn unaware(&self, copy: &JournalCopy) -> Option<HostName> {
+    fn unaware(&self, copy: &JournalCopy, answered: &[HostName]) -> Option<HostName> {
         let plan = RunRecord::fold(copy.events())?.plan;
-        let mut acts = plan.steps.into_iter().filter(|step| step.change.is_some());
+        // A member that takes the place of a lost one needs the copy instead.
+        let hosts_of = |step: &Step| {
+            if plan.is_portable(step) && !answered.contains(&step.host) {
+                answered.to_vec()
+            } else {
+                vec![step.host.clone()]
+            }
+        };
+        let acts = plan.steps.iter().filter(|step| step.change.is_some());
         let keeps = |host: &HostName| {
             let own = self.copies.get(host).and_then(|own| own.as_ref().ok());
             own.is_some_and(|own| own.events().first() == copy.events().first())
         };
-        acts.find(|step| !keeps(&step.host)).map(|step| step.host)
+        acts.flat_map(hosts_of).find(|host| !keeps(host))
     }
 }
 
@@ -131,7 +140,7 @@ impl Engine {
             (Some(own), None) => own,
             (own, Some((abroad, copy))) => {
                 let is_known = own.is_some_and(|own| own.first() == copy.events().first());
-                if let (false, Some(host)) = (is_known, abroad.unaware(copy)) {
+                if let (false, Some(host)) = (is_known, abroad.unaware(copy, &found.answered)) {
                     return Err(format!(
                         "the plan changes {host}, but {host} has no copy of the journal; resume the run on the \
                          machine that began it"

@@ -64,6 +64,13 @@ impl Engine {
                 Fact::Details(other) => others.push(other),
                 Fact::Journal(what) => self.recall(what, model),
                 Fact::Export(from) => model.saved_definitions = Some(self.saved_definitions(from)),
+                Fact::Declarations(vhost) => {
+                    model.declarations = Some(self.declarations(model, vhost.as_ref()).await);
+                }
+                Fact::Migration(run) => {
+                    let past = Box::pin(self.past_migration(run)).await;
+                    model.migrations.insert(run.clone(), past);
+                }
                 Fact::NewStatistics => {}
             }
         }
@@ -104,6 +111,8 @@ fn source_of(fact: &Fact) -> Option<SourceKind> {
         | Fact::Members
         | Fact::Journal(_)
         | Fact::Export(_)
+        | Fact::Declarations(_)
+        | Fact::Migration(_)
         | Fact::NewStatistics => None,
     }
 }

@@ -95,6 +95,7 @@ impl HostLocks {
         let targets: BTreeSet<&HostName> = plan
             .steps
             .iter()
+            .filter(|step| !plan.is_portable(step))
             .filter(|step| {
                 step.change
                     .as_ref()
@@ -113,6 +114,7 @@ impl HostLocks {
                 host: (*host).clone(),
             });
         }
+        let mut unreached = None;
         for (host, link) in links {
             match link.hold(permit, &locks.words(host)).await {
                 Ok(hold) => {
@@ -124,14 +126,20 @@ impl HostLocks {
                         .shared
                         .extend(owner.map(|owner| (host.clone(), owner)));
                 }
-                Err(HoldError::Failed(_)) if !targets.contains(host) => {}
+                Err(error @ HoldError::Failed(_)) if !targets.contains(host) => {
+                    unreached.get_or_insert_with(|| named(host, error));
+                }
                 Err(error) => {
                     locks.release().await;
                     return Err(named(host, error));
                 }
             }
         }
-        Ok(locks)
+        let needs_one = plan.steps.iter().any(|step| plan.is_portable(step));
+        match unreached.filter(|_| needs_one && locks.holds.is_empty()) {
+            Some(error) => Err(error),
+            None => Ok(locks),
+        }
     }
 
     /// The hosts whose locks were taken; each machine only once.

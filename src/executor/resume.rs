@@ -10,6 +10,7 @@ use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::node::NodeState;
 use crate::model::observation::SourceKind;
+use crate::model::text::Shown;
 use crate::runbook::fingerprint;
 use crate::runbook::plan::{Plan, Step, Verdict};
 use crate::runbook::question::{Needs, Question};
@@ -209,6 +210,13 @@ fn so_far(step: &StepRecord) -> &'static str {
 }
 
 impl RunRecord {
+    /// What its migration has printed.
+    pub(crate) fn migration_output(&self) -> impl Iterator<Item = &Shown> {
+        let steps = self.steps.iter().zip(&self.plan.steps);
+        let own = steps.filter(|(_, planned)| planned.migrates().is_some());
+        own.flat_map(|(step, _)| &step.output)
+    }
+
     /// What an operator has to know who closes this run instead of resuming it.
     pub(crate) fn remains(&self) -> Vec<String> {
         let sent = self

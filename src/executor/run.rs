@@ -9,6 +9,7 @@ mod comparison;
 mod copies;
 mod failed_start;
 mod look;
+mod migrating;
 mod moving;
 mod output;
 mod step;
@@ -26,6 +27,7 @@ use super::observer::Observer;
 use super::record::RunRecord;
 use crate::guard::Permit;
 use crate::invocation::Change;
+use crate::invocation::migration::Migration;
 use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::name::RunId;
@@ -93,6 +95,7 @@ pub async fn run<'a>(
         sent: Sent::Nothing,
         earlier: BTreeMap::new(),
         acted: BTreeSet::new(),
+        migrated: BTreeSet::new(),
         printed: 0,
         journal_error: None,
         copies: Copies::default(),
@@ -150,6 +153,7 @@ pub async fn resume<'a>(
         },
         earlier,
         acted: BTreeSet::new(),
+        migrated: record.migration_output().cloned().collect(),
         printed: 0,
         journal_error: None,
         copies: Copies::default(),
@@ -203,6 +207,8 @@ struct Run<'a> {
     earlier: BTreeMap<usize, Earlier>,
     /// Steps whose command this process sent.
     acted: BTreeSet<usize>,
+    /// What a migration has printed so far, which names the queues that are done.
+    migrated: BTreeSet<Shown>,
     /// How many lines of the current command were reported.
     printed: usize,
     journal_error: Option<JournalError>,
@@ -450,7 +456,10 @@ impl Run<'_> {
             | RunEventKind::StepEnded { .. }
             | RunEventKind::Ended { .. } => Durability::Synced,
             // Whoever resumes a move needs its progress, on another machine too.
-            RunEventKind::Output { step, .. } if self.is_move(step) || self.is_migration(step) => {
+            RunEventKind::Output { step, .. } if self.is_move(step) => Durability::Synced,
+            RunEventKind::Output { step, ref line }
+                if self.is_migration(step) && Migration::is_progress(line) =>
+            {
                 Durability::Synced
             }
             RunEventKind::StepStarted { .. }

@@ -258,6 +258,7 @@ fn seat_of(read: &Read) -> Seat {
         | Read::Streams { .. }
         | Read::Replicas { .. }
         | Read::NodeRelease { .. }
+        | Read::Declarations { .. }
         | Read::Definitions { .. }
         | Read::Ping { .. }
         | Read::Users { .. }

@@ -39,7 +39,7 @@ pub enum MessageCall {
     Look(MessageLook),
     /// Asks a queue itself for its messages and consumers, and deletes it if the conditions hold.
     Delete(CheckedDelete),
-    /// Turns classic queues into quorum queues.
+    /// Turns classic queues into quorum queues, or back.
     Migrate(Migration),
 }
 

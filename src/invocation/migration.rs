@@ -1,11 +1,17 @@
-//! The request to turn classic queues into quorum queues.
+//! The request to turn classic queues into quorum queues, or back.
 
-use super::{Argv, quoted};
-use crate::model::fate::migration::QueueMigration;
+use super::{Argv, bounded, quoted};
+use crate::model::fate::migration::{Goal, Pause, QueueMigration};
 use crate::model::name::{NodeName, QueueName, RunId, VhostName};
 use crate::model::text::Shown;
+use crate::scripts::read::DECLARATIONS;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
+use std::ops::Not;
+use std::time::Duration;
+
+/// The exit code of an attempt that met a fault which may pass. It leaves clients out for the next one.
+pub(crate) const TRY_AGAIN: i32 = 75;
 
 /// The queues of one virtual host, in the order in which they are migrated.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -17,28 +23,81 @@ pub struct Migration {
     pub(crate) pause: Option<Pause>,
     /// The exchanges through which rmqtop may publish.
     pub(crate) exchanges: BTreeSet<String>,
+    #[serde(default, skip_serializing_if = "Goal::is_quorum")]
+    pub(crate) goal: Goal,
+    /// The run that it undoes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) undoes: Option<RunId>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) max_message_size: Option<u64>,
+    /// Whether every client has its permissions from the broker itself, where a run can suspend them.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub(crate) can_mute_all: bool,
+    /// Set when it is sent.
+    #[serde(skip)]
+    pub(crate) attempt: Option<Attempt>,
 }
 
-/// Clients are kept out.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct Pause {
-    /// The connection limit that the virtual host gets back.
-    pub(crate) limit: Option<u64>,
+/// One sending of a migration.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(crate) struct Attempt {
+    pub(crate) run: RunId,
+    /// The last one gives up on what fails, and lets clients in if it can.
+    pub(crate) is_last: bool,
 }
 
-/// The line of output that ends a queue's migration.
-pub(crate) fn finished(queue: &QueueName) -> String {
-    format!("{queue} is a quorum queue now")
+/// Asks a member what the management API does not say.
+pub(super) fn declarations(node: &NodeName, vhost: Option<&VhostName>) -> Argv {
+    let vhost = vhost.map_or_else(
+        || "none".to_owned(),
+        |it| format!("list_to_binary({:?})", it.0.raw().as_bytes()),
+    );
+    let expression = format!("Vhost = {vhost}, {DECLARATIONS}");
+    let limit = Duration::from_secs(50);
+    bounded("rabbitmqctl", node, limit, &["eval", &expression])
 }
 
 impl Migration {
+    /// The line of output that ends a queue's migration.
+    pub(crate) fn finished(&self, queue: &QueueName) -> String {
+        format!("{queue} is a {} queue now", self.goal)
+    }
+
+    /// The line that follows those of some queues that are done.
+    pub(crate) fn progress(&self, done: usize, left: &str) -> String {
+        format!("queues done: {done} of {}{left}", self.queues.len())
+    }
+
+    pub(crate) fn is_progress(line: &Shown) -> bool {
+        line.raw().starts_with("queues done: ")
+    }
+
+    /// Its queues after an attempt that printed `output`.
+    pub(crate) fn queues_after<'a>(
+        &self,
+        output: impl IntoIterator<Item = &'a Shown>,
+    ) -> Vec<QueueMigration> {
+        let said: BTreeSet<&str> = output.into_iter().map(Shown::raw).collect();
+        let mut queues = self.queues.clone();
+        for queue in &mut queues {
+            let is_done = said.contains(self.finished(&queue.name).as_str());
+            queue.may_be_open = (queue.may_be_open || queue.skips_holding) && !is_done;
+        }
+        queues
+    }
+
+    fn options(&self) -> Vec<String> {
+        let which = match &self.undoes {
+            Some(run) => ["--undo", run.0.as_str()],
+            None => ["--vhost", self.vhost.0.raw()],
+        };
+        let pause = self.pause.map(|_| "--pause-clients");
+        which.into_iter().chain(pause).map(str::to_owned).collect()
+    }
+
     pub(super) fn argv(&self) -> Argv {
-        let mut argv = Argv::new(
-            "rmqtop",
-            ["run", "quorum-migrate", "--vhost", self.vhost.0.raw()],
-        );
-        argv.args
-            .extend(self.pause.map(|_| "--pause-clients".to_owned()));
+        let mut argv = Argv::new("rmqtop", ["run", "quorum-migrate"]);
+        argv.args.extend(self.options());
         argv.args.push("--".to_owned());
         argv.args
             .extend(self.queues.iter().map(|it| it.name.0.raw().to_owned()));
@@ -47,25 +106,38 @@ impl Migration {
 
     /// Where the messages are after this output, and how to go on without resuming.
     pub(crate) fn remains(&self, run: &RunId, output: &[Shown]) -> Vec<String> {
-        let vhost = quoted(self.vhost.0.as_str());
         let said: BTreeSet<&str> = output.iter().map(Shown::raw).collect();
-        let mut lines = Vec::new();
-        match self.queues.iter().find(|it| !said.contains(finished(&it.name).as_str())) {
-            None => lines.push("every queue was migrated, and has its messages".to_owned()),
-            Some(open) => lines.extend([
-                format!("the messages of {0} are in {0}, in {1}, or divided between them; delete neither, nor any \
-                         other queue named like the second", open.name, open.holding()),
-                format!("if {} is missing, or permissions begin with (?!), restore them first: rmqtop run \
-                         definitions-restore {run}", open.name),
-                format!("to finish it: rmqtop run quorum-migrate {} --vhost {vhost}{}",
-                    quoted(open.name.0.as_str()), self.pause.map_or("", |_| " --pause-clients")),
-            ]),
+        let is_done = |it: &&QueueMigration| said.contains(self.finished(&it.name).as_str());
+        let open: Vec<&QueueMigration> = self.queues.iter().filter(|it| !is_done(it)).collect();
+        let fullest = open.iter().rev().max_by_key(|it| it.messages);
+        let mut lines = vec![match fullest {
+            None => "every queue was migrated, and has its messages".to_owned(),
+            Some(it) => format!(
+                "the messages of {0} are in {0}, in {1}, or divided between them; delete neither, nor any \
+                 other queue named like the second",
+                it.name,
+                it.holding()
+            ),
+        }];
+        let options = self.options();
+        let options: Vec<String> = options
+            .iter()
+            .map(|it| quoted(Shown::new(it).as_str()).to_string())
+            .collect();
+        if let Some(it) = fullest.copied().or(self.queues.first()) {
+            lines.push(format!(
+                "to finish what was begun: rmqtop run quorum-migrate {} {}",
+                quoted(it.name.0.as_str()),
+                options.join(" ")
+            ));
         }
         lines.extend(self.pause.map(|Pause { limit }| {
-            let limit = limit
-                .filter(|it| *it > 0)
-                .map_or_else(|| "none".to_owned(), |it| it.to_string());
-            format!("to let clients back in: rmqtop run connection-limit {limit} --vhost {vhost}")
+            let limit = limit.map_or_else(|| "none".to_owned(), |it| it.to_string());
+            format!(
+                "that also lets clients back in. By hand: rmqtop run definitions-restore {run}, for missing \
+                 queues, bindings and permissions; then rmqtop run connection-limit {limit} --vhost {}",
+                quoted(self.vhost.0.as_str())
+            )
         }));
         lines
     }

@@ -153,6 +153,7 @@ fn name_of(read: &Read) -> Option<String> {
         | Read::Users { .. }
         | Read::BrokerFacts { .. }
         | Read::Replicas { .. }
+        | Read::Declarations { .. }
         | Read::Names { .. }
         | Read::SealedCookie { .. }
         | Read::DataSettings { .. }

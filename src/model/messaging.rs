@@ -2,6 +2,7 @@
 
 pub(crate) mod census;
 pub mod connections;
+pub(crate) mod declarations;
 pub(crate) mod definitions;
 pub(crate) mod exposure;
 pub(crate) mod limits;
@@ -12,6 +13,7 @@ pub(crate) mod permissions;
 pub mod policy;
 pub mod queue;
 pub(crate) mod quorum_advice;
+mod quorum_clients;
 pub(crate) mod replicas;
 pub mod resource;
 pub(crate) mod stranded;

@@ -2,6 +2,7 @@
 //! and what a broken connection means. `passing` moves messages, `looking` inspects them.
 
 mod destinations;
+mod detours;
 mod looking;
 mod migration;
 mod parking;

@@ -127,7 +127,7 @@ runbooks! { asked, consent, fence;
         definitions_restore::plan(asked.anywhere()?, from, consent);
     QuorumAdvice { vhost, .. }: quorum_advice::ADVICE, quorum_advice::plan(asked.anywhere()?, vhost.as_ref());
     QuorumMigrate { queues, vhost, pause, ready }: quorum_migrate::MIGRATE,
-        quorum_migrate::plan(asked.anywhere()?, (vhost, queues), (pause.is_some(), ready.is_some()), consent);
+        quorum_migrate::plan(asked.anywhere()?, (vhost, queues), (pause.as_ref(), ready.as_ref()), consent);
     FeatureEnable { flags }: feature_enable::ENABLE, feature_enable::plan(asked.anywhere()?, flags);
     Upgrade { to, install_command, only }: rolling_upgrade::UPGRADE, rolling_upgrade::plan(asked, to, install_command, only);
     CertificateReload { nodes }: certificate_reload::RELOAD, certificate_reload::plan(asked, nodes);

@@ -8,7 +8,7 @@ use super::target::Asked;
 use crate::action::{Action, Tier};
 use crate::model::Model;
 use crate::model::moment::Moment;
-use crate::model::name::RunId;
+use crate::model::name::{RunId, VhostName};
 use crate::model::node::NodeState;
 use crate::model::observation::SourceKind;
 use crate::model::source::{Demand, Scope};
@@ -27,6 +27,10 @@ pub(crate) enum Fact {
     Journal(Recollection),
     /// The saved definitions that this text names.
     Export(Shown),
+    /// What only a member can tell a migration, with the queues of this virtual host.
+    Declarations(Option<VhostName>),
+    /// The migration of a run, from its journal here or on the hosts.
+    Migration(RunId),
     /// Statistics that the broker took after the operator asked: a queue that looks empty may have
     /// filled just before.
     NewStatistics,

@@ -97,6 +97,16 @@ impl Plan {
         self.preflight.iter().any(|it| it.id == HOSTS_LOCKED.id)
     }
 
+    /// Whether any member can carry out this step. A migration must go on when its own is lost, because
+    /// clients wait for its end.
+    pub(crate) fn is_portable(&self, step: &Step) -> bool {
+        matches!(self.action, Action::QuorumMigrate { .. })
+            && matches!(
+                step.change,
+                Some(Change::Api { .. } | Change::Messages { .. })
+            )
+    }
+
     /// Whether it moves single messages. The journal only counts those, so it cannot be resumed.
     pub fn picks_messages(&self) -> bool {
         self.steps

@@ -29,6 +29,7 @@ use crate::model::alarm::Resource;
 use crate::model::broker::NodeType;
 use crate::model::census::Census;
 use crate::model::definitions::Defined;
+use crate::model::fate::migration::Goal;
 use crate::model::firewall::Opening;
 use crate::model::front::Front;
 use crate::model::limits::LimitOwner;
@@ -405,7 +406,7 @@ questions! { model, now;
         about [], needs SETTINGS, fate::room_known(model, vhost, &Subject::Vhost(vhost.clone()), now);
     Migrated as migrated { vhost: VhostName, queues: Vec<QueueName> }
         ("each is a quorum queue, and no holding queue is left")
-        about [], needs &[SourceKind::Definitions], upgrade::migrated(model, vhost, queues, now)?;
+        about [], needs &[SourceKind::Definitions], upgrade::migrated(model, (vhost, queues), Goal::Quorum, now)?;
     FlagEnabled as flag_enabled { flag: Shown }
         ("the feature flag {flag} is enabled") into [Subject::Resources(ListedKind::Flags)]
         about [], needs ALONE, upgrade::flag_enabled(model, flag)?;
@@ -442,6 +443,9 @@ questions! { model, now;
     SurvivingQueuesUp as surviving_queues_up { lost: Vec<NodeName> }
         ("no queue that can do without the lost nodes is down")
         about [], needs SURVIVAL, survival::up(model, lost, now)?;
+    MigratedBack as migrated_back { vhost: VhostName, queues: Vec<QueueName> }
+        ("each is a classic queue, and no holding queue is left")
+        about [], needs &[SourceKind::Definitions], upgrade::migrated(model, (vhost, queues), Goal::Classic, now)?;
 }
 
 impl Question {

@@ -220,7 +220,7 @@ fn get(world: &World, at: usize, path: &[&str], query: &str) -> Answer {
         ["vhosts"] => Answer::of(&listed::vhosts(world, at).into()),
         ["users"] => Answer::of(&listed::users().into()),
         ["permissions"] => Answer::of(&listed::permissions().into()),
-        ["consumers"] => listed::consumers(world, |_| true),
+        ["consumers"] | ["consumers", "/"] => listed::consumers(world, |_| true),
         ["definitions"] => Answer::of(&listed::definitions(world)),
         ["operator-policies"] => Answer::of(&json!([])),
         ["connections"] => Answer::of(&asked.page(match asked.stats {

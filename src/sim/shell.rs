@@ -62,6 +62,7 @@ pub(super) fn answer(world: &World, at: usize, read: &Read) -> Said {
             Reply::says(r#"{"coordinating":[],"absent":[],"listed":[],"streams":[]}"#)
         }
         Read::Replicas { .. } => disc::replicas(world, at),
+        Read::Declarations { .. } => world.declarations(),
         Read::NodeRelease { .. } => world.node_release(at),
         Read::Health { .. } => return Said::Nothing,
         Read::Rights { .. } => Reply::says("login 0 root\nend\n"),

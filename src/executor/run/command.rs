@@ -7,6 +7,7 @@
 use crate::executor::event::StepOutcome;
 use crate::invocation::files::{FileVerb, UNCHANGED};
 use crate::invocation::messages::{MessageCall, STOPPED};
+use crate::invocation::migration::TRY_AGAIN;
 use crate::invocation::{Change, ServiceVerb};
 use crate::remote::outcome::{CommandOutcome, Output};
 use std::time::Duration;
@@ -88,6 +89,10 @@ fn of_messages(call: &MessageCall, outcome: &CommandOutcome) -> Option<StepOutco
         if *code == Some(STOPPED) {
             let reason = stderr.clone();
             return Some(StepOutcome::Stopped { reason });
+        }
+        if *code == Some(TRY_AGAIN) {
+            let reason = stderr.clone();
+            return Some(StepOutcome::Unknown { reason });
         }
         if *code != Some(0) {
             return failed(stderr.clone());

@@ -8,7 +8,6 @@ use crate::executor::control::Stop;
 use crate::executor::event::{RunEventKind, StepOutcome};
 use crate::invocation::Change;
 use crate::invocation::messages::{AmqpAddress, Destination, MessageCall, MessageMove};
-use crate::invocation::migration::Migration;
 use crate::model::fate::topology::Topology;
 use crate::model::text::Shown;
 use crate::remote::Watch;
@@ -34,6 +33,14 @@ pub(super) struct Lookout {
 }
 
 impl Lookout {
+    pub(super) fn fixed(question: Question, topology: Topology) -> Self {
+        Self {
+            call: None,
+            question,
+            topology: watch::Sender::new(Arc::new(topology)),
+        }
+    }
+
     /// The side that the move holds.
     pub(super) fn watch(&self) -> Watch {
         Watch {
@@ -44,35 +51,6 @@ impl Lookout {
 }
 
 impl Run<'_> {
-    /// Sends a migration, which finds out for itself what an earlier one has left to do.
-    pub(super) async fn migrate(
-        &mut self,
-        index: usize,
-        step: &Step,
-        call: &Migration,
-        change: &Change,
-    ) -> StepOutcome {
-        if let Some(outcome) = self.check(index, step).await {
-            return outcome;
-        }
-        let question = Question::VhostKnown {
-            vhost: call.vhost.clone(),
-        };
-        let Some(seen) = self.look([&question].into_iter(), &BTreeSet::new()).await else {
-            return not_run(LEFT_BEFORE);
-        };
-        let topology = seen.model.topology(&call.vhost, [], (self.setting.clock)());
-        if !topology.is_whole() {
-            return not_run(&seen.model.vhost_gap(&call.vhost));
-        }
-        let lookout = Lookout {
-            call: None,
-            question,
-            topology: watch::Sender::new(Arc::new(topology)),
-        };
-        self.act(index, step, change, Some(&lookout)).await
-    }
-
     /// Moves the messages, or those that an earlier process has left.
     pub(super) async fn move_messages(
         &mut self,
@@ -225,7 +203,7 @@ impl Run<'_> {
     }
 }
 
-fn not_run(reason: &str) -> StepOutcome {
+pub(super) fn not_run(reason: &str) -> StepOutcome {
     StepOutcome::NotRun {
         reason: reason.to_owned(),
     }

@@ -48,6 +48,9 @@ impl Run<'_> {
             .skip(self.printed)
         {
             self.printed += 1;
+            if self.is_migration(step) {
+                self.migrated.insert(line.clone());
+            }
             self.emit(RunEventKind::Output { step, line });
         }
     }

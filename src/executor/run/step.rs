@@ -56,9 +56,11 @@ impl Run<'_> {
         if let Some((call, at)) = step.moves() {
             return self.move_messages(index, step, call, at).await;
         }
-        if let Some((call, change)) = step.migrates().zip(step.change.as_ref()) {
-            return Box::pin(self.migrate(index, step, call, change)).await;
+        if let Some(call) = step.migrates() {
+            return Box::pin(self.migrate(index, step, call)).await;
         }
+        let moved = Box::pin(self.on_running_member(step)).await;
+        let step = moved.as_ref().unwrap_or(step);
         if let Some(outcome) = self.aftermath(index, step).await {
             return outcome;
         }

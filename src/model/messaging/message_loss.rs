@@ -15,9 +15,12 @@
 //! | the retention of a stream | `forecast`, `policy` |
 //! | a purge or a delete, which takes held and delayed messages too | `topology::Contents` |
 //! | a publish that is confirmed though it never reached its queue | `replay`, `room` |
+//! | a routing key that changes, so that the dead letter has no route | `detour` |
 //! | a queue that is transient or deletes itself | `transfer` names it |
 //! | a connection that closes; a member, a queue or a link that stops | `side_effects`, `pause` |
 
+pub(crate) mod conversion;
+pub(crate) mod detour;
 pub(crate) mod disruption;
 mod forecast;
 pub(crate) mod migration;

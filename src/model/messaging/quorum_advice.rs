@@ -1,25 +1,29 @@
 //! Whether each classic queue of a virtual host can become a quorum queue, and what its clients would notice.
 
 use crate::model::Model;
-use crate::model::fate::migration::{Conversion, SHORT_EXPIRY, holding};
+use crate::model::declarations::Encoded;
+use crate::model::fate::conversion::{Conversion, Rules};
+use crate::model::fate::migration::{
+    Original, PastMigration, QueueMigration, SHORT_EXPIRY, holding, is_auxiliary,
+};
 use crate::model::fate::settings::Kind;
 use crate::model::fate::topology::{Queue, Topology};
+use crate::model::format::bytes;
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
 use crate::model::observation::SourceKind;
-use crate::model::policy::Support;
 use crate::model::policy::effect::Policies;
+use crate::model::policy::{PolicyName, Support};
+use crate::model::queue::is_unavailable;
 use crate::model::releases::Feature;
 use crate::model::resource::Resource;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
-use crate::model::vhost::Bound;
+use crate::model::vhost::{Bound, VhostReport};
 use crate::model::words::and;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-
-const RELAXED: &str = "quorum_queue.property_equivalence.relaxed_checks_on_redeclaration";
 
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::Display,
@@ -43,6 +47,9 @@ pub struct QueueAdvice {
     pub(crate) reasons: Vec<String>,
     /// Policy keys and arguments.
     pub(crate) loses: Vec<Shown>,
+    /// What was not checked, and what changes without breaking a client.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) notes: Vec<String>,
 }
 
 impl fmt::Display for QueueAdvice {
@@ -54,7 +61,7 @@ impl fmt::Display for QueueAdvice {
         if !self.loses.is_empty() {
             write!(f, "; it would lose {}", and(&self.loses))?;
         }
-        Ok(())
+        self.notes.iter().try_for_each(|it| write!(f, "; {it}"))
     }
 }
 
@@ -64,27 +71,12 @@ pub(crate) struct Candidate<'a> {
     pub(crate) conversion: Conversion,
 }
 
-/// What decides whether clients go on working.
-struct Clients<'a> {
-    is_relaxed: Option<bool>,
-    can_relax: bool,
-    /// The type of a queue that is declared without one; none on 3.x unless it was set.
-    default_type: Option<&'a str>,
-    global_qos: BTreeSet<&'a str>,
-}
-
-impl Clients<'_> {
-    fn judge<'q>(&self, queue: &'q Queue, conversion: Conversion, is_early: bool) -> Candidate<'q> {
-        let early = is_early.then_some("before 3.10 quorum queues lack TTLs: upgrade first");
-        let obstacles = temporary(queue)
-            .or(early)
-            .map_or_else(|| conversion.obstacles.clone(), |it| vec![it.to_owned()]);
-        let (verdict, reasons) = match self.objections(queue) {
-            _ if queue.settings.kind == Kind::Quorum => (
-                Readiness::Ready,
-                vec!["its migration was not finished".to_owned()],
-            ),
-            _ if !obstacles.is_empty() => (Readiness::StaysClassic, obstacles),
+impl<'a> Candidate<'a> {
+    fn new(queue: &'a Queue, conversion: Conversion, objections: Vec<String>) -> Self {
+        let (verdict, reasons) = match objections {
+            _ if !conversion.obstacles.is_empty() => {
+                (Readiness::StaysClassic, conversion.obstacles.clone())
+            }
             none if none.is_empty() => (Readiness::Ready, none),
             objections => (Readiness::NeedsClientChange, objections),
         };
@@ -94,61 +86,40 @@ impl Clients<'_> {
             .filter(|_| verdict != Readiness::StaysClassic)
             .map(|it| Shown::new(it))
             .collect();
-        Candidate {
+        let advice = QueueAdvice {
+            verdict,
+            vhost: queue.row.vhost.clone(),
+            name: queue.name().clone(),
+            reasons,
+            loses,
+            notes: Vec::new(),
+        };
+        Self {
             queue,
-            advice: QueueAdvice {
-                verdict,
-                vhost: queue.row.vhost.clone(),
-                name: queue.name().clone(),
-                reasons,
-                loses,
-            },
+            advice,
             conversion,
         }
     }
 
-    fn objections(&self, queue: &Queue) -> Vec<String> {
-        let is_typed = queue.argument("x-queue-type").is_some();
-        let has_classic_arguments = ["x-queue-mode", "x-queue-version", "x-queue-master-locator"]
-            .iter()
-            .any(|it| queue.argument(it).is_some());
-        let mut remedies = Vec::new();
-        if self.is_relaxed != Some(true)
-            && (is_typed || has_classic_arguments || self.default_type != Some("quorum"))
-        {
-            remedies.push(match (self.can_relax, self.is_relaxed) {
-                (false, _) => format!("upgrade to 3.13, which has {RELAXED}"),
-                (true, None) => format!(
-                    "make sure of {RELAXED} = true, which not every member reported over SSH"
-                ),
-                (true, Some(_)) => format!("set {RELAXED} = true on every member and restart it"),
-            });
-        }
-        if self.can_relax && !is_typed && self.default_type.is_none() {
-            remedies.push(
-                "give the vhost a default type (`rabbitmqctl update_vhost_metadata \
-                 VHOST --default-queue-type classic`)"
-                    .to_owned(),
-            );
-        }
-        let mut objections = Vec::from_iter((!remedies.is_empty()).then(|| {
-            format!(
-                "declaring it as before would fail; declare it as a quorum queue, or {}",
-                remedies.join(", and ")
-            )
-        }));
-        objections.extend(
-            queue
-                .argument("x-max-priority")
-                .map(|_| "quorum queues do not take x-max-priority".to_owned()),
-        );
-        objections.extend(
-            self.global_qos
-                .contains(queue.name().0.raw())
-                .then(|| "a consumer uses global QoS, which quorum queues refuse".to_owned()),
-        );
-        objections
+    /// One that has its new type already, and only needs its messages or bindings back.
+    fn unfinished(queue: &'a Queue, mut conversion: Conversion) -> Self {
+        conversion.obstacles.clear();
+        let mut candidate = Self::new(queue, conversion, Vec::new());
+        candidate.advice.reasons = vec!["its migration was not finished".to_owned()];
+        candidate
     }
+
+    /// Whether it is on a member that does not answer.
+    pub(crate) fn is_down(&self) -> bool {
+        is_unavailable(&self.queue.row)
+    }
+}
+
+/// What a conversion in a virtual host depends on.
+struct Surroundings<'a> {
+    report: &'a VhostReport,
+    rules: Rules,
+    feeders: BTreeMap<&'a str, Vec<&'a Queue>>,
 }
 
 /// Why a queue is temporary.
@@ -194,40 +165,85 @@ impl Model {
         )
     }
 
-    fn clients_of(&self, vhost: &VhostName, now: Moment) -> Clients<'_> {
-        let has = |feature| {
-            self.capability(now)
-                .version
-                .is_some_and(|it| it.has(feature))
-        };
-        let vhosts = self
-            .listed_words(Resource::Vhosts, ["vhost", "queue_type"])
-            .unwrap_or_default();
-        let set = vhosts
-            .into_iter()
-            .find(|[name, kind]| *name == vhost.0.raw() && matches!(*kind, "classic" | "quorum"));
-        let channels = self.channels.last().into_iter().flat_map(|it| &it.rows);
-        let sharing: BTreeSet<&str> = channels
-            .filter(|it| it.shared_prefetch > Some(0) && it.vhost.as_ref() == Some(vhost))
-            .map(super::connections::ChannelRow::connection)
-            .collect();
-        let consumers = self
-            .listed_words(Resource::Consumers, ["queue", "connection"])
-            .unwrap_or_default();
-        Clients {
-            is_relaxed: self
-                .releases_of_nodes(now)
-                .map(|all| all.iter().all(|it| it.is_relaxed)),
-            can_relax: has(Feature::RelaxedRedeclaration),
-            default_type: set
-                .map(|[_, kind]| kind)
-                .or((!has(Feature::Mirroring)).then_some("classic")),
-            global_qos: consumers
-                .into_iter()
-                .filter(|[_, connection]| sharing.contains(connection))
-                .map(|[queue, _]| queue)
-                .collect(),
+    /// The policies in `removed` go before the run ends.
+    fn surroundings<'a>(
+        &'a self,
+        (vhost, topology): (&VhostName, &'a Topology),
+        removed: &[&PolicyName],
+        now: Moment,
+    ) -> Result<Surroundings<'a>, String> {
+        let report = self
+            .vhost
+            .of(&Subject::Vhost(vhost.clone()))
+            .and_then(|it| it.last())
+            .filter(|_| topology.is_whole())
+            .ok_or_else(|| self.vhost_gap(vhost))?;
+        let mut keys: BTreeMap<&QueueName, Vec<&str>> = BTreeMap::new();
+        for binding in &report.bindings {
+            if let Bound::Queue(queue) = &binding.to {
+                keys.entry(queue).or_default().push(&binding.key);
+            }
         }
+        let support = Support::of(self, now);
+        let present = self.policies.known(SourceKind::Policies, now)?;
+        let mut remaining = present.clone();
+        remaining.retain(|it| removed.iter().all(|name| name.0 != it.name));
+        let operators = self
+            .operator_policies
+            .known(SourceKind::OperatorPolicies, now)?;
+        Ok(Surroundings {
+            report,
+            rules: Rules {
+                present: Policies::of(present, vhost, support),
+                remaining: Policies::of(&remaining, vhost, support),
+                operators: Policies::of(operators, vhost, support),
+            },
+            feeders: topology.feeders(&keys),
+        })
+    }
+
+    /// The lowest `max_message_size` of the members.
+    pub(crate) fn max_message_size(&self) -> Option<u64> {
+        let answers = self.node_releases.values().filter_map(|it| it.last());
+        answers.filter_map(|it| it.max_message_size).min()
+    }
+
+    /// The conversion of a queue, with the obstacles that lie outside its settings.
+    fn conversion(
+        &self,
+        (topology, around): (&Topology, &Surroundings<'_>),
+        (queue, former): (&Queue, Option<&Original>),
+    ) -> Conversion {
+        let feeders = around.feeders.get(queue.name().0.raw());
+        let feeders = feeders.map_or(&[][..], Vec::as_slice);
+        let mut conversion = topology.conversion((queue, former), &around.rules, feeders);
+        let average = queue.contents().all().part(1).bytes;
+        let limit = self.max_message_size().filter(|it| average > Some(*it));
+        conversion.obstacles.extend(limit.map(|it| {
+            format!(
+                "it has messages larger than max_message_size ({}), which cannot be published again: \
+                 consume them, or raise that setting",
+                bytes(it)
+            )
+        }));
+        let shovels = self.declarations.iter().flatten();
+        let mut shovels = shovels.flat_map(|it| &it.local_shovels);
+        let shovel = shovels.find(|it| {
+            let exchange = it.exchange.as_ref().map(Encoded::text);
+            it.may_be_in(&queue.row.vhost)
+                && match &it.queue {
+                    Some(name) => name.text() == queue.name().0.raw(),
+                    None => it.publishes && topology.may_reach(exchange.as_deref(), queue.name()),
+                }
+        });
+        conversion.obstacles.extend(shovel.map(|it| {
+            format!(
+                "the local shovel {} uses it, and has no connection that a pause could close: delete \
+                 the shovel until the queue is migrated",
+                Shown::new(&it.name.text())
+            )
+        }));
+        conversion
     }
 
     /// The classic queues, and those whose migration was not finished.
@@ -237,45 +253,62 @@ impl Model {
         topology: &'a Topology,
         now: Moment,
     ) -> Result<Vec<Candidate<'a>>, String> {
-        let report = self
-            .vhost
-            .of(&Subject::Vhost(vhost.clone()))
-            .and_then(|it| it.last())
-            .filter(|_| topology.is_whole());
-        let mut keys: BTreeMap<&QueueName, Vec<&str>> = BTreeMap::new();
-        for binding in &report.ok_or_else(|| self.vhost_gap(vhost))?.bindings {
-            if let Bound::Queue(queue) = &binding.to {
-                keys.entry(queue).or_default().push(&binding.key);
-            }
-        }
-        let policies = Policies::of(
-            self.policies.known(SourceKind::Policies, now)?,
-            vhost,
-            Support::of(self, now),
-        );
-        let operators = Policies::of(
-            self.operator_policies
-                .known(SourceKind::OperatorPolicies, now)?,
-            vhost,
-            Support::of(self, now),
-        );
-        let (feeders, clients) = (topology.feeders(&keys), self.clients_of(vhost, now));
-        let is_early = self
+        let around = self.surroundings((vhost, topology), &[], now)?;
+        let clients = self.clients_of((vhost, around.report), now);
+        let early = self
             .series(now)
-            .is_some_and(|it| !Feature::QuorumTtl.is_in(it));
+            .filter(|it| !Feature::QuorumTtl.is_in(*it))
+            .map(|_| "before 3.10 quorum queues lack TTLs: upgrade first");
         let open = topology.all_queues().filter(|it| {
-            it.settings.kind == Kind::Classic || topology.queue(&holding(it.name())).is_some()
+            let is_held = topology.queue(&holding(it.name())).is_some();
+            (it.settings.kind == Kind::Classic || is_held) && !is_auxiliary(it.name())
         });
-        Ok(open
-            .map(|queue| {
-                let conversion = topology.conversion(
-                    queue,
-                    (&policies, &operators),
-                    feeders.get(queue.name().0.raw()).map_or(&[], Vec::as_slice),
-                );
-                clients.judge(queue, conversion, is_early)
-            })
-            .collect())
+        let judge = |queue: &'a Queue| {
+            let mut conversion = self.conversion((topology, &around), (queue, None));
+            if queue.settings.kind == Kind::Quorum {
+                return Candidate::unfinished(queue, conversion);
+            }
+            if let Some(reason) = temporary(queue).or(early) {
+                conversion.obstacles = vec![reason.to_owned()];
+            }
+            let mut candidate = Candidate::new(queue, conversion, clients.objections(queue));
+            if candidate.advice.verdict != Readiness::StaysClassic {
+                candidate.advice.notes = clients.notes(queue);
+            }
+            candidate
+        };
+        Ok(open.map(judge).collect())
+    }
+
+    /// The queues of `past` that are quorum queues, or whose messages are still in a holding queue. Each
+    /// becomes classic again. Those without an original in the journal are left out.
+    pub(crate) fn reversals<'a>(
+        &self,
+        (past, topology): (&PastMigration, &'a Topology),
+        removed: &[&PolicyName],
+        now: Moment,
+    ) -> Result<Vec<Candidate<'a>>, String> {
+        let around = self.surroundings((&past.vhost, topology), removed, now)?;
+        let clients = self.clients_of((&past.vhost, around.report), now);
+        let judge = |earlier: &QueueMigration| {
+            let (queue, former) = topology
+                .queue(&earlier.name)
+                .zip(earlier.original.as_ref())?;
+            let mut conversion = self.conversion((topology, &around), (queue, Some(former)));
+            conversion.migration.types = Some(former.table.clone());
+            // Without it, the default type would decide.
+            if clients.default_type.is_some() {
+                let arguments = &mut conversion.migration.arguments;
+                arguments.insert("x-queue-type".to_owned(), "classic".into());
+            }
+            if queue.settings.kind == Kind::Quorum {
+                Some(Candidate::new(queue, conversion, Vec::new()))
+            } else {
+                let holding = topology.queue(&earlier.holding());
+                holding.map(|_| Candidate::unfinished(queue, conversion))
+            }
+        };
+        Ok(past.queues.iter().filter_map(judge).collect())
     }
 
     /// The virtual hosts that have queues.

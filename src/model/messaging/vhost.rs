@@ -14,6 +14,23 @@ pub struct VhostReport {
     pub(crate) queues: Vec<(QueueName, QueueReport)>,
     pub(crate) exchanges: Vec<ExchangeRow>,
     pub(crate) bindings: Vec<BindingRow>,
+    /// `None` if they could not be listed.
+    #[serde(default)]
+    pub(crate) consumers: Option<Vec<ConsumerRow>>,
+    /// The queues that have answered a `basic.get`.
+    #[serde(default)]
+    pub(crate) polled: Vec<QueueName>,
+}
+
+/// A consumer.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct ConsumerRow {
+    pub(crate) queue: QueueName,
+    pub(crate) channel: String,
+    pub(crate) is_exclusive: bool,
+    /// Whether it may hold any number of unacknowledged messages.
+    pub(crate) is_unlimited: bool,
+    pub(crate) arguments: Keys,
 }
 
 /// An exchange.

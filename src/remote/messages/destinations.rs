@@ -1,17 +1,21 @@
 //! Owns the receiving side of a move: the address of each message, and the watch on the queues that
 //! get it. `model::fate` decides; this file asks the queues themselves how much they hold.
 
+mod address;
+
+use super::detours::Detours;
 use super::looking::history;
-use super::parking::{Leg, park, unpark};
-use super::properties::{copied, hidden, original_ttl, reborn, size, unspent};
+use super::parking::Leg;
+use super::properties::size;
 use super::short_strings::{StandIns, readable};
 use super::{count, may_be_mute};
 use crate::invocation::messages::Destination;
-use crate::model::fate::replay::{Audience, Route, Undeliverable};
+use crate::model::fate::replay::{Route, Undeliverable};
 use crate::model::fate::room::{NoRoom, Room};
 use crate::model::fate::settings::Kind;
 use crate::model::fate::topology::Topology;
-use crate::model::message::{Death, Message};
+use crate::model::format::bytes;
+use crate::model::message::Death;
 use crate::model::name::QueueName;
 use crate::remote::Watch;
 use lapin::message::Delivery;
@@ -47,6 +51,13 @@ pub(super) enum Stay {
     NoRoom(#[from] NoRoom),
     #[error("{0}")]
     Doomed(String),
+    #[error(
+        "it has {}, more than the broker's max_message_size of {}: consume it, or raise that setting",
+        bytes(*.size), bytes(*.most)
+    )]
+    TooLarge { size: u64, most: u64 },
+    #[error("the exchange {0} cannot be declared, without which it would lose its routing key")]
+    NoDetour(String),
 }
 
 /// What is known about one receiving queue.
@@ -75,6 +86,7 @@ pub(super) struct Destinations<'a> {
     last_route: Option<(Death, Result<Route, Undeliverable>)>,
     /// The channel for counting. The broker closes it if a queue may not be counted.
     counter: Option<Channel>,
+    detours: Detours,
     /// Set in a migration.
     pub(super) leg: Option<Leg<'a>>,
 }
@@ -96,6 +108,7 @@ impl<'a> Destinations<'a> {
             topology,
             receivers: BTreeMap::new(),
             last_route: None,
+            detours: Detours::default(),
             leg: None,
             counter: None,
         }
@@ -105,39 +118,9 @@ impl<'a> Destinations<'a> {
         &self.topology
     }
 
-    fn on_leg(&self, direct: Parcel, delivery: &Delivery, history: &Message) -> Parcel {
-        let open = match self.leg {
-            None => return direct,
-            Some(Leg::Out) => {
-                return Parcel {
-                    properties: park(delivery, &direct.properties, self.stand_ins),
-                    ..direct
-                };
-            }
-            Some(Leg::Back(open)) => open,
-        };
-        let (exchange, key, properties) = unpark(delivery, direct.properties, self.stand_ins);
-        let address = (open.get(&exchange).map(String::as_str), readable(&key));
-        match self
-            .topology
-            .route_alone(&direct.own, address, &history.headers)
-        {
-            Route::Direct => Parcel {
-                properties,
-                ..direct
-            },
-            Route::Hidden => Parcel {
-                key,
-                properties: hidden(properties, &direct.own),
-                ..direct
-            },
-            Route::Original(_) => Parcel {
-                exchange,
-                key,
-                properties,
-                ..direct
-            },
-        }
+    /// Deletes the exchanges that the move has declared.
+    pub(super) async fn remove_detours(&mut self) {
+        self.detours.remove(self.connection).await;
     }
 
     /// Takes up the latest settings and routes; every count is then out of date.
@@ -172,9 +155,13 @@ impl<'a> Destinations<'a> {
     }
 
     /// Addresses a message, and reserves its room in every queue that will get it.
-    pub(super) async fn admit(&mut self, delivery: &Delivery) -> Result<Parcel, Stay> {
+    pub(super) async fn admit(
+        &mut self,
+        from: &QueueName,
+        delivery: &Delivery,
+    ) -> Result<Parcel, Stay> {
         let history = history(delivery, self.stand_ins);
-        let parcel = self.address(delivery, &history)?;
+        let parcel = self.address(from, delivery, &history).await?;
         let queues = || std::iter::once(&parcel.own).chain(&parcel.others);
         for name in queues() {
             self.recount(name).await;
@@ -208,88 +195,6 @@ impl<'a> Destinations<'a> {
             }
         }
         Ok(parcel)
-    }
-
-    fn address(&mut self, delivery: &Delivery, history: &Message) -> Result<Parcel, Stay> {
-        let direct = |own: QueueName, properties| Parcel {
-            exchange: String::new(),
-            key: own.0.raw().to_owned(),
-            properties,
-            own,
-            others: Vec::new(),
-        };
-        let properties = unspent(&delivery.properties, Some(self.user));
-        let audience = match self.to {
-            Destination::Queue(to) => {
-                return Ok(self.on_leg(direct(to.clone(), properties), delivery, history));
-            }
-            Destination::Exchange => Audience::Bound,
-            Destination::OwnQueue => Audience::Own,
-        };
-        let death = history.first_death().ok_or(Stay::NotDead)?;
-        let own = QueueName(death.queue.clone());
-        let route = self.route(history, death, audience)?;
-        let key = death.keys.first().map_or("", |key| key.raw()).to_owned();
-        let sent_as = if route == Route::Direct {
-            own.0.raw()
-        } else {
-            readable(&key)
-        };
-        let mut properties = reborn(&properties);
-        if let Some((ttl, queue)) =
-            original_ttl(&delivery.properties, death).zip(self.topology.queue(&own))
-            && self.topology.may_restore_ttl(queue, sent_as, ttl)
-        {
-            properties = properties.with_expiration(ttl.as_millis().to_string().into());
-        }
-        Ok(match route {
-            Route::Direct => direct(own, properties),
-            Route::Hidden => Parcel {
-                key,
-                ..direct(own.clone(), hidden(properties, &own))
-            },
-            Route::Original(mut others) => {
-                others.retain(|name| *name != own);
-                Parcel {
-                    exchange: death.exchange.raw().to_owned(),
-                    key,
-                    properties: copied(properties, death, self.stand_ins),
-                    own,
-                    others,
-                }
-            }
-        })
-    }
-
-    fn route(
-        &mut self,
-        letter: &Message,
-        death: &Death,
-        audience: Audience,
-    ) -> Result<Route, Undeliverable> {
-        if let Some((last, route)) = &self.last_route
-            && (&last.queue, &last.exchange, &last.keys)
-                == (&death.queue, &death.exchange, &death.keys)
-        {
-            return route.clone();
-        }
-        let keys: Vec<String> = death
-            .keys
-            .iter()
-            .map(|it| readable(it.raw()).to_owned())
-            .collect();
-        let (own, address) = (
-            QueueName(death.queue.clone()),
-            (death.exchange.raw(), keys.as_slice()),
-        );
-        // It is routed without the headers that a replay removes.
-        let mut headers = letter.headers.clone();
-        headers.retain(|name, _| !name.contains("-death"));
-        let route = self.topology.route_back(&own, address, &headers, audience);
-        if !self.topology.routes_by_headers() {
-            self.last_route = Some((death.clone(), route.clone()));
-        }
-        route
     }
 
     /// Asks a queue how much it holds, once in a window. Only a queue with a limit is asked again.

@@ -1,30 +1,40 @@
-//! Turns classic queues into quorum queues. Every decision follows from what the broker has now, so a
-//! migration that was killed is simply sent again. A queue's holding queue exists from before its first
-//! message leaves until its last one is back, and has its bindings while it is replaced.
+//! One attempt of a migration: it pauses the clients, replaces the queues several at a time, and lets clients
+//! in again unless a queue or a binding is missing. Every decision follows from what the broker has now and
+//! from the journal, so an attempt that was killed is simply followed by another.
 
 mod admission;
 mod declarations;
+mod ledger;
 mod legs;
+mod markers;
+mod replacement;
 
-use super::parking::Leg;
 use super::short_strings::StandIns;
 use super::{CLOSE, Courier, Ended, ended};
 use crate::guard::Permit;
 use crate::invocation::messages::{AmqpAddress, STOPPED};
-use crate::invocation::migration::{Migration, finished};
-use crate::model::fate::migration::QueueMigration;
+use crate::invocation::migration::{Migration, TRY_AGAIN};
+use crate::model::fate::migration::{LANES, waves};
 use crate::model::fate::topology::Topology;
-use crate::model::queue::settings::Keys;
+use crate::model::words::some;
 use crate::remote::api::{Session, SessionError, Writer};
 use crate::remote::outcome::CommandOutcome;
 use crate::remote::{Operate, Printed, Watch};
-use declarations::Declared;
+use futures_util::{FutureExt, StreamExt, stream};
 use lapin::Connection;
+use lapin::options::BasicQosOptions;
+use ledger::Ledger;
+use replacement::Replacer;
 use std::sync::Arc;
-use tokio::time::timeout;
+use std::time::Duration;
+use tokio::time::{sleep, timeout};
 
 /// How often a queue is emptied again, because messages arrived meanwhile.
 const ROUNDS: usize = 20;
+/// How often the progress is reported, and the connection is tried.
+const BEAT: Duration = Duration::from_secs(2);
+/// A host that loses power closes no connection.
+const SILENCE: Duration = Duration::from_secs(20);
 
 struct Migrator<'a> {
     courier: &'a Courier,
@@ -33,16 +43,18 @@ struct Migrator<'a> {
     api: Session<'a>,
     host: &'a dyn Operate,
     permit: &'a Permit,
-    printed: &'a Printed,
     stand_ins: Arc<StandIns>,
-    topology: Arc<Topology>,
+    ledger: Ledger<'a>,
     /// The name of its connection.
     name: String,
 }
 
 impl From<SessionError> for Ended {
     fn from(error: SessionError) -> Self {
-        Self::Refused(error.to_string())
+        match error {
+            SessionError::Unanswered(..) => Self::Lost(error.to_string()),
+            SessionError::Absent(_) | SessionError::Refused(..) => Self::Refused(error.to_string()),
+        }
     }
 }
 
@@ -58,130 +70,129 @@ impl Courier {
             Ok(api) => api,
             Err(error) => return CommandOutcome::NotSent(error),
         };
-        let topology = Arc::clone(&watch.topology.borrow());
-        let name = format!("rmqtop migration {}", crate::clock::now().wall);
-        let mut migrator = Migrator {
+        let topology = Topology::clone(&watch.topology.borrow());
+        let migrator = Migrator {
             courier: self,
             call,
             at,
             api,
             host,
             permit,
-            printed,
             stand_ins: Arc::default(),
-            topology,
-            name,
+            ledger: Ledger::new(call, printed),
+            name: format!("rmqtop migration {}", crate::clock::now().wall),
         };
-        let (code, reason) = match Box::pin(migrator.run()).await {
-            Ok(0) => return ended(0, printed, ""),
-            Ok(left) => (STOPPED, format!("queues left to migrate: {left}")),
-            Err(Ended::Refused(reason) | Ended::Lost(reason)) => (1, reason),
-        };
-        let state = migrator
-            .wind_up()
-            .await
-            .unwrap_or_else(|_| "the state of the queues is not known: resume the run".to_owned());
-        ended(code, printed, &format!("{reason}; {state}"))
+        let (code, words) = Box::pin(migrator.attempt(topology)).await;
+        ended(code, printed, &words)
     }
 }
 
 impl Migrator<'_> {
-    fn say(&self, line: &str) {
-        self.printed.send_modify(|text| text.extend([line, "\n"]));
+    /// The exit code, and what went wrong.
+    async fn attempt(&self, topology: Topology) -> (i32, String) {
+        let fault = self.run(topology).await.err();
+        let ledger = &self.ledger;
+        ledger.report();
+        let may_pass = matches!(fault, Some(Ended::Lost(_))) || ledger.may_pass();
+        let fault = fault.map(|(Ended::Lost(words) | Ended::Refused(words))| words);
+        let fault = fault.or_else(|| ledger.failures());
+        if let Some(fault) = fault.clone().filter(|_| may_pass && !ledger.is_last()) {
+            return (TRY_AGAIN, fault);
+        }
+        let state = match self.wind_up().await {
+            Ok(state) => state,
+            Err(Ended::Lost(words) | Ended::Refused(words)) => {
+                let code = if ledger.is_last() { 1 } else { TRY_AGAIN };
+                let fault = fault.unwrap_or(words);
+                return (
+                    code,
+                    format!("{fault}; clients may still be kept out: resume the run"),
+                );
+            }
+        };
+        match (fault, ledger.left()) {
+            (Some(fault), _) => (1, format!("{fault}; {state}")),
+            (None, 0) => (0, String::new()),
+            (None, left) => (STOPPED, format!("queues left to migrate: {left}; {state}")),
+        }
     }
 
-    /// Returns how many queues are left, which is not 0 if the operator stopped it.
-    async fn run(&mut self) -> Result<usize, Ended> {
+    async fn run(&self, topology: Topology) -> Result<(), Ended> {
         self.mute(false).await?;
-        // Before any client can get in, every queue has to be in its place.
-        for queue in self.unfinished().await? {
-            self.replace(queue).await?;
-        }
+        self.mark().await?;
         let connection = self.enter().await?;
-        let left = self.each(&connection).await;
+        let ended = tokio::select! {
+            ended = Box::pin(self.replace_all(&connection, topology)) => ended,
+            silent = self.keep_watch(&connection) => silent,
+        };
         let _closed = timeout(CLOSE, connection.close(200, "done".into())).await;
-        left
+        ended
     }
 
-    async fn each(&mut self, connection: &Connection) -> Result<usize, Ended> {
-        if self.call.pause.is_none() {
-            self.refuse_publishers(connection).await?;
+    /// Reports the progress until the broker no longer answers.
+    async fn keep_watch(&self, connection: &Connection) -> Result<(), Ended> {
+        let silent = |_| Ended::Lost(format!("{} no longer answers", self.call.node));
+        let channel = timeout(SILENCE, connection.create_channel()).await;
+        let channel = channel.map_err(silent)??;
+        loop {
+            sleep(BEAT).await;
+            self.ledger.report();
+            let answer = timeout(SILENCE, channel.basic_qos(0, BasicQosOptions::default())).await;
+            answer.map_err(silent)??;
         }
-        self.quiet().await?;
-        for (done, queue) in self.call.queues.iter().enumerate() {
-            if self.printed.is_closed() && self.declared(&queue.holding()).await?.is_none() {
-                return Ok(self.call.queues.len() - done);
-            }
-            Box::pin(self.one(connection, queue)).await?;
-            self.say(&finished(&queue.name));
-        }
-        Ok(0)
     }
 
-    async fn one(&mut self, connection: &Connection, queue: &QueueMigration) -> Result<(), Ended> {
-        let (name, holding) = (&queue.name, queue.holding());
-        match self.declared(name).await? {
-            None => return Err(Ended::Refused(format!("{name} no longer exists"))),
-            Some(Declared::Classic) => self.vacate(connection, queue).await?,
-            Some(Declared::Quorum) if self.declared(&holding).await?.is_none() => return Ok(()),
-            Some(Declared::Quorum) => {}
+    async fn replace_all(&self, connection: &Connection, topology: Topology) -> Result<(), Ended> {
+        let live = self.quiet().await?;
+        let replacer = Replacer::new(self, connection, topology, live);
+        let gaps = self
+            .call
+            .queues
+            .iter()
+            .filter(|it| self.ledger.is_gap(&it.name));
+        let repairs: Vec<_> = gaps.map(|it| replacer.repair(it).boxed()).collect();
+        stream::iter(repairs).buffer_unordered(LANES).count().await;
+        self.ledger.begin();
+        for wave in waves(&self.call.queues) {
+            let each: Vec<_> = wave
+                .into_iter()
+                .map(|it| replacer.migrate(it).boxed())
+                .collect();
+            stream::iter(each).buffer_unordered(LANES).count().await;
         }
-        if self.replace(queue).await? == Declared::Classic {
-            return Err(Ended::Refused(format!(
-                "a client has declared {name} as a classic queue again"
-            )));
-        }
-        self.transfer(connection, queue, Leg::Back(&self.call.exchanges))
-            .await?;
-        legs::delete_holding(connection, &self.call.vhost, holding).await
+        Ok(())
     }
 
-    /// Moves the messages and bindings of a classic queue to its holding queue, and deletes it.
-    async fn vacate(
-        &mut self,
-        connection: &Connection,
-        queue: &QueueMigration,
-    ) -> Result<(), Ended> {
-        let (name, holding) = (&queue.name, queue.holding());
-        self.await_feeders(connection, queue).await?;
-        let messages = legs::idle_count(connection, name).await?;
-        if queue.max_length.is_some_and(|most| messages > most) {
-            return Err(Ended::Refused(format!(
-                "{name} has {messages} messages now, more than its max-length"
-            )));
-        }
-        self.declare(
-            &holding,
-            &Keys::from([("x-queue-type".to_owned(), "quorum".into())]),
-        )
-        .await?;
-        self.transfer(connection, queue, Leg::Out).await?;
-        self.copy_bindings(name, &holding).await?;
-        for _ in 0..ROUNDS {
-            self.await_feeders(connection, queue).await?;
-            if legs::delete_classic(connection, name).await? {
-                return Ok(());
-            }
-            self.transfer(connection, queue, Leg::Out).await?;
-        }
-        Err(Ended::Refused(format!("messages keep arriving in {name}")))
-    }
-
-    /// After an early end: lets clients in again if every queue is whole, and says how things are.
+    /// Lets clients in again if that loses nothing, and says how things are.
     async fn wind_up(&self) -> Result<String, Ended> {
         self.mute(false).await?;
-        Ok(match (self.unfinished().await?.first(), self.call.pause) {
-            (Some(queue), pause) => format!(
-                "messages of {} wait in {}{} until the run is resumed",
-                queue.name,
-                queue.holding(),
-                pause.map_or("", |_| ", and clients are kept out,")
-            ),
-            (None, Some(pause)) => {
-                self.limit(pause.limit).await?;
-                "every queue has its messages, and the connection limit is as before".to_owned()
-            }
-            (None, None) => "every queue has its messages".to_owned(),
-        })
+        if !self.ledger.is_surveyed() {
+            self.survey().await?;
+        }
+        let (gaps, held, pause) = (self.ledger.gaps(), self.ledger.held(), self.call.pause);
+        if !gaps.is_empty() {
+            let closed = pause.map_or("", |_| ", so clients are kept out,");
+            let names = some(gaps);
+            return Ok(format!(
+                "{names} may be missing or unbound{closed} until the run is resumed"
+            ));
+        }
+        if let Some(pause) = pause {
+            self.limit(pause.limit).await?;
+            self.ledger.say(&format!(
+                "the connection limit of vhost {} is as before",
+                self.call.vhost
+            ));
+        }
+        self.unmark().await?;
+        let messages = if held.is_empty() {
+            "every queue has its messages".to_owned()
+        } else {
+            format!(
+                "messages of {} wait in holding queues until the run is resumed",
+                some(held)
+            )
+        };
+        Ok(messages + pause.map_or("", |_| ", and the connection limit is as before"))
     }
 }

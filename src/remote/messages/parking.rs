@@ -1,8 +1,9 @@
-//! How a message waits in a holding queue: its address and its TTL travel in a header, so that it cannot
-//! expire there, and gets both back.
+//! How a message waits in a holding queue: its address and its TTL travel in headers, so that it cannot
+//! expire there or reach other queues, and it gets both back.
 
 use super::properties::{all_but, without};
 use super::short_strings::StandIns;
+use crate::model::fate::topology::Topology;
 use lapin::BasicProperties;
 use lapin::message::Delivery;
 use lapin::types::{AMQPValue, FieldArray};
@@ -10,12 +11,24 @@ use std::collections::BTreeSet;
 
 const HEADER: &str = "rmqtop-parked";
 
+const COPIES: &str = "rmqtop-parked-cc";
+
 /// The direction of a migration's move.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Leg<'a> {
-    Out,
-    /// With the exchanges through which rmqtop may publish.
-    Back(&'a BTreeSet<String>),
+    /// With the broker's `max_message_size`.
+    Out(Option<u64>),
+    /// With the routes, and the exchanges through which rmqtop may publish.
+    Back(&'a Topology, &'a BTreeSet<String>),
+}
+
+fn header<'d>(delivery: &'d Delivery, name: &str) -> Option<&'d AMQPValue> {
+    delivery.properties.headers().as_ref()?.inner().get(name)
+}
+
+/// The `CC` header of a message, or the one that it had before it was parked.
+pub(super) fn copies(delivery: &Delivery) -> Option<&AMQPValue> {
+    header(delivery, COPIES).or_else(|| header(delivery, "CC"))
 }
 
 pub(super) fn park(
@@ -39,6 +52,9 @@ pub(super) fn park(
         HEADER.into(),
         AMQPValue::FieldArray(FieldArray::from(fields.to_vec())),
     );
+    if let Some(keys) = copies(delivery) {
+        headers.insert(COPIES.into(), keys.clone());
+    }
     all_but(properties, "expiration").with_headers(headers)
 }
 
@@ -48,6 +64,12 @@ pub(super) fn unpark(
     properties: BasicProperties,
     stand_ins: &StandIns,
 ) -> (String, String, BasicProperties) {
+    let mut properties = without(&properties, |name| name == COPIES);
+    if let Some(keys) = copies(delivery) {
+        let mut headers = properties.headers().clone().unwrap_or_default();
+        headers.insert("CC".into(), keys.clone());
+        properties = properties.with_headers(headers);
+    }
     let fields = properties
         .headers()
         .as_ref()

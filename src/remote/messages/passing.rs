@@ -104,6 +104,12 @@ impl<'a> Transfer<'a> {
         connection: &Connection,
         end: Instant,
     ) -> Result<Moved, Ended> {
+        let moved = Box::pin(self.windows(connection, end)).await;
+        let _tried = timeout(CLOSE, self.destinations.remove_detours()).await;
+        moved
+    }
+
+    async fn windows(&mut self, connection: &Connection, end: Instant) -> Result<Moved, Ended> {
         let (mut width, mut is_empty, mut cut_short) = (1, false, None);
         while self.left() > 0 && !is_empty {
             // A broker closes a channel that holds messages for half an hour.
@@ -258,7 +264,7 @@ impl<'a> Transfer<'a> {
                 self.others.push(held);
                 continue;
             }
-            match self.destinations.admit(&held).await {
+            match self.destinations.admit(&self.call.from, &held).await {
                 Ok(parcel) => parcels.push((held, parcel)),
                 Err(Stay::NoRoom(reason)) if self.has_one_target() => {
                     full = Some(reason.to_string());

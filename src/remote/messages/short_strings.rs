@@ -50,6 +50,8 @@ fn fields_of(method: [u8; 4]) -> Option<&'static [Field]> {
     match method {
         // `connection.close` and `channel.close` may quote such text, or cut a character in two.
         [0, 10, 0, 50] | [0, 20, 0, 40] => Some(&[Bytes(2), Short]),
+        // `queue.bind`, `queue.unbind`
+        [0, 50, 0, 20 | 50] => Some(&[Bytes(2), Short, Short, Short]),
         // `basic.publish`, `basic.return`, `basic.deliver`, `basic.get-ok`
         [0, 60, 0, 40] => Some(&[Bytes(2), Short, Short]),
         [0, 60, 0, 50] => Some(&[Bytes(2), Short, Short, Short]),

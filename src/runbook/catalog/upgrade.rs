@@ -1,7 +1,10 @@
 //! The runbooks that lead to quorum queues and to newer releases.
 
 pub(super) mod feature_enable;
+mod migration_checks;
+mod migration_effects;
 mod migration_policies;
+mod migration_queues;
 mod obstacles;
 pub(super) mod quorum_advice;
 pub(super) mod quorum_migrate;

@@ -4,10 +4,11 @@ use super::disk::own_word;
 use crate::model::broker::Version;
 use crate::model::data::DataReport;
 use crate::model::definitions::Part;
-use crate::model::fate::migration::holding;
+use crate::model::fate::migration::{Goal, Marker, holding};
 use crate::model::resource::{Resource, ResourcePage};
 use crate::runbook::prelude::*;
 use serde_json::Value;
+use std::collections::BTreeMap;
 
 /// The running members whose release is known, the oldest first.
 pub(crate) fn releases(model: &Model, now: Moment) -> Vec<(Version, NodeName)> {
@@ -99,8 +100,8 @@ pub(crate) fn flag_enabled(model: &Model, flag: &Shown) -> Result<Answer, String
 
 pub(crate) fn migrated(
     model: &Model,
-    vhost: &VhostName,
-    queues: &[QueueName],
+    (vhost, queues): (&VhostName, &[QueueName]),
+    goal: Goal,
     now: Moment,
 ) -> Result<Answer, String> {
     let all = model
@@ -112,20 +113,25 @@ pub(crate) fn migrated(
             .pointer("/arguments/x-queue-type")
             .is_some_and(|it| it == "quorum")
     };
-    let quorum: BTreeSet<&str> = all
-        .filter(|it| it.text("vhost") == vhost.0.raw() && is_quorum(&it.fields))
-        .map(|it| it.text("name"))
+    let declared: BTreeMap<QueueName, bool> = all
+        .filter(|it| it.text("vhost") == vhost.0.raw())
+        .map(|it| (QueueName::new(it.text("name")), is_quorum(&it.fields)))
         .collect();
     let left: Vec<_> = queues
         .iter()
-        .filter(|it| !quorum.contains(it.0.raw()) || quorum.contains(holding(it).0.raw()))
+        .filter(|it| {
+            declared.get(it) != Some(&goal.is_quorum()) || declared.contains_key(&holding(it))
+        })
         .collect();
-    Ok(if left.is_empty() {
-        yes(format!(
-            "{}, and no holding queue",
-            count(queues.len(), "quorum queue")
+    Ok(if !left.is_empty() {
+        no(format!("not migrated: {}", some(left)))
+    } else if let Some(marker) = declared.keys().find_map(Marker::of) {
+        no(format!(
+            "the run {} has not ended its migration",
+            marker.run
         ))
     } else {
-        no(format!("not migrated: {}", some(left)))
+        let queues = count(queues.len(), &format!("{goal} queue"));
+        yes(format!("{queues}, and no holding queue"))
     })
 }

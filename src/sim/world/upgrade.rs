@@ -2,9 +2,10 @@
 //! behaves as before.
 
 use super::{Kind, Progress, Reply, Seats, World, look};
-use crate::invocation::migration::{Migration, finished};
+use crate::invocation::migration::Migration;
 use crate::invocation::release::{ReleaseChange, ReleaseVerb};
 use crate::invocation::{Change, ServiceVerb};
+use crate::model::declarations::Encoded;
 use crate::model::name::QueueName;
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -65,16 +66,29 @@ impl World {
         self.stir();
     }
 
+    pub(crate) fn declarations(&self) -> Reply {
+        let queues = self.queues.iter().map(|it| {
+            json!({ "name": Encoded::of(it.name.0.raw().as_bytes()), "is_classic": it.kind == Kind::Classic,
+                "arguments": "", "bindings": [] })
+        });
+        Reply::says(json!({ "queues": queues.collect::<Vec<_>>() }).to_string())
+    }
+
     pub(super) fn migrate(&mut self, call: &Migration) -> Progress {
         if call.pause.is_some() {
             self.limits.insert(("vhost".to_owned(), "/".to_owned()), 0);
         }
         let names: BTreeSet<&QueueName> = call.queues.iter().map(|it| &it.name).collect();
-        self.set_queue_kinds(Kind::Quorum, |name| names.contains(name));
+        let kind = if call.goal.is_quorum() {
+            Kind::Quorum
+        } else {
+            Kind::Classic
+        };
+        self.set_queue_kinds(kind, |name| names.contains(name));
         self.takes(Reply::says(
             names
                 .into_iter()
-                .map(finished)
+                .map(|it| call.finished(it))
                 .collect::<Vec<_>>()
                 .join("\n"),
         ))

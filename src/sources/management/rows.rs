@@ -90,7 +90,9 @@ pub(super) use exporter::{Exporter, exporters, stopped};
 pub(super) use own::{own_view, tenant_view};
 pub(super) use queue::{Known as KnownQueues, each_queue, queues, single as queue_row};
 pub(super) use report::queue;
-pub(super) use vhost::{bindings, exchanges, exposed_queues, vhost_queues};
+pub(super) use vhost::{
+    bindings, exchanges, exposed_queues, polled_queues, vhost_consumers, vhost_queues,
+};
 
 wire!(Overview {
     node,

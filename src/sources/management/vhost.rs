@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 const COUNTS: &str = "vhost,name,type,state,policy,messages,messages_ready,messages_unacknowledged";
 const DETAILS: &str = "arguments,auto_delete,durable,exclusive,operator_policy,\
     effective_policy_definition,consumers,message_bytes,message_stats.publish_details,\
-    message_stats.deliver_get";
+    message_stats.deliver_get,message_stats.get,message_stats.get_no_ack,message_stats.get_empty";
 
 /// One virtual host.
 #[derive(Debug)]
@@ -47,14 +47,28 @@ impl OneThing for WholeVhost {
                 "bindings/{vhost}?columns=source,destination,destination_type,routing_key,arguments"
             )),
         );
-        let mut queues = parse_aside(queues?, rows::vhost_queues).await?;
+        let both = |it: &_| Ok((rows::vhost_queues(it)?, rows::polled_queues(it)?));
+        let (mut queues, polled) = parse_aside(queues?, both).await?;
         let counts: BTreeMap<_, _> = parse_aside(counts?, rows::vhost_queues)
             .await?
             .into_iter()
             .collect();
         update(&mut queues, &counts);
+        let mut consumers = Some(Vec::new());
+        if queues.iter().any(|(_, it)| it.figures.consumers > Some(0)) {
+            let listed = async {
+                parse_aside(
+                    ask(format!("consumers/{vhost}")).await?,
+                    rows::vhost_consumers,
+                )
+                .await
+            };
+            consumers = listed.await.ok();
+        }
         let report = VhostReport {
             queues,
+            consumers,
+            polled,
             exchanges: rows::exchanges(&exchanges?)?,
             bindings: parse_aside(bindings?, rows::bindings).await?,
         };

@@ -1,41 +1,106 @@
-//! What a classic queue becomes as a quorum queue, and how its messages get there.
+//! What a journal records of a migration's queues, and the queues that rmqtop declares meanwhile.
 
-use super::replay::{Audience, Route};
-use super::settings::{Overflow, Settings, merged};
-use super::topology::{Queue, Topology};
-use crate::model::broker::{QueueFacts, QueueFigures};
-use crate::model::broker::{QueueRow, QueueType};
+use super::settings::Kind;
+use crate::model::declarations::{Encoded, TypedBinding};
 use crate::model::definitions::digest;
-use crate::model::name::QueueName;
-use crate::model::policy::effect::{InForce, Policies};
-use crate::model::policy::keys::{self, KEYS};
+use crate::model::name::{QueueName, RunId, VhostName};
+use crate::model::policy::PolicyRule;
 use crate::model::queue::settings::Keys;
 use serde::{Deserialize, Serialize};
-use serde_json::Map;
-use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Not;
 use std::time::Duration;
 
 /// The start of the name of a queue that holds another's messages meanwhile.
 pub(crate) const HOLDING: &str = "rmqtop.holding.";
+const MARKER: &str = "rmqtop.migration.";
 /// How long a migration waits for messages that are about to be dead-lettered into its queue.
 pub(crate) const FEEDER_WAIT: Duration = Duration::from_secs(60);
 /// A queue that expires sooner might do so before an interrupted migration is resumed.
 pub(crate) const SHORT_EXPIRY: Duration = Duration::from_secs(3600);
-/// The size that is assumed for a message's properties, which a quorum queue counts towards its limit.
-const PROPERTIES: u64 = 512;
+/// How many queues are migrated at a time.
+pub(crate) const LANES: usize = 8;
+/// Of the queues with more bytes than this, only one is migrated at a time.
+pub(crate) const LARGE: u64 = 32 << 20;
+
+/// The type that the queues get.
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, strum::Display,
+)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub(crate) enum Goal {
+    #[default]
+    Quorum,
+    Classic,
+}
+
+impl Goal {
+    #[expect(
+        clippy::trivially_copy_pass_by_ref,
+        reason = "serde passes a reference"
+    )]
+    pub(crate) fn is_quorum(&self) -> bool {
+        *self == Self::Quorum
+    }
+
+    /// The type of the queues that it replaces.
+    pub(crate) fn replaces(self) -> Kind {
+        match self {
+            Self::Quorum => Kind::Classic,
+            Self::Classic => Kind::Quorum,
+        }
+    }
+}
+
+/// Clients are kept out.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct Pause {
+    /// The connection limit that the virtual host gets back.
+    pub(crate) limit: Option<u64>,
+}
 
 /// One queue of a migration.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct QueueMigration {
     pub(crate) name: QueueName,
-    /// Those of the quorum queue.
+    /// Those of the new queue.
     pub(crate) arguments: Keys,
     pub(crate) max_length: Option<u64>,
-    max_bytes: Option<u64>,
+    pub(super) max_bytes: Option<u64>,
     /// What a message is assumed to count towards `max_bytes`.
-    weight: u64,
+    pub(crate) weight: u64,
     pub(crate) feeders: Vec<Feeder>,
+    /// The queue that is replaced; journals of earlier releases lack it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) original: Option<Original>,
+    /// The table that has the types of `arguments`, if not that of `original`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) types: Option<Encoded>,
+    /// How many it had in the plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) messages: Option<u64>,
+    /// That of the old queue, if putting a message back counts towards it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) delivery_limit: Option<u64>,
+    /// Whether it is replaced directly if it is empty, because nothing can publish to it meanwhile.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub(crate) skips_holding: bool,
+    /// Whether an earlier attempt may have deleted it so, and not have given it all its bindings back.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub(crate) may_be_open: bool,
+}
+
+/// A queue before its migration.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct Original {
+    pub(crate) is_classic: bool,
+    pub(crate) arguments: Keys,
+    /// The same with their types.
+    pub(crate) table: Encoded,
+    pub(crate) bindings: Vec<TypedBinding>,
+    /// The keys of its policy.
+    pub(crate) policy: Keys,
 }
 
 /// A queue that may dead-letter into another by its name. No binding can catch such a letter while that
@@ -44,6 +109,50 @@ pub(crate) struct QueueMigration {
 pub(crate) struct Feeder {
     pub(crate) name: QueueName,
     pub(crate) has_ttl: bool,
+}
+
+/// A migration in a journal.
+#[derive(Debug, Clone)]
+pub(crate) struct PastMigration {
+    pub(crate) vhost: VhostName,
+    pub(crate) goal: Goal,
+    pub(crate) queues: Vec<QueueMigration>,
+    /// The policies that it set for its queues.
+    pub(crate) policies: Vec<PolicyRule>,
+}
+
+/// An empty queue that exists while a migration is under way or unfinished. Its name tells every machine
+/// the run, and the connection limit to restore.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Marker {
+    pub(crate) run: RunId,
+    pub(crate) pause: Option<Pause>,
+}
+
+impl Marker {
+    pub(crate) fn queue(&self) -> QueueName {
+        let limit = self.pause.map(|Pause { limit }| {
+            limit.map_or_else(|| ".limit-none".to_owned(), |it| format!(".limit-{it}"))
+        });
+        QueueName::new(&format!(
+            "{MARKER}{}{}",
+            self.run,
+            limit.unwrap_or_default()
+        ))
+    }
+
+    pub(crate) fn of(queue: &QueueName) -> Option<Self> {
+        let name = queue.0.raw().strip_prefix(MARKER)?;
+        let (run, pause) = match name.split_once(".limit-") {
+            None => (name, None),
+            Some((run, "none")) => (run, Some(None)),
+            Some((run, limit)) => (run, Some(Some(limit.parse().ok()?))),
+        };
+        Some(Self {
+            run: RunId::parse(run)?,
+            pause: pause.map(|limit| Pause { limit }),
+        })
+    }
 }
 
 pub(crate) fn holding(queue: &QueueName) -> QueueName {
@@ -55,293 +164,94 @@ pub(crate) fn holding(queue: &QueueName) -> QueueName {
     })
 }
 
-impl Feeder {
-    fn of(queue: &Queue) -> Self {
-        Self {
-            name: queue.name().clone(),
-            has_ttl: queue.settings.ttl.is_some(),
-        }
-    }
+/// Whether a migration declared this queue for its own use.
+pub(crate) fn is_auxiliary(queue: &QueueName) -> bool {
+    queue.0.raw().starts_with(HOLDING) || Marker::of(queue).is_some()
 }
 
 impl QueueMigration {
     pub(crate) fn holding(&self) -> QueueName {
         holding(&self.name)
     }
-}
 
-/// How a queue's settings carry over.
-#[derive(Debug)]
-pub(crate) struct Conversion {
-    pub(crate) migration: QueueMigration,
-    /// The definition of a policy that it needs, because none of the present ones would have the same effect.
-    pub(crate) policy: Option<Keys>,
-    /// Its policy keys and arguments that quorum queues do not have.
-    pub(crate) lost: Vec<String>,
-    pub(crate) settings: Settings,
-    /// Why it cannot be migrated as things are.
-    pub(crate) obstacles: Vec<String>,
-}
-
-fn lacks(kind: keys::Kind, key: &str) -> bool {
-    KEYS.iter()
-        .any(|it| it.name == key && !it.of.contains(&kind))
-}
-
-fn is_portable(key: &str) -> bool {
-    let key = key.strip_prefix("x-").unwrap_or(key);
-    key != "max-priority" && !key.starts_with("ha-") && !lacks(keys::Kind::Quorum, key)
-}
-
-/// The keys in force; `None` if the broker could choose among several policies.
-fn keys_for(policies: &Policies, row: &QueueRow) -> Option<Keys> {
-    match policies.in_force(row) {
-        _ if !policies.unread.is_empty() => None,
-        InForce::Nothing if policies.candidates(row) == [None] => Some(Keys::new()),
-        InForce::One(rule) if policies.candidates(row).len() == 1 => Some(rule.definition.keys()),
-        InForce::Nothing | InForce::One(_) | InForce::Chance(_) => None,
+    /// How much it adds to a migration, by `tests/lab/measure pause migrate`.
+    pub(crate) fn effort(&self) -> Duration {
+        let messages = self.messages.unwrap_or(0);
+        let declaring = if self.skips_holding && messages == 0 {
+            60
+        } else {
+            250
+        };
+        let moving = messages / 4 + messages.saturating_mul(self.weight) / 20_000;
+        Duration::from_millis(moving.saturating_add(declaring))
     }
 }
 
-impl Queue {
-    pub(crate) fn argument(&self, name: &str) -> Option<&Value> {
-        self.arguments.get(name)
+/// The queues in groups that may be migrated at the same time, one group after another. A queue and its
+/// feeders keep their order: a feeder that gets its messages back could let one expire into the gap.
+pub(crate) fn waves(queues: &[QueueMigration]) -> Vec<Vec<&QueueMigration>> {
+    let mut neighbours: BTreeMap<&QueueName, BTreeSet<&QueueName>> = BTreeMap::new();
+    for queue in queues {
+        for feeder in &queue.feeders {
+            let (target, feeder) = (&queue.name, &feeder.name);
+            neighbours.entry(target).or_default().insert(feeder);
+            neighbours.entry(feeder).or_default().insert(target);
+        }
     }
-
-    /// A new quorum queue of its virtual host.
-    pub(crate) fn quorum_row(&self, name: QueueName) -> QueueRow {
-        QueueRow::new(
-            name,
-            QueueFacts {
-                queue_type: Some(QueueType::Quorum),
-                policy: None,
-                ..QueueFacts::clone(&self.row)
-            },
-        )
+    let mut places: BTreeMap<&QueueName, usize> = BTreeMap::new();
+    let mut groups: BTreeMap<usize, Vec<&QueueMigration>> = BTreeMap::new();
+    for queue in queues {
+        let others = neighbours.get(&queue.name).into_iter().flatten();
+        let after = others.filter_map(|it| places.get(it)).max();
+        let place = after.map_or(0, |it| it + 1);
+        places.insert(&queue.name, place);
+        groups.entry(place).or_default().push(queue);
     }
+    groups.into_values().collect()
 }
 
-impl Topology {
-    pub(crate) fn all_queues(&self) -> impl Iterator<Item = &Queue> {
-        self.queues.values()
-    }
+#[cfg(test)]
+mod tests {
+    use super::{Marker, Pause, QueueMigration, waves};
+    use crate::model::name::{QueueName, RunId};
+    use serde_json::json;
 
-    /// The queues that dead-letter through the default exchange, by the queue that gets their letters.
-    /// Without a routing key of their own, that is one whose name is among their bindings' keys.
-    pub(crate) fn feeders<'a>(
-        &'a self,
-        keys: &BTreeMap<&QueueName, Vec<&'a str>>,
-    ) -> BTreeMap<&'a str, Vec<&'a Queue>> {
-        let mut feeders: BTreeMap<&str, Vec<&Queue>> = BTreeMap::new();
-        for queue in self.all_queues() {
-            let Some(to) = queue
-                .settings
-                .dead_letter
-                .as_ref()
-                .filter(|it| it.exchange.is_empty())
-            else {
-                continue;
+    #[test]
+    fn a_marker_gives_back_its_run_and_the_limit() {
+        for pause in [None, Some(None), Some(Some(0)), Some(Some(500))] {
+            let marker = Marker {
+                run: RunId("20260101-101010-ab12".to_owned()),
+                pause: pause.map(|limit| Pause { limit }),
             };
-            let names = to.key.as_deref().map_or_else(
-                || keys.get(queue.name()).cloned().unwrap_or_default(),
-                |key| vec![key],
-            );
-            for name in names.into_iter().filter(|it| *it != queue.name().0.raw()) {
-                feeders.entry(name).or_default().push(queue);
-            }
+            assert_eq!(Marker::of(&marker.queue()), Some(marker));
         }
-        feeders
+        assert_eq!(Marker::of(&QueueName::new("rmqtop.migration.a b")), None);
     }
 
-    pub(crate) fn conversion(
-        &self,
-        queue: &Queue,
-        (policies, operators): (&Policies, &Policies),
-        feeders: &[&Queue],
-    ) -> Conversion {
-        let (name, mut obstacles) = (queue.name(), Vec::new());
-        let row = queue.quorum_row(name.clone());
-        let mut known = |policies: &Policies, row: &QueueRow| {
-            keys_for(policies, row).unwrap_or_else(|| {
-                obstacles.push(
-                    "several policies could apply to it: give them different priorities".to_owned(),
-                );
-                Keys::new()
-            })
+    #[test]
+    fn a_queue_never_goes_together_with_its_feeder() {
+        let queue = |name: &str, feeders: &[&str]| -> QueueMigration {
+            let feeders = feeders
+                .iter()
+                .map(|it| json!({ "name": it, "has_ttl": true }));
+            let feeders: Vec<_> = feeders.collect();
+            let fields = json!({ "name": name, "arguments": {}, "weight": 1, "feeders": feeders });
+            serde_json::from_value(fields).unwrap()
         };
-        let (own, imposed, on_holding) = (
-            known(policies, &queue.row),
-            known(operators, &row),
-            known(operators, &queue.quorum_row(holding(name))),
-        );
-
-        let (mut wanted, mut arguments, future) = (
-            portable(&own),
-            portable(&queue.arguments),
-            keys_for(policies, &row),
-        );
-        wanted.extend(
-            future
-                .clone()
-                .into_iter()
-                .flatten()
-                .filter(|(key, _)| lacks(keys::Kind::Classic, key)),
-        );
-        arguments.insert("x-queue-type".to_owned(), "quorum".into());
-        let quorum = |arguments: &Keys, keys: &Keys| {
-            Settings::of(Some(&QueueType::Quorum), arguments, keys, self.series)
-        };
-        let (settings, held) = (
-            quorum(&arguments, &merged(&wanted, &imposed)),
-            quorum(&Keys::new(), &on_holding),
-        );
-        let load = queue.contents().all();
-        let lower = |one: Option<u64>, other: Option<u64>| one.into_iter().chain(other).min();
-        let migration = QueueMigration {
-            name: name.clone(),
-            arguments,
-            max_length: lower(settings.max_length, held.max_length),
-            max_bytes: lower(settings.max_bytes, held.max_bytes),
-            weight: load.part(1).bytes.unwrap_or(0) + PROPERTIES,
-            feeders: feeders.iter().copied().map(Feeder::of).collect(),
-        };
-        obstacles.extend(misfits(queue, &migration, (&settings, &held)));
-        obstacles.extend(slow_feeders(feeders));
-        let all = [&own, &queue.imposed, &queue.arguments];
-        let keys = all.into_iter().flat_map(Keys::keys);
-        Conversion {
-            lost: keys.filter(|it| !is_portable(it)).cloned().collect(),
-            policy: Some(wanted).filter(|it| future.as_ref() != Some(it)),
-            migration,
-            settings,
-            obstacles,
-        }
-    }
-
-    /// Enters a queue of a migration that has this many messages. Only its limits can stop a message: a TTL
-    /// does to it what it did in the old queue.
-    pub(crate) fn enter(&mut self, migration: &QueueMigration, name: &QueueName, messages: u64) {
-        let figures = QueueFigures {
-            messages: Some(messages),
-            ready: Some(messages),
-            bytes: Some(messages * migration.weight),
-            ..QueueFigures::default()
-        };
-        let (max_length, max_bytes) = (migration.max_length, migration.max_bytes);
-        let settings = Settings {
-            max_length,
-            max_bytes,
-            ..Settings::of(
-                Some(&QueueType::Quorum),
-                &Keys::new(),
-                &Keys::new(),
-                self.series,
-            )
-        };
-        let Some(row) = self
-            .all_queues()
-            .next()
-            .map(|it| it.quorum_row(name.clone()).counted(figures))
-        else {
-            return;
-        };
-        self.queues.insert(
-            name.clone(),
-            Queue {
-                row,
-                settings,
-                auto_delete: Some(false),
-                arguments: Keys::new(),
-                imposed: Keys::new(),
-            },
+        let queues = [
+            queue("dead", &["work", "other"]),
+            queue("alone", &[]),
+            queue("work", &["retry"]),
+            queue("other", &[]),
+            queue("retry", &["work"]),
+        ];
+        let names: Vec<Vec<&str>> = waves(&queues)
+            .iter()
+            .map(|wave| wave.iter().map(|it| it.name.0.raw()).collect())
+            .collect();
+        assert_eq!(
+            names,
+            [vec!["dead", "alone"], vec!["work", "other"], vec!["retry"]]
         );
     }
-
-    /// The route into `own` alone that keeps most of a message's address.
-    pub(crate) fn route_alone(
-        &self,
-        own: &QueueName,
-        (exchange, key): (Option<&str>, &str),
-        headers: &Map<String, Value>,
-    ) -> Route {
-        let keys = [key.to_owned()];
-        // A resumed run may have read the bindings while the holding queue had them.
-        let both = [own.clone(), holding(own)];
-        let is_alone = |exchange| {
-            both.iter().any(|queue| {
-                let route = self.route_back(queue, (exchange, &keys), headers, Audience::Bound);
-                matches!(route, Ok(Route::Original(all)) if all.iter().all(|it| both.contains(it)))
-            })
-        };
-        if exchange.is_some_and(is_alone) {
-            return Route::Original(Vec::new());
-        }
-        self.route_back(own, ("", &keys), headers, Audience::Own)
-            .unwrap_or(Route::Direct)
-    }
-}
-
-fn misfits(
-    queue: &Queue,
-    migration: &QueueMigration,
-    (new, held): (&Settings, &Settings),
-) -> Vec<String> {
-    let (old, messages) = (&queue.settings, queue.row.figures().messages.unwrap_or(0));
-    let limits = |it: &Settings| (it.max_length, it.max_bytes, it.ttl, it.expires);
-    let is_dlx = old.overflow == Overflow::RejectAndDeadLetter;
-    [
-        (
-            is_dlx,
-            "quorum queues have no overflow mode reject-publish-dlx",
-        ),
-        (
-            !is_dlx && old.overflow != new.overflow,
-            "its policy and its arguments name different overflow modes",
-        ),
-        (
-            limits(old) != limits(new),
-            "an operator policy would give it other limits as a quorum queue",
-        ),
-        (
-            held.ttl.is_some() || held.expires.is_some_and(|it| it < SHORT_EXPIRY),
-            "an operator policy would let its messages expire on the way: \
-                 exclude rmqtop.holding.* from its pattern",
-        ),
-        (
-            migration.max_length.is_some_and(|most| messages > most),
-            "it has more messages than its max-length",
-        ),
-        (
-            migration
-                .max_bytes
-                .is_some_and(|most| messages * migration.weight > most),
-            "it is too close to its max-length-bytes, towards which a quorum \
-                 queue also counts properties",
-        ),
-    ]
-    .into_iter()
-    .filter(|(holds, _)| *holds)
-    .map(|(_, words)| words.to_owned())
-    .collect()
-}
-
-fn portable(keys: &Keys) -> Keys {
-    keys.clone()
-        .into_iter()
-        .filter(|(key, _)| is_portable(key))
-        .collect()
-}
-
-fn slow_feeders(feeders: &[&Queue]) -> Vec<String> {
-    let slow = feeders
-        .iter()
-        .filter(|it| it.settings.ttl > Some(FEEDER_WAIT) && it.row.figures().messages != Some(0));
-    slow.map(|it| {
-        format!(
-            "{0} dead-letters into it by name, and a letter could be lost while it is \
-                 replaced: wait until {0} is empty",
-            it.name()
-        )
-    })
-    .collect()
 }

@@ -48,7 +48,7 @@ impl Topology {
     }
 
     /// The queues that dead letters may reach; `None` if that could be any.
-    fn dead_letter_targets(&self) -> Option<Reach> {
+    pub(super) fn dead_letter_targets(&self) -> Option<Reach> {
         let addresses: BTreeSet<(&str, Key<'_>)> = self
             .all_queues()
             .filter_map(|it| it.settings.dead_letter.as_ref())

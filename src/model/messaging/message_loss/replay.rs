@@ -49,7 +49,8 @@ pub(crate) enum Route {
     /// By the default exchange, with its original key and its queue in `BCC`, so that a dead-letter
     /// exchange can route it again.
     Hidden,
-    /// By the default exchange, with the name of its queue as its key.
+    /// A queue has the name of its key. It takes a detour, or else the default exchange with the name of
+    /// its own queue as its key.
     Direct,
 }
 

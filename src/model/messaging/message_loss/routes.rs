@@ -1,6 +1,7 @@
 //! Owns the routing of a virtual host: which queues a message reaches from an exchange, for certain
 //! or possibly (`rabbit_exchange:route`). What a plugin's exchange does is never taken as certain.
 
+use super::detour::Edge;
 use crate::model::name::QueueName;
 use crate::model::queue::settings::Keys;
 use crate::model::vhost::{BindingRow, Bound, ExchangeRow};
@@ -40,6 +41,7 @@ pub(super) type Reach = BTreeMap<QueueName, Chance>;
 #[derive(Debug, Clone, PartialEq)]
 struct Exchange {
     kind: String,
+    is_built_in: bool,
     alternate: Option<String>,
     bindings: Vec<BindingRow>,
 }
@@ -72,6 +74,7 @@ impl Routes {
             let kind = delayed.filter(|_| row.kind == "x-delayed-message");
             let exchange = Exchange {
                 kind: kind.unwrap_or_else(|| row.kind.clone()),
+                is_built_in: matches!(row.kind.as_str(), "direct" | "fanout" | "headers" | "topic"),
                 alternate,
                 bindings: Vec::new(),
             };
@@ -89,6 +92,54 @@ impl Routes {
 
     pub(super) fn has_exchange(&self, name: &str) -> bool {
         name.is_empty() || self.exchanges.contains_key(name)
+    }
+
+    pub(super) fn is_built_in(&self, name: &str) -> bool {
+        self.exchanges.get(name).is_some_and(|it| it.is_built_in)
+    }
+
+    pub(super) fn hashing_source(&self, queue: &QueueName) -> Option<&str> {
+        let inbound = self.inbound.get(&Bound::Queue(queue.clone()))?;
+        let hashes = |name: &&str| {
+            self.exchanges
+                .get(*name)
+                .is_some_and(|it| it.kind.ends_with("-hash"))
+        };
+        inbound.iter().map(|(name, _)| name.as_str()).find(hashes)
+    }
+
+    /// Keeps only the bindings of queues that are among `edges`, and adds the others with unknown
+    /// arguments. Afterwards only `route` is right.
+    pub(super) fn rebind(
+        &mut self,
+        edges: BTreeSet<Edge>,
+        renamed: &BTreeMap<QueueName, QueueName>,
+    ) {
+        let mut known = BTreeSet::new();
+        for exchange in self.exchanges.values_mut() {
+            exchange.bindings.retain_mut(|it| {
+                let Bound::Queue(queue) = &mut it.to else {
+                    return true;
+                };
+                if let Some(own) = renamed.get(queue) {
+                    queue.clone_from(own);
+                }
+                let edge = (it.source.clone(), queue.clone(), it.key.clone());
+                let is_there = edges.contains(&edge);
+                known.insert(edge);
+                is_there
+            });
+        }
+        for (source, queue, key) in edges.into_iter().filter(|it| !known.contains(it)) {
+            if let Some(exchange) = self.exchanges.get_mut(&source) {
+                exchange.bindings.push(BindingRow {
+                    source,
+                    to: Bound::Queue(queue),
+                    key,
+                    arguments: Keys::from([("x-match".to_owned(), UNKNOWN_MODE.into())]),
+                });
+            }
+        }
     }
 
     /// Whether any binding depends on the headers of a message.
@@ -188,6 +239,7 @@ impl Routes {
             let whole = self.exchanges.get(*name)?;
             let part = Exchange {
                 kind: whole.kind.clone(),
+                is_built_in: whole.is_built_in,
                 alternate: whole.alternate.clone(),
                 bindings: whole.bindings.iter().filter(is_kept).cloned().collect(),
             };
@@ -219,33 +271,48 @@ fn matches(
     };
     match kind {
         "fanout" => Chance::Always,
-        "headers" => headers.map_or(Chance::Maybe, |it| {
-            has_headers(&binding.arguments, it).into()
-        }),
+        "headers" => headers.map_or(Chance::Maybe, |it| has_headers(&binding.arguments, it)),
         _ => keys.iter().map(by_key).max().unwrap_or(Chance::Never),
+    }
+}
+
+/// The `x-match` of a binding whose arguments were not read.
+const UNKNOWN_MODE: &str = "unknown";
+
+/// Whether JSON tells such a value from every other, as the broker does.
+fn is_exact(value: &Value) -> bool {
+    match value {
+        Value::Null | Value::Bool(_) => true,
+        Value::Number(number) => !number.is_f64(),
+        Value::String(text) => !text.starts_with("Not UTF-8"),
+        Value::Array(_) | Value::Object(_) => false,
     }
 }
 
 /// The rule of a headers exchange. The management API writes a value that only asks for presence
 /// as null or as `undefined`.
-fn has_headers(wanted: &Keys, headers: &Map<String, Value>) -> bool {
+fn has_headers(wanted: &Keys, headers: &Map<String, Value>) -> Chance {
     let mode = wanted
         .get("x-match")
         .and_then(Value::as_str)
         .unwrap_or("all");
     let counts =
         |name: &str| name != "x-match" && (mode.ends_with("-with-x") || !name.starts_with("x-"));
-    let mut results = wanted
+    let results = wanted
         .iter()
         .filter(|(name, _)| counts(name))
-        .map(|(name, value)| {
-            let is_void = value.is_null() || value == "undefined";
-            headers.get(name).is_some_and(|has| is_void || has == value)
+        .map(|(name, value)| match headers.get(name) {
+            None => Chance::Never,
+            Some(has) if value.is_null() || value == "undefined" || has == value => Chance::Always,
+            Some(has) if is_exact(has) && is_exact(value) => Chance::Never,
+            Some(_) => Chance::Maybe,
         });
-    if mode.starts_with("any") {
-        results.any(|is_met| is_met)
+    if mode == UNKNOWN_MODE {
+        Chance::Maybe
+    } else if mode.starts_with("any") {
+        results.max().unwrap_or(Chance::Never)
     } else {
-        results.all(|is_met| is_met)
+        results.min().unwrap_or(Chance::Always)
     }
 }
 
@@ -314,7 +381,7 @@ mod tests {
         let headers = serde_json::from_str(r#"{"a":1,"b":"2"}"#).unwrap();
         assert_eq!(
             has_headers(&serde_json::from_str(wanted).unwrap(), &headers),
-            does
+            does.into()
         );
     }
 }

@@ -117,7 +117,7 @@ impl Queue {
     }
 
     /// A client that polls with `basic.get` is no consumer, and shows only in the statistics.
-    pub(super) fn has_readers(&self) -> bool {
+    pub(crate) fn has_readers(&self) -> bool {
         let figures = self.row.figures();
         self.has_consumers() || figures.deliveries > Some(0) || figures.unacknowledged > Some(0)
     }

@@ -32,7 +32,8 @@ impl Topology {
                 Fate::Altered,
                 format!(
                     "the dead-letter exchange of {name} may not route the routing key {name}: a moved \
-                 message that is rejected or expires there would be dropped"
+                 message keeps its own key if that is routed; any other would be dropped if it is \
+                 rejected or expires there"
                 ),
             );
         }

@@ -5,8 +5,8 @@
 use super::super::CONNECT;
 use super::{Ended, Migrator};
 use crate::invocation::{Change, CtlVerb};
+use crate::model::declarations::{Declaration, Declarations, Usage};
 use crate::model::name::QueueName;
-use crate::model::words::some;
 use crate::remote::outcome::CommandOutcome;
 use lapin::Connection;
 use reqwest::Method;
@@ -14,7 +14,7 @@ use serde::Deserialize;
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::time::Duration;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 /// Wraps a permission's pattern so that it matches nothing, and can be restored from the broker alone.
 const MUTED: &str = "(?!)(?:";
@@ -85,13 +85,13 @@ impl Migrator<'_> {
                 .connect((&self.call.vhost, &self.name), self.at, &self.stand_ins);
         timeout(CONNECT, connecting)
             .await
-            .map_err(|_elapsed| Ended::Refused("no AMQP connection in time".to_owned()))?
-            .map_err(|(_, words)| Ended::Refused(words))
+            .map_err(|_elapsed| Ended::Lost("no AMQP connection in time".to_owned()))?
+            .map_err(|(_, words)| Ended::Lost(words))
     }
 
     pub(super) async fn enter(&self) -> Result<Connection, Ended> {
         match self.connect().await {
-            Err(Ended::Refused(words))
+            Err(Ended::Lost(words))
                 if self.call.pause.is_some() && words.contains("connection limit") =>
             {
                 self.mute(true).await?;
@@ -104,16 +104,14 @@ impl Migrator<'_> {
         }
     }
 
-    /// Pauses the clients if asked to, and makes sure that none uses the queues: a delete would take
-    /// unacknowledged messages with it, and AMQP does not count those.
-    pub(super) async fn quiet(&self) -> Result<(), Ended> {
+    /// Pauses the clients if asked to, and returns the queues as they are then.
+    pub(super) async fn quiet(&self) -> Result<Vec<Declaration>, Ended> {
         let closes = self.call.pause.is_some();
         if closes {
             self.limit(Some(0)).await?;
-            self.say(&format!(
-                "clients are kept out of vhost {}",
-                self.call.vhost
-            ));
+            let vhost = &self.call.vhost;
+            self.ledger
+                .say(&format!("clients are kept out of vhost {vhost}"));
         }
         let verb = CtlVerb::QuietVhost {
             vhost: self.call.vhost.clone(),
@@ -125,20 +123,26 @@ impl Migrator<'_> {
             verb,
             limit: QUIET_WITHIN,
         };
-        let mut busy = self.busy(&change).await?;
-        if !busy.is_empty() {
-            busy = self.busy(&change).await?;
+        let mut queues = self.described(&change).await?;
+        // A queue takes a moment to notice that its consumers have gone.
+        let own: BTreeSet<&QueueName> = self.call.queues.iter().map(|it| &it.name).collect();
+        if queues
+            .iter()
+            .any(|it| it.state == Some(Usage::Busy) && own.contains(&it.name()))
+        {
+            queues = self.described(&change).await?;
         }
-        if busy.is_empty() {
-            self.mute(false).await
-        } else {
-            Err(Ended::Refused(format!("in use: {}", some(busy))))
+        self.mute(false).await?;
+        if !closes {
+            // Statistics show a publisher only after some seconds, a second count at once.
+            sleep(Duration::from_secs(1)).await;
         }
+        Ok(queues)
     }
 
-    async fn busy(&self, change: &Change) -> Result<Vec<&QueueName>, Ended> {
+    async fn described(&self, change: &Change) -> Result<Vec<Declaration>, Ended> {
         let unknown = |why: &str| {
-            Ended::Refused(format!(
+            Ended::Lost(format!(
                 "{} did not say which queues are in use: {why}",
                 self.call.node
             ))
@@ -148,18 +152,8 @@ impl Migrator<'_> {
         else {
             return Err(unknown("no answer over SSH"));
         };
-        let listed = output
-            .stdout
-            .lines()
-            .find_map(|line| serde_json::from_str::<BTreeSet<Vec<u8>>>(line).ok());
-        let listed = listed.ok_or_else(|| unknown(output.stderr.trim()))?;
-        Ok(self
-            .call
-            .queues
-            .iter()
-            .map(|it| &it.name)
-            .filter(|it| listed.contains(it.0.raw().as_bytes()))
-            .collect())
+        let answer = Declarations::parse(&output.stdout);
+        Ok(answer.ok_or_else(|| unknown(output.stderr.trim()))?.queues)
     }
 }
 

@@ -1,128 +1,218 @@
-//! The queues and bindings of a migration. They go through the management API, which needs no connection to
-//! the virtual host.
+//! Declares, binds and deletes the queues of a migration. It does so over AMQP, where arguments keep their
+//! types.
 
-use super::{Ended, Migrator};
-use crate::model::fate::migration::QueueMigration;
-use crate::model::name::QueueName;
+use super::super::short_strings::StandIns;
+use super::super::{count, delete};
+use super::Ended;
+use crate::invocation::messages::CheckedDelete;
+use crate::model::declarations::{Encoded, TypedBinding};
+use crate::model::name::{QueueName, VhostName};
+use crate::model::queue::Condition;
 use crate::model::queue::settings::Keys;
-use reqwest::Method;
-use serde::Deserialize;
+use lapin::options::{QueueBindOptions, QueueDeclareOptions, QueueDeleteOptions};
+use lapin::types::parsing::parse_field_table;
+use lapin::types::{AMQPValue, FieldTable, ShortString};
+use lapin::{Channel, Connection};
 use serde_json::Value;
-use serde_json::json;
-use std::collections::BTreeSet;
+use std::time::Duration;
+use tokio::time::{Instant, sleep, timeout};
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
-#[serde(tag = "type", rename_all = "lowercase")]
-pub(super) enum Declared {
-    Classic,
-    Quorum,
+/// A silent member holds up every declaration until the others give it up.
+const ANSWER: Duration = Duration::from_secs(120);
+/// How long the broker may take to notice that a consumer has gone.
+pub(super) const IDLE_WITHIN: Duration = Duration::from_secs(15);
+
+pub(super) fn table(encoded: Option<&Encoded>) -> Result<FieldTable, Ended> {
+    let parsed = encoded.and_then(Encoded::bytes).and_then(|bytes| {
+        let length = u32::try_from(bytes.len()).ok()?.to_be_bytes();
+        let framed = [length.as_slice(), &bytes].concat();
+        parse_field_table(framed.as_slice())
+            .ok()
+            .map(|(_, table)| table)
+    });
+    parsed.ok_or_else(|| {
+        Ended::Refused("its arguments, or those of a binding, cannot be declared again".to_owned())
+    })
 }
 
-#[derive(Deserialize)]
-struct Named {
-    name: String,
+/// These arguments, with the values of `types` where that has them. The queue's type is never the old one.
+pub(super) fn typed(arguments: &Keys, types: &FieldTable) -> FieldTable {
+    let mut table = FieldTable::default();
+    for (name, value) in arguments {
+        let exact = types
+            .inner()
+            .get(name.as_str())
+            .filter(|_| name != "x-queue-type");
+        table.insert(
+            name.as_str().into(),
+            exact.cloned().unwrap_or_else(|| from_json(value)),
+        );
+    }
+    table
 }
 
-#[derive(Deserialize)]
-struct Binding {
-    source: String,
-    routing_key: String,
-    arguments: Value,
-    properties_key: String,
+fn from_json(value: &Value) -> AMQPValue {
+    match value {
+        Value::Null => AMQPValue::Void,
+        Value::Bool(it) => AMQPValue::Boolean(*it),
+        Value::Number(it) => it.as_i64().map_or_else(
+            || AMQPValue::Double(it.as_f64().unwrap_or_default()),
+            AMQPValue::LongLongInt,
+        ),
+        Value::String(it) => AMQPValue::LongString(it.as_str().into()),
+        Value::Array(all) => {
+            AMQPValue::FieldArray(all.iter().map(from_json).collect::<Vec<_>>().into())
+        }
+        Value::Object(all) => {
+            let keys: Keys = all.clone().into_iter().collect();
+            AMQPValue::FieldTable(typed(&keys, &FieldTable::default()))
+        }
+    }
 }
 
-impl<'a> Migrator<'a> {
-    pub(super) fn vhost(&self) -> &str {
-        self.call.vhost.0.raw()
+/// A refusal closes only its channel, and has changed nothing.
+async fn answer<T>(request: impl Future<Output = Result<T, lapin::Error>>) -> Result<T, Ended> {
+    match timeout(ANSWER, request).await {
+        Ok(Err(error)) if error.is_amqp_soft_error() => Err(Ended::Refused(error.to_string())),
+        Ok(answer) => Ok(answer?),
+        Err(_elapsed) => Err(Ended::Lost("the broker does not answer".to_owned())),
+    }
+}
+
+fn short(queue: &QueueName) -> ShortString {
+    queue.0.raw().into()
+}
+
+/// The channel of one queue's migration.
+pub(super) struct Declarer<'a> {
+    connection: &'a Connection,
+    stand_ins: &'a StandIns,
+    channel: Option<Channel>,
+}
+
+impl<'a> Declarer<'a> {
+    pub(super) fn new(connection: &'a Connection, stand_ins: &'a StandIns) -> Self {
+        Self {
+            connection,
+            stand_ins,
+            channel: None,
+        }
     }
 
-    pub(super) async fn declared(&self, queue: &QueueName) -> Result<Option<Declared>, Ended> {
-        Ok(self
-            .api
-            .get(&["queues", self.vhost(), queue.0.raw()])
-            .await?)
+    async fn channel(&mut self) -> Result<Channel, Ended> {
+        let open = self.channel.take().filter(|it| it.status().connected());
+        let channel = match open {
+            Some(channel) => channel,
+            None => answer(self.connection.create_channel()).await?,
+        };
+        Ok(self.channel.insert(channel).clone())
     }
 
-    /// The queues that have a holding queue.
-    pub(super) async fn unfinished(&self) -> Result<Vec<&'a QueueMigration>, Ended> {
-        let all: Option<Vec<Named>> = self.api.get(&["queues", self.vhost()]).await?;
-        let all: BTreeSet<String> = all.into_iter().flatten().map(|it| it.name).collect();
-        Ok(self
-            .call
-            .queues
-            .iter()
-            .filter(|it| all.contains(it.holding().0.raw()))
-            .collect())
+    pub(super) async fn close(self) {
+        if let Some(channel) = self.channel.filter(|it| it.status().connected()) {
+            let _closed = answer(channel.close(200, "done".into())).await;
+        }
     }
 
-    pub(super) async fn declare(&self, queue: &QueueName, arguments: &Keys) -> Result<(), Ended> {
-        let body = json!({ "durable": true, "auto_delete": false, "arguments": arguments });
-        self.api
-            .send(
-                Method::PUT,
-                &["queues", self.vhost(), queue.0.raw()],
-                Some(body),
-            )
-            .await?;
-        Ok(())
-    }
-
-    async fn bindings(&self, queue: &QueueName) -> Result<Vec<Binding>, Ended> {
-        let all: Option<Vec<Binding>> = self
-            .api
-            .get(&["queues", self.vhost(), queue.0.raw(), "bindings"])
-            .await?;
-        let all = all.ok_or_else(|| Ended::Refused(format!("{queue} no longer exists")))?;
-        Ok(all.into_iter().filter(|it| !it.source.is_empty()).collect())
-    }
-
-    pub(super) async fn copy_bindings(
-        &self,
-        from: &QueueName,
-        to: &QueueName,
+    pub(super) async fn declare(
+        &mut self,
+        queue: &QueueName,
+        arguments: FieldTable,
     ) -> Result<(), Ended> {
-        for it in self.bindings(from).await? {
-            let body = json!({ "routing_key": it.routing_key, "arguments": it.arguments });
-            self.api
-                .send(
-                    Method::POST,
-                    &["bindings", self.vhost(), "e", &it.source, "q", to.0.raw()],
-                    Some(body),
-                )
-                .await?;
+        let (channel, options) = (self.channel().await?, QueueDeclareOptions::durable());
+        answer(channel.queue_declare(short(queue), options, arguments)).await?;
+        Ok(())
+    }
+
+    /// The exchange and the key of a binding.
+    fn address(&self, binding: &TypedBinding) -> [ShortString; 2] {
+        [&binding.source, &binding.key].map(|it| {
+            let bytes = it.bytes().unwrap_or_default();
+            self.stand_ins.text(&bytes).as_ref().into()
+        })
+    }
+
+    /// An exchange that was deleted has taken its bindings along.
+    pub(super) async fn bind(
+        &mut self,
+        queue: &QueueName,
+        bindings: &[TypedBinding],
+    ) -> Result<(), Ended> {
+        for binding in bindings {
+            let ([exchange, key], arguments) =
+                (self.address(binding), table(binding.arguments.as_ref())?);
+            let (channel, options) = (self.channel().await?, QueueBindOptions::default());
+            match answer(channel.queue_bind(short(queue), exchange, key, options, arguments)).await
+            {
+                Err(Ended::Refused(words)) if words.contains("NOT_FOUND - no exchange") => {}
+                bound => bound?,
+            }
         }
         Ok(())
     }
 
-    /// Declares the quorum queue unless a queue has its name, and hands it the bindings of its holding queue.
-    pub(super) async fn replace(&self, queue: &QueueMigration) -> Result<Declared, Ended> {
-        let (declared, holding) = (self.declared(&queue.name).await?, queue.holding());
-        if declared.is_none() {
-            self.declare(&queue.name, &queue.arguments).await?;
+    pub(super) async fn unbind(
+        &mut self,
+        queue: &QueueName,
+        bindings: &[TypedBinding],
+    ) -> Result<(), Ended> {
+        for binding in bindings {
+            let ([exchange, key], arguments) =
+                (self.address(binding), table(binding.arguments.as_ref())?);
+            let channel = self.channel().await?;
+            answer(channel.queue_unbind(short(queue), exchange, key, arguments)).await?;
         }
-        self.copy_bindings(&holding, &queue.name).await?;
-        for it in self.bindings(&holding).await? {
-            self.api
-                .send(
-                    Method::DELETE,
-                    &[
-                        "bindings",
-                        self.vhost(),
-                        "e",
-                        &it.source,
-                        "q",
-                        holding.0.raw(),
-                        &it.properties_key,
-                    ],
-                    None,
-                )
-                .await?;
+        Ok(())
+    }
+
+    /// The ready messages and the consumers of a queue.
+    pub(super) async fn count(&mut self, queue: &QueueName) -> Result<(u64, u32), Ended> {
+        let found = answer(count(&self.channel().await?, &short(queue))).await?;
+        Ok((found.message_count().into(), found.consumer_count()))
+    }
+
+    /// The messages of a queue, once no consumer holds any.
+    pub(super) async fn idle_count(&mut self, queue: &QueueName) -> Result<u64, Ended> {
+        let begun = Instant::now();
+        while begun.elapsed() < IDLE_WITHIN {
+            if let (messages, 0) = self.count(queue).await? {
+                return Ok(messages);
+            }
+            sleep(begun.elapsed() / 4).await;
         }
-        if !self.bindings(&holding).await?.is_empty() {
-            return Err(Ended::Refused(format!(
-                "the broker did not remove a binding of {holding}"
-            )));
+        Err(Ended::Refused(format!(
+            "{queue} is in use: it has a consumer"
+        )))
+    }
+
+    /// Returns whether the classic queue was empty and unused, and so is gone.
+    pub(super) async fn delete_classic(&mut self, queue: &QueueName) -> Result<bool, Ended> {
+        let options = QueueDeleteOptions {
+            if_empty: true,
+            if_unused: true,
+            nowait: false,
+        };
+        match answer(self.channel().await?.queue_delete(short(queue), options)).await {
+            Err(Ended::Refused(words)) if words.contains("PRECONDITION") => Ok(false),
+            deleted => deleted.map(|_| true),
         }
-        Ok(declared.unwrap_or(Declared::Quorum))
+    }
+
+    /// Deletes a quorum queue if it is empty and unused. It takes no such conditions itself.
+    pub(super) async fn delete_quorum(
+        &mut self,
+        vhost: &VhostName,
+        queue: &QueueName,
+    ) -> Result<(), Ended> {
+        let call = CheckedDelete {
+            vhost: vhost.clone(),
+            queue: queue.clone(),
+            only: vec![Condition::IfEmpty, Condition::IfUnused],
+        };
+        let mut channel = answer(self.connection.create_channel()).await?;
+        let deleted = timeout(ANSWER, delete(self.connection, &mut channel, &call)).await;
+        // This returns a message that the check has fetched.
+        let _closed = answer(channel.close(200, "done".into())).await;
+        deleted.unwrap_or_else(super::super::late)
     }
 }

@@ -1,131 +1,68 @@
-//! What a migration does over AMQP: it counts, moves and deletes.
+//! Moves the messages of a queue to its holding queue and back, and waits for those that could expire into it.
 
 use super::super::destinations::Destinations;
 use super::super::parking::Leg;
 use super::super::passing::Transfer;
 use super::super::source::Source;
-use super::super::{count, delete};
-use super::declarations::Declared;
-use super::{Ended, Migrator, ROUNDS};
-use crate::invocation::messages::{CheckedDelete, Destination, MessageMove, Taking};
+use super::declarations::{Declarer, IDLE_WITHIN};
+use super::ledger::Entry;
+use super::replacement::Replacer;
+use super::{Ended, ROUNDS};
+use crate::invocation::messages::{Destination, MessageMove, Taking};
+use crate::model::declarations::Usage;
 use crate::model::fate::migration::{FEEDER_WAIT, Feeder, QueueMigration};
-use crate::model::name::{QueueName, VhostName};
-use crate::model::queue::Condition;
+use crate::model::fate::topology::Topology;
 use crate::remote::Watch;
-use lapin::Connection;
-use lapin::options::{BasicGetOptions, QueueDeleteOptions};
+use lapin::options::BasicGetOptions;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
-/// How long the broker may take to notice that a consumer has gone.
-const IDLE_WITHIN: Duration = Duration::from_secs(15);
 const LONGEST_LEG: Duration = Duration::from_secs(12 * 3600);
+/// A move of fewer messages is over before anybody could read its progress.
+const REPORTED: u64 = 500;
 
-/// The messages of a queue, once no consumer holds any.
-pub(super) async fn idle_count(connection: &Connection, queue: &QueueName) -> Result<u64, Ended> {
-    let (channel, begun) = (connection.create_channel().await?, Instant::now());
-    while begun.elapsed() < IDLE_WITHIN {
-        let found = count(&channel, &queue.0.raw().into()).await?;
-        if found.consumer_count() == 0 {
-            channel.close(200, "done".into()).await?;
-            return Ok(found.message_count().into());
-        }
-        sleep(begun.elapsed() / 4).await;
-    }
-    Err(Ended::Refused(format!("{queue} has a consumer")))
-}
-
-/// Returns whether the queue was empty and unused, and so is gone.
-pub(super) async fn delete_classic(
-    connection: &Connection,
-    queue: &QueueName,
-) -> Result<bool, Ended> {
-    let options = QueueDeleteOptions {
-        if_empty: true,
-        if_unused: true,
-        nowait: false,
-    };
-    let channel = connection.create_channel().await?;
-    match channel.queue_delete(queue.0.raw().into(), options).await {
-        Ok(_) => Ok(true),
-        Err(error) if error.to_string().contains("PRECONDITION") => Ok(false),
-        Err(error) => Err(error.into()),
-    }
-}
-
-pub(super) async fn delete_holding(
-    connection: &Connection,
-    vhost: &VhostName,
-    queue: QueueName,
-) -> Result<(), Ended> {
-    let call = CheckedDelete {
-        vhost: vhost.clone(),
-        queue,
-        only: vec![Condition::IfEmpty, Condition::IfUnused],
-    };
-    delete(connection, &mut connection.create_channel().await?, &call).await
-}
-
-impl Migrator<'_> {
-    /// Statistics show a publisher only after some seconds.
-    pub(super) async fn refuse_publishers(&self, connection: &Connection) -> Result<(), Ended> {
-        let mut before = Vec::new();
-        for queue in &self.call.queues {
-            before.push((&queue.name, idle_count(connection, &queue.name).await?));
-        }
-        sleep(Duration::from_secs(1)).await;
-        for (name, messages) in before {
-            if idle_count(connection, name).await? > messages {
-                return Err(Ended::Refused(format!(
-                    "{name} is in use: messages arrive in it"
-                )));
-            }
-        }
-        Ok(())
-    }
-
+impl Replacer<'_> {
     /// Moves messages until the source is empty.
     pub(super) async fn transfer(
-        &mut self,
-        connection: &Connection,
+        &self,
+        declarer: &mut Declarer<'_>,
         queue: &QueueMigration,
         leg: Leg<'_>,
     ) -> Result<(), Ended> {
-        let is_quorum = matches!(leg, Leg::Back(_));
-        let (from, to) = if is_quorum {
+        let (migration, is_back) = (self.migrator.call, matches!(leg, Leg::Back(..)));
+        let (from, to) = if is_back {
             (queue.holding(), queue.name.clone())
         } else {
             (queue.name.clone(), queue.holding())
         };
         for round in 0..ROUNDS {
-            let count = idle_count(connection, &from).await?;
+            let count = declarer.idle_count(&from).await?;
             if count == 0 {
                 return Ok(());
             }
             // In a pause these are dead letters. Otherwise they may be from a client that would lose some.
-            if round > 0 && !is_quorum && self.call.pause.is_none() {
+            if round > 0 && !is_back && migration.pause.is_none() {
                 break;
             }
-            let there = idle_count(connection, &to).await?;
-            let topology = Arc::make_mut(&mut self.topology);
-            topology.enter(queue, &from, count);
-            topology.enter(queue, &to, there);
-            self.say(&format!("from {from} to {to}:"));
+            let (there, _) = declarer.count(&to).await?;
+            let ends = [(&from, count), (&to, there)];
+            let topology = self.topology.of_move((&migration.vhost, queue), ends);
             let call = MessageMove {
-                vhost: self.call.vhost.clone(),
+                vhost: migration.vhost.clone(),
                 from: from.clone(),
                 to: Destination::Queue(to.clone()),
                 count,
                 only: Vec::new(),
                 taking: Taking {
-                    delivery_limit: None,
-                    is_quorum,
+                    delivery_limit: queue.delivery_limit.filter(|_| !is_back),
+                    is_quorum: is_back || self.live.get(&from).is_some_and(|it| !it.is_classic),
                 },
                 had: count,
             };
-            Box::pin(self.pass(connection, &call, leg)).await?;
+            let heading = (count >= REPORTED).then(|| format!("from {from} to {to}:"));
+            Box::pin(self.pass((&call, topology), leg, heading.as_deref())).await?;
         }
         Err(Ended::Refused(format!("messages keep arriving in {from}")))
     }
@@ -133,36 +70,30 @@ impl Migrator<'_> {
     /// The mover reports to a channel of its own: it would stop once the operator's closes, with a queue divided.
     async fn pass(
         &self,
-        connection: &Connection,
-        call: &MessageMove,
+        (call, topology): (&MessageMove, Topology),
         leg: Leg<'_>,
+        heading: Option<&str>,
     ) -> Result<(), Ended> {
         let (progress, mut lines) = watch::channel(String::new());
         let watch = Watch {
-            topology: watch::channel(Arc::clone(&self.topology)).1,
+            topology: watch::channel(Arc::new(topology)).1,
             accepted: Vec::new(),
         };
-        let mut to = Destinations::new(
-            connection,
-            (&call.to, &self.at.user),
-            &self.stand_ins,
-            watch,
-        );
+        let (connection, migrator) = (self.connection, self.migrator);
+        let target = (&call.to, migrator.at.user.as_str());
+        let mut to = Destinations::new(connection, target, &migrator.stand_ins, watch);
         to.leg = Some(leg);
-        let mut transfer = Transfer::new(
-            call,
-            Source::open(connection, &call.from, call.taking).await?,
-            to,
-            &progress,
-        );
+        let source = Source::open(connection, &call.from, call.taking).await?;
+        let mut transfer = Transfer::new(call, source, to, &progress);
         let repeat = || {
-            progress
-                .borrow()
-                .lines()
-                .last()
-                .into_iter()
-                .for_each(|line| self.say(line));
+            if let Some(heading) = heading {
+                let start = call.progress(0);
+                let text = progress.borrow();
+                let last = text.lines().last().unwrap_or(start.trim_end());
+                self.ledger().say(&format!("{heading} {last}"));
+            }
         };
+        repeat();
         let mut moving = Box::pin(transfer.go(connection, Instant::now() + LONGEST_LEG));
         let moved = loop {
             tokio::select! {
@@ -176,45 +107,75 @@ impl Migrator<'_> {
         moved.map(drop)
     }
 
+    /// A feeder whose turn is still to come gives up its messages early: they cannot expire while they are
+    /// parked. Any other is waited for.
     pub(super) async fn await_feeders(
         &self,
-        connection: &Connection,
+        declarer: &mut Declarer<'_>,
         queue: &QueueMigration,
     ) -> Result<(), Ended> {
         let end = Instant::now() + FEEDER_WAIT + IDLE_WITHIN;
         for feeder in &queue.feeders {
-            while self.may_expire(connection, feeder).await? {
-                if Instant::now() > end {
+            loop {
+                let alone = self.looking.lock().await;
+                let Some(ttl) = self.next_expiry(declarer, feeder).await? else {
+                    break;
+                };
+                let waiting = self.waiting(feeder);
+                if Instant::now() > end || (waiting.is_none() && ttl > FEEDER_WAIT) {
                     return Err(Ended::Refused(format!(
-                        "{} has messages that could expire into {} while it is replaced",
-                        feeder.name, queue.name
+                        "{0} has messages that could expire into it while it is replaced: wait until {0} \
+                         is empty",
+                        feeder.name
                     )));
+                } else if let Some(waiting) = waiting {
+                    self.park(declarer, waiting).await?;
+                } else {
+                    drop(alone);
+                    sleep(Duration::from_millis(250)).await;
                 }
-                sleep(Duration::from_millis(250)).await;
             }
         }
         Ok(())
     }
 
-    /// Only the first message of a queue can expire. A quorum queue would count a look at it as a delivery.
-    async fn may_expire(&self, connection: &Connection, feeder: &Feeder) -> Result<bool, Ended> {
-        let Some(declared) = self.declared(&feeder.name).await? else {
-            return Ok(false);
+    /// The migration of a feeder that has not had its turn.
+    fn waiting(&self, feeder: &Feeder) -> Option<&QueueMigration> {
+        let mut queues = self.migrator.call.queues.iter();
+        let queue = queues.find(|it| it.name == feeder.name)?;
+        let is_idle = self.old(queue)?.state != Some(Usage::Busy);
+        (is_idle && !self.ledger().has(Entry::Begun, &queue.name)).then_some(queue)
+    }
+
+    /// The TTL of the first message, the only one that can expire; zero if the queue sets one.
+    /// A quorum queue would count a look at it as a delivery.
+    async fn next_expiry(
+        &self,
+        declarer: &mut Declarer<'_>,
+        feeder: &Feeder,
+    ) -> Result<Option<Duration>, Ended> {
+        let is_replaced = self.ledger().has(Entry::Replaced, &feeder.name);
+        let live = self.live.get(&feeder.name);
+        let is_classic = match live {
+            _ if is_replaced => !self.migrator.call.goal.is_quorum(),
+            Some(live) if live.state != Some(Usage::Down) => live.is_classic,
+            Some(_) | None => return Ok(None),
         };
-        let (channel, name) = (
-            connection.create_channel().await?,
-            feeder.name.0.raw().into(),
-        );
-        let may = if feeder.has_ttl {
-            count(&channel, &name).await?.message_count() > 0
-        } else {
-            declared == Declared::Classic
-                && channel
-                    .basic_get(name, BasicGetOptions::default())
-                    .await?
-                    .is_some_and(|it| it.properties.expiration().is_some())
+        if !feeder.has_ttl && !is_classic {
+            return Ok(None);
+        }
+        let ready = match declarer.count(&feeder.name).await {
+            Err(Ended::Refused(words)) if words.contains("NOT_FOUND") => 0,
+            counted => counted?.0,
         };
+        if feeder.has_ttl || ready == 0 {
+            return Ok((ready > 0).then_some(Duration::ZERO));
+        }
+        let channel = self.connection.create_channel().await?;
+        let name = feeder.name.0.raw().into();
+        let first = channel.basic_get(name, BasicGetOptions::default()).await?;
         channel.close(200, "done".into()).await?;
-        Ok(may)
+        let ttl = first.and_then(|it| it.properties.expiration().clone());
+        Ok(ttl.map(|it| Duration::from_millis(it.as_str().parse().unwrap_or(0))))
     }
 }

@@ -130,8 +130,12 @@ pub(in crate::runbook) fn plan(
             (format!("move {messages} from {from} to {to}"), proof)
         },
     )?;
+    let unless = match &sink.settings.dead_letter {
+        Some(it) if it.key.is_none() => ", unless its dead-letter exchange needs the message's own",
+        Some(_) | None => "",
+    };
     let mut effects = vec![format!(
-        "{} move from {} to the end of {to} (vhost {vhost}); the routing key becomes {to}",
+        "{} move from {} to the end of {to} (vhost {vhost}); the routing key becomes {to}{unless}",
         count(batch.count(), "ready message"),
         batch.sources()
     )];

@@ -193,9 +193,10 @@ fn effects(batch: &Batch<'_>, vhost: &VhostName, into: ReplayInto) -> Vec<String
              queue bound with that key gets it, even if it had it already (--into queue avoids it)"
         }
         ReplayInto::Queue => {
-            "to the queue in which it first died, and to no other one. It keeps its routing key, \
-             unless a queue has that name: the key then becomes the name of its own queue, which a \
-             dead-letter exchange may not route"
+            "to the queue in which it first died, and to no other one. It keeps its routing key. \
+             If a queue has that name, this takes the permission to configure an exchange rmqtop.via.*; \
+             without it the key becomes the name of its own queue, which a dead-letter exchange may not \
+             route"
         }
     };
     vec![

@@ -1,10 +1,10 @@
-//! The policies that a migration sets. A policy with a single key for classic queues does not apply to a
-//! quorum queue at all, so its other keys go into a new one, which names exactly the migrated queues.
+//! The policies that a migration sets. A policy with a single key for one type of queue does not apply to the
+//! other type at all, so its other keys go into a new one, which names exactly the migrated queues.
 
 use super::super::queue::policy::asks;
 use crate::invocation::api::ApiCall;
 use crate::model::definitions::digest;
-use crate::model::fate::migration::HOLDING;
+use crate::model::fate::migration::{Goal, HOLDING};
 use crate::model::policy::effect::Policies;
 use crate::model::policy::{ApplyTo, Definition, PolicyName, PolicyRule, Support};
 use crate::model::queue::settings::Keys;
@@ -13,6 +13,8 @@ use crate::model::releases::Feature;
 use crate::runbook::prelude::*;
 use std::collections::BTreeMap;
 
+/// The policy that keeps all others away from holding queues.
+pub(super) const SHIELD: &str = "rmqtop-holding";
 const DEADLINE: Duration = Duration::from_secs(30);
 /// The broker limits the size of a compiled pattern.
 const NAMES_IN_A_PATTERN: usize = 100;
@@ -26,8 +28,9 @@ pub(super) struct PolicySteps {
 
 pub(super) fn steps(
     target: Target<'_>,
-    vhost: &VhostName,
+    (vhost, goal): (&VhostName, Goal),
     chosen: &[Candidate<'_>],
+    obsolete: &[&PolicyRule],
 ) -> PolicySteps {
     let Target { model, now, .. } = target;
     let present = Policies::of(
@@ -35,12 +38,9 @@ pub(super) fn steps(
         vhost,
         Support::of(model, now),
     );
-    let is_typed = is_typed(target);
-
-    let rule = |name: &str, pattern: &str, keys: &Keys| {
-        topmost(target, (vhost, &present), (name, pattern), keys)
+    let rule = |goal: Goal, name: &str, pattern: &str, keys: &Keys| {
+        topmost(target, (vhost, &present), (name, pattern), (goal, keys))
     };
-
     let (mut steps, groups) = (PolicySteps::default(), groups(chosen));
 
     for ((origin, definition), queues) in &groups {
@@ -54,7 +54,8 @@ pub(super) fn steps(
                     .join("|")
             );
             let rule = rule(
-                &format!("{origin}-quorum-{:.6}", digest(&pattern)),
+                goal,
+                &format!("{origin}-{goal}-{:.6}", digest(&pattern)),
                 &pattern,
                 &definition.keys(),
             );
@@ -67,24 +68,27 @@ pub(super) fn steps(
             steps.before.push(set(target, &rule));
         }
     }
-    if !is_typed && !groups.is_empty() {
+    if !is_typed(target) && goal.is_quorum() && !groups.is_empty() {
         steps.effects.push(
             "before 3.12 such a policy also applies to the classic queue, \
                  which has no mirror until its turn"
                 .to_owned(),
         );
     }
-    if chosen.iter().any(|it| {
-        present.candidates(&it.queue.quorum_row(it.conversion.migration.holding())) != [None]
-    }) {
-        let shield = rule(
-            "rmqtop-holding",
-            &format!("^{}", regex::escape(HOLDING)),
-            &Keys::new(),
-        );
-
+    let is_applied = |it: &Candidate<'_>| present.candidates(&it.queue.holding_row()) != [None];
+    let pattern = format!("^{}", regex::escape(HOLDING));
+    let shield = rule(Goal::Quorum, SHIELD, &pattern, &Keys::new());
+    if chosen.iter().any(is_applied) || present.named(&shield.name).is_some() {
         steps.before.push(set(target, &shield));
-        steps.after.push(clear(target, &shield));
+        steps.after.push(clear(target, "clear-policy", &shield));
+    }
+    for rule in obsolete {
+        steps
+            .effects
+            .push(format!("the policy {} is removed", rule.name));
+        steps
+            .after
+            .push(clear(target, &format!("clear {}", rule.name), rule));
     }
     steps
 }
@@ -100,7 +104,7 @@ fn topmost(
     target: Target<'_>,
     (vhost, present): (&VhostName, &Policies),
     (name, pattern): (&str, &str),
-    keys: &Keys,
+    (goal, keys): (Goal, &Keys),
 ) -> PolicyRule {
     let priority = present
         .ready
@@ -109,17 +113,16 @@ fn topmost(
         .max()
         .unwrap_or(0)
         .saturating_add(1);
-    // A policy cannot be empty; this key repeats the default.
-    let neutral = Keys::from([("dead-letter-strategy".to_owned(), "at-most-once".into())]);
+    let neutral = goal.neutral_policy();
     PolicyRule {
         vhost: vhost.clone(),
         name: PolicyName(Shown::new(name)),
         pattern: Shown::new(pattern),
         priority,
-        apply_to: if is_typed(target) {
-            ApplyTo::QuorumQueues
-        } else {
-            ApplyTo::Queues
+        apply_to: match goal {
+            _ if !is_typed(target) => ApplyTo::Queues,
+            Goal::Quorum => ApplyTo::QuorumQueues,
+            Goal::Classic => ApplyTo::ClassicQueues,
         },
         definition: Definition::of(if keys.is_empty() { &neutral } else { keys }),
     }
@@ -151,7 +154,7 @@ fn set(target: Target<'_>, rule: &PolicyRule) -> Step {
     asks(target, &id, title, DEADLINE, call).proved_by([Question::policy_is(rule)])
 }
 
-fn clear(target: Target<'_>, PolicyRule { vhost, name, .. }: &PolicyRule) -> Step {
+fn clear(target: Target<'_>, id: &str, PolicyRule { vhost, name, .. }: &PolicyRule) -> Step {
     let (title, call) = (
         format!("remove the policy {name}"),
         ApiCall::ClearPolicy {
@@ -159,6 +162,5 @@ fn clear(target: Target<'_>, PolicyRule { vhost, name, .. }: &PolicyRule) -> Ste
             name: name.clone(),
         },
     );
-    asks(target, "clear-policy", title, DEADLINE, call)
-        .proved_by([Question::no_policy(vhost, name)])
+    asks(target, id, title, DEADLINE, call).proved_by([Question::no_policy(vhost, name)])
 }

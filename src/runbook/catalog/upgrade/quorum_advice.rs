@@ -1,6 +1,7 @@
 //! `quorum-advice`: which classic queues can become quorum queues.
 
 use super::super::queue::policy::VHOST;
+use super::migration_effects;
 use crate::model::quorum_advice::{QueueAdvice, Readiness};
 use crate::model::resource::Resource;
 use crate::runbook::prelude::*;
@@ -28,26 +29,20 @@ pub(in crate::runbook) static ADVICE: Entry = RunbookSpec {
         Ask::Of(SourceKind::NodeRelease),
     ],
     looks_into,
-    follow_ups: whole_vhosts,
+    follow_ups: |asked| [whole_vhosts(asked), vec![Fact::Declarations(None)]].concat(),
     ..API_ONLY
 });
 
 pub(super) fn looks_into(action: &Action) -> Vec<Subject> {
-    let mut subjects = [Resource::Vhosts, Resource::Consumers]
-        .map(Subject::Resources)
-        .to_vec();
-    if let Action::QuorumMigrate { vhost, .. }
-    | Action::QuorumAdvice {
-        vhost: Some(vhost), ..
-    } = action
-    {
-        subjects.push(Subject::Vhost(vhost.clone()));
-    }
-    subjects
+    let own = action.vhost().cloned().map(Subject::Vhost);
+    [Subject::Resources(Resource::Vhosts)]
+        .into_iter()
+        .chain(own)
+        .collect()
 }
 
-const UNSEEN: &str = "not visible to rmqtop: what clients will declare, clients that are not connected now, global QoS \
-    on 4.x, and the TTLs of single messages";
+const UNSEEN: &str = "not visible to rmqtop: what clients will declare, whether they delete queues with if-empty or \
+    if-unused, which quorum queues refuse, and the TTLs and priorities of single messages";
 
 pub(in crate::runbook) fn plan(
     target: Target<'_>,
@@ -83,6 +78,7 @@ pub(in crate::runbook) fn plan(
     )];
     lines.extend(gaps);
     lines.extend(queues.iter().map(ToString::to_string));
+    lines.extend(migration_effects::priorities(target).filter(|_| !queues.is_empty()));
     lines.push(UNSEEN.to_owned());
     Ok(Plan {
         action: Action::QuorumAdvice {

@@ -18,7 +18,7 @@ pub(in crate::runbook) static LIMIT: Entry = RunbookSpec {
             place: Place::Word,
             takes: Takes::Text(|text| parse(text).map(drop)),
             value: "N|none",
-            help: "the most connections; 0 keeps every client out",
+            help: "the most connections; 0 keeps clients out",
             ..OPTION
         },
         Arg {
@@ -123,7 +123,10 @@ pub(in crate::runbook) fn plan(
     });
     let mut effects = vec![match limit {
         None => format!("{owner} may have any number of connections"),
-        Some(0) => format!("every new connection of {owner} is refused"),
+        Some(0) => format!(
+            "every new connection of {owner} is refused, but most releases let stream clients in, and a \
+             local shovel needs none"
+        ),
         Some(most) => format!("new connections of {owner} are refused while it has {most} or more"),
     }];
     effects.extend(

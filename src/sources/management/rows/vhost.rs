@@ -10,7 +10,7 @@ use crate::model::exposure::{ExposedQueue, QueueId};
 use crate::model::name::QueueName;
 use crate::model::observation::{FailureKind, SourceFailure};
 use crate::model::queue::report::QueueReport;
-use crate::model::vhost::{BindingRow, Bound, ExchangeRow};
+use crate::model::vhost::{BindingRow, Bound, ConsumerRow, ExchangeRow};
 use crate::sources::client::Answer;
 use serde::Deserialize;
 use serde::de::{Deserializer, Error as _, IgnoredAny, MapAccess, Visitor};
@@ -23,6 +23,23 @@ wire!(Queue {
     auto_delete,
     messages_persistent,
     message_stats
+});
+wire!(Named {
+    name,
+    message_stats
+});
+wire!(Fetches {
+    get,
+    get_no_ack,
+    get_empty
+});
+wire!(Consumer {
+    queue,
+    channel_details,
+    exclusive,
+    ack_required,
+    prefetch_count,
+    arguments
 });
 wire!(Exchange { name, kind as "type", arguments, policy });
 wire!(Binding {
@@ -118,4 +135,35 @@ pub(in crate::sources::management) fn bindings(
     })?;
     all.retain(|binding| !binding.source.is_empty());
     Ok(all)
+}
+
+/// The queues that have answered a `basic.get`.
+pub(in crate::sources::management) fn polled_queues(
+    answer: &Answer,
+) -> Result<Vec<QueueName>, SourceFailure> {
+    let all = complete(answer, |raw| {
+        let row: Named<'_> = wire::exactly(raw)?;
+        let counts: Fetches<'_> = wire::object(row.message_stats);
+        let mut counts = [counts.get, counts.get_no_ack, counts.get_empty].into_iter();
+        let name = QueueName::new(&wire::exactly::<String>(row.name)?);
+        Some(counts.any(|it| wire::count(it) > Some(0)).then_some(name))
+    })?;
+    Ok(all.into_iter().flatten().collect())
+}
+
+pub(in crate::sources::management) fn vhost_consumers(
+    answer: &Answer,
+) -> Result<Vec<ConsumerRow>, SourceFailure> {
+    complete(answer, |raw| {
+        let row: Consumer<'_> = wire::exactly(raw)?;
+        let name = |raw| wire::exactly::<String>(wire::object::<Named<'_>>(raw).name);
+        Some(ConsumerRow {
+            queue: QueueName::new(&name(row.queue)?),
+            channel: name(row.channel_details).unwrap_or_default(),
+            is_exclusive: wire::flag(row.exclusive) == Some(true),
+            is_unlimited: wire::flag(row.ack_required) == Some(true)
+                && wire::count(row.prefetch_count) == Some(0),
+            arguments: keys(row.arguments),
+        })
+    })
 }

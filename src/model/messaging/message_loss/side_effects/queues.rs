@@ -5,7 +5,7 @@ use super::{Analysis, Condition, Risk, SideEffects, qualified};
 use crate::model::exposure::{Client, QueueId};
 use crate::model::fate::disruption::Disruption;
 use crate::model::fate::forecast::{Excess, Flow, Forecast, LONG_ENOUGH, excess, span};
-use crate::model::fate::migration::HOLDING;
+use crate::model::fate::migration::is_auxiliary;
 use crate::model::fate::routes::Key;
 use crate::model::fate::settings::{Kind, Overflow};
 use crate::model::fate::topology::{Load, Queue, Topology};
@@ -407,7 +407,7 @@ impl Analysis<'_> {
         let is_paused = |it: &Disruption| matches!(it, Disruption::Pause(_));
         let is_pause = self.extent.disruptions.iter().all(is_paused);
         let may_go = queue.settings.expires.is_some()
-            || queue.name().0.raw().starts_with(HOLDING)
+            || is_auxiliary(queue.name())
             || (queue.auto_delete == Some(true)
                 && (is_pause
                     || it.cut > Cut::Nobody

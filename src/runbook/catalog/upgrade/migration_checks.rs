@@ -1,0 +1,172 @@
+//! What must hold before queues are migrated: enough members, idle queues, room, and rights.
+
+use crate::model::definitions::Part;
+use crate::model::fate::migration::{LANES, LARGE};
+use crate::model::fate::topology::Topology;
+use crate::model::format::bytes;
+use crate::model::policy::pattern::Pattern;
+use crate::model::quorum_advice::Candidate;
+use crate::runbook::judge::cluster::whole;
+use crate::runbook::loss;
+use crate::runbook::prelude::*;
+use serde_json::Value;
+
+/// What a message takes on disk beside its body, generously.
+const OVERHEAD: u64 = 512;
+
+/// A majority can go on without the members that are away. Clients may be waiting for that.
+pub(super) fn members(target: Target<'_>) -> Answer {
+    let mut members = target.model.nodes(target.now);
+    members.retain(|it| it.member != Some(false));
+    let running = members.iter().filter(|it| it.state == NodeState::Running);
+    let serving = running.filter(|it| it.draining == Some(false)).count();
+    let away = members.iter().filter(|it| it.state.is_away()).count();
+    let mut answer = whole(target);
+    if away > 0 && serving + away == members.len() && serving > away {
+        answer
+            .evidence
+            .push("a majority runs, but a second loss would stop every quorum queue".to_owned());
+        return warning(answer.evidence);
+    }
+    answer
+}
+
+/// A queue that is bound anew takes another place on the ring of a hashing exchange.
+pub(super) fn rerouted(topology: &Topology, chosen: &[Candidate<'_>]) -> Option<Answer> {
+    let names = chosen.iter().map(|it| it.queue.name());
+    let hashed: Vec<_> = names
+        .filter_map(|it| Some((it, topology.hashing_source(it)?)))
+        .collect();
+    let (_, exchange) = hashed.first()?;
+    let words = format!(
+        "{} chooses a queue by a hash, so later messages with the same key may reach other queues than {}",
+        Shown::new(exchange),
+        some(hashed.iter().map(|(queue, _)| queue))
+    );
+    Some(no(words).instead("name only the other queues"))
+}
+
+pub(super) fn idle(model: &Model, vhost: &VhostName, chosen: &[Candidate<'_>]) -> Answer {
+    let clients = model.connections.last().map(|it| {
+        it.rows
+            .iter()
+            .filter(|it| it.vhost.as_ref() == Some(vhost))
+            .count()
+    });
+    let busy = chosen.iter().filter_map(|it| {
+        let figures = it.queue.row.figures();
+        let uses = [
+            (figures.consumers > Some(0), "consumers"),
+            (figures.unacknowledged > Some(0), "unacknowledged messages"),
+            (
+                figures.published > Some(0.0) && clients != Some(0),
+                "publishers",
+            ),
+        ];
+        uses.into_iter()
+            .find(|(holds, _)| *holds)
+            .map(|(_, what)| format!("{} is in use: it has {what}", it.queue.name()))
+    });
+    match busy.collect::<Vec<_>>() {
+        busy if !busy.is_empty() => Answer {
+            may_pass: clients == Some(0) || !chosen.iter().any(|it| it.queue.has_consumers()),
+            ..no(busy).instead("stop its clients, or add --pause-clients")
+        },
+        _ if clients == Some(0) => yes(format!("no client is connected to vhost {vhost}")),
+        _ => warning(
+            "clients stay connected: a message sent to a queue by name while \
+                 it is replaced is lost; --pause-clients rules that out",
+        ),
+    }
+}
+
+pub(super) fn lost_in_a_pause(topology: &Topology) -> Answer {
+    loss::answer(
+        topology.lost_in_a_pause().losses(),
+        "no message is in a temporary queue or about to expire, as last counted".to_owned(),
+        "stop their publishers, and wait until they are consumed",
+    )
+}
+
+/// Every member may get a replica of each queue, and of the holding queues that exist at one time.
+pub(super) fn room(Target { model, now, .. }: Target<'_>, chosen: &[Candidate<'_>]) -> Answer {
+    let sizes: Option<Vec<u64>> = chosen
+        .iter()
+        .map(|it| it.queue.contents().all())
+        .map(|it| Some(it.bytes? + it.messages? * OVERHEAD))
+        .collect();
+    let needed = sizes.map(|mut sizes| {
+        sizes.sort_unstable_by(|one, other| other.cmp(one));
+        let beside = sizes
+            .iter()
+            .skip(1)
+            .take(LANES - 1)
+            .map(|it| LARGE.min(*it));
+        sizes.iter().sum::<u64>() + 2 * (sizes.first().unwrap_or(&0) + beside.sum::<u64>())
+    });
+    Answer::gravest(
+        model
+            .nodes(now)
+            .iter()
+            .filter(|it| it.member != Some(false) && !it.state.is_away())
+            .map(|node| {
+                match node
+                    .stats
+                    .and_then(|it| Some(it.disk_free?.saturating_sub(it.disk_free_limit?)))
+                    .zip(needed)
+                {
+                    Some((free, needed)) => so(
+                        free > needed,
+                        format!(
+                            "{} needs {}, and has {} above its limit",
+                            node.name,
+                            bytes(needed),
+                            bytes(free)
+                        ),
+                    ),
+                    None => unknown(format!(
+                        "the size of the queues or the free space of {} is not known",
+                        node.name
+                    )),
+                }
+            }),
+    )
+}
+
+/// The exchanges through which this user may publish; an error if it lacks a permission.
+pub(super) fn open_exchanges(
+    Target { model, now, .. }: Target<'_>,
+    vhost: &VhostName,
+    user: &str,
+) -> Result<BTreeSet<String>, String> {
+    let all = model.definitions.known(SourceKind::Definitions, now)?;
+    let of = |part| all.of(part).filter(|it| it.text("vhost") == vhost.0.raw());
+    let is_limited = of(Part::Permissions)
+        .filter(|it| it.text("user") == user || it.text("user") == model.inventory.api.user)
+        .find(|it| {
+            ["configure", "write", "read"].iter().any(|key| {
+                it.text(key).is_empty()
+                    || Pattern::new(it.text(key)).matches_everything() != Some(true)
+            })
+        });
+    if let Some(it) = is_limited {
+        return Err(format!(
+            "the user {} needs the permissions .* .* .* in vhost {vhost}",
+            Shown::new(it.text("user"))
+        ));
+    }
+    let declared = of(Part::Exchanges)
+        .filter(|it| it.fields.get("internal") != Some(&Value::Bool(true)))
+        .map(|it| it.text("name"));
+    let names = declared.chain([
+        "amq.direct",
+        "amq.fanout",
+        "amq.headers",
+        "amq.match",
+        "amq.topic",
+    ]);
+    Ok(names
+        .filter(|name| !of(Part::TopicPermissions).any(|it| it.text("exchange") == *name))
+        .map(str::to_owned)
+        .collect())
+}

@@ -1,0 +1,199 @@
+//! What the plan of a migration says: only the changes that apply to its queues and their clients.
+
+use crate::invocation::messages::window;
+use crate::invocation::migration::Migration;
+use crate::model::fate::migration::{Goal, Pause, QueueMigration};
+use crate::model::fate::topology::Topology;
+use crate::model::fate::transfer::REPUBLISHING;
+use crate::model::format::age;
+use crate::model::quorum_advice::Candidate;
+use crate::model::releases::Feature;
+use crate::runbook::loss;
+use crate::runbook::prelude::*;
+use std::collections::BTreeMap;
+
+/// Closing the connections, and reading the queues.
+const PAUSING: Duration = Duration::from_secs(3);
+
+fn has(Target { model, now, .. }: Target<'_>, feature: Feature) -> bool {
+    model.series(now).is_some_and(|it| feature.is_in(it))
+}
+
+pub(super) fn priorities(target: Target<'_>) -> Option<String> {
+    let line = "a quorum queue delivers messages with a high priority first, so those that carry priorities \
+        are reordered";
+    (!has(target, Feature::Mirroring)).then(|| line.to_owned())
+}
+
+fn pause_effects(call: &Migration, topology: &Topology, pause: Pause) -> Vec<String> {
+    let effort: Duration = call.queues.iter().map(QueueMigration::effort).sum();
+    let mut lines = vec![format!(
+        "every client of vhost {} is disconnected and kept out for roughly {}; if rmqtop is killed, until \
+         the run is resumed",
+        call.vhost,
+        age(PAUSING + effort)
+    )];
+    if pause.limit == Some(0) {
+        let line = "the connection limit is 0 already, and stays so: lift it with connection-limit";
+        lines.push(line.to_owned());
+    }
+    lines.extend(loss::effects(&topology.lost_in_a_pause()));
+    lines.extend(topology.risks_of_a_pause());
+    lines
+}
+
+/// The chosen queues of which something `holds`.
+fn those(chosen: &[Candidate<'_>], holds: impl Fn(&Candidate<'_>) -> bool) -> Option<String> {
+    let names: Vec<_> = chosen
+        .iter()
+        .filter(|it| holds(it))
+        .map(|it| it.queue.name())
+        .collect();
+    (!names.is_empty()).then(|| some(names))
+}
+
+/// Whether it has messages, or may get some before the pause.
+fn has_traffic(it: &Candidate<'_>) -> bool {
+    let figures = it.queue.row.figures();
+    figures.messages != Some(0) || figures.published > Some(0.0) || it.queue.has_readers()
+}
+
+/// How the queues behave afterwards.
+fn of_queues(target: Target<'_>, goal: Goal, chosen: &[Candidate<'_>]) -> Vec<String> {
+    let lost: BTreeSet<&Shown> = chosen.iter().flat_map(|it| &it.advice.loses).collect();
+    let mut lines = Vec::from_iter((!lost.is_empty()).then(|| format!("they lose {}", and(lost))));
+    let has_mirrors = has(target, Feature::Mirroring);
+    if goal.is_quorum() {
+        let limited = those(chosen, |it| {
+            let settings = &it.conversion.settings;
+            settings.delivery_limit.is_some() && settings.dead_letter.is_none()
+        });
+        lines.extend(limited.map(|it| {
+            format!("from then on, a message of {it} is dropped at its delivery limit, which is 20 by default")
+        }));
+        lines.extend(priorities(target));
+        let unlimited = those(chosen, |it| {
+            has_mirrors && it.conversion.settings.delivery_limit.is_none()
+        });
+        lines.extend(
+            unlimited
+                .map(|it| format!("a message that a consumer requeues goes to the back of {it}")),
+        );
+    } else {
+        let node = target.node;
+        lines.push(if has_mirrors {
+            format!("a classic queue has one copy unless its policy mirrors it; by default its leader is on {node}")
+        } else {
+            format!("each has one copy from then on, by default on {node}: this release has no mirrors")
+        });
+        lines.push("a client that declares one of them as a quorum queue fails".to_owned());
+    }
+    let mut notes: BTreeMap<&str, Vec<&QueueName>> = BTreeMap::new();
+    for it in chosen {
+        for note in &it.advice.notes {
+            notes.entry(note).or_default().push(it.queue.name());
+        }
+    }
+    lines.extend(
+        notes
+            .iter()
+            .map(|(note, names)| format!("{}: {note}", some(names))),
+    );
+    lines
+}
+
+/// What happens to the messages that are moved.
+fn of_messages(
+    target: Target<'_>,
+    (vhost, topology): (&VhostName, &Topology),
+    chosen: &[Candidate<'_>],
+) -> Vec<String> {
+    let moved =
+        |holds: &dyn Fn(&Candidate<'_>) -> bool| those(chosen, |it| has_traffic(it) && holds(it));
+    let clients = target
+        .model
+        .connections
+        .last()
+        .into_iter()
+        .flat_map(|it| &it.rows);
+    let protocols: BTreeSet<Option<&str>> = clients
+        .filter(|it| it.vhost.as_ref() == Some(vhost))
+        .map(|it| it.protocol.as_ref().map(Shown::raw))
+        .collect();
+    let is_native =
+        |it: &Option<&str>| it.is_some_and(|it| it.contains("0-9") || it.contains("STOMP"));
+    let may_be_foreign = protocols.is_empty() || !protocols.iter().all(is_native);
+    let (inflow, [_, foreign]) = (topology.inflow(), REPUBLISHING);
+    let lines = [
+        moved(&|_| true).map(|_| {
+            "each message is published anew with its routing keys: its TTL starts again, and it loses its \
+             delivery count, its BCC keys, and a user_id that names another user"
+                .to_owned()
+        }),
+        moved(&|_| may_be_foreign).map(|_| foreign.to_owned()),
+        moved(&|it| topology.shares_an_address(it.queue.name())).map(|it| {
+            format!(
+                "a waiting message of {it} whose exchange would lead to other queues too shows the \
+                 exchange rmqtop.via.….EXCHANGE; queue-replay still uses the original one"
+            )
+        }),
+        moved(&|it| !has(target, Feature::Mirroring) && inflow.gets_dead_letters(it.queue.name()))
+            .map(|it| format!("the x-death counts of the letters in {it} start again when they next die")),
+        those(chosen, |it| it.conversion.migration.feeders.iter().any(|it| !it.has_ttl)).map(|it| {
+            format!(
+                "a message whose own TTL ends in a quorum queue is lost if it is \
+                 dead-lettered by name while {it} is replaced"
+            )
+        }),
+        moved(&|_| true).map(|_| {
+            "after a kill, `resume` loses nothing, but the messages that were on their way arrive twice".to_owned()
+        }),
+        moved(&|it| it.conversion.migration.delivery_limit.is_some())
+            .map(|it| format!("a kill uses up a delivery of those in {it}, and drops one that has none left")),
+        those(chosen, lacks_headroom).map(|it| {
+            format!(
+                "{it}: after a kill, max-length may leave no room for the last \
+                 messages, which then stay in the holding queue; raise it first"
+            )
+        }),
+    ];
+    lines.into_iter().flatten().collect()
+}
+
+pub(super) fn effects(
+    target: Target<'_>,
+    (call, topology): (&Migration, &Topology),
+    chosen: &[Candidate<'_>],
+) -> Vec<String> {
+    let messages: u64 = call.queues.iter().filter_map(|it| it.messages).sum();
+    let first = those(chosen, |_| true).map(|it| {
+        format!(
+            "{it} become {} queues, with {}",
+            call.goal,
+            count(messages, "message")
+        )
+    });
+    let mut lines = Vec::from_iter(first);
+    lines.extend(
+        call.pause
+            .into_iter()
+            .flat_map(|it| pause_effects(call, topology, it)),
+    );
+    if !chosen.is_empty() {
+        lines.extend(of_queues(target, call.goal, chosen));
+        lines.extend(of_messages(target, (&call.vhost, topology), chosen));
+    }
+    lines
+}
+
+fn lacks_headroom(
+    Candidate {
+        queue, conversion, ..
+    }: &Candidate<'_>,
+) -> bool {
+    let messages = queue.row.figures().messages.unwrap_or(0);
+    conversion
+        .migration
+        .max_length
+        .is_some_and(|most| messages + messages.min(window(messages) as u64) > most)
+}
