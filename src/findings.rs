@@ -14,6 +14,7 @@ mod fold;
 mod front;
 mod hidden;
 mod impact;
+mod migration;
 pub mod needs;
 mod next;
 mod queue;
@@ -209,6 +210,7 @@ pub(crate) static ALL_CHECKS: &[Check] = &[
     broker::admission::descriptors::CHECK,
     broker::admission::unread::CHECK,
     stranded::CHECK,
+    migration::CHECK,
 ];
 
 /// The checks of the first release; `explanations` covers the later ones too.

@@ -1,0 +1,74 @@
+//! Owns Q20: a migration has begun and not ended. Its marker and its holding queues show that to every machine.
+
+use super::{Check, Explanation, Finding, Severity};
+use crate::invocation::quoted;
+use crate::model::Model;
+use crate::model::broker::QueueRow;
+use crate::model::fate::migration::{Marker, is_auxiliary};
+use crate::model::moment::Moment;
+use crate::model::name::VhostName;
+use crate::model::observation::SourceKind;
+use crate::model::words::some;
+use std::collections::BTreeMap;
+
+pub(super) const CHECK: Check = Check {
+    look: check,
+    reads: &[SourceKind::Queues],
+    finds: &[Explanation {
+        id: "Q20",
+        title: "a migration of queues has not ended",
+        means: "Until it ends, the clients of the virtual host may be kept out, and messages may wait in \
+            queues named rmqtop.holding.*, where no consumer gets them. None is lost.",
+        needs: "The list of queues.",
+        next: "If no rmqtop is working on it, resume its run, from any machine. Delete no holding queue.",
+        origin: "quorum-migrate declares a queue rmqtop.migration.RUN first, and deletes it last.",
+    }],
+};
+
+fn check(model: &Model, now: Moment) -> Vec<Finding> {
+    let Ok((page, _)) = model.listed_queues(now) else {
+        return Vec::new();
+    };
+    let mut vhosts: BTreeMap<&VhostName, Vec<&QueueRow>> = BTreeMap::new();
+    for row in page.rows.iter().filter(|it| is_auxiliary(&it.name)) {
+        vhosts.entry(&row.vhost).or_default().push(row);
+    }
+    let found = vhosts.into_iter();
+    found
+        .map(|(vhost, rows)| finding(model, vhost, &rows))
+        .collect()
+}
+
+fn finding(model: &Model, vhost: &VhostName, rows: &[&QueueRow]) -> Finding {
+    let markers: Vec<Marker> = rows.iter().filter_map(|it| Marker::of(&it.name)).collect();
+    let held = rows.iter().map(|it| &it.name);
+    let held: Vec<_> = held.filter(|it| Marker::of(it).is_none()).collect();
+    let effect = if markers.iter().any(|it| it.pause.is_some()) {
+        "keeps its clients out"
+    } else {
+        "has not ended"
+    };
+    let again = format!(
+        "`rmqtop run quorum-migrate --vhost {} --ready-only`",
+        quoted(vhost.0.as_str())
+    );
+    let next = match markers.last() {
+        Some(Marker { run, .. }) => format!(
+            "next: unless that run is still at work, `rmqtop resume {run}`; if it was abandoned, {again}"
+        ),
+        None => format!(
+            "next: `rmqtop runs --hosts` lists the run, and `rmqtop resume RUN` finishes it; if it was \
+             abandoned, {again}"
+        ),
+    };
+    let title = format!("a migration in vhost {vhost} {effect}");
+    let holding = (!held.is_empty()).then(|| format!("messages may wait in {}", some(held)));
+    Finding::new("Q20", Severity::Critical, model.subject(), title)
+        .evidence(
+            markers
+                .iter()
+                .map(|it| format!("the queue {} marks it", it.queue())),
+        )
+        .evidence(holding)
+        .causes([next])
+}
