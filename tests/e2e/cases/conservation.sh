@@ -138,3 +138,17 @@ case_a_shovel_loses_its_backlog_only_to_its_own_destination() {
 }
 
 counts_ready_on_first() { api rabbit-node1 "queues/%2F/$1" | jq -e ".messages == $2"; } # queue messages
+
+compare_futures() { # scenarios
+    local report=$CASE_DIR/futures.out
+    single_broker
+    lend_programs
+    if ! as_operator /usr/bin/python3 -B "$E2E_DIR/../conservation/futures.py" "$RMQTOP" \
+        "${LAB_ADDRESS[rabbit-node1]}" --seed "${CONSERVATION_SEED:-1}" --scenarios "$1" > "$report" 2>&1; then
+        cut -c 1-300 "$report"
+        fail "each message has the same future in both virtual hosts"
+    fi
+    figure "$(tail -n 1 "$report")"
+}
+
+case_migrated_messages_have_the_same_future() { compare_futures "${FUTURES:-200}"; }
