@@ -3,11 +3,12 @@
 import signal
 import sys
 import time
+from itertools import islice
 
 import pika
 from pika.adapters.blocking_connection import BlockingChannel
 
-USAGE = "usage: numbered.py ADDRESS[:PORT] fill|confirm|await|count|list|first QUEUE MESSAGES"
+USAGE = "usage: numbered.py ADDRESS[:PORT] fill|confirm|await|count|drain|list|first QUEUE MESSAGES"
 SIZE = 1000
 PATIENCE_SECONDS = 1800
 
@@ -64,6 +65,13 @@ def count(channel: BlockingChannel, queue: str, messages: int) -> None:
         sys.exit(f"{queue} held {len(numbers)} messages, {len(set(numbers))} distinct, of {messages}")
 
 
+def drain(channel: BlockingChannel, queue: str, _messages: int) -> None:
+    """Empties the queue, and prints the numbers in their order."""
+    found = ready(channel, queue)
+    for _, _, body in islice(channel.consume(queue, auto_ack=True, inactivity_timeout=60), found):
+        print(int(body))
+
+
 def show(channel: BlockingChannel, queue: str, most: int) -> None:
     """Prints the numbers in their order. They return to the queue when the connection closes."""
     found = min(ready(channel, queue), most)
@@ -80,7 +88,7 @@ def show(channel: BlockingChannel, queue: str, most: int) -> None:
 
 
 def main() -> None:
-    verbs = {"fill": fill, "await": wait_for, "count": count, "list": show, "confirm": confirm, "first": first}
+    verbs = {"fill": fill, "await": wait_for, "count": count, "drain": drain, "list": show, "confirm": confirm, "first": first}
     if len(sys.argv) != 5 or sys.argv[2] not in verbs:
         sys.exit(USAGE)
     address, verb, queue, messages = sys.argv[1:]
