@@ -3,6 +3,8 @@
 use crate::begin;
 use crate::runs::{again, done};
 use rmqtop::action::Action;
+use rmqtop::executor::event::RunEvent;
+use rmqtop::executor::journal::{Audit, Durability, Journal};
 use rmqtop::model::name::VhostName;
 use rmqtop::sim::scenario::Scenario;
 use rmqtop::sim::world::Release;
@@ -126,4 +128,75 @@ async fn only_a_cluster_without_khepri_is_warned_of_it() {
         let plan = json!(demo.engine().plan(&advice).await.unwrap()).to_string();
         assert_eq!(plan.contains("Leave out khepri_db"), is_warned, "{plan}");
     }
+}
+
+fn migration_with(option: &str, value: &str) -> Action {
+    let mut fields = json!(migrate(true, false));
+    fields[option] = value.into();
+    serde_json::from_value(fields).unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_migration_is_undone_from_its_journal() {
+    let demo = begin(Scenario::Migration, Release::R40).await;
+    let (_, events) = crate::runs::run(&demo, &migrate(true, true)).await.unwrap();
+    let undo = migration_with("undo", &events[0].run.0);
+    let plan = demo.engine().plan(&undo).await.unwrap();
+    let effects = plan.blast_radius.join("\n");
+    assert!(
+        effects.contains("become classic queues") && effects.contains("one copy"),
+        "{effects}"
+    );
+    done(&demo, undo.clone()).await;
+    again(&demo, undo).await;
+    let plan = demo.engine().plan(&migrate(true, true)).await.unwrap();
+    assert!(plan.blast_radius[0].contains("become quorum queues"));
+    let refusal = demo
+        .engine()
+        .plan(&migration_with("undo", "20200101-000000-0000"))
+        .await;
+    assert!(refusal.unwrap_err().reason.contains("cannot be undone"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn ready_only_lists_the_queues_that_it_leaves_out() {
+    let demo = begin(Scenario::Migration, Release::R310).await;
+    let plan = demo
+        .engine()
+        .plan(&migration_with("ready_only", "ready-only"))
+        .await
+        .unwrap();
+    assert!(plan.steps.is_empty());
+    assert!(
+        plan.blast_radius[1].starts_with("left out: "),
+        "{:?}",
+        plan.blast_radius
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_journal_without_the_originals_is_not_undone() {
+    let demo = begin(Scenario::Migration, Release::R40).await;
+    let (_, events) = crate::runs::run(&demo, &migrate(true, true)).await.unwrap();
+    let mut announced = json!(events[0]);
+    announced["run"] = "20200101-000000-0000".into();
+    for step in announced["what"]["plan"]["steps"].as_array_mut().unwrap() {
+        let queues = step.pointer_mut("/change/messages/call/migrate/queues");
+        for queue in queues
+            .and_then(|it| it.as_array_mut())
+            .into_iter()
+            .flatten()
+        {
+            queue.as_object_mut().unwrap().remove("original");
+        }
+    }
+    let announced: RunEvent = serde_json::from_value(announced).unwrap();
+    let state = demo.engine().state.open().unwrap();
+    let mut journal = Journal::create(&state, &announced.run).unwrap();
+    journal.append(&announced, Durability::Synced).unwrap();
+    let refusal = demo
+        .engine()
+        .plan(&migration_with("undo", &announced.run.0))
+        .await;
+    assert!(refusal.unwrap_err().reason.contains("lacks the original"));
 }

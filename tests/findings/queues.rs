@@ -374,3 +374,27 @@ fn messages_that_only_the_leader_has_are_reported(
     let expected = is_reported.then_some("mail has no mirror in sync");
     assert_eq!(titles, Vec::from_iter(expected));
 }
+
+#[test]
+fn an_unfinished_migration_is_critical_and_names_its_run() {
+    let finding = |names: &[&str]| {
+        let with =
+            |truth: Cluster, name: &&str| truth.with_queue(name, QueueType::Quorum, &[0, 1, 2]);
+        let mut cluster = healthy();
+        cluster.sees(0, queues(&names.iter().fold(Cluster::healthy(), with)));
+        found(&cluster).pop()
+    };
+    assert_eq!(finding(&["rmqtop.orders", "holding"]), None);
+    let paused = finding(&["rmqtop.migration.20260101-101010-ab12.limit-none"]).unwrap();
+    assert_eq!(
+        (paused.id.as_str(), paused.severity),
+        ("Q20", Severity::Critical)
+    );
+    assert!(paused.title.ends_with("keeps its clients out"));
+    assert!(paused.causes[0].contains("`rmqtop resume 20260101-101010-ab12`"));
+    let held = finding(&["rmqtop.holding.orders"]).unwrap();
+    assert_eq!(
+        held.evidence,
+        ["messages may wait in rmqtop.holding.orders"]
+    );
+}
