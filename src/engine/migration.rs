@@ -34,13 +34,13 @@ impl Engine {
                 vhost: vhost.cloned(),
             };
             reason = match link.read(&read, LIMIT).await {
-                Ok(output) => match Declarations::parse(&output.stdout) {
-                    Some(answer) => return Ok(answer),
-                    None => {
-                        let why = output.stderr.lines().next().unwrap_or("no answer");
-                        format!("rabbitmqctl eval of {node}: {}", Shown::new(why))
+                Ok(output) => {
+                    if let Some(answer) = Declarations::parse(&output.stdout) {
+                        return Ok(answer);
                     }
-                },
+                    let why = output.stderr.lines().next().unwrap_or("no answer");
+                    format!("rabbitmqctl eval of {node}: {}", Shown::new(why))
+                }
                 Err(error) => error.to_string(),
             };
         }

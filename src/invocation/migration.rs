@@ -11,7 +11,7 @@ use std::ops::Not;
 use std::time::Duration;
 
 /// The exit code of an attempt that met a fault which may pass. It leaves clients out for the next one.
-pub(crate) const TRY_AGAIN: i32 = 75;
+pub(crate) const TRY_AGAIN: i32 = 3;
 
 /// The queues of one virtual host, in the order in which they are migrated.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -122,7 +122,7 @@ impl Migration {
         let options = self.options();
         let options: Vec<String> = options
             .iter()
-            .map(|it| quoted(Shown::new(it).as_str()).to_string())
+            .map(|it| quoted(Shown::new(it).as_str()))
             .collect();
         if let Some(it) = fullest.copied().or(self.queues.first()) {
             lines.push(format!(

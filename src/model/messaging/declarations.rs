@@ -86,7 +86,7 @@ impl LocalShovel {
 pub(crate) struct Declarations {
     /// Those of one virtual host.
     pub(crate) queues: Vec<Declaration>,
-    /// The virtual hosts and names of the queues with a consumer that uses global QoS.
+    /// The virtual hosts and names of the queues with a consumer that uses a global prefetch.
     #[serde(default)]
     pub(crate) global_qos: Vec<(Encoded, Encoded)>,
     #[serde(default)]

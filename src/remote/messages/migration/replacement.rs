@@ -365,7 +365,7 @@ impl<'a> Replacer<'a> {
                 let old = live.or(queue.original.as_ref().map(|it| &it.table));
                 declarer.declare(&queue.name, table(old)?).await?;
             }
-            declared => declared?,
+            outcome => outcome?,
         }
         self.bind(declarer, queue).await
     }

@@ -121,8 +121,8 @@ fn of_messages(
         .map(|it| it.protocol.as_ref().map(Shown::raw))
         .collect();
     let is_native =
-        |it: &Option<&str>| it.is_some_and(|it| it.contains("0-9") || it.contains("STOMP"));
-    let may_be_foreign = protocols.is_empty() || !protocols.iter().all(is_native);
+        |it: Option<&str>| it.is_some_and(|it| it.contains("0-9") || it.contains("STOMP"));
+    let may_be_foreign = protocols.is_empty() || !protocols.iter().copied().all(is_native);
     let (inflow, [_, foreign]) = (topology.inflow(), REPUBLISHING);
     let lines = [
         moved(&|_| true).map(|_| {

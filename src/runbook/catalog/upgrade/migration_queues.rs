@@ -7,7 +7,7 @@ use crate::model::fate::migration::{
     Goal, HOLDING, Marker, Original, PastMigration, Pause, QueueMigration, holding,
 };
 use crate::model::fate::settings::Kind;
-use crate::model::fate::topology::Topology;
+use crate::model::fate::topology::{Queue, Topology};
 use crate::model::policy::PolicyRule;
 use crate::model::policy::pattern::Pattern;
 use crate::model::quorum_advice::{Candidate, Readiness};
@@ -31,7 +31,7 @@ pub(super) struct Selection<'a> {
 
 /// The unfinished migrations of a virtual host.
 pub(super) fn markers(topology: &Topology) -> Vec<Marker> {
-    let names = topology.all_queues().map(|it| it.name());
+    let names = topology.all_queues().map(Queue::name);
     names.filter_map(Marker::of).collect()
 }
 
@@ -232,7 +232,7 @@ impl<'a> Selection<'a> {
         let known: BTreeSet<QueueName> = own
             .chain(self.begun.iter().map(QueueMigration::holding))
             .collect();
-        let mut names = topology.all_queues().map(|it| it.name());
+        let mut names = topology.all_queues().map(Queue::name);
         match names.find(|it| it.0.raw().starts_with(HOLDING) && !known.contains(it)) {
             Some(held) => checks.refuse(
                 format!("{held} is left from an unfinished migration"),
