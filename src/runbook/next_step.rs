@@ -175,6 +175,10 @@ const STEPS: &[(&[Check], &str)] = &[
         "correct that file or setting on its host (`rmqtop lint` shows the lines); then plan this again",
     ),
     (
+        &[checks::SETTINGS_ACCEPTED, checks::PEERS_VERIFIED],
+        "change those settings on each host; then plan this again",
+    ),
+    (
         &[checks::MANAGED, checks::STARTS_AGAIN],
         "on that host, run the program as its service, and enable that; then plan this again",
     ),
