@@ -6,7 +6,7 @@
 mod admin;
 mod clients;
 mod json;
-mod listed;
+pub(super) mod listed;
 pub(super) mod queues;
 mod samples;
 

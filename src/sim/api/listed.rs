@@ -93,7 +93,7 @@ pub(super) fn permissions() -> Vec<Value> {
 }
 
 /// The contents of a definitions export, which omits the built-in exchanges.
-pub(super) fn definitions(world: &World) -> Value {
+pub(in crate::sim) fn definitions(world: &World) -> Value {
     let own = |row: &Value, key: &str| {
         let name = row[key].as_str().unwrap_or_default();
         !name.is_empty() && !name.starts_with("amq.")

@@ -5,7 +5,7 @@ use crate::invocation::peers::Peer;
 use crate::model::broker::NodeType;
 use crate::model::name::NodeName;
 use crate::sim::world::{AGE, Broker, By, Host, Life, Power, Reply, Row, Unit, World};
-use serde_json::{Map, Value, json};
+use serde_json::{Map, json};
 use std::fmt::Display;
 use std::time::Duration;
 
@@ -184,47 +184,21 @@ pub(super) fn contents(world: &World, node: &NodeName) -> Reply {
     Reply::says(format!("{all}\nok\n"))
 }
 
-/// `rabbitmqctl export_definitions`, with invented password hashes.
+/// `rabbitmqctl export_definitions`.
 pub(super) fn definitions(world: &World, node: &NodeName) -> Reply {
     let found = world.place_of(node).and_then(|at| world.host(at));
     let Some(host) = found.filter(|host| host.broker.works()) else {
         return unreachable(node);
     };
-    let is_ours = host.broker.data.kin == 0;
-    let user = |name: &str| json!({ "name": name, "password_hash": "", "tags": ["administrator"] });
-    let users = if is_ours {
-        vec![user("demo"), user("shop")]
+    let all = if host.broker.data.kin == 0 {
+        crate::sim::api::listed::definitions(world)
     } else {
-        vec![user("guest")]
+        json!({
+            "rabbitmq_version": world.release().version(), "vhosts": [{ "name": "/" }],
+            "users": [{ "name": "guest", "password_hash": "", "tags": ["administrator"] }],
+            "permissions": [], "parameters": [], "policies": [], "queues": [], "exchanges": [], "bindings": [],
+        })
     };
-    let queues: Vec<Value> = world
-        .queues()
-        .iter()
-        .filter(|_| is_ours)
-        .map(|queue| {
-            json!({
-                "name": queue.name.0.raw(), "vhost": "/", "durable": true, "auto_delete": false,
-                "arguments": { "x-queue-type": queue.kind.to_string() },
-            })
-        })
-        .collect();
-    let policies: Vec<Value> = world
-        .policies()
-        .iter()
-        .filter(|_| is_ours)
-        .map(|rule| {
-            json!({
-                "vhost": rule.vhost.0.raw(), "name": rule.name.raw(),
-                "pattern": rule.pattern.raw(), "apply-to": rule.apply_to.to_string(),
-                "definition": rule.definition.keys(), "priority": rule.priority,
-            })
-        })
-        .collect();
-    let all = json!({
-        "rabbit_version": world.release().version(), "rabbitmq_version": world.release().version(),
-        "users": users, "vhosts": [{ "name": "/" }], "permissions": [], "parameters": [],
-        "policies": policies, "queues": queues, "exchanges": [], "bindings": [],
-    });
     Reply::says(format!("{all}\n"))
 }
 
