@@ -3,6 +3,7 @@
 
 mod manner;
 pub(crate) mod migration_options;
+pub(crate) mod queue_options;
 pub(crate) mod restore_source;
 mod target;
 
@@ -22,7 +23,7 @@ use crate::model::name::{
     ClusterName, HaproxyName, HostName, NodeName, QueueName, RunId, VhostName,
 };
 use crate::model::policy::{PolicyName, PolicyRule};
-use crate::model::queue::{Condition, one_or_several};
+use crate::model::queue::Condition;
 use crate::model::quorum_advice::QueueAdvice;
 use crate::model::series::Series;
 use crate::model::start::StartFault;
@@ -146,6 +147,7 @@ pub enum Action {
         /// Its vhost.
         vhost: VhostName,
         /// Its name.
+        #[serde(flatten, with = "queue_options::looked")]
         queue: QueueName,
         /// At most this many.
         limit: u64,
@@ -157,7 +159,8 @@ pub enum Action {
         /// The vhost of their queues.
         vhost: VhostName,
         /// The queues that hold them.
-        #[serde(alias = "queue", deserialize_with = "one_or_several")]
+        #[serde(flatten, serialize_with = "queue_options::serialize")]
+        #[serde(deserialize_with = "queue_options::beside_selection")]
         queues: Vec<QueueName>,
         /// Where the messages are republished.
         into: ReplayInto,
@@ -170,7 +173,8 @@ pub enum Action {
         /// The vhost of all queues.
         vhost: VhostName,
         /// The queues that hold them.
-        #[serde(alias = "queue", deserialize_with = "one_or_several")]
+        #[serde(flatten, serialize_with = "queue_options::serialize")]
+        #[serde(deserialize_with = "queue_options::beside_selection")]
         queues: Vec<QueueName>,
         /// Where they go.
         to: QueueName,
@@ -183,6 +187,7 @@ pub enum Action {
         /// Their vhost.
         vhost: VhostName,
         /// Their names.
+        #[serde(flatten, with = "queue_options")]
         queues: Vec<QueueName>,
     },
     /// Deletes queues with their messages and bindings.
@@ -190,6 +195,7 @@ pub enum Action {
         /// Their vhost.
         vhost: VhostName,
         /// Their names.
+        #[serde(flatten, with = "queue_options")]
         queues: Vec<QueueName>,
         /// Only if all of these hold.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -416,6 +422,43 @@ pub enum Action {
     CertificateReload {
         /// On the hosts of these members; by default, on all hosts.
         nodes: Vec<NodeName>,
+    },
+    /// Saves messages of a queue in a file.
+    QueueExport {
+        /// Its vhost.
+        vhost: VhostName,
+        /// Its name.
+        queue: QueueName,
+        /// A new file.
+        output: Shown,
+        /// Only the messages that match.
+        #[serde(rename = "match", default, skip_serializing_if = "Option::is_none")]
+        filter: Option<Shown>,
+        /// Which of its messages.
+        #[serde(flatten)]
+        which: Selection,
+        /// Set if they leave the queue.
+        remove: Option<Shown>,
+    },
+    /// Publishes the messages of an export.
+    QueueImport {
+        /// The export.
+        file: Shown,
+        /// The vhost of the target.
+        vhost: VhostName,
+        /// The target.
+        to: QueueName,
+        /// Only the messages that were saved from this queue.
+        from: Option<QueueName>,
+        /// Set if a missing target is declared.
+        create: Option<Shown>,
+    },
+    /// Saves the definitions in a file.
+    DefinitionsSave {
+        /// By default, one in the state directory.
+        output: Option<Shown>,
+        /// By default, all.
+        vhost: Option<VhostName>,
     },
 }
 

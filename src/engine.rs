@@ -5,6 +5,7 @@
 pub mod copies;
 pub mod follow;
 mod gathering;
+mod local_files;
 mod locks;
 mod migration;
 pub mod prepare;

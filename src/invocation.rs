@@ -29,6 +29,7 @@ pub mod peers;
 pub(crate) mod probe;
 pub(crate) mod release;
 mod rights;
+pub(crate) mod scan;
 mod service;
 pub mod user;
 

@@ -8,6 +8,7 @@ mod cluster;
 pub(crate) mod diagnosis;
 pub(crate) mod escape;
 pub mod expected;
+pub(crate) mod filter;
 pub mod format;
 mod hosts;
 pub mod impact;
@@ -146,6 +147,10 @@ pub struct Model {
     pub(crate) declarations: Option<Result<declarations::Declarations, String>>,
     /// The migrations that a plan undoes or finishes, or why their journals cannot be used.
     pub(crate) migrations: BTreeMap<name::RunId, Result<fate::migration::PastMigration, String>>,
+    /// The absolute path of the file that a plan creates, or why it cannot.
+    pub(crate) new_file: Option<Result<String, String>>,
+    /// The export that a plan imports, or what is wrong with it.
+    pub(crate) message_file: Option<Result<message::export::ExportSummary, String>>,
     /// What the configuration forbids beyond its inventory.
     pub(crate) restrictions: mode::Restrictions,
 }

@@ -24,6 +24,8 @@ pub(crate) mod tls;
 pub(crate) mod trace;
 pub mod way;
 
+pub(crate) use messages::file as message_file;
+
 use crate::config::Cluster;
 use crate::guard::Permit;
 use crate::invocation::api::ApiAddress;

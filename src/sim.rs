@@ -8,6 +8,7 @@ mod door;
 mod http;
 pub mod journals;
 mod knock;
+mod message_files;
 pub mod scenario;
 mod shell;
 pub mod stage;

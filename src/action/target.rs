@@ -1,6 +1,8 @@
 //! What an action acts on.
 
 use super::migration_options::MigrationOptions;
+use super::queue_options::QueueOptions;
+use super::queue_options::looked::Looked;
 use super::{Action, RestartManner, Runbook};
 use crate::model::limits::LimitOwner;
 use crate::model::name::{HostName, NodeName, QueueName, RunId, VhostName};
@@ -46,12 +48,17 @@ impl Action {
             },
             Self::PolicySet { rule } => ActsOn::Policy(&rule.name),
             Self::PolicyClear { name, .. } => ActsOn::Policy(name),
-            Self::MirrorSync { queue, .. } | Self::QueueLook { queue, .. } => ActsOn::Queue(queue),
+            // Its field holds more than a name.
+            Self::QueueLook { queue, .. } if Looked::of(queue).filter.is_some() => ActsOn::Cluster,
+            Self::MirrorSync { queue, .. }
+            | Self::QueueLook { queue, .. }
+            | Self::QueueExport { queue, .. }
+            | Self::QueueImport { to: queue, .. } => ActsOn::Queue(queue),
             Self::QueueReplay { queues, .. }
             | Self::QueueMove { queues, .. }
             | Self::QueuePurge { queues, .. }
             | Self::QuorumMigrate { queues, .. }
-            | Self::QueueDelete { queues, .. } => match queues.as_slice() {
+            | Self::QueueDelete { queues, .. } => match QueueOptions::split(queues).0 {
                 [one] => ActsOn::Queue(one),
                 _ => ActsOn::Cluster,
             },
@@ -104,6 +111,8 @@ impl Action {
                 None
             }
             Self::QueueLook { vhost, .. }
+            | Self::QueueExport { vhost, .. }
+            | Self::QueueImport { vhost, .. }
             | Self::QueueReplay { vhost, .. }
             | Self::QueueMove { vhost, .. }
             | Self::QueuePurge { vhost, .. }
@@ -119,7 +128,9 @@ impl Action {
                 ..
             } => Some(vhost),
             Self::PolicySet { rule } => Some(&rule.vhost),
-            Self::QuorumAdvice { vhost, .. } | Self::ReplicaRepair { vhost, .. } => vhost.as_ref(),
+            Self::DefinitionsSave { vhost, .. }
+            | Self::QuorumAdvice { vhost, .. }
+            | Self::ReplicaRepair { vhost, .. } => vhost.as_ref(),
             _ => None,
         }
     }

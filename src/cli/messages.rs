@@ -2,6 +2,7 @@
 
 use super::output::Out;
 use super::run::Format;
+use crate::invocation::quoted;
 use crate::model::format::bytes;
 use crate::model::message::{Looked, Message, SHOWN};
 use crate::model::text::Shown;
@@ -21,17 +22,45 @@ pub(super) fn print(looked: &Looked, format: Format, out: &Out) -> anyhow::Resul
             out.line(&out.bold(cut_notice(message)))?;
         }
     }
-    Ok(())
+    print_dead_letters(looked, out)
+}
+
+/// Each group with the option that chooses it, and the commands that take that.
+fn print_dead_letters(looked: &Looked, out: &Out) -> anyhow::Result<()> {
+    let (groups, word) = (looked.dead_letters(), |text: &str| {
+        quoted(Shown::new(text).as_str())
+    });
+    if groups.is_empty() {
+        return Ok(());
+    }
+    out.line(&out.bold("dead letters among these, by their first death:".to_owned()))?;
+    for group in groups {
+        out.line(&format!("  {group}: --match {}", word(&group.filter())))?;
+    }
+    let queue = format!(
+        "{} --vhost={}",
+        word(looked.queue.0.raw()),
+        word(looked.vhost.0.raw())
+    );
+    Ok(out.line(&format!(
+        "add that to `rmqtop run queue-replay {queue}`, or to queue-export, for the group in the whole queue"
+    ))?)
 }
 
 fn event(looked: &Looked) -> Value {
-    let mut event = json!({ "event": "looked", "looked": looked });
+    let groups = looked.dead_letters().into_iter();
+    let groups: Vec<Value> = groups
+        .map(|it| json!({ "match": it.filter(), "died": it.died, "count": it.count }))
+        .collect();
+    let mut event = json!({ "event": "looked", "looked": looked, "dead_letters": groups });
     let rows = event
         .pointer_mut("/looked/messages")
         .and_then(Value::as_array_mut);
     for (row, message) in rows.into_iter().flatten().zip(&looked.messages) {
         if let Some(row) = row.as_object_mut() {
-            row.insert("cut".to_owned(), looked.is_cut(message).into());
+            let is_cut =
+                looked.is_cut(message) || message.gzip().is_some_and(|it| it.raw().contains("cut"));
+            row.insert("cut".to_owned(), is_cut.into());
         }
     }
     event

@@ -366,8 +366,13 @@ fn narrate(what: &RunEventKind, plan: &Plan) -> Option<String> {
                 .iter()
                 .map(|path| path.display().to_string())
                 .collect();
+            let previous = if plan.action.runbook() == "definitions-save" {
+                ""
+            } else {
+                "previous "
+            };
             format!(
-                "the previous definitions are saved in {}",
+                "the {previous}definitions are saved in {}",
                 paths.join(" and ")
             )
         }

@@ -1,6 +1,6 @@
 //! Fetches the facts that a plan lacks until it lacks none. `runbook::facts` says which those are.
 
-use super::{Engine, STATISTICS};
+use super::{Engine, STATISTICS, local_files};
 use crate::action::Action;
 use crate::clock;
 use crate::executor::remembered::{drained, last_stop, replaced, taken_out};
@@ -71,6 +71,10 @@ impl Engine {
                     let past = Box::pin(self.past_migration(run)).await;
                     model.migrations.insert(run.clone(), past);
                 }
+                Fact::NewFile(path) => model.new_file = Some(local_files::new_file(path)),
+                Fact::MessageFile(path) => {
+                    model.message_file = Some(local_files::message_file(path).await);
+                }
                 Fact::NewStatistics => {}
             }
         }
@@ -111,6 +115,8 @@ fn source_of(fact: &Fact) -> Option<SourceKind> {
         | Fact::Members
         | Fact::Journal(_)
         | Fact::Export(_)
+        | Fact::NewFile(_)
+        | Fact::MessageFile(_)
         | Fact::Declarations(_)
         | Fact::Migration(_)
         | Fact::NewStatistics => None,

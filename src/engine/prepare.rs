@@ -1,7 +1,8 @@
 //! Owns what a run needs before it starts or resumes: the locks, copies of the definitions that it
 //! destroys, and its open journal. Changes nothing on the cluster.
 
-use super::Engine;
+use super::{Engine, local_files};
+use crate::action::Action;
 use crate::executor::control::{Control, Stop};
 use crate::executor::definitions::{self, KeepError};
 use crate::executor::event::{RunEvent, RunEventKind, RunOutcome};
@@ -17,7 +18,7 @@ use crate::model::text::Shown;
 use crate::runbook::plan::Plan;
 use crate::system;
 use secrecy::{ExposeSecret, SecretString};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// A run that may begin: it has every lock, and its journal is open.
 #[derive(Debug)]
@@ -67,7 +68,17 @@ impl Engine {
                 failure,
             })?;
             let json = json.expose_secret();
-            kept.push(definitions::keep(state, &record.run, node, json)?);
+            let (output, vhost) =
+                if let Action::DefinitionsSave { output, vhost } = &record.plan.action {
+                    (output.as_ref(), vhost.as_ref())
+                } else {
+                    (None, None)
+                };
+            let json = local_files::excerpt(json, vhost);
+            kept.push(match output {
+                Some(path) => definitions::keep_at(Path::new(path.raw()), &json)?,
+                None => definitions::keep(state, &record.run, node, &json)?,
+            });
         }
         Ok(kept)
     }

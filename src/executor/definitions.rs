@@ -27,9 +27,14 @@ pub fn keep(
     node: &NodeName,
     json: &str,
 ) -> Result<PathBuf, KeepError> {
-    let dir = state.definitions();
-    let path = dir.join(format!("{run}.{}.json", node.short()));
-    match write(&dir, &path, json) {
+    let name = format!("{run}.{}.json", node.short());
+    keep_at(&state.definitions().join(name), json)
+}
+
+/// The same, for a file that the operator has named.
+pub(crate) fn keep_at(path: &Path, json: &str) -> Result<PathBuf, KeepError> {
+    let (dir, path) = (path.parent().unwrap_or(path), path.to_owned());
+    match write(dir, &path, json) {
         Ok(()) => Ok(path),
         Err(source) => Err(KeepError { path, source }),
     }
@@ -41,8 +46,13 @@ fn write(dir: &Path, path: &Path, json: &str) -> io::Result<()> {
         .create_new(true)
         .mode(0o600)
         .open(path)?;
-    file.write_all(json.as_bytes())?;
-    file.sync_all()?;
+    if let Err(error) = file
+        .write_all(json.as_bytes())
+        .and_then(|()| file.sync_all())
+    {
+        let _half_a_copy = std::fs::remove_file(path);
+        return Err(error);
+    }
     File::open(dir)?.sync_all()
 }
 

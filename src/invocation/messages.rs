@@ -3,6 +3,7 @@
 
 use super::Argv;
 use super::migration::Migration;
+use super::scan::{MessageImport, MessageScan, NewQueue};
 use crate::model::message::Start;
 use crate::model::name::{MessageDigest, QueueName, VhostName};
 use crate::model::queue::Condition;
@@ -41,6 +42,12 @@ pub enum MessageCall {
     Delete(CheckedDelete),
     /// Turns classic queues into quorum queues, or back.
     Migrate(Migration),
+    /// Searches a queue, or saves or deletes some of its messages.
+    Scan(MessageScan),
+    /// Publishes the messages of a file.
+    Import(MessageImport),
+    /// Declares a queue.
+    Declare(NewQueue),
 }
 
 /// A request to delete a queue whose type does not check conditions itself.
@@ -176,7 +183,32 @@ impl MessageCall {
             Self::Look(call) => &call.vhost,
             Self::Delete(call) => &call.vhost,
             Self::Migrate(call) => &call.vhost,
+            Self::Scan(call) => &call.taken.vhost,
+            Self::Import(call) => &call.taken.vhost,
+            Self::Declare(call) => &call.vhost,
         }
+    }
+
+    /// The messages that it takes from one place to another. Only such a call can be half done.
+    pub(crate) fn taken(&self) -> Option<&MessageMove> {
+        match self {
+            Self::Move(call) => Some(call),
+            Self::Scan(call) => call.outlet.removes().then_some(&call.taken),
+            Self::Import(call) => Some(&call.taken),
+            Self::Look(_) | Self::Delete(_) | Self::Migrate(_) | Self::Declare(_) => None,
+        }
+    }
+
+    /// The same call for only the `rest` of those messages.
+    pub(crate) fn only_for(&self, rest: MessageMove) -> Self {
+        let mut call = self.clone();
+        if let Self::Move(taken)
+        | Self::Scan(MessageScan { taken, .. })
+        | Self::Import(MessageImport { taken, .. }) = &mut call
+        {
+            *taken = rest;
+        }
+        call
     }
 
     /// No other program does exactly this, so the command line calls rmqtop.
@@ -186,6 +218,9 @@ impl MessageCall {
         let vhost = option("vhost", &self.vhost().0.raw());
         let (runbook, queue, options) = match self {
             Self::Migrate(call) => return call.argv(),
+            Self::Scan(call) => return call.argv(),
+            Self::Import(call) => return call.argv(),
+            Self::Declare(call) => return call.argv(),
             Self::Move(call) => {
                 let (runbook, to) = match &call.to {
                     Destination::Queue(to) => ("queue-move", option("to", &to.0.raw())),
@@ -231,6 +266,14 @@ impl MessageCall {
                 "rmqtop does this itself. By hand: stop the clients, shovel each queue to another one, \
                  declare and bind it anew, and shovel back."
             }
+            Self::Scan(_) => {
+                "rmqtop takes them itself, over AMQP. By hand: a consumer that acknowledges only the \
+                 chosen messages, and requeues the others at its end."
+            }
+            Self::Import(_) => {
+                "rmqtop publishes them itself, over AMQP. By hand: a publisher that waits for confirms."
+            }
+            Self::Declare(_) => "rmqtop declares it itself, over AMQP.",
             Self::Look(_) => {
                 "rmqtop reads them itself, over AMQP. By hand: `Get messages` in the management UI, \
                  with requeue."

@@ -1,15 +1,19 @@
 //! Owns the AMQP connection over which messages are moved or inspected: the login, the time limits,
-//! and what a broken connection means. `passing` moves messages, `looking` inspects them.
+//! and what a broken connection means. `operations` leads to what is done over it.
 
 mod destinations;
 mod detours;
+pub(crate) mod file;
+mod importing;
 mod looking;
 mod migration;
+mod operations;
 mod parking;
 mod passing;
 mod properties;
 mod publisher;
 mod relay;
+mod scanning;
 mod short_strings;
 mod source;
 
@@ -21,25 +25,23 @@ use super::{Printed, Watch};
 use crate::config::Cluster;
 use crate::config::secret::SecretSource;
 use crate::guard::Permit;
-use crate::invocation::messages::{AmqpAddress, CheckedDelete, MessageCall, STOPPED};
+use crate::invocation::messages::{AmqpAddress, CheckedDelete, MessageCall};
 use crate::model::name::VhostName;
 use crate::model::observation::FailureKind;
 use crate::model::text::Shown;
-use destinations::Destinations;
 use lapin::options::{BasicGetOptions, QueueDeclareOptions, QueueDeleteOptions};
 use lapin::protocol::{AMQPErrorKind, AMQPSoftError};
 use lapin::types::{FieldTable, ShortString};
 use lapin::uri::{AMQPAuthority, AMQPQueryString, AMQPScheme, AMQPUri, AMQPUserInfo};
 use lapin::{Channel, Connection, ConnectionProperties, ErrorKind, Queue};
-use passing::{Moved, Transfer};
+use operations::{Open, Operation};
 use secrecy::ExposeSecret;
 use short_strings::StandIns;
-use source::Source;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::error::Elapsed;
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 
 /// The time limit for connecting and logging in.
 const CONNECT: Duration = Duration::from_secs(10);
@@ -104,7 +106,6 @@ impl Courier {
         (printed, watch): (&Printed, Watch),
     ) -> CommandOutcome {
         let stand_ins = Arc::new(StandIns::default());
-        let end = Instant::now() + limit;
         let fault = |kind, words: &str| RemoteError {
             destination: Shown::new(&at.to_string()),
             kind,
@@ -119,43 +120,16 @@ impl Courier {
                 return CommandOutcome::NotSent(fault(FailureKind::Timeout, words));
             }
         };
-        let mut on_their_way = String::new();
-        // Channels must outlive the connection. A dropped channel starts closing itself; lapin then
-        // drops the connection without a closing handshake, and the broker logs a warning.
-        let (mut channel, mut source, mut transfer) = (None, None, None);
-        let work = async {
-            match call {
-                MessageCall::Look(call) => if let Some(start) = call.stream {
-                    let channel = channel.insert(connection.create_channel().await?);
-                    looking::at_stream(channel, call, start).await
-                } else {
-                    let opened = Source::open(&connection, &call.queue, call.taking).await?;
-                    looking::at_queue(&connection, source.insert(opened), call).await
-                }
-                .map(CommandOutcome::Looked),
-                MessageCall::Migrate(_) => Err(Ended::Refused("it needs the API".to_owned())),
-                MessageCall::Delete(call) => {
-                    let channel = channel.insert(connection.create_channel().await?);
-                    delete(&connection, channel, call)
-                        .await
-                        .map(|()| ended(0, printed, ""))
-                }
-                MessageCall::Move(call) => {
-                    let source = Source::open(&connection, &call.from, call.taking).await?;
-                    let to =
-                        Destinations::new(&connection, (&call.to, &at.user), &stand_ins, watch);
-                    let way = transfer.insert(Transfer::new(call, source, to, printed));
-                    let moved = timeout(limit, way.go(&connection, end)).await;
-                    way.report();
-                    on_their_way = way.in_both();
-                    moved.unwrap_or_else(late).map(|moved| match moved {
-                        Moved::All => ended(0, printed, ""),
-                        Moved::UntilStopped(words) => ended(STOPPED, printed, &words),
-                    })
-                }
-            }
+        let mut operation = Operation {
+            connection: &connection,
+            user: &at.user,
+            stand_ins: &stand_ins,
+            printed,
+            limit,
+            open: Open::default(),
         };
-        let done = timeout(limit + CLOSE, work).await.unwrap_or_else(late);
+        let done = timeout(limit + CLOSE, Box::pin(operation.run(call, watch))).await;
+        let (done, on_their_way) = (done.unwrap_or_else(late), operation.in_both());
         // Closing the connection requeues all unacknowledged messages.
         let _closed = timeout(CLOSE, connection.close(200, "done".into())).await;
         done.unwrap_or_else(|early| match early {

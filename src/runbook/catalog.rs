@@ -22,11 +22,11 @@ use front::{
 };
 use node::{alarm_relief, cookie_align, join, leave, node_type, start_stop, wipe};
 use queue::{
-    connection_close, mirror, policy, purge_delete, queue_look, queue_move, queue_replay,
-    replica_repair, replicas,
+    connection_close, mirror, policy, purge_delete, queue_export, queue_import, queue_look,
+    queue_move, queue_replay, replica_repair, replicas,
 };
 use upgrade::{feature_enable, quorum_advice, quorum_migrate, rolling_upgrade, upgrade_advice};
-use vhost::{connection_limit, definitions_restore, link_restart, vhost_start};
+use vhost::{connection_limit, definitions_restore, definitions_save, link_restart, vhost_start};
 
 /// Generates `Runbook::spec` and `planner` from lines of `Action { fields }: its row, its planner;`.
 macro_rules! runbooks {
@@ -77,15 +77,18 @@ runbooks! { asked, consent, fence;
     QuorumShrink { node }: replicas::SHRINK, replicas::shrink(asked.through(node, None)?);
     ReplicaRepair { node, queues, vhost }: replica_repair::REPAIR,
         replica_repair::plan(asked, node, queues, vhost.as_ref());
-    QueueMove { vhost, queues, to, which }: queue_move::MOVE,
-        queue_move::plan(asked.anywhere()?, vhost, queues, to, which, consent);
-    QueueLook { vhost, queue, limit, from }: queue_look::LOOK,
-        queue_look::plan(asked.anywhere()?, vhost, queue, *limit, *from, consent);
-    QueueReplay { vhost, queues, into, which }: queue_replay::REPLAY,
-        queue_replay::plan(asked.anywhere()?, vhost, queues, *into, which, consent);
-    QueuePurge { vhost, queues }: purge_delete::PURGE, purge_delete::purge(asked.anywhere()?, vhost, queues);
-    QueueDelete { vhost, queues, only }: purge_delete::DELETE,
-        purge_delete::delete(asked.anywhere()?, vhost, queues, only);
+    QueueMove { vhost, to, which, .. }: queue_move::MOVE, queue_move::plan(asked.anywhere()?, vhost, to, which, consent);
+    QueueLook { vhost, limit, from, .. }: queue_look::LOOK, queue_look::plan(asked.anywhere()?, vhost, *limit, *from, consent);
+    QueueReplay { vhost, into, which, .. }: queue_replay::REPLAY,
+        queue_replay::plan(asked.anywhere()?, vhost, *into, which, consent);
+    QueuePurge { vhost, .. }: purge_delete::PURGE, purge_delete::purge(asked.anywhere()?, vhost, consent);
+    QueueDelete { vhost, only, .. }: purge_delete::DELETE, purge_delete::delete(asked.anywhere()?, vhost, only);
+    QueueExport { vhost, queue, filter, which, remove, .. }: queue_export::EXPORT,
+        queue_export::plan(asked.anywhere()?, (vhost, queue), (filter.as_ref(), which), (remove.as_ref(), consent));
+    QueueImport { vhost, to, from, create, .. }: queue_import::IMPORT,
+        queue_import::plan(asked.anywhere()?, (vhost, to), (from.as_ref(), create.as_ref()), consent);
+    DefinitionsSave { output, vhost }: definitions_save::SAVE,
+        definitions_save::plan(asked.anywhere()?, output.as_ref(), vhost.as_ref());
     ConnectionClose { connections, user, reason }: connection_close::CLOSE,
         connection_close::plan(asked.anywhere()?, connections, user.as_ref(), reason);
     PolicySet { rule }: policy::SET, policy::set(asked.anywhere()?, rule, consent);

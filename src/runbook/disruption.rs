@@ -62,7 +62,12 @@ impl Site<'_> {
                 MessageCall::Migrate(it) => {
                     Vec::from_iter(it.pause.map(|_| Pause(it.vhost.clone())))
                 }
-                MessageCall::Move(_) | MessageCall::Look(_) | MessageCall::Delete(_) => NOTHING,
+                MessageCall::Move(_)
+                | MessageCall::Look(_)
+                | MessageCall::Delete(_)
+                | MessageCall::Scan(_)
+                | MessageCall::Import(_)
+                | MessageCall::Declare(_) => NOTHING,
             },
             Change::Haproxy(set) => self.server(set),
             Change::ShutSessions(shut) => self.sessions(&shut.backend, &shut.server),

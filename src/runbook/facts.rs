@@ -31,6 +31,10 @@ pub(crate) enum Fact {
     Declarations(Option<VhostName>),
     /// The migration of a run, from its journal here or on the hosts.
     Migration(RunId),
+    /// Whether a file of this name can be created on this machine.
+    NewFile(String),
+    /// What this export of messages has.
+    MessageFile(String),
     /// Statistics that the broker took after the operator asked: a queue that looks empty may have
     /// filled just before.
     NewStatistics,

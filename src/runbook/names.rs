@@ -75,7 +75,10 @@ pub(super) fn queue_advice(model: &Model, vhost: &VhostName, queue: &QueueName) 
         let matched = own().filter(|it| pattern.matches(it) == Some(true));
         let matched: Vec<String> = matched.map(word).collect();
         if !matched.is_empty() {
-            return format!("name each queue, not a pattern: {}", some(matched));
+            return format!(
+                "name each queue, not a pattern: {}; a purge and a delete take --pattern",
+                some(matched)
+            );
         }
     }
     if let Some(name) = nearest(typed, own()) {

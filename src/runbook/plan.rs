@@ -9,6 +9,7 @@ use crate::action::{Action, Tier};
 use crate::invocation::haproxy::ServerState;
 use crate::invocation::messages::{AmqpAddress, MessageCall, MessageMove};
 use crate::invocation::migration::Migration;
+use crate::invocation::scan::Outlet;
 use crate::invocation::{Argv, Change, CtlVerb, QueuesVerb, UpgradeVerb};
 use crate::model::name::{HostName, NodeName};
 use crate::model::shutdown::WholeStop;
@@ -109,10 +110,13 @@ impl Plan {
 
     /// Whether it moves single messages. The journal only counts those, so it cannot be resumed.
     pub fn picks_messages(&self) -> bool {
-        self.steps
-            .iter()
-            .filter_map(Step::moves)
-            .any(|(call, _)| !call.only.is_empty())
+        let mut calls = self.steps.iter().filter_map(Step::message_call);
+        // Nor may a purge of the first few delete more after a kill.
+        let is_limited = self.action.queue_options().1.limit.is_some();
+        calls.any(|call| {
+            let deletes = matches!(call, MessageCall::Scan(it) if it.outlet == Outlet::Nowhere);
+            call.taken().is_some_and(|it| !it.only.is_empty()) || (deletes && is_limited)
+        })
     }
 
     /// Whether operators must carry out the plan by hand, because rmqtop has nothing to run.
@@ -256,14 +260,18 @@ impl Step {
 
     /// The messages that it moves, and the broker through which they go.
     pub fn moves(&self) -> Option<(&MessageMove, &AmqpAddress)> {
-        let Some(Change::Messages {
-            call: MessageCall::Move(call),
-            at,
-        }) = &self.change
-        else {
+        let Some(Change::Messages { call, at }) = &self.change else {
             return None;
         };
-        Some((call, at))
+        Some((call.taken()?, at))
+    }
+
+    /// What it does over AMQP.
+    pub(crate) fn message_call(&self) -> Option<&MessageCall> {
+        let Some(Change::Messages { call, .. }) = &self.change else {
+            return None;
+        };
+        Some(call)
     }
 
     /// A step without a command or proof; add `done_when` or `proved_by`.

@@ -446,6 +446,9 @@ questions! { model, now;
     MigratedBack as migrated_back { vhost: VhostName, queues: Vec<QueueName> }
         ("each is a classic queue, and no holding queue is left")
         about [], needs &[SourceKind::Definitions], upgrade::migrated(model, (vhost, queues), Goal::Classic, now)?;
+    ApiAnswers
+        ("the management API answers")
+        about [], needs MANAGEMENT, model.views(now).next().map(|(host, _)| super::answer::yes(format!("{host} answers"))).ok_or("no member answers")?;
 }
 
 impl Question {

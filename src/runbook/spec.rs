@@ -247,7 +247,7 @@ impl fmt::Display for Action {
                 match (arg.place, arg.takes) {
                     (_, Takes::Flag { .. }) => write!(f, " --{}", arg.key)?,
                     // The value could be mistaken for an option.
-                    (Place::Word | Place::Several, _) if answer.starts_with('-') => {
+                    (Place::Word | Place::Words | Place::Several, _) if answer.starts_with('-') => {
                         last += if last.is_empty() { " -- " } else { " " };
                         last += &word;
                     }

@@ -2,6 +2,7 @@
 //! applies changes to the `world`, and takes about as long as a real host.
 
 use super::journals::Journals;
+use super::message_files;
 use super::shell::{self, Said};
 use super::stage::Stage;
 use super::world::{AGE, Progress, Reply};
@@ -9,6 +10,7 @@ use crate::guard::Permit;
 use crate::invocation::journals::JournalPart;
 use crate::invocation::keep::{HostLock, UnitName};
 use crate::invocation::messages::MessageCall;
+use crate::invocation::scan::Outlet;
 use crate::invocation::{Change, Read};
 use crate::model::message::Looked;
 use crate::model::name::HostName;
@@ -195,6 +197,37 @@ async fn follow_addresses(
     }
 }
 
+impl HostLink {
+    /// Shows or saves messages; `None` if the call goes on in the cluster, with the messages that it has chosen.
+    fn read_messages(&self, call: &mut MessageCall) -> Option<CommandOutcome> {
+        let vhost = call.vhost().clone();
+        let (queue, messages) = if let MessageCall::Look(call) = call {
+            (
+                call.queue.clone(),
+                self.stage.with(|world| world.letters(call)),
+            )
+        } else if let MessageCall::Scan(call) = call {
+            let chosen = self.stage.with(|world| message_files::chosen(world, call));
+            if let Err(error) = message_files::save(call, &chosen) {
+                return Some(CommandOutcome::NotSent(
+                    self.fault(FailureKind::Local, &error.to_string()),
+                ));
+            }
+            call.taken.count = chosen.len() as u64;
+            (call.outlet == Outlet::Screen).then(|| (call.taken.from.clone(), chosen))?
+        } else {
+            return None;
+        };
+        Some(CommandOutcome::Looked(Looked {
+            replaced: 0,
+            vhost,
+            queue,
+            at: self.stage.with(|world| world.clock_at(AGE + world.now())),
+            messages,
+        }))
+    }
+}
+
 impl Operate for HostLink {
     fn change<'a>(
         &'a self,
@@ -206,20 +239,13 @@ impl Operate for HostLink {
             if let Err(error) = self.reach(limit).await {
                 return CommandOutcome::NotSent(error);
             }
-            if let Change::Messages {
-                call: MessageCall::Look(call),
-                ..
-            } = change
+            let mut change = change.clone();
+            if let Change::Messages { call, .. } = &mut change
+                && let Some(outcome) = self.read_messages(call)
             {
-                return CommandOutcome::Looked(Looked {
-                    replaced: 0,
-                    vhost: call.vhost.clone(),
-                    queue: call.queue.clone(),
-                    at: self.stage.with(|world| world.clock_at(AGE + world.now())),
-                    messages: self.stage.with(|world| world.letters(call)),
-                });
+                return outcome;
             }
-            let (stage, at, change) = (self.stage.clone(), self.at, change.clone());
+            let (stage, at) = (self.stage.clone(), self.at);
             let work = tokio::spawn(async move { carry_out(&stage, at, &change).await });
             match tokio::time::timeout(limit, work).await {
                 Ok(Ok(output)) => CommandOutcome::Ended(output),

@@ -133,15 +133,16 @@ fn a_loss_is_accepted_in_the_form() {
 }
 
 #[test]
-fn marked_messages_cannot_be_purged() {
+fn marked_messages_are_purged_but_their_queue_is_not_deleted() {
     let mut stage = messages("paid", 1);
     stage.press("space j j space");
     let whole = "it is for a whole queue, not for marked messages";
-    assert_eq!(refusal(&stage, "queue-purge").as_deref(), Some(whole));
-    stage.press("a");
-    shows(
-        &stage.text(200, 50),
-        &[&["queue-purge", "for a whole queue"]],
+    assert_eq!(refusal(&stage, "queue-delete").as_deref(), Some(whole));
+    stage.press(":");
+    stage.types("queue-purge");
+    assert_eq!(
+        planned(&mut stage, "enter enter"),
+        "queue-purge paid --only=000000000001 --only=000000000003"
     );
 }
 

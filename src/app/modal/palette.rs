@@ -3,11 +3,11 @@
 
 use super::super::command::{Command, CommandSpec};
 use super::super::field::{Edit, Field};
-use super::super::list::filter::has_letters;
 use super::super::msg::KeyPress;
 use super::menu::Picked;
 use super::{edits, is_deliberate};
 use crate::action::Runbook;
+use crate::model::filter::has_letters;
 use crate::model::text::Shown;
 use crate::runbook::spec::RunbookSpec;
 use strum::IntoEnumIterator;

@@ -43,8 +43,10 @@ impl App {
         let action = &run.record.plan.action;
         let changed = (action.spec().looks_into)(action);
         let is_stale = |looked: &mut Arc<Looked>| {
-            !matches!(action, Action::QueueLook { .. })
-                && changed.contains(&Subject::queue(&looked.vhost, &looked.queue))
+            !matches!(
+                action,
+                Action::QueueLook { .. } | Action::QueueExport { remove: None, .. }
+            ) && changed.contains(&Subject::queue(&looked.vhost, &looked.queue))
         };
         if self.looked.take_if(is_stale).is_some() {
             self.judged += 1;

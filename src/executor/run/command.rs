@@ -97,21 +97,32 @@ fn of_messages(call: &MessageCall, outcome: &CommandOutcome) -> Option<StepOutco
         if *code != Some(0) {
             return failed(stderr.clone());
         }
-        if matches!(call, MessageCall::Delete(_) | MessageCall::Migrate(_)) {
+        if matches!(
+            call,
+            MessageCall::Delete(_) | MessageCall::Migrate(_) | MessageCall::Declare(_)
+        ) {
             return None;
         }
         let proof = stdout.lines().last().map_or_else(
             || "there was no message".to_owned(),
-            |last| format!("{last}, each confirmed by the broker"),
+            |last| {
+                if matches!(call, MessageCall::Scan(_)) {
+                    last.to_owned()
+                } else {
+                    format!("{last}, each confirmed by the broker")
+                }
+            },
         );
         return Some(StepOutcome::Done { proof: vec![proof] });
     }
     match (call, outcome) {
-        // Peeking at messages has no effect that a later check could find.
-        (MessageCall::Look(_), CommandOutcome::Lost(error)) => failed(error.to_string()),
-        (MessageCall::Move(_), CommandOutcome::Lost(error)) => Some(StepOutcome::Unknown {
+        (_, CommandOutcome::Lost(error)) if call.taken().is_some() => Some(StepOutcome::Unknown {
             reason: error.to_string(),
         }),
+        // Peeking at messages has no effect that a later check could find.
+        (MessageCall::Look(_) | MessageCall::Scan(_), CommandOutcome::Lost(error)) => {
+            failed(error.to_string())
+        }
         _ => None,
     }
 }

@@ -51,6 +51,15 @@ impl Lookout {
 }
 
 impl Run<'_> {
+    /// Copies or shows messages. A stop ends that cleanly, and it can simply be repeated.
+    pub(super) async fn scan(&mut self, index: usize, step: &Step, change: &Change) -> StepOutcome {
+        if let Some(outcome) = self.check(index, step).await {
+            return outcome;
+        }
+        let lookout = Lookout::fixed(Question::Unblocked, Topology::default());
+        self.act(index, step, change, Some(&lookout)).await
+    }
+
     /// Moves the messages, or those that an earlier process has left.
     pub(super) async fn move_messages(
         &mut self,
@@ -85,7 +94,11 @@ impl Run<'_> {
             Some((Err(gap), _)) => return not_run(&gap),
             None => return not_run(LEFT_BEFORE),
         };
-        let (call, at) = (MessageCall::Move(rest.clone()), at.clone());
+        let planned = step.message_call().map(|it| it.only_for(rest.clone()));
+        let (call, at) = (
+            planned.unwrap_or_else(|| MessageCall::Move(rest.clone())),
+            at.clone(),
+        );
         let lookout = Lookout {
             call: Some(rest),
             question,
@@ -158,6 +171,16 @@ impl Run<'_> {
         call: &MessageMove,
         earlier: Earlier,
     ) -> Result<MessageMove, StepOutcome> {
+        // An import has no source queue, and reports every window.
+        let is_import = matches!(step.message_call(), Some(MessageCall::Import(_)));
+        let earlier = Earlier {
+            patience: if is_import {
+                Duration::ZERO
+            } else {
+                earlier.patience
+            },
+            ..earlier
+        };
         let from = &call.from;
         let words = format!("waiting until the broker has counted {from}");
         self.emit(RunEventKind::Waiting { step: index, words });

@@ -10,9 +10,9 @@ use crate::remote::outcome::CommandOutcome;
 const OUTPUT_LINES: usize = 200;
 
 impl Run<'_> {
-    /// The output of a migration is its record of the queues that are done.
+    /// The output of a migration or an import is its record of what is done.
     fn most_lines(&self, step: usize) -> usize {
-        if self.is_migration(step) {
+        if self.is_migration(step) || self.is_move(step) {
             usize::MAX
         } else {
             OUTPUT_LINES

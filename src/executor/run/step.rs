@@ -13,6 +13,7 @@ use crate::executor::delivery;
 use crate::executor::event::{RunEventKind, StepOutcome};
 use crate::invocation::Change;
 use crate::invocation::keep::UnitName;
+use crate::invocation::messages::MessageCall;
 use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::observation::FailureKind;
@@ -55,6 +56,10 @@ impl Run<'_> {
         }
         if let Some((call, at)) = step.moves() {
             return self.move_messages(index, step, call, at).await;
+        }
+        if let Some((MessageCall::Scan(_), change)) = step.message_call().zip(step.change.as_ref())
+        {
+            return Box::pin(self.scan(index, step, change)).await;
         }
         if let Some(call) = step.migrates() {
             return Box::pin(self.migrate(index, step, call)).await;
@@ -274,7 +279,13 @@ impl Run<'_> {
         tokio::select! {
             biased;
             () = control.wanted(Stop::Now) => return None,
-            outcome = &mut sending => return Some(outcome),
+            outcome = &mut sending => {
+                // A look has no output of its own that would bring the last lines.
+                if matches!(outcome, CommandOutcome::Looked(_)) {
+                    self.report_printed(index, &printed.borrow().clone());
+                }
+                return Some(outcome);
+            }
             // A move may take an hour. It ends cleanly once nobody listens to it.
             () = control.wanted(Stop::AfterStep), if lookout.is_some() => {}
             () = Box::pin(observing) => return None,

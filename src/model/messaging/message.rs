@@ -1,5 +1,8 @@
 //! Owns a message fetched for inspection: where it was published, where and why it was dead-lettered,
-//! and its body in readable form. It may hold secrets, so it is shown and never written anywhere.
+//! and its body in readable form. It may hold secrets, so no journal or log ever gets it.
+
+pub(crate) mod choice;
+pub(crate) mod export;
 
 use crate::model::name::{MessageDigest, QueueName, VhostName};
 use crate::model::text::{Shown, shown_lines};
@@ -7,10 +10,15 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::fmt;
+use std::io::Read;
 
 /// How many bytes of a body are kept. Only the last message of a look is kept whole, so that any message
 /// can be had whole, and a hundred large ones never are.
 pub const SHOWN: usize = 64 << 10;
+/// The most bytes that are decoded from a gzip body: a small one can stand for gigabytes.
+const DECODED: u64 = 4 << 20;
+/// The entry among a message's properties that says how its body was decoded.
+const GZIP: &str = "gzip";
 /// The bytes per line of a hex dump.
 const HEX: usize = 16;
 
@@ -33,7 +41,7 @@ impl Looked {
     /// Whether only the first `SHOWN` bytes of this message's body were kept.
     pub(crate) fn is_cut(&self, message: &Message) -> bool {
         let last = self.messages.last().map(|it| it.number);
-        message.bytes > SHOWN as u64 && last != Some(message.number)
+        message.bytes > SHOWN as u64 && last != Some(message.number) && message.gzip().is_none()
     }
 
     /// Says that some of the messages are no longer where they were.
@@ -219,7 +227,57 @@ fn hex((bytes, line): (&[u8], usize)) -> Shown {
     Shown::new(&text)
 }
 
+/// A gzip body after decoding.
+pub(crate) struct Decoded {
+    pub(crate) bytes: Vec<u8>,
+    is_whole: bool,
+}
+
+/// `None` unless the body is valid gzip, as far as it is decoded.
+pub(crate) fn gunzipped(body: &[u8]) -> Option<Decoded> {
+    let body = Some(body).filter(|it| it.starts_with(b"\x1f\x8b"))?;
+    let (mut decoder, mut bytes) = (flate2::read::MultiGzDecoder::new(body), Vec::new());
+    (&mut decoder).take(DECODED).read_to_end(&mut bytes).ok()?;
+    let is_whole = matches!(decoder.read(&mut [0]), Ok(0));
+    Some(Decoded { bytes, is_whole })
+}
+
 impl Message {
+    /// Sets its body, or the first `most` bytes of it. Of a gzip body it shows the beginning, decoded.
+    pub(crate) fn show(&mut self, body: &[u8], most: Option<usize>) {
+        let Some(Decoded { bytes, is_whole }) = gunzipped(body) else {
+            let start = most.and_then(|it| body.get(..it));
+            self.body = Body::of(start.unwrap_or(body), body.len());
+            return;
+        };
+        let start = bytes.get(..SHOWN).unwrap_or(&bytes);
+        let length = bytes.len() + usize::from(!is_whole);
+        let size = |length: usize| crate::model::format::bytes(length as u64);
+        let over = if is_whole { "" } else { "more than " };
+        let cut = (start.len() < length)
+            .then(|| format!(", cut after {}; queue-export saves all", size(SHOWN)));
+        let words = format!(
+            "shown decoded, {over}{}{}",
+            size(bytes.len()),
+            cut.unwrap_or_default()
+        );
+        self.properties.push((Shown::new(GZIP), Shown::new(&words)));
+        self.body = Body::of(start, length);
+    }
+
+    /// Keeps only the beginning of its body.
+    pub(crate) fn cut(&mut self) {
+        let beginning = self.body.beginning().collect();
+        let (Body::Json(lines) | Body::Text(lines) | Body::Bytes(lines)) = &mut self.body;
+        *lines = beginning;
+    }
+
+    /// How its body was decoded.
+    pub(crate) fn gzip(&self) -> Option<&Shown> {
+        let own = self.properties.iter().find(|(name, _)| name.raw() == GZIP);
+        own.map(|(_, words)| words)
+    }
+
     /// Where the message was first dead-lettered; `None` if it never was.
     pub fn first_death(&self) -> Option<&Death> {
         let header = |name: &str| self.headers.get(name).and_then(Value::as_str);
@@ -334,6 +392,22 @@ mod tests {
     ) {
         let body = Body::of(bytes, length);
         assert_eq!((body.form(), body.start().as_str()), (form, start));
+    }
+
+    #[rstest]
+    #[case(10, "shown decoded, 10 B")]
+    #[case(100_000, "cut after")]
+    #[case(5_000_000, "more than")]
+    fn a_gzip_body_is_shown_decoded_within_a_limit(#[case] length: usize, #[case] says: &str) {
+        let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        std::io::Write::write_all(&mut packed, &vec![b'x'; length]).unwrap();
+        let mut message = Message::default();
+        message.show(&packed.finish().unwrap(), None);
+        assert_eq!(
+            message.body.lines()[0].raw().len(),
+            length.min(super::SHOWN)
+        );
+        assert!(message.gzip().unwrap().raw().contains(says));
     }
 
     #[test]

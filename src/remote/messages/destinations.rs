@@ -87,7 +87,9 @@ pub(super) struct Destinations<'a> {
     /// The channel for counting. The broker closes it if a queue may not be counted.
     counter: Option<Channel>,
     detours: Detours,
-    /// Set in a migration.
+    /// Whether this user may publish to each exchange that was tried.
+    writable: BTreeMap<String, bool>,
+    /// Set in a migration and an import.
     pub(super) leg: Option<Leg<'a>>,
 }
 
@@ -109,6 +111,7 @@ impl<'a> Destinations<'a> {
             receivers: BTreeMap::new(),
             last_route: None,
             detours: Detours::default(),
+            writable: BTreeMap::new(),
             leg: None,
             counter: None,
         }

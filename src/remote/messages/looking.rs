@@ -7,7 +7,7 @@ use super::short_strings::{StandIns, escaped, readable};
 use super::source::Source;
 use crate::clock;
 use crate::invocation::messages::MessageLook;
-use crate::model::message::{Body, Looked, Message, SHOWN, Start, deaths};
+use crate::model::message::{Looked, Message, SHOWN, Start, deaths};
 use crate::model::text::Shown;
 use futures_util::StreamExt;
 use lapin::message::Delivery;
@@ -58,14 +58,10 @@ fn looked<'d>(
 ) -> Looked {
     let taken: Vec<&Delivery> = taken.into_iter().collect();
     let last = taken.len() as u64;
-    let messages = taken.into_iter().zip(1..).map(|(delivery, place)| {
-        let mut message = letter(delivery);
-        message.number = offset(delivery).unwrap_or(place);
-        let start = delivery.data.get(..SHOWN).filter(|_| place < last);
-        let shown = start.unwrap_or(&delivery.data);
-        message.body = Body::of(shown, delivery.data.len());
-        message
-    });
+    let messages = taken
+        .into_iter()
+        .zip(1..)
+        .map(|(delivery, place)| shown_message(delivery, place, (place < last).then_some(SHOWN)));
     Looked {
         vhost: call.vhost.clone(),
         queue: call.queue.clone(),
@@ -73,6 +69,14 @@ fn looked<'d>(
         messages: messages.collect(),
         replaced,
     }
+}
+
+/// A message for the operator, with at `most` so many bytes of its body.
+pub(super) fn shown_message(delivery: &Delivery, place: u64, most: Option<usize>) -> Message {
+    let mut message = head(delivery);
+    (message.number, message.digest) = (offset(delivery).unwrap_or(place), digest(delivery));
+    message.show(&delivery.data, most);
+    message
 }
 
 async fn read(
@@ -162,8 +166,8 @@ pub(super) fn history(delivery: &Delivery, stand_ins: &StandIns) -> Message {
     }
 }
 
-/// Everything about a message but its body, for the operator.
-fn letter(delivery: &Delivery) -> Message {
+/// Everything about a message but its body and its digest.
+pub(super) fn head(delivery: &Delivery) -> Message {
     let properties = &delivery.properties;
     let word = |name: &str, value: Option<String>| Some((Shown::new(name), Shown::new(&value?)));
     let text =
@@ -199,8 +203,6 @@ fn letter(delivery: &Delivery) -> Message {
     let mut headers = headers.map_or_else(Map::new, |it| table(it, &shown));
     let dead = headers.remove("x-death");
     Message {
-        number: 0,
-        digest: digest(delivery),
         exchange: Shown::new(delivery.exchange.as_str()),
         key: Shown::new(readable(delivery.routing_key.as_str())),
         redelivered: delivery.redelivered,
@@ -208,7 +210,7 @@ fn letter(delivery: &Delivery) -> Message {
         headers,
         deaths: deaths(dead.as_ref()),
         bytes: delivery.data.len() as u64,
-        body: Body::default(),
+        ..Message::default()
     }
 }
 

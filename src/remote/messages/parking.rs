@@ -13,13 +13,15 @@ const HEADER: &str = "rmqtop-parked";
 
 const COPIES: &str = "rmqtop-parked-cc";
 
-/// The direction of a migration's move.
+/// A move that keeps the address of each message.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Leg<'a> {
     /// With the broker's `max_message_size`.
     Out(Option<u64>),
     /// With the routes, and the exchanges through which rmqtop may publish.
     Back(&'a Topology, &'a BTreeSet<String>),
+    /// From a file, by a user who may have few permissions.
+    Import,
 }
 
 fn header<'d>(delivery: &'d Delivery, name: &str) -> Option<&'d AMQPValue> {
@@ -61,10 +63,10 @@ pub(super) fn park(
 /// The exchange, routing key and properties that a message had. One that came by a binding still has them.
 pub(super) fn unpark(
     delivery: &Delivery,
-    properties: BasicProperties,
+    properties: &BasicProperties,
     stand_ins: &StandIns,
 ) -> (String, String, BasicProperties) {
-    let mut properties = without(&properties, |name| name == COPIES);
+    let mut properties = without(properties, |name| name == COPIES);
     if let Some(keys) = copies(delivery) {
         let mut headers = properties.headers().clone().unwrap_or_default();
         headers.insert("CC".into(), keys.clone());

@@ -2,14 +2,17 @@
 //! the broker, and only then acknowledged in the source queue, so an interruption never loses one. A
 //! message that was confirmed but not yet acknowledged ends up in both places.
 
-use super::destinations::{Destinations, Parcel, Stay};
-use super::properties::digest;
-use super::publisher::{Publisher, Receipt};
+mod window;
+
+use super::destinations::Destinations;
+use super::publisher::Publisher;
+use super::scanning::Scan;
 use super::source::{Held, Settled, Source, holds};
 use super::{CLOSE, Ended};
-use crate::invocation::messages::{Destination, HELD, MessageMove, window};
+use crate::invocation::messages::{self, HELD, MessageMove};
+use crate::invocation::scan::Outlet;
 use crate::model::format::{age, rate};
-use crate::model::message::copies;
+use crate::model::message::{Looked, copies};
 use crate::model::name::MessageDigest;
 use crate::remote::Printed;
 use lapin::Connection;
@@ -18,14 +21,14 @@ use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout};
 
 /// The time limit for moving one window of messages.
-const ANSWER: Duration = Duration::from_secs(45);
+pub(super) const ANSWER: Duration = Duration::from_secs(45);
 /// The shortest and the longest time between two progress lines. The interval grows, because a run
 /// keeps 200 lines and may take an hour.
 const REPORT_PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
 /// How long messages that stay are held: `consumer_timeout` is 30 minutes.
 const HELD_FOR: Duration = Duration::from_secs(20 * 60);
 /// How many bytes a window holds, if its messages are no larger than those before.
-const WINDOW_BYTES: usize = 8 << 20;
+pub(super) const WINDOW_BYTES: usize = 8 << 20;
 /// The first message goes alone, to see whether publishing works at all. Each window is this many times
 /// as wide as the last, unless that took longer than `SLOW`.
 const WIDENING: usize = 25;
@@ -53,6 +56,8 @@ pub(super) struct Transfer<'a> {
     sought: Vec<MessageDigest>,
     /// Messages that were not chosen; they are held too.
     others: Vec<Held>,
+    /// Set unless it is a plain move.
+    scan: Option<Scan<'a>>,
     /// The length of the longest body so far.
     largest: usize,
     printed: &'a Printed,
@@ -91,11 +96,47 @@ impl<'a> Transfer<'a> {
             stay: Vec::new(),
             sought: call.only.clone(),
             others: Vec::new(),
+            scan: None,
             largest: 1,
             printed,
             begun: Instant::now(),
             reported_at: Instant::now(),
         }
+    }
+
+    pub(super) fn scanning(mut self, scan: Option<Scan<'a>>) -> Self {
+        if scan.as_ref().is_some_and(|it| it.call.may_subscribe) {
+            self.source.subscribe_beside_others();
+        }
+        self.scan = scan;
+        self
+    }
+
+    /// Whether its messages go to other queues.
+    fn publishes(&self) -> bool {
+        self.scan
+            .as_ref()
+            .is_none_or(|it| it.call.outlet == Outlet::Broker)
+    }
+
+    /// How many more messages a scan may take, if it holds them.
+    fn reach(&self) -> Option<u64> {
+        self.scan.as_ref()?.reach()
+    }
+
+    /// The messages that it has found for the screen.
+    pub(super) fn looked(&mut self) -> Option<Looked> {
+        let scan = self
+            .scan
+            .as_mut()
+            .filter(|it| it.call.outlet == Outlet::Screen)?;
+        Some(Looked {
+            vhost: self.call.vhost.clone(),
+            queue: self.call.from.clone(),
+            at: crate::clock::now().wall,
+            messages: std::mem::take(&mut scan.found),
+            replaced: scan.replaced,
+        })
     }
 
     /// Moves the messages. If nobody reads the progress any more, it stops after those in flight.
@@ -113,10 +154,18 @@ impl<'a> Transfer<'a> {
         let (mut width, mut is_empty, mut cut_short) = (1, false, None);
         while self.left() > 0 && !is_empty {
             // A broker closes a channel that holds messages for half an hour.
-            if self.held() >= HELD || (self.held() > 0 && self.begun.elapsed() > HELD_FOR) {
+            let holds_enough =
+                self.held() >= HELD || (self.held() > 0 && self.begun.elapsed() > HELD_FOR);
+            if self
+                .reach()
+                .map_or(holds_enough, |it| it == 0 || self.stay.len() >= HELD)
+            {
                 break;
             }
             let is_late = (Instant::now() + ANSWER > end).then_some("the time for this step is up");
+            let is_overdue = self.scan.as_ref().is_some_and(Scan::is_overdue);
+            let is_late =
+                is_late.or(is_overdue.then_some("the consumer timeout allows no longer scan"));
             cut_short = is_late.or(self.printed.is_closed().then_some(BY_THE_OPERATOR));
             if cut_short.is_some() {
                 break;
@@ -131,9 +180,9 @@ impl<'a> Transfer<'a> {
             }
             is_empty = round?;
             width = match began.elapsed() {
-                _ if self.moved == 0 => 1,
+                _ if self.moved == 0 && self.reach().is_none() => 1,
                 took if took > SLOW => width.div_ceil(2),
-                _ => (width * WIDENING).min(window(self.call.count)),
+                _ => (width * WIDENING).min(messages::window(self.extent())),
             };
             let pause = (self.begun.elapsed() / 5).clamp(REPORT_PAUSE.0, REPORT_PAUSE.1);
             if self.reported_at.elapsed() >= pause && self.left() > 0 {
@@ -155,7 +204,11 @@ impl<'a> Transfer<'a> {
             .unwrap_or_else(mute)?;
         if cut_short == Some(BY_THE_OPERATOR) && self.unsettled == 0 && self.stay.is_empty() {
             self.restore().await?;
-            return Ok(Moved::UntilStopped(format!("{} left to move", self.left())));
+            let left = format!("{} left to move", self.left());
+            return Ok(Moved::UntilStopped(
+                self.reach()
+                    .map_or(left, |it| format!("{it} left to look at")),
+            ));
         }
         let unproved = "the source queue did not show that it removed the last messages, or has a new consumer";
         let cut_short = cut_short.or((self.unsettled > 0).then_some(unproved));
@@ -171,6 +224,9 @@ impl<'a> Transfer<'a> {
             return Err(self.give_up(reason).await);
         }
         self.restore().await?;
+        if let Some(scan) = &mut self.scan {
+            return scan.complete().map(|()| Moved::All);
+        }
         timeout(ANSWER, self.prove_goal())
             .await
             .unwrap_or_else(mute)
@@ -206,7 +262,19 @@ impl<'a> Transfer<'a> {
 
     /// How many more messages are to be fetched and moved.
     fn left(&self) -> u64 {
-        self.call.count - self.moved - self.stay.len() as u64
+        let has_all = !self.call.only.is_empty() && self.sought.is_empty();
+        let left = self.call.count - self.moved - self.stay.len() as u64;
+        if has_all { 0 } else { left }
+    }
+
+    /// How many messages it may take in all.
+    fn extent(&self) -> u64 {
+        let is_search = self.scan.as_ref().is_some_and(Scan::is_search);
+        if is_search {
+            self.call.had
+        } else {
+            self.call.count
+        }
     }
 
     fn held(&self) -> usize {
@@ -219,110 +287,14 @@ impl<'a> Transfer<'a> {
 
     /// Says how many of the chosen messages were not found.
     fn missing(&self, saw_all: bool) -> Option<String> {
-        let (left, from) = (self.left(), &self.call.from);
+        let (left, from) = (self.sought.len(), &self.call.from);
+        let seen = self.scan.as_ref().map_or(self.held() as u64, |it| it.seen);
         let place = if saw_all {
             format!("no longer ready in {from}")
         } else {
-            format!("not among the first {} in {from}", self.held())
+            format!("not among the first {seen} in {from}")
         };
-        (left > 0 && !self.call.only.is_empty())
-            .then(|| format!("{left} of the chosen messages: {place}{}", self.in_both()))
-    }
-
-    /// Whether this message is to be moved. Each digest stands for one message.
-    fn picks(&mut self, held: &Held) -> bool {
-        if self.call.only.is_empty() {
-            return true;
-        }
-        let digest = digest(held);
-        let place = self.sought.iter().position(|it| *it == digest);
-        place.map(|place| self.sought.swap_remove(place)).is_some()
-    }
-
-    /// Moves up to `width` messages; returns `true` if there were none to take.
-    async fn round(&mut self, connection: &Connection, width: usize) -> Result<bool, Ended> {
-        self.destinations.begin_window();
-        let places = match self.destinations.places(self.left()).await {
-            Ok(places) => usize::try_from(places).unwrap_or(width),
-            Err(full) => return Err(self.stop_short(&full.to_string()).await),
-        };
-        let most = width.min(places).min((WINDOW_BYTES / self.largest).max(1));
-        let most = if self.held() > 0 {
-            most.min(HELD - self.held())
-        } else {
-            most
-        };
-        let taken = self.source.take(connection, most, self.holds()).await?;
-        if taken.is_empty() {
-            return Ok(true);
-        }
-        let (mut parcels, mut full) = (Vec::with_capacity(taken.len()), None);
-        for held in taken {
-            self.largest = self.largest.max(held.data.len());
-            // Smaller messages must not overtake one that did not fit.
-            if full.is_some() || !self.picks(&held) {
-                self.others.push(held);
-                continue;
-            }
-            match self.destinations.admit(&self.call.from, &held).await {
-                Ok(parcel) => parcels.push((held, parcel)),
-                Err(Stay::NoRoom(reason)) if self.has_one_target() => {
-                    full = Some(reason.to_string());
-                    self.others.push(held);
-                }
-                Err(reason) => self.stay.push((held, reason.to_string())),
-            }
-        }
-        match self.pass_on(connection, parcels).await?.or(full) {
-            Some(reason) => Err(self.stop_short(&reason).await),
-            None => Ok(false),
-        }
-    }
-
-    fn has_one_target(&self) -> bool {
-        matches!(self.call.to, Destination::Queue(_))
-    }
-
-    /// Publishes the messages, and acknowledges those that the broker confirms; the others stay.
-    /// Returns why the move cannot go on, if it cannot. Dead letters go to different places, so one that
-    /// is plainly refused does not stop the others.
-    async fn pass_on(
-        &mut self,
-        connection: &Connection,
-        parcels: Vec<(Held, Parcel)>,
-    ) -> Result<Option<String>, Ended> {
-        if parcels.is_empty() {
-            return Ok(None);
-        }
-        self.unsettled = parcels.len();
-        let bodies: Vec<_> = parcels
-            .iter()
-            .map(|(held, parcel)| (held.data.as_slice(), parcel))
-            .collect();
-        let receipts = self.publisher.send(connection, &bodies).await?;
-        let (mut confirmed, mut fault) = (Vec::new(), None);
-        for ((held, _), receipt) in parcels.into_iter().zip(receipts) {
-            let is_doubtful = matches!(receipt, Receipt::Doubtful(_));
-            match receipt {
-                Receipt::Confirmed => confirmed.push(held),
-                Receipt::Refused(reason) | Receipt::Doubtful(reason) => {
-                    self.doubtful += usize::from(is_doubtful);
-                    if is_doubtful || self.has_one_target() {
-                        fault.get_or_insert_with(|| {
-                            format!("a message cannot be published: {reason}")
-                        });
-                    }
-                    self.stay.push((held, reason));
-                }
-            }
-        }
-        Source::acknowledge(&confirmed, self.held()).await?;
-        self.moved += confirmed.len() as u64;
-        self.settled = self.source.settled(self.holds()).await?;
-        if self.settled == Settled::Yes {
-            self.unsettled = 0;
-        }
-        Ok(fault)
+        (left > 0).then(|| format!("{left} of the chosen messages: {place}{}", self.in_both()))
     }
 
     /// Returns the messages that are held to their source queue, in their order.
@@ -330,7 +302,8 @@ impl<'a> Transfer<'a> {
         let stay = self.stay.drain(..).map(|(held, _)| held);
         let mut held: Vec<Held> = stay.chain(self.others.drain(..)).collect();
         held.sort_by_key(|held| held.delivery_tag);
-        let replaced = self.source.restore(&held).await?;
+        let earlier = self.scan.as_ref().map_or(0, |it| it.replaced);
+        let replaced = earlier + self.source.restore(&held).await?;
         if replaced > 0 {
             self.printed
                 .send_modify(|text| text.extend([&copies(replaced), "\n"]));
@@ -341,6 +314,9 @@ impl<'a> Transfer<'a> {
     /// Ends the move because no more messages can go.
     async fn stop_short(&mut self, reason: &str) -> Ended {
         let (left, from) = (self.call.count - self.moved, &self.call.from);
+        let left = self
+            .reach()
+            .map_or_else(|| left.to_string(), |_| "the others".to_owned());
         self.give_up(format!("{reason}; {left} stay in {from}{}", self.in_both()))
             .await
     }
@@ -356,32 +332,45 @@ impl<'a> Transfer<'a> {
 
     /// Reports how many have moved, how fast, and how long the rest will take.
     fn report_pace(&mut self) {
-        let per_second = self.moved as f64 / self.begun.elapsed().as_secs_f64();
-        let Ok(left) = Duration::try_from_secs_f64((self.left() as f64 / per_second).ceil()) else {
+        let search = self.scan.as_ref().filter(|it| it.is_search());
+        let search = search.map(|it| it.seen).zip(self.reach());
+        let (done, left) = search.unwrap_or((self.moved, self.left()));
+        let per_second = done as f64 / self.begun.elapsed().as_secs_f64();
+        let Ok(left) = Duration::try_from_secs_f64((left as f64 / per_second).ceil()) else {
             return;
         };
         self.reported_at = Instant::now();
-        let progress = self.call.progress(self.moved);
+        let mut parts = Vec::from_iter(self.progress().map(|it| it.trim_end().to_owned()));
+        parts.extend(self.reach().map(|_| format!("{done} read")));
         let line = format!(
             "{}, {}, {} left\n",
-            progress.trim_end(),
+            parts.join(", "),
             rate(per_second),
             age(left)
         );
         self.printed.send_modify(|text| text.push_str(&line));
     }
 
+    /// The line from which a resumed run goes on; none if the messages stay.
+    fn progress(&self) -> Option<String> {
+        let removes = self.scan.as_ref().is_none_or(|it| it.call.outlet.removes());
+        removes.then(|| self.call.progress(self.moved))
+    }
+
     /// Reports how many have moved in all.
     pub(super) fn report(&self) {
-        if self.moved > 0 {
-            let line = self.call.progress(self.moved);
-            self.printed.send_modify(|text| text.push_str(&line));
+        let progress = self.progress().filter(|_| self.moved > 0);
+        let summary = self.scan.as_ref().map(|it| it.summary(self.moved));
+        if progress.is_some() || summary.is_some() {
+            self.printed
+                .send_modify(|text| text.extend(progress.into_iter().chain(summary)));
         }
     }
 
     /// How many messages were moved, and how many may be in both places, as the end of a sentence.
     pub(super) fn in_both(&self) -> String {
         match self.unsettled.max(self.doubtful) {
+            _ if self.progress().is_none() => "; no message has left the queue".to_owned(),
             0 => format!("; {} moved", self.moved),
             some => format!(
                 "; {} moved, and up to {some} may be in both places",
@@ -391,6 +380,6 @@ impl<'a> Transfer<'a> {
     }
 }
 
-fn mute<T>(_elapsed: Elapsed) -> Result<T, Ended> {
+pub(super) fn mute<T>(_elapsed: Elapsed) -> Result<T, Ended> {
     Err(Ended::Lost("the broker no longer answers".to_owned()))
 }

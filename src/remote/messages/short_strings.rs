@@ -50,11 +50,10 @@ fn fields_of(method: [u8; 4]) -> Option<&'static [Field]> {
     match method {
         // `connection.close` and `channel.close` may quote such text, or cut a character in two.
         [0, 10, 0, 50] | [0, 20, 0, 40] => Some(&[Bytes(2), Short]),
-        // `queue.bind`, `queue.unbind`
-        [0, 50, 0, 20 | 50] => Some(&[Bytes(2), Short, Short, Short]),
-        // `basic.publish`, `basic.return`, `basic.deliver`, `basic.get-ok`
+        // `queue.bind`, `queue.unbind`, `basic.return`
+        [0, 50, 0, 20 | 50] | [0, 60, 0, 50] => Some(&[Bytes(2), Short, Short, Short]),
+        // `basic.publish`, `basic.deliver`, `basic.get-ok`
         [0, 60, 0, 40] => Some(&[Bytes(2), Short, Short]),
-        [0, 60, 0, 50] => Some(&[Bytes(2), Short, Short, Short]),
         [0, 60, 0, 60] => Some(&[Short, Bytes(9), Short, Short]),
         [0, 60, 0, 71] => Some(&[Bytes(9), Short, Short]),
         _ => None,
@@ -92,6 +91,14 @@ impl StandIns {
         let text = format!("{MARK}{start}…{one}{other}");
         self.long().insert(text.clone(), bytes.to_vec());
         text.into()
+    }
+
+    /// The same without a limit on its length, so that it stands for them anywhere.
+    pub(super) fn spelled(bytes: &[u8]) -> Cow<'_, str> {
+        let text = str::from_utf8(bytes)
+            .ok()
+            .filter(|it| !it.starts_with(MARK));
+        text.map_or_else(|| format!("{MARK}{}", escaped(bytes)).into(), Cow::from)
     }
 
     /// The bytes that `text` stands for.

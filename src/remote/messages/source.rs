@@ -52,6 +52,8 @@ enum Method {
     Fetch,
     /// By a subscription for each window, which is many times faster, while nobody else consumes.
     SubscribeIfAlone,
+    /// The same beside other consumers, for a search that would take too long otherwise.
+    SubscribeBeside,
     /// The same, because a quorum queue with a single active consumer refuses a fetch.
     Subscribe,
 }
@@ -61,6 +63,8 @@ pub(super) struct Held {
     delivery: Delivery,
     /// The fetch or subscription that took it.
     hold: u64,
+    /// Whether earlier messages are held that only this one stands for.
+    covers_earlier: bool,
 }
 
 impl Deref for Held {
@@ -106,7 +110,7 @@ impl Source {
         taking: Taking,
     ) -> Result<Self, Ended> {
         if taking.delivery_limit.is_some() {
-            may_publish(connection).await.map_err(|error| {
+            may_publish(connection, "", "").await.map_err(|error| {
                 if !connection.status().connected() {
                     return error.into();
                 }
@@ -139,6 +143,10 @@ impl Source {
         self.method = Method::SubscribeIfAlone;
     }
 
+    pub(super) fn subscribe_beside_others(&mut self) {
+        self.method = Method::SubscribeBeside;
+    }
+
     /// How many messages were ready before we took any, if the queue may be counted.
     pub(super) fn began_with(&self) -> Option<u64> {
         let counted = self.counter.as_ref().map(|it| it.began_with.into());
@@ -156,7 +164,18 @@ impl Source {
     ) -> Result<Vec<Held>, lapin::Error> {
         let mut taken = Vec::new();
         if let Some(some) = self.subscribable(most, held).await {
-            taken = self.subscribe(some).await?;
+            match self.subscribe(some).await {
+                // An exclusive consumer allows no other.
+                Err(error)
+                    if error.is_amqp_soft_error()
+                        && self.hold == 1
+                        && self.method == Method::SubscribeBeside =>
+                {
+                    (self.channel, self.method) =
+                        (connection.create_channel().await?, Method::Fetch);
+                }
+                subscribed => taken = subscribed?,
+            }
         }
         let is_fetching = taken.is_empty() && self.method != Method::Subscribe;
         while is_fetching && taken.len() < most {
@@ -194,7 +213,8 @@ impl Source {
             None => None,
         };
         let ours = if self.taking.is_quorum { held } else { 0 };
-        let usable = found.filter(|it| is_forced || it.consumer_count() as usize <= ours);
+        let may_share = is_forced || self.method == Method::SubscribeBeside;
+        let usable = found.filter(|it| may_share || it.consumer_count() as usize <= ours);
         let Some(ready) = usable
             .map(|it| it.message_count())
             .filter(|ready| *ready > 0)
@@ -227,6 +247,7 @@ impl Source {
             taken.push(Held {
                 delivery: delivery?,
                 hold,
+                covers_earlier: false,
             });
         }
         self.channel
@@ -236,6 +257,7 @@ impl Source {
             taken.push(Held {
                 delivery: delivery?,
                 hold,
+                covers_earlier: false,
             });
         }
         Ok(taken)
@@ -251,6 +273,7 @@ impl Source {
         Ok(message.map(|it| Held {
             delivery: it.delivery,
             hold,
+            covers_earlier: false,
         }))
     }
 
@@ -311,29 +334,13 @@ impl Source {
     /// Requeues all messages that we hold. One on its last delivery, which the broker would drop, is
     /// replaced by a copy at the end of the queue; returns how many were.
     pub(super) async fn restore(&self, taken: &[Held]) -> Result<usize, Ended> {
-        let is_last = |delivery: &&Held| {
-            let count = header(delivery, "x-delivery-count").and_then(|it| it.as_u64());
-            self.taking
-                .delivery_limit
-                .is_some_and(|limit| count.unwrap_or(0) >= limit)
-        };
-        let (spent, others): (Vec<&Held>, Vec<&Held>) = taken.iter().partition(is_last);
+        let (spent, others): (Vec<&Held>, Vec<&Held>) =
+            taken.iter().partition(|it| self.is_spent(it));
         // These first: if we get no further, closing the channel requeues the others unharmed.
         if !spent.is_empty() {
-            self.channel
-                .confirm_select(ConfirmSelectOptions::default())
-                .await?;
-            let mut lost = 0_u64;
-            for delivery in &spent {
-                lost += u64::from(!matches!(self.replace(delivery).await, Ok(true)));
-            }
+            let replaced = self.replace_all(&spent).await;
             let settled = self.settled(holds(others.iter().copied())).await;
-            if lost > 0 {
-                return Err(Ended::Refused(format!(
-                    "{lost} had no delivery left and could not be replaced: the broker drops or \
-                     dead-letters such messages"
-                )));
-            }
+            replaced?;
             if settled? == Settled::Unproved {
                 return Err(Ended::Refused(format!(
                     "{}, but the broker may still dead-letter the originals",
@@ -348,7 +355,7 @@ impl Source {
         for some in groups.chunks(WINDOW) {
             for group in some {
                 if let Some(last) = group.last() {
-                    let multiple = group.len() > 1;
+                    let multiple = group.len() > 1 || last.covers_earlier;
                     last.acker
                         .nack(BasicNackOptions {
                             multiple,
@@ -359,6 +366,52 @@ impl Source {
             }
             held -= some.len();
             keeps_up = keeps_up && self.settled(held).await? != Settled::Unproved;
+        }
+        Ok(spent.len())
+    }
+
+    /// Whether this is its last delivery.
+    fn is_spent(&self, held: &Held) -> bool {
+        self.taking.delivery_limit.is_some_and(|limit| {
+            header(held, "x-delivery-count")
+                .and_then(|it| it.as_u64())
+                .unwrap_or(0)
+                >= limit
+        })
+    }
+
+    async fn replace_all(&self, spent: &[&Held]) -> Result<(), Ended> {
+        let options = ConfirmSelectOptions::default();
+        self.channel.confirm_select(options).await?;
+        let mut lost = 0_u64;
+        for delivery in spent {
+            lost += u64::from(!matches!(self.replace(delivery).await, Ok(true)));
+        }
+        if lost > 0 {
+            return Err(Ended::Refused(format!(
+                "{lost} had no delivery left and could not be replaced: the broker drops or \
+                 dead-letters such messages"
+            )));
+        }
+        Ok(())
+    }
+
+    /// Adds messages to those that are `kept` for long. One on its last delivery is replaced now, so that no
+    /// kill drops it; returns how many were. Of the others, the last of each hold is enough to put all back.
+    pub(super) async fn keep(
+        &self,
+        passed: Vec<Held>,
+        kept: &mut Vec<Held>,
+    ) -> Result<usize, Ended> {
+        let (spent, others): (Vec<Held>, Vec<Held>) =
+            passed.into_iter().partition(|it| self.is_spent(it));
+        for mut held in others {
+            kept.pop_if(|last| last.hold == held.hold || !self.taking.is_quorum);
+            (held.covers_earlier, held.delivery.data) = (true, Vec::new());
+            kept.push(held);
+        }
+        if !spent.is_empty() {
+            self.replace_all(&spent.iter().collect::<Vec<_>>()).await?;
         }
         Ok(spent.len())
     }
@@ -383,14 +436,18 @@ impl Source {
     }
 }
 
-/// Tries the default exchange in a transaction that is rolled back: the broker checks the permission at
+/// Tries an exchange in a transaction that is rolled back: the broker checks the permission at
 /// once, and delivers nothing.
-async fn may_publish(connection: &Connection) -> Result<(), lapin::Error> {
+pub(super) async fn may_publish(
+    connection: &Connection,
+    exchange: &str,
+    key: &str,
+) -> Result<(), lapin::Error> {
     let channel = connection.create_channel().await?;
     channel.tx_select().await?;
     let (options, properties) = (BasicPublishOptions::default(), BasicProperties::default());
     channel
-        .basic_publish("".into(), "".into(), options, &[], properties)
+        .basic_publish(exchange.into(), key.into(), options, &[], properties)
         .await?;
     channel.tx_rollback().await?;
     channel.close(200, "done".into()).await

@@ -2,5 +2,6 @@
 
 pub(super) mod connection_limit;
 pub(super) mod definitions_restore;
+pub(super) mod definitions_save;
 pub(super) mod link_restart;
 pub(super) mod vhost_start;

@@ -1,8 +1,9 @@
 //! Owns the contents of peeked messages, since the simulated queues only count theirs. A given
 //! message in a queue always has the same contents.
 
-use super::{DEAD, Kind, Progress, Queue, Reply, World};
+use super::{DEAD, Kind, Progress, Queue, Reply, Seats, World};
 use crate::invocation::messages::{Destination, MessageCall, MessageLook, MessageMove};
+use crate::invocation::scan::{MessageImport, Outlet};
 use crate::model::message::{Body, Death, Message};
 use crate::model::name::{MessageDigest, QueueName};
 use crate::model::text::Shown;
@@ -22,6 +23,42 @@ impl World {
                 })
             }
             MessageCall::Look(_) => Progress::Ended(Reply::done()),
+            // It has been narrowed to the messages that it chooses.
+            MessageCall::Scan(call) => {
+                let MessageMove {
+                    from, count, had, ..
+                } = &call.taken;
+                if call.outlet == Outlet::Broker {
+                    return self.move_messages(&call.taken);
+                }
+                let queue = self.queues.iter_mut().find(|it| it.name == *from);
+                if let Some(queue) = queue.filter(|_| call.outlet.removes()) {
+                    queue.messages = queue.messages.saturating_sub(*count);
+                }
+                Progress::Ended(Reply::says(call.summary(*count, (*had, *had))))
+            }
+            MessageCall::Import(MessageImport { taken, .. }) => {
+                let queue = self.queues.iter_mut().find(|it| it.name == taken.from);
+                Progress::Ended(queue.map_or_else(
+                    || Reply::fails(1, "NOT_FOUND - no queue"),
+                    |queue| {
+                        queue.messages += taken.count;
+                        Reply::says(taken.progress(taken.count))
+                    },
+                ))
+            }
+            MessageCall::Declare(call) => {
+                let kind = if call.queue_type == "quorum" {
+                    Kind::Quorum
+                } else {
+                    Kind::Classic
+                };
+                let mut queue = Queue::new(call.queue.0.raw(), kind, 0, Seats::only(0));
+                queue.consumers = 0;
+                self.queues.push(queue);
+                self.set_queue_kinds(kind, |it| *it == call.queue);
+                Progress::Ended(Reply::done())
+            }
         }
     }
 
@@ -82,7 +119,11 @@ fn letter(queue: &Queue, number: u64) -> Option<Message> {
     let body = serde_json::to_vec(&body).ok()?;
     let death = Death {
         queue: Shown::new(own),
-        reason: Shown::new("rejected"),
+        reason: Shown::new(if number.is_multiple_of(4) {
+            "expired"
+        } else {
+            "rejected"
+        }),
         count: 1,
         exchange: Shown::new("amq.topic"),
         keys: vec![Shown::new(own)],

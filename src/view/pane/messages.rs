@@ -33,7 +33,7 @@ pub static PANE: PaneSpec = PaneSpec {
             &[],
             "The messages that queue-look showed last, with headers, deaths and body.",
         ),
-        hint: "<details> shows headers and body; <actions> replays or moves messages",
+        hint: "<details> shows headers and body; <actions> replays, moves or saves",
         list: &Messages,
         beside: None,
         runbook: None,
@@ -116,6 +116,7 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     }
     let body = titled::<Messages>(buf, area, scene, notes);
     if !scene.app.state_of(MESSAGES).index().is_empty() {
+        let body = below_groups(buf, body, scene);
         table::draw::<Messages>(buf, body, scene);
         return;
     }
@@ -128,6 +129,26 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     };
     let words = vec![scene.span(Role::Dim, format!("  {words}"))];
     paint::left(buf, paint::line(body, 0), words);
+}
+
+/// Draws the groups of dead letters in the first line, if there are any, and returns the rest.
+fn below_groups(buf: &mut Buffer, body: Rect, scene: &Scene<'_>) -> Rect {
+    let groups = scene.app.looked.iter().flat_map(|it| it.dead_letters());
+    let groups: Vec<String> = groups.map(|it| it.to_string()).collect();
+    if groups.is_empty() || body.height < 4 {
+        return body;
+    }
+    let words = format!("  dead letters: {}", groups.join(", "));
+    paint::left(
+        buf,
+        paint::line(body, 0),
+        vec![scene.span_raw(Role::Warn, words)],
+    );
+    Rect {
+        y: body.y + 1,
+        height: body.height - 1,
+        ..body
+    }
 }
 
 /// A message with everything that it carries.
@@ -163,7 +184,7 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
     for line in message.body.beginning() {
         page.verbatim(&line);
     }
-    if bytes > SHOWN as u64 {
+    if bytes > SHOWN as u64 && message.gzip().is_none() {
         let words = format!("the first {} are shown", format::bytes(SHOWN as u64));
         page.caveat(Role::Dim, &words);
     }

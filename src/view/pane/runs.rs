@@ -69,10 +69,16 @@ impl<'a> RunRow<'a> {
         let action = &self.record()?.plan.action;
         Some(if let Some((_, name)) = action.acts_on().named() {
             name.to_owned()
-        } else if let Action::QueuePurge { queues, .. } | Action::QueueDelete { queues, .. } =
-            action
+        } else if let Action::QueuePurge { .. }
+        | Action::QueueDelete { .. }
+        | Action::QueueLook { .. } = action
         {
-            count(queues.len(), "queue")
+            let (queues, options) = action.queue_options();
+            match (queues.as_slice(), options.pattern) {
+                ([one], _) => one.to_string(),
+                (_, Some(_)) => "matching queues".to_owned(),
+                (several, None) => count(several.len(), "queue"),
+            }
         } else if let Action::ConnectionClose { connections, .. } = action {
             count(connections.len(), "connection")
         } else {

@@ -67,6 +67,18 @@ impl Export {
         }
     }
 
+    /// Without other virtual hosts, and without what belongs to none.
+    pub(crate) fn only_of(mut self, vhost: &str) -> Self {
+        for (part, rows) in &mut self.0 {
+            let key = if part == "vhosts" { "name" } else { "vhost" };
+            let is_about_users = part.ends_with("permissions");
+            if let Value::Array(rows) = rows {
+                rows.retain(|it| it.get(key).is_some_and(|it| it == vhost) && !is_about_users);
+            }
+        }
+        self
+    }
+
     pub(crate) fn into_json(self) -> String {
         Value::from(self.0).to_string()
     }

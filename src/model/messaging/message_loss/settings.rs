@@ -81,6 +81,8 @@ pub(crate) struct Settings {
     pub(crate) counts_requeues: bool,
     /// How long a message that is put back is withheld, at least.
     pub(crate) retry_delay: Option<Duration>,
+    /// How long a consumer may hold a message, if the queue sets that.
+    pub(crate) consumer_timeout: Option<Duration>,
     pub(crate) has_single_active_consumer: bool,
     /// Whether properties and headers count towards `max_bytes`, besides the body.
     pub(crate) counts_properties: bool,
@@ -88,6 +90,14 @@ pub(crate) struct Settings {
     pub(crate) promotes_on_shutdown: bool,
     /// The same, when that node dies.
     pub(crate) promotes_on_failure: bool,
+}
+
+fn kind_of(queue_type: Option<&QueueType>) -> Kind {
+    match queue_type {
+        Some(QueueType::Quorum) => Kind::Quorum,
+        Some(QueueType::Stream) => Kind::Stream,
+        Some(QueueType::Classic | QueueType::Other(_)) | None => Kind::Classic,
+    }
 }
 
 impl Settings {
@@ -98,11 +108,7 @@ impl Settings {
         policies: &Keys,
         series: Series,
     ) -> Self {
-        let kind = match queue_type {
-            Some(QueueType::Quorum) => Kind::Quorum,
-            Some(QueueType::Stream) => Kind::Stream,
-            Some(QueueType::Classic | QueueType::Other(_)) | None => Kind::Classic,
-        };
+        let kind = kind_of(queue_type);
         let value = |key: &str| match (arguments.get(&format!("x-{key}")), policies.get(key)) {
             (Some(argument), Some(policy)) => {
                 let is_first = is_argument_first(queue_type, key, argument, policy);
@@ -139,6 +145,7 @@ impl Settings {
             overflow,
             ttl: millis("message-ttl"),
             expires: millis("expires"),
+            consumer_timeout: millis("consumer-timeout"),
             dead_letter: text("dead-letter-exchange").map(|exchange| DeadLetter {
                 exchange: exchange.to_owned(),
                 key: text("dead-letter-routing-key").map(str::to_owned),

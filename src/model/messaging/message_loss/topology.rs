@@ -6,7 +6,7 @@
 
 use super::routes::Routes;
 use super::settings::{Series, Settings, merged};
-use crate::model::broker::{Policy, QueueFigures, QueueRow, Version};
+use crate::model::broker::{Policy, QueueFigures, QueueRow, QueueType, Version};
 use crate::model::exposure::Exposure;
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
@@ -183,6 +183,25 @@ impl Model {
                 .map(|it| Routes::new(&it.exchanges, &it.bindings, |row| layers.exchange(row))),
             series: layers.series,
         }
+    }
+
+    /// Adds an empty queue that does not exist yet, under the policies that it would get.
+    pub(crate) fn add_queue(
+        &self,
+        topology: &mut Topology,
+        (vhost, name): (&VhostName, &QueueName),
+        kind: QueueType,
+        now: Moment,
+    ) {
+        let mut report = QueueReport {
+            auto_delete: Some(false),
+            ..QueueReport::default()
+        };
+        let (facts, figures) = (&mut report.facts, &mut report.figures);
+        (facts.vhost, facts.queue_type, facts.durable) = (vhost.clone(), Some(kind), Some(true));
+        (figures.messages, figures.ready, figures.consumers) = (Some(0), Some(0), Some(0));
+        let queue = self.layers(vhost, now).queue(name, &report);
+        topology.queues.insert(name.clone(), queue);
     }
 
     /// Every virtual host of `exposure`, with its routes if those were read.

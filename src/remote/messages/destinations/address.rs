@@ -3,6 +3,7 @@
 use super::super::parking::{Leg, copies, park, unpark};
 use super::super::properties::{copied, hidden, original_ttl, reborn, unspent};
 use super::super::short_strings::readable;
+use super::super::source::may_publish;
 use super::{Destinations, Parcel, Stay};
 use crate::invocation::messages::Destination;
 use crate::model::fate::detour::{MovedKey, detour, original_exchange};
@@ -12,6 +13,7 @@ use crate::model::name::QueueName;
 use lapin::BasicProperties;
 use lapin::message::Delivery;
 use lapin::types::AMQPValue;
+use serde_json::Map;
 
 impl Parcel {
     /// By the default exchange and the name of its queue.
@@ -48,7 +50,7 @@ impl Destinations<'_> {
                 let direct = Parcel::direct(to.clone(), properties);
                 return match self.leg {
                     Some(leg) => self.on_leg(leg, direct, (delivery, history)).await,
-                    None => Ok(self.moved(from, direct, (delivery, history)).await),
+                    None => Ok(self.moved(from, direct, delivery).await),
                 };
             }
             Destination::Exchange => Audience::Bound,
@@ -108,26 +110,14 @@ impl Destinations<'_> {
     }
 
     /// A moved message keeps its key if the dead-letter exchange of its new queue needs that.
-    async fn moved(
-        &mut self,
-        from: &QueueName,
-        direct: Parcel,
-        (delivery, history): (&Delivery, &Message),
-    ) -> Parcel {
+    async fn moved(&mut self, from: &QueueName, direct: Parcel, delivery: &Delivery) -> Parcel {
         let (key, own) = (delivery.routing_key.to_string(), &direct.own);
         let needed = self.topology.queue(own).map_or(MovedKey::Name, |target| {
             self.topology.moved_key((from, target), readable(&key))
         });
-        let is_free = || {
-            let address = ("", &[readable(&key).to_owned()][..]);
-            let route = self
-                .topology
-                .route_back(own, address, &history.headers, Audience::Own);
-            route == Ok(Route::Hidden)
-        };
         match needed {
             MovedKey::Name => direct,
-            MovedKey::OwnBesideName if is_free() => direct.beside_name(key),
+            MovedKey::OwnBesideName if self.is_free(own, &key) => direct.beside_name(key),
             MovedKey::OwnBesideName | MovedKey::OwnAlone => self.by_detour(direct, "", key).await,
         }
     }
@@ -139,7 +129,7 @@ impl Destinations<'_> {
         (delivery, history): (&Delivery, &Message),
     ) -> Result<Parcel, Stay> {
         let size = delivery.data.len() as u64;
-        let (topology, open) = match leg {
+        match leg {
             Leg::Out(Some(most)) if size > most => return Err(Stay::TooLarge { size, most }),
             Leg::Out(_) => {
                 let properties = park(delivery, &direct.properties, self.stand_ins);
@@ -148,34 +138,68 @@ impl Destinations<'_> {
                     ..direct
                 });
             }
-            Leg::Back(topology, open) => (topology, open),
-        };
-        let (exchange, key, properties) = unpark(delivery, direct.properties, self.stand_ins);
+            Leg::Back(..) | Leg::Import => {}
+        }
+        let (exchange, key, properties) = unpark(delivery, &direct.properties, self.stand_ins);
         let others = copies(delivery).and_then(AMQPValue::as_array);
-        let others = others.into_iter().flat_map(|it| it.as_slice());
+        let others = others
+            .into_iter()
+            .flat_map(lapin::types::FieldArray::as_slice);
         let others: Vec<String> = others
             .filter_map(|it| Some(it.as_long_string()?.to_string()))
             .collect();
         let keys = std::iter::once(readable(&key)).chain(others.iter().map(String::as_str));
         let keys: Vec<&str> = keys.collect();
         let mut exchange = original_exchange(&exchange).to_owned();
-        let is_open = exchange.is_empty() || open.contains(&exchange);
-        if !is_open || !topology.leads_only_to(&direct.own, (&exchange, &keys), &history.headers) {
-            exchange = detour(&direct.own, &exchange);
-            if !self
-                .detours
-                .open(self.connection, &exchange, &direct.own)
-                .await
-            {
-                return Err(Stay::NoDetour(exchange));
-            }
+        let (own, address) = (&direct.own, (exchange.as_str(), keys.as_slice()));
+        let is_direct = exchange.is_empty() && keys == [own.0.raw()];
+        let is_usable = is_direct
+            || match leg {
+                Leg::Back(topology, open) => {
+                    (exchange.is_empty() || open.contains(&exchange))
+                        && topology.leads_only_to(own, address, &history.headers)
+                }
+                Leg::Out(_) | Leg::Import => {
+                    self.topology.leads_only_to(own, address, &history.headers)
+                        && self.may_publish(&exchange, &key).await
+                }
+            };
+        if !is_usable {
+            exchange = detour(own, &exchange);
         }
-        Ok(Parcel {
-            exchange,
-            key,
-            properties,
-            ..direct
+        if is_usable || self.detours.open(self.connection, &exchange, own).await {
+            return Ok(Parcel {
+                exchange,
+                key,
+                properties,
+                ..direct
+            });
+        } else if !matches!(leg, Leg::Import) {
+            return Err(Stay::NoDetour(exchange));
+        }
+        let direct = Parcel::direct(direct.own, unspent(&properties, Some(self.user)));
+        Ok(if self.is_free(&direct.own, &key) {
+            direct.beside_name(key)
+        } else {
+            direct
         })
+    }
+
+    /// Whether no queue has this key as its name.
+    fn is_free(&self, own: &QueueName, key: &str) -> bool {
+        let address = ("", &[readable(key).to_owned()][..]);
+        self.topology
+            .route_back(own, address, &Map::new(), Audience::Own)
+            == Ok(Route::Hidden)
+    }
+
+    async fn may_publish(&mut self, exchange: &str, key: &str) -> bool {
+        if let Some(may) = self.writable.get(exchange) {
+            return *may;
+        }
+        let may = may_publish(self.connection, exchange, key).await.is_ok();
+        self.writable.insert(exchange.to_owned(), may);
+        may
     }
 
     fn route(

@@ -1,17 +1,17 @@
-//! Owns what `queue-move` and `queue-replay` share: which messages leave each queue, one step for
-//! each queue, and what can go wrong on the way.
+//! Owns what the runbooks that take messages share: which leave each queue, one step for each queue, and what
+//! can go wrong on the way.
 
-use super::amqp_access;
-use super::purge_delete::{QUEUES, id, of_queues, purgeable};
+use super::purge_delete::{id, of_queues, purgeable};
+use super::{amqp_access, scan_limits};
 use crate::action::Selection;
 use crate::invocation::messages::{Destination, HELD, MessageCall, MessageMove, window};
+use crate::invocation::scan::{Holding, MessageScan, Outlet};
+use crate::model::fate::settings::Kind;
 use crate::model::fate::topology::{Load, Queue, Topology};
 use crate::model::fate::transfer::REPUBLISHING;
-use crate::model::message::Message;
+use crate::model::message::choice::MessageFilter;
 use crate::model::name::MessageDigest;
 use crate::model::subject::Subject;
-use crate::runbook::arg::{Answers, number};
-use crate::runbook::hint::Hint;
 use crate::runbook::judge::queue::unblocked;
 use crate::runbook::loss::{self, Consent};
 use crate::runbook::prelude::*;
@@ -19,88 +19,21 @@ use crate::runbook::prelude::*;
 /// Another run moves any messages that remain.
 const DEADLINE: Duration = Duration::from_secs(3600);
 
-/// The maximum number of messages to move.
-pub(in crate::runbook) const LIMIT: Arg = Arg {
-    key: "limit",
-    takes: Takes::Number(0, i64::MAX),
-    value: "N",
-    label: "at most",
-    help: "how many, from the head of each queue; 0 for all that are ready now",
-    default: Some(ALL),
-    ask: Some(|asking| match asking.looked {
-        Some(_) => Prompt::Settled,
-        None => Prompt::Text(ALL.to_owned()),
-    }),
-    hints: |typing| {
-        let all = Hint::Effect("all that are ready now".to_owned());
-        Vec::from_iter((typing.answers.text("limit") == ALL).then_some(all))
-    },
-    ..OPTION
-};
-
-/// The limit that takes every ready message.
-const ALL: &str = "0";
-
-/// Single messages. Their position says nothing: consumers take from the head, and a look may reorder.
-pub(in crate::runbook) const ONLY: Arg = Arg {
-    key: "only",
-    place: Place::Options,
-    takes: Takes::Text(|text| fault(MessageDigest::try_from(text.to_owned()))),
-    value: "DIGEST",
-    label: "messages",
-    help: "only these messages, by the digests that queue-look shows",
-    ask: Some(marked_or_looked_at),
-    ..OPTION
-};
-
-fn marked_or_looked_at(asking: &Asking<'_>) -> Prompt {
-    let Some(looked) = asking.looked else {
-        return Prompt::Settled;
-    };
-    // A copy has another address, and so another digest.
-    if let Some(copies) = looked.copies() {
-        return Prompt::Unanswerable(format!("{copies}; look again"));
-    }
-    let is_chosen = |it: &&Message| {
-        asking.marks.is_empty() || asking.marks.contains(&Subject::Message(it.number))
-    };
-    let choice = |it: &Message| {
-        Choice::new(&it.digest.to_string(), &format!("message {}", it.number))
-            .noted(&it.body.start())
-    };
-    Prompt::Marks(
-        looked
-            .messages
-            .iter()
-            .filter(is_chosen)
-            .map(choice)
-            .collect(),
-        Marked::Each,
-    )
-}
-
-/// The answers for `LIMIT` and `ONLY`.
-pub(in crate::runbook) fn selection(given: &Answers) -> Result<Selection, Fault> {
-    let limit = given.read(LIMIT.key, number)?.unsigned_abs();
-    let fault = |words: &str| Fault::new(ONLY.key, words);
-    if given.has(ONLY.key) && (limit > 0 || given.all(QUEUES.key).len() > 1) {
-        return Err(fault("--only takes messages of one queue, and no --limit"));
-    }
-    let only = given
-        .all(ONLY.key)
-        .iter()
-        .cloned()
-        .map(MessageDigest::try_from);
-    let only = only
-        .collect::<Result<_, _>>()
-        .map_err(|words| fault(&words))?;
-    Ok(Selection { limit, only })
+/// Which messages are wanted, and where they go.
+pub(in crate::runbook) struct Request<'r> {
+    pub(in crate::runbook) vhost: &'r VhostName,
+    pub(in crate::runbook) queues: &'r [QueueName],
+    pub(in crate::runbook) which: &'r Selection,
+    pub(in crate::runbook) filter: Option<&'r str>,
+    pub(in crate::runbook) outlet: Outlet,
 }
 
 /// The messages that leave one queue.
 struct Part<'a> {
     queue: &'a Queue,
     count: u64,
+    /// Set if a scan holds messages until its end.
+    holds: Option<Holding>,
 }
 
 /// The messages that leave one or more queues.
@@ -108,6 +41,8 @@ pub(in crate::runbook) struct Batch<'a> {
     target: Target<'a>,
     parts: Vec<Part<'a>>,
     only: Vec<MessageDigest>,
+    filter: Option<(String, MessageFilter)>,
+    outlet: Outlet,
     /// The chosen queues in which no message is ready.
     empty: Vec<QueueRow>,
 }
@@ -121,11 +56,24 @@ impl<'a> Batch<'a> {
     pub(in crate::runbook) fn of(
         target: Target<'a>,
         topology: &'a Topology,
-        (vhost, queues): (&VhostName, &[QueueName]),
-        which: &Selection,
+        Request {
+            vhost,
+            queues,
+            which,
+            filter,
+            outlet,
+        }: Request<'_>,
         consent: Consent,
     ) -> Result<(Checks<'a>, Self), Refusal> {
         let (mut checks, mut rows) = of_queues(target, vhost, queues)?;
+        let is_stream = |row: &&QueueRow| row.queue_type == Some(QueueType::Stream);
+        if let Some(row) = rows.iter().find(is_stream).filter(|_| !outlet.removes()) {
+            let reason = format!(
+                "{} is a stream, which can be neither searched nor exported",
+                row.name
+            );
+            return checks.refuse(reason, "read it with queue-look --from");
+        }
         checks.found(
             &QUEUE_PURGEABLE,
             Answer::gravest(rows.iter().map(purgeable)),
@@ -136,33 +84,103 @@ impl<'a> Batch<'a> {
         let empty = rows
             .extract_if(.., |row| has_any && is_empty(row))
             .collect();
-        let mut parts = Vec::new();
+        let filter = filter
+            .map(|it| Ok((it.to_owned(), MessageFilter::parse(it)?)))
+            .transpose();
+        let mut batch = Self {
+            target,
+            parts: Vec::new(),
+            only: which.only.clone(),
+            filter: filter.map_err(|why: String| checks.refused(why))?,
+            outlet,
+            empty,
+        };
         for row in rows {
-            let mut count = amqp_access::taken(&row, which.limit, &mut checks)?;
+            let count = amqp_access::taken(&row, which.limit, &mut checks)?;
             let queue = amqp_access::source(topology, target, (vhost, &row.name), &mut checks)?;
-            if !which.only.is_empty() {
-                count = which.only.len() as u64;
-                if queue.requeues_last() && row.figures().ready > Some(HELD as u64) {
-                    return checks.refuse(format!("a look sends messages to the end of {}, and only its first {HELD} are searched", row.name), "move all of them to a classic queue, and choose there");
-                }
-                // The search for them is a look at the others.
-                if queue.settings.requeue_limit().is_some() {
-                    let answer = amqp_access::takes_copies(&row.name, &queue.requeue(HELD as u64));
-                    loss::weigh(&mut checks, &QUEUE_TAKES_COPIES, answer, consent);
-                }
-            }
-            parts.push(Part { queue, count });
+            let part = batch.part(&mut checks, (queue, count), consent)?;
+            batch.parts.push(part);
         }
-        checks.found(&PUBLISHING, unblocked(target.model, target.now));
-        Ok((
-            checks,
-            Self {
-                target,
-                parts,
-                only: which.only.clone(),
-                empty,
-            },
-        ))
+        // Without a publisher it works during an alarm, which it may end.
+        let copies =
+            |it: &Part<'_>| batch.puts_back() && it.queue.settings.requeue_limit().is_some();
+        if batch.outlet == Outlet::Broker || batch.parts.iter().any(copies) {
+            checks.found(&PUBLISHING, unblocked(target.model, target.now));
+        }
+        Ok((checks, batch))
+    }
+
+    fn is_search(&self) -> bool {
+        self.filter.is_some() || !self.only.is_empty()
+    }
+
+    fn puts_back(&self) -> bool {
+        self.is_search() || !self.outlet.removes()
+    }
+
+    /// How many messages of a part are fetched at most, if the broker can hold them.
+    fn wanted(&self, queue: &Queue, count: u64) -> u64 {
+        let ready = queue.row.figures().ready.filter(|_| self.is_search());
+        ready.unwrap_or(count)
+    }
+
+    /// Checks that the messages which are put back survive that.
+    fn part(
+        &self,
+        checks: &mut Checks<'_>,
+        (queue, count): (&'a Queue, u64),
+        consent: Consent,
+    ) -> Result<Part<'a>, Refusal> {
+        let count = if self.only.is_empty() {
+            count
+        } else {
+            self.only.len() as u64
+        };
+        let (name, wanted) = (queue.name(), self.wanted(queue, count));
+        // A plain move finds single messages in a short queue.
+        let is_short =
+            self.outlet == Outlet::Broker && self.filter.is_none() && wanted <= HELD as u64;
+        let holds =
+            (self.puts_back() && !is_short).then(|| scan_limits::holding(self.target, queue));
+        if let Some(holds) = holds.filter(|it| !self.is_search() && it.messages < count) {
+            return checks.refuse(
+                format!("the broker lacks the memory to hold the {count} messages of {name} until the end"),
+                format!("add --remove, or save only the first with --limit {}", holds.messages),
+            );
+        }
+        let mut answers = Vec::new();
+        if self.puts_back() && queue.settings.requeue_limit().is_some() {
+            answers.push(amqp_access::takes_copies(name, &queue.requeue(wanted)));
+        }
+        if holds.is_some() && queue.settings.delivery_limit.is_some() {
+            answers.push(scan_limits::survives_kills(queue));
+        }
+        if !answers.is_empty() {
+            loss::weigh(
+                checks,
+                &QUEUE_TAKES_COPIES,
+                Answer::gravest(answers),
+                consent,
+            );
+        }
+        Ok(Part {
+            queue,
+            count,
+            holds,
+        })
+    }
+
+    /// The messages, for the start of a sentence.
+    pub(in crate::runbook) fn messages(&self) -> String {
+        let messages = count(self.count(), "ready message");
+        match &self.filter {
+            Some((_, filter)) => format!("up to {messages} {filter}"),
+            None => messages,
+        }
+    }
+
+    pub(in crate::runbook) fn queues(&self) -> Vec<&QueueName> {
+        self.parts.iter().map(|it| it.queue.name()).collect()
     }
 
     /// How many messages there are.
@@ -170,12 +188,14 @@ impl<'a> Batch<'a> {
         self.parts.iter().map(|part| part.count).sum()
     }
 
-    /// The messages, taken to be of average size for their queues.
+    /// The messages, taken to be of average size for their queues. Nobody knows how many will match a filter,
+    /// so one stands for them, and the run watches the room for each.
     pub(in crate::runbook) fn load(&self) -> Load {
+        let most = self.filter.as_ref().map_or(u64::MAX, |_| 1);
         let each = self
             .parts
             .iter()
-            .map(|it| it.queue.contents().all().part(it.count));
+            .map(|it| it.queue.contents().all().part(it.count.min(most)));
         each.fold(Load::NOTHING, Load::and)
     }
 
@@ -197,7 +217,7 @@ impl<'a> Batch<'a> {
                 (low, middle - 1)
             };
         }
-        (low > 0 && self.only.is_empty())
+        (low > 0 && !self.is_search())
             .then(|| format!("take only those that fit, with --limit {low}"))
     }
 
@@ -212,7 +232,7 @@ impl<'a> Batch<'a> {
     }
 
     /// One step for each queue; `describe` gives its title and its proof. The run watches the queues in
-    /// `scope`, except those in which a loss is `accepted`.
+    /// `scope`, by default the source, except those in which a loss is `accepted`.
     ///
     /// # Errors
     ///
@@ -222,7 +242,7 @@ impl<'a> Batch<'a> {
         checks: &mut Checks<'_>,
         verb: &str,
         to: &Destination,
-        (scope, accepted): (&Subject, &Vec<QueueName>),
+        (scope, accepted): (Option<&Subject>, &Vec<QueueName>),
         mut describe: impl FnMut(&MessageMove) -> (String, Question),
     ) -> Result<Vec<Step>, Refusal> {
         let step = |(place, part): (usize, &Part<'_>)| {
@@ -237,9 +257,12 @@ impl<'a> Batch<'a> {
                 had: row.figures().messages.unwrap_or(0).max(part.count),
             };
             let (title, proof) = describe(&call);
-            let (id, call) = (id(verb, self.parts.len(), place), MessageCall::Move(call));
+            let (id, call) = (id(verb, self.parts.len(), place), self.call(part, call));
             let mut step =
                 amqp_access::step(self.target, checks, &id, title, DEADLINE, call, proof)?;
+            let scope = scope
+                .cloned()
+                .unwrap_or_else(|| Subject::queue(&row.vhost, &row.name));
             step.before
                 .push(Question::room_known(&row.vhost, &row.name, scope, accepted));
             Ok(step)
@@ -247,35 +270,88 @@ impl<'a> Batch<'a> {
         self.parts.iter().enumerate().map(step).collect()
     }
 
+    /// The steps for messages that go to no queue.
+    pub(in crate::runbook) fn own_steps(
+        &self,
+        checks: &mut Checks<'_>,
+        verb: &str,
+    ) -> Result<Vec<Step>, Refusal> {
+        self.steps(
+            checks,
+            verb,
+            &Destination::OwnQueue,
+            (None, &Vec::new()),
+            |call| {
+                let messages = count(call.count, "message");
+                let most = self.filter.as_ref().map_or("", |_| "up to ");
+                (
+                    format!("{verb} {most}{messages} of {}", call.from),
+                    Question::queue_served(&call.vhost, &call.from),
+                )
+            },
+        )
+    }
+
+    fn call(&self, Part { queue, holds, .. }: &Part<'_>, mut taken: MessageMove) -> MessageCall {
+        if self.outlet == Outlet::Broker && holds.is_none() {
+            return MessageCall::Move(taken);
+        }
+        // Even the test of the permission to publish a copy would be blocked.
+        if !self.puts_back() && !unblocked(self.target.model, self.target.now).holds() {
+            taken.taking.delivery_limit = None;
+        }
+        let mut outlet = self.outlet.clone();
+        if let Outlet::File(file) | Outlet::Copy(file) = &mut outlet {
+            let is_quorum = queue.settings.kind == Kind::Quorum;
+            if is_quorum { "quorum" } else { "classic" }.clone_into(&mut file.queue_type);
+        }
+        let filter = self.filter.as_ref().map(|(typed, _)| typed.clone());
+        MessageCall::Scan(MessageScan {
+            taken,
+            outlet,
+            filter,
+            holds: *holds,
+            may_subscribe: queue.auto_delete == Some(false),
+        })
+    }
+
     /// What the operator must know besides where the messages go, in sentences.
     pub(in crate::runbook) fn caveats(&self) -> Vec<String> {
-        let mut lines = REPUBLISHING.map(str::to_owned).to_vec();
+        let mut lines = Vec::new();
+        if self.outlet == Outlet::Broker {
+            lines.extend(REPUBLISHING.map(str::to_owned));
+        }
         if !self.empty.is_empty() {
             let names = some(self.empty.iter().map(|row| &row.name));
             lines.push(format!("left out, because no message is ready: {names}"));
         }
-        let each = self
-            .parts
-            .iter()
-            .map(|it| it.count.min(window(it.count) as u64));
+        let each = self.parts.iter();
+        let each = each.map(|it| it.count.min(window(self.wanted(it.queue, it.count)) as u64));
         let at_once = each.max().unwrap_or(0);
-        lines.push(format!(
-            "ctrl-c stops it cleanly; if it is killed, up to {at_once} may be in both places"
-        ));
-        if self.only.is_empty() {
-            lines.push("it can be resumed; after a kill, that may move more than planned if new messages arrived".to_owned());
+        lines.extend(self.interruptions(at_once));
+        for Part {
+            queue,
+            count,
+            holds,
+        } in &self.parts
+        {
+            lines.extend(match holds {
+                Some(holds) => scan_limits::effects(queue, *holds, self.wanted(queue, *count)),
+                None if self.only.is_empty() => Vec::new(),
+                None => {
+                    let search = format!(
+                        "only the chosen messages go; to find them, those before them (at most {HELD}) are \
+                         fetched and put back, as in a look"
+                    );
+                    [vec![search], loss::effects(&queue.requeue(HELD as u64))].concat()
+                }
+            });
         }
-        if !self.only.is_empty() {
-            lines.push(format!(
-                "only the chosen messages go; to find them, those before them (at most {HELD}) are \
-                 fetched and put back, as in a look"
-            ));
-            let costs = self.parts.iter().map(|it| it.queue.requeue(HELD as u64));
-            lines.extend(costs.flat_map(|outcome| loss::effects(&outcome)));
-        } else if self
-            .parts
-            .iter()
-            .any(|it| it.queue.row.figures().ready > Some(it.count))
+        if !self.is_search()
+            && self
+                .parts
+                .iter()
+                .any(|it| it.queue.row.figures().ready > Some(it.count))
         {
             lines.push(
                 "these are the first ones now, perhaps not those that queue-look showed; --only \
@@ -293,6 +369,27 @@ impl<'a> Batch<'a> {
             lines.push(format!(
                 "so is one that cannot be moved: there may be no room for its copy in {names}"
             ));
+        }
+        lines
+    }
+
+    /// What a stop or a kill leaves, with so many messages on their way.
+    fn interruptions(&self, at_once: u64) -> Vec<String> {
+        let mut lines = match self.outlet {
+            Outlet::Screen | Outlet::Nowhere => return Vec::new(),
+            Outlet::Copy(_) => {
+                let again = "the file appears when it is complete; a kill may leave one that ends in .partial";
+                vec![again.to_owned()]
+            }
+            Outlet::Broker | Outlet::File(_) => vec![format!(
+                "ctrl-c stops it cleanly; if it is killed, up to {at_once} may be in both places"
+            )],
+        };
+        if self.only.is_empty() && self.outlet.removes() {
+            lines.push("it can be resumed; after a kill, that may move more than planned if new messages arrived".to_owned());
+        }
+        if self.outlet != Outlet::Broker {
+            lines.push("a message that came over AMQP 1.0 or MQTT is saved as AMQP 0-9-1 shows it, and none with its BCC keys".to_owned());
         }
         lines
     }
@@ -318,9 +415,17 @@ impl Step {
             let scope = Subject::Vhost(call.vhost.clone());
             Question::room_known(&call.vhost, &call.from, scope, Vec::new())
         });
-        all.push(Question::Unblocked);
+        let scan = match self.message_call() {
+            Some(MessageCall::Scan(scan)) => Some(scan),
+            _ => None,
+        };
+        all.extend(
+            scan.is_none_or(|it| it.outlet == Outlet::Broker)
+                .then_some(Question::Unblocked),
+        );
         if let Destination::Queue(to) = &call.to
             && !watch.accepted_losses().contains(to)
+            && scan.is_none_or(|it| it.filter.is_none())
         {
             all.push(Question::queue_takes(&call.vhost, to, call.count + later));
         }

@@ -1,30 +1,42 @@
 //! Owns `queue-purge` and `queue-delete`. What they remove is gone for good: the plan says how much, and
 //! a queue that it calls empty or unused must still be empty or unused right before the change.
 
-use super::{amqp_access, policy};
+use super::export_file::SAVE;
+use super::message_choice::{LIMIT, MATCH, ONLY};
+use super::queue_choice::{self, PATTERN, follow_ups, named_or_matched};
+use super::queue_names::{QUEUES, WHOLE_QUEUES, looked_up};
+use super::{amqp_access, policy, saving_removal};
 use crate::invocation::api::ApiCall;
 use crate::invocation::messages::{CheckedDelete, MessageCall};
 use crate::model::broker::QueueFigures;
 use crate::model::fate::settings::Series;
 use crate::model::fate::topology::Contents;
 use crate::model::list::Tally;
-use crate::model::policy::given_name;
 use crate::model::queue::Condition;
-use crate::runbook::arg::{Answers, one_at_a_time};
 use crate::runbook::judge::joining::copied;
 use crate::runbook::judge::queue::{free, has_no_consumer, holds_none, not_asked, served, there};
+use crate::runbook::loss::Consent;
 use crate::runbook::prelude::*;
 
 pub(in crate::runbook) static PURGE: Entry = RunbookSpec {
     name: "queue-purge",
     known_as: &["purge_queue"],
     group: Group::Queues,
-    words: "delete all ready messages from queues",
-    details: "A quorum queue also loses its delayed messages and the dead letters that it still holds. \
+    words: "delete ready messages from queues",
+    details: "By default it deletes all, and a quorum queue also loses its delayed messages and the dead letters that it still holds. \
         Unacknowledged messages stay. Purged messages are not dead-lettered.",
-    args: &[WHOLE_QUEUES, policy::VHOST_OF_CHOICE],
+    args: &[
+        Arg { place: Place::Words, ..QUEUES },
+        policy::VHOST_OF_CHOICE,
+        PATTERN,
+        MATCH,
+        LIMIT,
+        ONLY,
+        SAVE,
+        ACCEPT_SIDE_EFFECTS,
+    ],
     make: Some(|given| {
-        let (vhost, queues) = named(given)?;
+        let (vhost, queues) = named_or_matched(given)?;
         Ok(Action::QueuePurge { vhost, queues })
     }),
     tier: |_| Tier::Destroy,
@@ -33,6 +45,7 @@ pub(in crate::runbook) static PURGE: Entry = RunbookSpec {
 }
 .requires(Requirements {
     looks_into: looked_up,
+    follow_ups,
     permissions: &[Permission::Read],
     ..API_ONLY
 });
@@ -47,6 +60,7 @@ pub(in crate::runbook) static DELETE: Entry = RunbookSpec {
     args: &[
         WHOLE_QUEUES,
         policy::VHOST_OF_CHOICE,
+        PATTERN,
         Arg {
             key: "if-empty",
             takes: Takes::Flag {
@@ -69,6 +83,7 @@ pub(in crate::runbook) static DELETE: Entry = RunbookSpec {
             help: "only if they have no consumers",
             ..OPTION
         },
+        SAVE,
     ],
     make: Some(|given| {
         let asked = [
@@ -76,7 +91,7 @@ pub(in crate::runbook) static DELETE: Entry = RunbookSpec {
             ("if-unused", Condition::IfUnused),
         ];
         let asked = asked.into_iter().filter(|(key, _)| given.has(key));
-        let (vhost, queues) = named(given)?;
+        let (vhost, queues) = named_or_matched(given)?;
         Ok(Action::QueueDelete {
             vhost,
             queues,
@@ -89,134 +104,17 @@ pub(in crate::runbook) static DELETE: Entry = RunbookSpec {
 }
 .requires(Requirements {
     looks_into: looked_up,
+    follow_ups,
     permissions: &[Permission::Configure],
     ..API_ONLY
 });
 
-/// The queues that an action names.
-pub(in crate::runbook) fn looked_up(action: &Action) -> Vec<Subject> {
-    let (vhost, queues) = if let Action::QueueMove {
-        vhost, queues, to, ..
-    } = action
-    {
-        (vhost, queues.iter().chain([to]).collect())
-    } else if let Action::QueueLook { vhost, queue, .. } = action {
-        (vhost, vec![queue])
-    } else if let Action::QueuePurge { vhost, queues }
-    | Action::QueueDelete { vhost, queues, .. }
-    | Action::QueueReplay { vhost, queues, .. } = action
-    {
-        (vhost, queues.iter().collect())
-    } else {
-        return Vec::new();
-    };
-    let queue = |name| Subject::queue(vhost, name);
-    queues.into_iter().map(queue).collect()
-}
-
-/// The queues that are acted on: those that are marked.
-pub(in crate::runbook) const QUEUES: Arg = Arg {
-    key: "queues",
-    place: Place::Several,
-    help: "their names as `rabbitmqctl list_queues` shows them",
-    ask: Some(marked),
-    ..QUEUE
-};
-
-/// The same, for an action that cannot spare any of their messages.
-const WHOLE_QUEUES: Arg = Arg {
-    ask: Some(|asking| {
-        if asking.looked.is_some() && !asking.marks.is_empty() {
-            Prompt::Unanswerable("it is for a whole queue, not for marked messages".to_owned())
-        } else {
-            marked(asking)
-        }
-    }),
-    ..QUEUES
-};
-
-fn marked(asking: &Asking<'_>) -> Prompt {
-    match asking.queues.as_slice() {
-        [] | [_] => selected_first(asking),
-        marked => Prompt::Marks(marked.iter().copied().map(choice).collect(), Marked::Each),
-    }
-}
-
-/// The queue that is acted on.
-pub(in crate::runbook) const QUEUE: Arg = Arg {
-    key: "queue",
-    place: Place::Word,
-    takes: Takes::Text(|text| fault(given_name(text, "a queue"))),
-    value: "QUEUE",
-    help: "its name as `rabbitmqctl list_queues` shows it",
-    ask: Some(selected_first),
-    ..OPTION
-};
-
-/// The maximum number of queues in one run; each gets its own step.
-const MOST: usize = 50;
-/// Queues that a form lists; others are selected in their pane, or named on the command line.
-const LISTED: usize = 200;
 /// The broker answers when it is done; its statistics follow within seconds.
-const DEADLINE: Duration = Duration::from_secs(60);
-
-/// The vhost and the names of the queues that are acted on.
-pub(in crate::runbook) fn named(given: &Answers) -> Result<(VhostName, Vec<QueueName>), Fault> {
-    let names = given.all("queues");
-    if names.len() > MOST {
-        let words = format!(
-            "{} queues are too many for one run: at most {MOST}",
-            names.len()
-        );
-        return Err(Fault::new("queues", &words));
-    }
-    let vhost = given.text("vhost");
-    if given.all("vhost").iter().any(|other| other != vhost) {
-        let words = "these queues are in several vhosts: choose queues from one vhost";
-        return Err(Fault::new("queues", words));
-    }
-    let mut queues: Vec<QueueName> = names.iter().map(|name| QueueName::new(name)).collect();
-    queues.sort();
-    queues.dedup();
-    Ok((VhostName(given.shown("vhost")), queues))
-}
-
-fn choice(row: &QueueRow) -> Choice {
-    let messages = row.figures().messages;
-    let messages = messages.map_or_else(String::new, |all| format!(", {}", count(all, "message")));
-    Choice::new(row.name.0.raw(), row.name.0.as_str())
-        .noted(&format!("vhost {}{messages}", row.vhost))
-        .with("vhost", row.vhost.0.raw())
-}
-
-/// The queue that is selected, or else the first ones.
-fn selected_first(asking: &Asking<'_>) -> Prompt {
-    match asking.queues.as_slice() {
-        [] => {}
-        [row] => return Prompt::pick(vec![choice(row)]),
-        marked => return Prompt::Unanswerable(one_at_a_time("queue", marked.len())),
-    }
-    if let Some(looked) = asking.looked {
-        return Prompt::Unanswerable(format!("{} is no longer listed", looked.queue));
-    }
-    let page = asking.model.queues.last();
-    let rows = page.iter().flat_map(|page| &page.rows);
-    let choices: Vec<Choice> = rows.take(LISTED).map(choice).collect();
-    if choices.is_empty() {
-        let none = match asking.model.all_queues(asking.now) {
-            Ok(_) => "there is no queue".to_owned(),
-            Err(gap) => format!("no queue is known: {gap}"),
-        };
-        return Prompt::Unanswerable(none);
-    }
-    Prompt::pick(choices)
-}
+pub(super) const DEADLINE: Duration = Duration::from_secs(60);
 
 /// Why a stream is not purged, as far as the last list shows.
 fn is_stream(asked: Asked<'_>) -> Option<String> {
-    let Action::QueuePurge { vhost, queues } = asked.action else {
-        return None;
-    };
+    let (vhost, (queues, _)) = (asked.action.vhost()?, asked.action.queue_options());
     let rows = queues
         .iter()
         .map(|queue| there(asked.model, vhost, queue, asked.now).1);
@@ -274,6 +172,21 @@ fn these(rows: &[QueueRow]) -> String {
 
 /// The target is the member whose management API gets the requests.
 pub(in crate::runbook) fn purge(
+    target: Target<'_>,
+    vhost: &VhostName,
+    consent: Consent,
+) -> Result<Plan, Refusal> {
+    let (queues, spared) = queue_choice::queues(target, vhost)?;
+    let mut plan = if target.action.queue_options().1.needs_amqp() {
+        saving_removal::purge(target, (vhost, &queues), consent)
+    } else {
+        purge_whole(target, vhost, &queues)
+    }?;
+    plan.blast_radius.extend(spared);
+    Ok(plan)
+}
+
+fn purge_whole(
     target: Target<'_>,
     vhost: &VhostName,
     queues: &[QueueName],
@@ -342,6 +255,21 @@ fn purge_effects(vhost: &VhostName, rows: &[QueueRow], series: Series) -> Vec<St
 
 /// The target is the member whose management API gets the requests.
 pub(in crate::runbook) fn delete(
+    target: Target<'_>,
+    vhost: &VhostName,
+    only: &[Condition],
+) -> Result<Plan, Refusal> {
+    let (queues, spared) = queue_choice::queues(target, vhost)?;
+    let mut plan = if target.action.queue_options().1.needs_amqp() {
+        saving_removal::delete(target, (vhost, &queues), only)
+    } else {
+        delete_whole(target, vhost, &queues, only)
+    }?;
+    plan.blast_radius.extend(spared);
+    Ok(plan)
+}
+
+fn delete_whole(
     target: Target<'_>,
     vhost: &VhostName,
     queues: &[QueueName],
@@ -468,7 +396,7 @@ fn loss(vhost: &VhostName, rows: &[QueueRow]) -> Vec<String> {
 }
 
 /// What the copy of the definitions has, even if no host exports them.
-fn copy_note(Target { model, .. }: Target<'_>) -> String {
+pub(super) fn copy_note(Target { model, .. }: Target<'_>) -> String {
     match model
         .user
         .last()

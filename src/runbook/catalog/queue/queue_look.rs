@@ -2,9 +2,14 @@
 //! because brokers mark and count what was delivered.
 
 use super::amqp_access;
+use super::message_choice::MATCH;
+use super::move_steps::{Batch, Request};
 use super::policy::VHOST_OF_CHOICE;
-use super::purge_delete::{QUEUE, of_queues};
+use super::purge_delete::of_queues;
+use super::queue_names::QUEUE;
+use crate::action::Selection;
 use crate::invocation::messages::{MessageCall, MessageLook};
+use crate::invocation::scan::Outlet;
 use crate::model::fate::settings::Kind;
 use crate::model::fate::topology::Queue;
 use crate::model::message::Start;
@@ -33,6 +38,10 @@ pub(in crate::runbook) static LOOK: Entry = RunbookSpec {
             ..OPTION
         },
         Arg {
+            ask: Some(|_| Prompt::Text(String::new())),
+            ..MATCH
+        },
+        Arg {
             key: "from",
             takes: Takes::Text(|text| fault(Start::parse(text))),
             value: "START",
@@ -59,7 +68,7 @@ pub(in crate::runbook) static LOOK: Entry = RunbookSpec {
 }
 .requires(Requirements {
     asks: amqp_access::ASKS,
-    looks_into: super::purge_delete::looked_up,
+    looks_into: super::queue_names::looked_up,
     uses_amqp: true,
     permissions: &[Permission::Read],
     ..API_ONLY
@@ -71,11 +80,17 @@ const DEADLINE: Duration = Duration::from_secs(60);
 pub(in crate::runbook) fn plan(
     target: Target<'_>,
     vhost: &VhostName,
-    name: &QueueName,
     limit: u64,
     from: Start,
     consent: Consent,
 ) -> Result<Plan, Refusal> {
+    let (queues, options) = target.action.queue_options();
+    let name = queues
+        .first()
+        .ok_or_else(|| Checks::new(target.action).refused("it names no queue"))?;
+    if let Some(filter) = &options.filter {
+        return search(target, (vhost, name), (filter, limit), consent);
+    }
     let (mut checks, _) = of_queues(target, vhost, std::slice::from_ref(name))?;
     checks.verdict()?;
     let topology = target.model.topology(vhost, [name], target.now);
@@ -106,6 +121,26 @@ pub(in crate::runbook) fn plan(
     let step = amqp_access::step(target, &mut checks, "look", title, DEADLINE, call, served)?;
     let effects = [effects(queue), loss::effects(&outcome)].concat();
     checks.plan(target, effects, vec![step])
+}
+
+fn search(
+    target: Target<'_>,
+    (vhost, name): (&VhostName, &QueueName),
+    (filter, limit): (&str, u64),
+    consent: Consent,
+) -> Result<Plan, Refusal> {
+    let topology = target.model.topology(vhost, [name], target.now);
+    let request = Request {
+        vhost,
+        queues: std::slice::from_ref(name),
+        which: &Selection::first(limit),
+        filter: Some(filter),
+        outlet: Outlet::Screen,
+    };
+    let (mut checks, batch) = Batch::of(target, &topology, request, consent)?;
+    let steps = batch.own_steps(&mut checks, "find")?;
+    let first = format!("{} are shown, and stay in {name}", batch.messages());
+    checks.plan(target, [vec![first], batch.caveats()].concat(), steps)
 }
 
 /// What clients notice.

@@ -1,14 +1,15 @@
 //! Owns `queue-move`: messages go from queues to another one, over AMQP. Each is confirmed there
 //! before it is acknowledged here.
 
-use super::move_steps::{Batch, LIMIT, ONLY, selection};
-use super::purge_delete::{QUEUES, named};
+use super::message_choice::{LIMIT, MATCH, ONLY, selection};
+use super::move_steps::{Batch, Request};
+use super::queue_choice::options;
+use super::queue_names::{QUEUES, named};
+use super::target_queue::{CREATE, TO, TargetQueue};
 use crate::action::Selection;
 use crate::invocation::messages::Destination;
-use crate::model::fate::Fate;
-use crate::model::policy::given_name;
-use crate::runbook::judge::fate::known;
-use crate::runbook::judge::queue::{free, there};
+use crate::invocation::scan::Outlet;
+use crate::model::fate::topology::Queue;
 use crate::runbook::loss::{self, ACCEPT_LOSS, Consent};
 use crate::runbook::prelude::*;
 
@@ -21,16 +22,11 @@ pub(in crate::runbook) static MOVE: Entry = RunbookSpec {
     args: &[
         QUEUES,
         super::policy::VHOST_OF_CHOICE,
-        Arg {
-            key: "to",
-            place: Place::Needed,
-            takes: Takes::Text(|text| fault(given_name(text, "a queue"))),
-            value: "QUEUE",
-            help: "the target queue, in the same vhost",
-            ..OPTION
-        },
+        TO,
         LIMIT,
+        MATCH,
         ONLY,
+        CREATE,
         ACCEPT_LOSS,
     ],
     make: Some(|given| {
@@ -41,7 +37,7 @@ pub(in crate::runbook) static MOVE: Entry = RunbookSpec {
         let to = QueueName(given.shown("to"));
         Ok(Action::QueueMove {
             vhost,
-            queues,
+            queues: options(given).after(queues),
             to,
             which: selection(given)?,
         })
@@ -52,7 +48,7 @@ pub(in crate::runbook) static MOVE: Entry = RunbookSpec {
 }
 .requires(Requirements {
     asks: super::amqp_access::ASKS,
-    looks_into: super::purge_delete::looked_up,
+    looks_into: super::queue_names::looked_up,
     follow_ups,
     uses_amqp: true,
     permissions: &[Permission::Write, Permission::Read],
@@ -65,84 +61,93 @@ fn follow_ups(Asked { action, model, now }: Asked<'_>) -> Vec<Fact> {
         return Vec::new();
     };
     let topology = model.topology(vhost, [to], now);
+    let is_new = action.queue_options().1.create.is_some();
     let dead_letters = topology
         .queue(to)
-        .is_some_and(|it| it.settings.dead_letter.is_some());
+        .map_or(is_new, |it| it.settings.dead_letter.is_some());
     Vec::from_iter(dead_letters.then(|| Fact::Details(Subject::Vhost(vhost.clone()))))
+}
+
+fn summary(
+    batch: &Batch<'_>,
+    (vhost, to): (&VhostName, &QueueName),
+    sink: Option<&Queue>,
+) -> String {
+    let unless = match sink.and_then(|it| it.settings.dead_letter.as_ref()) {
+        Some(it) if it.key.is_none() => ", unless its dead-letter exchange needs the message's own",
+        Some(_) | None => "",
+    };
+    format!(
+        "{} move from {} to the end of {to} (vhost {vhost}); the routing key becomes {to}{unless}",
+        batch.messages(),
+        batch.sources()
+    )
 }
 
 /// The target is the member through which the messages go.
 pub(in crate::runbook) fn plan(
     target: Target<'_>,
     vhost: &VhostName,
-    from: &[QueueName],
     to: &QueueName,
     which: &Selection,
     consent: Consent,
 ) -> Result<Plan, Refusal> {
-    let Target { model, now, .. } = target;
-    let topology = model.topology(vhost, from.iter().chain([to]), now);
-    let (mut checks, batch) = Batch::of(target, &topology, (vhost, from), which, consent)?;
+    let (from, options) = target.action.queue_options();
+    let sources = target.model.topology(vhost, &from, target.now);
+    let request = Request {
+        vhost,
+        queues: &from,
+        which,
+        filter: options.filter.as_deref(),
+        outlet: Outlet::Broker,
+    };
+    let (mut checks, batch) = Batch::of(target, &sources, request, consent)?;
     if from.contains(to) {
-        return checks.refuse(
-            format!("{to} is both a source and the target"),
-            "name another target: --to QUEUE",
-        );
+        let reason = format!("{to} is both a source and the target");
+        return checks.refuse(reason, "name another target: --to QUEUE");
     }
-    let (answer, row) = there(model, vhost, to, now);
-    checks.found(&QUEUE_TARGET, row.as_ref().map_or(answer, free));
-    checks.verdict()?;
-    let sink =
-        known(&topology, model, vhost, to, now).map_err(|gap| checks.refused(gap.words()))?;
-    let outcome = topology.move_into(sink, batch.load());
-    let fewer = batch.fewer(|load| topology.move_into(sink, load).misfits().next().is_none());
+    let kind = from
+        .first()
+        .and_then(|it| sources.queue(it)?.row.queue_type.clone());
+    let kind = options.create.map(|_| kind.unwrap_or(QueueType::Classic));
+    let mut topology = target
+        .model
+        .topology(vhost, from.iter().chain([to]), target.now);
+    let receiver = TargetQueue::of(target, &mut checks, &mut topology, (vhost, to), kind)?;
+    let sink = topology.queue(to);
+    let fewer = batch.fewer(|load| {
+        sink.is_some_and(|it| topology.move_into(it, load).misfits().next().is_none())
+    });
     let instead =
         fewer.unwrap_or_else(|| format!("raise the limits of {to}, or name another target"));
-    let answer = loss::answer(
-        outcome.misfits(),
-        format!("{to} has room for them"),
-        instead,
-    );
-    if outcome
-        .misfits()
-        .any(|it| it.queue == *to && it.fate == Fate::Rejected)
-    {
-        // Nothing would be lost, and no consent makes them fit.
-        checks.found(&QUEUE_ROOM, answer);
-    } else {
-        loss::weigh(&mut checks, &QUEUE_ROOM, answer, consent);
-    }
-    let scope = if topology.is_whole() {
-        Subject::Vhost(vhost.clone())
-    } else {
-        Subject::queue(vhost, to)
-    };
-    let mut has = sink.row.figures().messages.unwrap_or(0);
-    let steps = batch.steps(
+    let outcome = receiver.weigh(&mut checks, &topology, (batch.load(), instead), consent)?;
+    let mut has = sink.and_then(|it| it.row.figures().messages).unwrap_or(0);
+    let mut steps = Vec::from_iter(receiver.step(target, &mut checks)?);
+    let (scope, accepted) = (receiver.scope(&topology), loss::queues(outcome.misfits()));
+    steps.extend(batch.steps(
         &mut checks,
         "move",
         &Destination::Queue(to.clone()),
-        (&scope, &loss::queues(outcome.misfits())),
+        (Some(&scope), &accepted),
         |call| {
             let (from, messages) = (&call.from, count(call.count, "message"));
             let proof = Question::queue_moved(vhost, from, to, call.count, (call.had, has));
             has += call.count;
-            (format!("move {messages} from {from} to {to}"), proof)
+            match options.filter {
+                Some(_) => (
+                    format!("move the matching messages from {from} to {to}"),
+                    Question::queue_served(vhost, from),
+                ),
+                None => (format!("move {messages} from {from} to {to}"), proof),
+            }
         },
-    )?;
-    let unless = match &sink.settings.dead_letter {
-        Some(it) if it.key.is_none() => ", unless its dead-letter exchange needs the message's own",
-        Some(_) | None => "",
-    };
-    let mut effects = vec![format!(
-        "{} move from {} to the end of {to} (vhost {vhost}); the routing key becomes {to}{unless}",
-        count(batch.count(), "ready message"),
-        batch.sources()
-    )];
-    effects.extend(loss::effects(&outcome));
-    if sink.has_consumers() {
-        effects.push(format!("{to} has consumers, who get them at once"));
-    }
-    effects.extend(batch.caveats());
-    checks.plan(target, effects, steps)
+    )?);
+    let first = summary(&batch, (vhost, to), sink);
+    let effects = [
+        vec![first],
+        loss::effects(&outcome),
+        receiver.effects(&topology),
+        batch.caveats(),
+    ];
+    checks.plan(target, effects.concat(), steps)
 }

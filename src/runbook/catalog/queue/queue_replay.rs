@@ -1,11 +1,14 @@
 //! Owns `queue-replay`: dead letters go back to where they came from, over AMQP. Each is confirmed there
 //! before it is acknowledged here.
 
-use super::move_steps::{Batch, LIMIT, ONLY, selection};
+use super::message_choice::{LIMIT, MATCH, ONLY, selection};
+use super::move_steps::{Batch, Request};
 use super::policy::VHOST_OF_CHOICE;
-use super::purge_delete::{QUEUES, named};
+use super::queue_choice::options;
+use super::queue_names::{QUEUES, named};
 use crate::action::{ReplayInto, Selection};
 use crate::invocation::messages::Destination;
+use crate::invocation::scan::Outlet;
 use crate::model::fate::replay::Audience;
 use crate::model::fate::topology::{Load, Queue, Topology};
 use crate::model::fate::{Fate, Outcome};
@@ -36,6 +39,7 @@ pub(in crate::runbook) static REPLAY: Entry = RunbookSpec {
             ..OPTION
         },
         LIMIT,
+        MATCH,
         ONLY,
         ACCEPT_LOSS,
     ],
@@ -44,7 +48,7 @@ pub(in crate::runbook) static REPLAY: Entry = RunbookSpec {
         let into = given.read("into", |text| serde_json::from_value(text.into()))?;
         Ok(Action::QueueReplay {
             vhost,
-            queues,
+            queues: options(given).after(queues),
             into,
             which: selection(given)?,
         })
@@ -55,7 +59,7 @@ pub(in crate::runbook) static REPLAY: Entry = RunbookSpec {
 }
 .requires(Requirements {
     asks: super::amqp_access::ASKS,
-    looks_into: super::purge_delete::looked_up,
+    looks_into: super::queue_names::looked_up,
     follow_ups: whole_vhosts,
     uses_amqp: true,
     permissions: &[Permission::Write, Permission::Read],
@@ -65,17 +69,52 @@ pub(in crate::runbook) static REPLAY: Entry = RunbookSpec {
 /// How many of the queues that dead-letter into the source are judged; the run watches them all.
 const JUDGED: usize = 200;
 
+/// What the plan names, and the queues that the run need not watch. Without consent it stops short of every
+/// loss, so the plan names none.
+fn consented(outcomes: Vec<Outcome>, consent: Consent) -> (Outcome, Vec<QueueName>) {
+    let mut outcome = Outcome(outcomes.into_iter().flat_map(|it| it.0).collect());
+    let accepted = match consent {
+        // A queue that rejects a letter is still watched: other queues, or its dead-letter exchange,
+        // would get a copy of a letter that stays.
+        Consent::Given => {
+            let rejecting = outcome.misfits().filter(|it| it.fate == Fate::Rejected);
+            let (rejecting, mut queues) =
+                (loss::queues(rejecting), loss::queues(outcome.misfits()));
+            queues.retain(|name| !rejecting.contains(name));
+            queues
+        }
+        Consent::Withheld => {
+            let misfits = loss::queues(outcome.misfits());
+            outcome
+                .0
+                .retain(|it| it.key.is_none() && !misfits.contains(&it.queue));
+            Vec::new()
+        }
+    };
+    (outcome, accepted)
+}
+
 /// The target is the member through which the messages go.
 pub(in crate::runbook) fn plan(
     target: Target<'_>,
     vhost: &VhostName,
-    queues: &[QueueName],
     into: ReplayInto,
     which: &Selection,
     consent: Consent,
 ) -> Result<Plan, Refusal> {
-    let topology = target.model.topology(vhost, queues, target.now);
-    let (mut checks, batch) = Batch::of(target, &topology, (vhost, queues), which, consent)?;
+    let (queues, options) = &target.action.queue_options();
+    let (topology, filter) = (
+        target.model.topology(vhost, queues, target.now),
+        options.filter.as_deref(),
+    );
+    let request = Request {
+        vhost,
+        queues,
+        which,
+        filter,
+        outlet: Outlet::Broker,
+    };
+    let (mut checks, batch) = Batch::of(target, &topology, request, consent)?;
     if !topology.is_whole() {
         // Without the bindings no letter is certain to reach its queue, so consent would not help.
         checks.found(&QUEUE_ROOM, unknown(target.model.vhost_gap(vhost)));
@@ -99,27 +138,8 @@ pub(in crate::runbook) fn plan(
         replay.room(&batch, &outcomes),
         consent,
     );
-    // Without consent the run stops short of every loss, so the plan names none.
-    let mut outcome = Outcome(outcomes.into_iter().flat_map(|it| it.0).collect());
-    let accepted = match consent {
-        // A queue that rejects a letter is still watched: other queues, or its dead-letter exchange,
-        // would get a copy of a letter that stays.
-        Consent::Given => {
-            let rejecting = outcome.misfits().filter(|it| it.fate == Fate::Rejected);
-            let (rejecting, mut queues) =
-                (loss::queues(rejecting), loss::queues(outcome.misfits()));
-            queues.retain(|name| !rejecting.contains(name));
-            queues
-        }
-        Consent::Withheld => {
-            let misfits = loss::queues(outcome.misfits());
-            outcome
-                .0
-                .retain(|it| it.key.is_none() && !misfits.contains(&it.queue));
-            Vec::new()
-        }
-    };
-    let watched = (&Subject::Vhost(vhost.clone()), &accepted);
+    let (outcome, accepted) = consented(outcomes, consent);
+    let watched = (Some(&Subject::Vhost(vhost.clone())), &accepted);
     let steps = batch.steps(&mut checks, "replay", &to, watched, |call| {
         let (queue, messages) = (&call.from, count(call.count, "message"));
         let title = format!("republish the dead letters among {messages} of {queue}");
@@ -202,7 +222,7 @@ fn effects(batch: &Batch<'_>, vhost: &VhostName, into: ReplayInto) -> Vec<String
     vec![
         format!(
             "{} of {}, vhost {vhost}: each goes {where_to}",
-            count(batch.count(), "ready message"),
+            batch.messages(),
             batch.sources()
         ),
         "they are published as new: without the x-death headers that consumers use to count \

@@ -5,7 +5,7 @@
 //! replicas, because they share a WAL.
 
 use super::policy::VHOST;
-use super::purge_delete::QUEUES;
+use super::queue_names::QUEUES;
 use crate::model::diagnosis::Repair as Cure;
 use crate::model::name::{DataPath, Stamp};
 use crate::model::replicas::{ALIVE, FolderState, ReplicaChoice, ReplicaGroup, ReplicaReport};

@@ -2,7 +2,7 @@
 //! because the connection that it opens before the pause has to last through it.
 
 use super::super::queue::policy::changing;
-use super::super::queue::purge_delete::QUEUES;
+use super::super::queue::queue_names::QUEUES;
 use super::super::queue::{amqp_access, policy::VHOST};
 use super::super::vhost::connection_limit;
 use super::migration_checks::{idle, lost_in_a_pause, members, open_exchanges, rerouted, room};
@@ -221,18 +221,18 @@ pub(in crate::runbook) fn plan(
         can_mute_all: matches!(&model.declarations, Some(Ok(it)) if !it.has_external_users),
         attempt: None,
     };
-    assemble(target, checks, (call, &topology), selection)
+    assemble(target, checks, (call, &topology), &selection)
 }
 
 fn assemble(
     target: Target<'_>,
     mut checks: Checks<'_>,
     (call, topology): (Migration, &Topology),
-    selection: Selection<'_>,
+    selection: &Selection<'_>,
 ) -> Result<Plan, Refusal> {
     let Selection {
         chosen, obsolete, ..
-    } = &selection;
+    } = selection;
     let policies = migration_policies::steps(target, (&call.vhost, call.goal), chosen, obsolete);
     let mut effects = migration_effects::effects(target, (&call, topology), chosen);
     effects.extend(

@@ -1,0 +1,175 @@
+//! The requests that search a queue, save or delete chosen messages, import them, and declare a target.
+
+use super::Argv;
+use super::messages::{Destination, MessageMove};
+use crate::model::name::{QueueName, VhostName};
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+
+/// A request to take chosen messages of a queue.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct MessageScan {
+    /// The queue, and how many messages or which. Only `Outlet::Broker` uses its destination.
+    pub(crate) taken: MessageMove,
+    pub(crate) outlet: Outlet,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) filter: Option<String>,
+    /// Set if messages are held until the end, and then put back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) holds: Option<Holding>,
+    /// Whether the queue outlives a subscription.
+    pub(crate) may_subscribe: bool,
+}
+
+/// How much a broker can be asked to hold.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct Holding {
+    pub(crate) messages: u64,
+    pub(crate) time: Duration,
+}
+
+/// Where the chosen messages go.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Outlet {
+    /// To other queues.
+    Broker,
+    /// They are deleted.
+    Nowhere,
+    /// Into a file, and then they are deleted.
+    File(ExportFile),
+    /// Into a file, and they stay.
+    Copy(ExportFile),
+    /// They are shown, and stay.
+    Screen,
+}
+
+impl Outlet {
+    pub(crate) fn removes(&self) -> bool {
+        match self {
+            Self::Broker | Self::Nowhere | Self::File(_) => true,
+            Self::Copy(_) | Self::Screen => false,
+        }
+    }
+}
+
+/// A file that an export writes.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct ExportFile {
+    pub(crate) path: String,
+    /// When it was planned. Every line has it, so a run knows its own file again.
+    pub(crate) exported: String,
+    pub(crate) queue_type: String,
+}
+
+impl MessageScan {
+    /// The last line of its output, after it has looked at `seen` of `ready` messages.
+    pub(crate) fn summary(&self, chosen: u64, (seen, ready): (u64, u64)) -> String {
+        let fate = match &self.outlet {
+            Outlet::Broker => "moved",
+            Outlet::Nowhere => "deleted",
+            Outlet::File(_) => "saved and removed",
+            Outlet::Copy(_) => "saved",
+            Outlet::Screen => "found",
+        };
+        let is_search = self.filter.is_some() || !self.taken.only.is_empty();
+        let extent = is_search.then(|| format!("; looked at {seen} of {ready} messages"));
+        format!("{chosen} {fate}{}\n", extent.unwrap_or_default())
+    }
+}
+
+/// A request to publish the messages of a file.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct MessageImport {
+    /// The target, and how many of the last messages are left to publish. Its source is the target too.
+    pub(crate) taken: MessageMove,
+    pub(crate) path: String,
+    /// That of the file which the plan has checked.
+    pub(crate) digest: String,
+    /// Only the messages that were saved from this queue.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) from: Option<QueueName>,
+    /// How many there are in all.
+    pub(crate) messages: u64,
+}
+
+/// A request to declare a durable queue without arguments.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct NewQueue {
+    pub(crate) vhost: VhostName,
+    pub(crate) queue: QueueName,
+    pub(crate) queue_type: String,
+}
+
+impl MessageScan {
+    pub(super) fn argv(&self) -> Argv {
+        let MessageMove {
+            vhost,
+            from,
+            to,
+            count,
+            only,
+            ..
+        } = &self.taken;
+        let (runbook, options) = match (&self.outlet, to) {
+            (Outlet::Broker, Destination::Queue(to)) => ("queue-move", vec!["--to", to.0.raw()]),
+            (Outlet::Broker, Destination::Exchange) => ("queue-replay", Vec::new()),
+            (Outlet::Broker, Destination::OwnQueue) => ("queue-replay", vec!["--into", "queue"]),
+            (Outlet::Nowhere, _) => ("queue-purge", Vec::new()),
+            (Outlet::File(file), _) => ("queue-export", vec!["--output", &file.path, "--remove"]),
+            (Outlet::Copy(file), _) => ("queue-export", vec!["--output", &file.path]),
+            (Outlet::Screen, _) => ("queue-look", Vec::new()),
+        };
+        let mut argv = Argv::new(
+            "rmqtop",
+            ["run", runbook, from.0.raw(), "--vhost", vhost.0.raw()],
+        );
+        argv.args.extend(options.into_iter().map(str::to_owned));
+        argv.args
+            .extend(self.filter.iter().map(|it| format!("--match={it}")));
+        if only.is_empty() {
+            argv.args.push(format!("--limit={count}"));
+        }
+        argv.args
+            .extend(only.iter().map(|it| format!("--only={it}")));
+        argv
+    }
+}
+
+impl MessageImport {
+    pub(super) fn argv(&self) -> Argv {
+        let (to, vhost) = (self.taken.from.0.raw(), self.taken.vhost.0.raw());
+        let mut argv = Argv::new(
+            "rmqtop",
+            [
+                "run",
+                "queue-import",
+                &self.path,
+                "--to",
+                to,
+                "--vhost",
+                vhost,
+            ],
+        );
+        let from = self.from.iter().flat_map(|it| ["--from", it.0.raw()]);
+        argv.args.extend(from.map(str::to_owned));
+        argv
+    }
+}
+
+impl NewQueue {
+    pub(super) fn argv(&self) -> Argv {
+        let (name, vhost) = (self.queue.0.raw(), self.vhost.0.raw());
+        let words = [
+            "--vhost",
+            vhost,
+            "declare",
+            "queue",
+            "--name",
+            name,
+            "--type",
+            &self.queue_type,
+        ];
+        Argv::new("rabbitmqadmin", words)
+    }
+}

@@ -1,0 +1,280 @@
+//! Files of exported messages: JSON Lines, one message on each line. `record` is the line; this writes a file so
+//! that no kill and no full disk loses a message, and reads one as editors save it.
+
+pub(crate) mod record;
+mod values;
+
+use crate::invocation::scan::ExportFile;
+use crate::model::format::bytes;
+use crate::model::message::export::ExportSummary;
+use crate::model::name::QueueName;
+use crate::model::text::Shown;
+use record::Record;
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+/// The longest line. A body of 128 MiB, the most that RabbitMQ 3 takes by default, fits in base64.
+pub(crate) const LONGEST_LINE: u64 = 200_000_000;
+const BOM: &[u8] = b"\xef\xbb\xbf";
+
+/// Why a file cannot be written or read. It never quotes a message.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum FileError {
+    #[error("{0} exists, and is never overwritten")]
+    Exists(Shown),
+    #[error("{0}: {1}")]
+    Io(Shown, io::Error),
+    #[error("{0}, line {1}: {2}")]
+    Line(Shown, u64, String),
+    #[error("a message needs a line of more than {}", bytes(LONGEST_LINE))]
+    TooLong,
+}
+
+fn shown(path: &Path) -> Shown {
+    Shown::new(&path.to_string_lossy())
+}
+
+fn failed(path: &Path) -> impl Fn(io::Error) -> FileError {
+    move |error| {
+        if error.kind() == ErrorKind::AlreadyExists {
+            FileError::Exists(shown(path))
+        } else {
+            FileError::Io(shown(path), error)
+        }
+    }
+}
+
+fn sync_folder(path: &Path) -> io::Result<()> {
+    File::open(path.parent().unwrap_or(Path::new(".")))?.sync_all()
+}
+
+fn create(path: &Path) -> io::Result<File> {
+    let mut options = OpenOptions::new();
+    options.append(true).create_new(true).mode(0o600).open(path)
+}
+
+/// Writes an export.
+pub(crate) struct Writer {
+    file: File,
+    /// How much of it is on disk, in whole lines.
+    length: u64,
+    path: PathBuf,
+    /// Where a copy is until it is complete.
+    partial: Option<PathBuf>,
+}
+
+impl Writer {
+    /// For messages that leave their queue. It goes on with a file that the same plan has begun.
+    pub(crate) fn appending(to: &ExportFile) -> Result<Self, FileError> {
+        let path = PathBuf::from(&to.path);
+        let opened = match create(&path) {
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => reopen(&path, &to.exported),
+            created => created.map(|it| (it, 0)),
+        };
+        let synced = opened.and_then(|it| sync_folder(&path).map(|()| it));
+        let (file, length) = synced.map_err(failed(&path))?;
+        Ok(Self {
+            file,
+            length,
+            path,
+            partial: None,
+        })
+    }
+
+    /// For messages that stay. The file gets its name when it is complete, so a new export can start again.
+    pub(crate) fn whole(to: &ExportFile) -> Result<Self, FileError> {
+        let path = PathBuf::from(&to.path);
+        let digits: String = to.exported.chars().filter(char::is_ascii_digit).collect();
+        let partial = PathBuf::from(format!("{}.{digits}.partial", to.path));
+        if path.symlink_metadata().is_ok() {
+            return Err(FileError::Exists(shown(&path)));
+        }
+        let _own_leftover = fs::remove_file(&partial);
+        let file = create(&partial).map_err(failed(&path))?;
+        Ok(Self {
+            file,
+            length: 0,
+            path,
+            partial: Some(partial),
+        })
+    }
+
+    /// Adds all of these messages or none. Those that leave their queue are on disk afterwards.
+    pub(crate) fn write(
+        &mut self,
+        records: impl IntoIterator<Item = Record>,
+    ) -> Result<(), FileError> {
+        let mut text = Vec::new();
+        for record in records {
+            let start = text.len();
+            serde_json::to_writer(&mut text, &record)
+                .map_err(|it| failed(&self.path)(it.into()))?;
+            text.push(b'\n');
+            if (text.len() - start) as u64 > LONGEST_LINE {
+                return Err(FileError::TooLong);
+            }
+        }
+        let written = self.file.write_all(&text);
+        let synced = written.and_then(|()| {
+            if self.partial.is_some() {
+                Ok(())
+            } else {
+                self.file.sync_data()
+            }
+        });
+        if let Err(error) = synced {
+            let _half_a_line = self.file.set_len(self.length);
+            return Err(failed(&self.path)(error));
+        }
+        self.length += text.len() as u64;
+        Ok(())
+    }
+
+    pub(crate) fn is_partial(&self) -> bool {
+        self.partial.is_some()
+    }
+
+    /// Gives a copy its name.
+    pub(crate) fn complete(&mut self) -> Result<(), FileError> {
+        let Some(partial) = self.partial.take() else {
+            return Ok(());
+        };
+        // It is removed if it cannot be kept.
+        let partial = tempfile::TempPath::try_from_path(partial).map_err(failed(&self.path))?;
+        let named = self.file.sync_all().and_then(|()| {
+            partial.persist_noclobber(&self.path)?;
+            sync_folder(&self.path)
+        });
+        named.map_err(failed(&self.path))
+    }
+}
+
+impl Drop for Writer {
+    fn drop(&mut self) {
+        let _incomplete = self.partial.as_ref().map(fs::remove_file);
+    }
+}
+
+/// Opens a file whose lines have `exported`, without the end of a line that a kill has cut.
+fn reopen(path: &Path, exported: &str) -> io::Result<(File, u64)> {
+    let file = OpenOptions::new().read(true).append(true).open(path)?;
+    let mut start = Vec::new();
+    (&file).take(256).read_to_end(&mut start)?;
+    let own = format!(r#"{{"format":1,"exported":"{exported}""#);
+    if !start.starts_with(own.as_bytes()) && !own.as_bytes().starts_with(&start) {
+        return Err(ErrorKind::AlreadyExists.into());
+    }
+    let (mut length, mut block) = (file.metadata()?.len(), vec![0; 64 << 10]);
+    while length > 0 {
+        let from = length.saturating_sub(block.len() as u64);
+        block.truncate(usize::try_from(length - from).unwrap_or_default());
+        file.read_exact_at(&mut block, from)?;
+        length = from;
+        if let Some(end) = memchr::memrchr(b'\n', &block) {
+            length += end as u64 + 1;
+            break;
+        }
+    }
+    file.set_len(length)?;
+    Ok((file, length))
+}
+
+/// Reads an export, a line at a time.
+pub(crate) struct Reader {
+    lines: BufReader<File>,
+    path: PathBuf,
+    number: u64,
+    line: Vec<u8>,
+    digest: ring::digest::Context,
+}
+
+impl Reader {
+    pub(crate) fn open(path: &Path) -> Result<Self, FileError> {
+        // A pipe could not be read twice, and opening one would wait.
+        if !fs::metadata(path).map_err(failed(path))?.is_file() {
+            return Err(failed(path)(io::Error::other("it is not a regular file")));
+        }
+        Ok(Self {
+            lines: BufReader::with_capacity(256 << 10, File::open(path).map_err(failed(path))?),
+            path: path.to_owned(),
+            number: 0,
+            line: Vec::new(),
+            digest: ring::digest::Context::new(&ring::digest::SHA256),
+        })
+    }
+
+    pub(crate) fn fault(&self, words: impl Into<String>) -> FileError {
+        FileError::Line(shown(&self.path), self.number, words.into())
+    }
+
+    /// Reads the next line that is not empty; `false` at the end.
+    fn advance(&mut self) -> Result<bool, FileError> {
+        loop {
+            self.line.clear();
+            self.number += 1;
+            let mut limited = (&mut self.lines).take(LONGEST_LINE + 1);
+            let length = limited
+                .read_until(b'\n', &mut self.line)
+                .map_err(failed(&self.path))?;
+            self.digest.update(&self.line);
+            if length as u64 > LONGEST_LINE {
+                return Err(self.fault(format!("it is longer than {}", bytes(LONGEST_LINE))));
+            } else if length == 0 || !self.text().is_empty() {
+                return Ok(length > 0);
+            }
+        }
+    }
+
+    fn text(&self) -> &[u8] {
+        self.line
+            .strip_prefix(BOM)
+            .unwrap_or(&self.line)
+            .trim_ascii()
+    }
+
+    pub(crate) fn record(&mut self) -> Result<Option<Record>, FileError> {
+        if !self.advance()? {
+            return Ok(None);
+        }
+        Record::parse(self.text())
+            .map(Some)
+            .map_err(|words| self.fault(words))
+    }
+
+    /// The digest of the whole file.
+    pub(crate) fn digest(mut self) -> Result<String, FileError> {
+        while self.advance()? {}
+        let digest = self.digest.finish();
+        let digits = digest.as_ref().iter().map(|it| format!("{it:02x}"));
+        Ok(digits.collect::<Vec<_>>().concat())
+    }
+}
+
+/// Checks every line of a file.
+pub(crate) fn check(path: &Path) -> Result<ExportSummary, FileError> {
+    let path = fs::canonicalize(path).map_err(failed(path))?;
+    let (mut reader, mut summary) = (Reader::open(&path)?, ExportSummary::default());
+    let stand_ins = super::short_strings::StandIns::default();
+    while let Some(record) = reader.record()? {
+        let own = summary
+            .queues
+            .entry(record.queue.as_deref().map(QueueName::new))
+            .or_default();
+        if own.queue_type.is_none() {
+            own.queue_type = record.queue_type.as_deref().map(Shown::new);
+        }
+        let message = record
+            .delivery(&stand_ins)
+            .map_err(|words| reader.fault(words))?;
+        own.messages += 1;
+        own.bytes += message.data.len() as u64;
+    }
+    summary.digest = reader.digest()?;
+    summary.path = path.to_string_lossy().into_owned();
+    Ok(summary)
+}
+
+#[cfg(test)]
+mod tests;

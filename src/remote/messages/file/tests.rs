@@ -1,0 +1,141 @@
+//! Exports survive a round trip, an editor and a kill, and replace no file.
+
+use super::super::short_strings::StandIns;
+use super::record::Record;
+use super::{FileError, Reader, Writer, check};
+use crate::invocation::messages::MessageMove;
+use crate::invocation::scan::ExportFile;
+use rstest::rstest;
+use serde_json::{Value, json};
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+const FORMAT_1: &str = include_str!("../../../../tests/fixtures/messages/format-1.jsonl");
+
+fn origin(path: &Path, exported: &str) -> (MessageMove, ExportFile) {
+    let call = json!({ "vhost": "/", "from": "orders", "to": "own_queue", "count": 1 });
+    let file = json!({ "path": path, "exported": exported, "queue_type": "classic" });
+    (
+        serde_json::from_value(call).unwrap(),
+        serde_json::from_value(file).unwrap(),
+    )
+}
+
+fn record((call, file): &(MessageMove, ExportFile)) -> [Record; 1] {
+    [Record::new(
+        (call, file),
+        (String::new(), "k".to_owned()),
+        b"body",
+    )]
+}
+
+#[test]
+fn format_1_is_read_and_written_exactly() {
+    let ((call, file), stand_ins) = (
+        origin(Path::new(""), "2026-01-01T00:00:00Z"),
+        StandIns::default(),
+    );
+    for line in FORMAT_1.lines() {
+        let delivery = Record::parse(line.as_bytes())
+            .unwrap()
+            .delivery(&stand_ins)
+            .unwrap();
+        let again = json!(Record::of((&call, &file), &delivery, &stand_ins));
+        assert_eq!(again, serde_json::from_str::<Value>(line).unwrap());
+    }
+}
+
+#[rstest]
+#[case(
+    "\u{feff}{\"body\":\"a\"}\r\n\r\n  \n{\"body_base64\":\"AA==\"}",
+    Ok(2)
+)]
+#[case(
+    "{\"body\":\"a\"}\n\n{\"body\":\"secret",
+    Err("line 3: it ends too early")
+)]
+#[case("{\"body\":{\"secret\":1}}", Err("line 1: before column"))]
+#[case("{\"bdoy\":\"secret\"}", Err("line 1: before column"))]
+#[case("[]", Err("not a JSON object"))]
+#[case("{}", Err("either body or body_base64"))]
+#[case("{\"format\":2,\"new\":1}", Err("a later rmqtop"))]
+#[case("{\"body\":\"\",\"headers\":{\"a\":{\"int8\":300}}}", Err("header 1"))]
+#[case(
+    "{\"body\":\"\",\"properties\":{\"priority\":\"secret\"}}",
+    Err("property priority")
+)]
+#[case(
+    "{\"body\":\"\",\"properties\":{\"expiration\":\"secret\"}}",
+    Err("milliseconds")
+)]
+fn a_file_is_checked_whole_and_never_quoted(
+    #[case] text: &str,
+    #[case] expected: Result<u64, &str>,
+) {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("f");
+    fs::write(&path, text).unwrap();
+    match (check(&path), expected) {
+        (Ok(found), Ok(messages)) => {
+            assert_eq!(found.queues[&None].messages, messages);
+            assert_eq!(found.digest, Reader::open(&path).unwrap().digest().unwrap());
+        }
+        (Err(error), Err(words)) => {
+            let error = error.to_string();
+            assert!(
+                error.contains(words) && !error.contains("secret"),
+                "{error}"
+            );
+        }
+        (found, _) => panic!("{found:?}"),
+    }
+}
+
+#[test]
+fn only_the_same_plan_goes_on_with_a_file_and_drops_a_cut_line() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("f");
+    let own = origin(&path, "1");
+    Writer::appending(&own.1)
+        .unwrap()
+        .write(record(&own))
+        .unwrap();
+    let line = fs::read_to_string(&path).unwrap();
+    assert_eq!(
+        fs::metadata(&path).unwrap().permissions().mode() & 0o777,
+        0o600
+    );
+    fs::write(
+        &path,
+        format!("{line}{{\"format\":1,{}", "x".repeat(200_000)),
+    )
+    .unwrap();
+    assert!(matches!(
+        Writer::appending(&origin(&path, "2").1),
+        Err(FileError::Exists(_))
+    ));
+    Writer::appending(&own.1)
+        .unwrap()
+        .write(record(&own))
+        .unwrap();
+    assert_eq!(fs::read_to_string(&path).unwrap(), line.repeat(2));
+}
+
+#[test]
+fn a_copy_appears_whole_or_not_at_all() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("f");
+    let (own, files) = (origin(&path, "1"), || {
+        fs::read_dir(folder.path()).unwrap().count()
+    });
+    Writer::whole(&own.1).unwrap().write(record(&own)).unwrap();
+    assert_eq!(files(), 0);
+    let mut writer = Writer::whole(&own.1).unwrap();
+    fs::write(&path, "theirs").unwrap();
+    assert!(matches!(writer.complete(), Err(FileError::Exists(_))));
+    assert_eq!(
+        (files(), fs::read_to_string(&path).unwrap()),
+        (1, "theirs".to_owned())
+    );
+}

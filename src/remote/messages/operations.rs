@@ -1,0 +1,147 @@
+//! Carries out one operation on messages over an open connection, and says how it ended.
+
+use super::destinations::Destinations;
+use super::importing::Import;
+use super::parking::Leg;
+use super::passing::{Moved, Transfer};
+use super::scanning::Scan;
+use super::short_strings::StandIns;
+use super::source::Source;
+use super::{CLOSE, Ended, delete, ended, late, looking};
+use crate::invocation::messages::{MessageCall, MessageMove, STOPPED};
+use crate::invocation::scan::{MessageImport, MessageScan, NewQueue};
+use crate::remote::outcome::CommandOutcome;
+use crate::remote::{Printed, Watch};
+use lapin::options::QueueDeclareOptions;
+use lapin::types::{AMQPValue, FieldTable};
+use lapin::{Channel, Connection};
+use std::time::Duration;
+use tokio::time::{Instant, timeout};
+
+/// An operation with its channels. They must outlive the connection: a dropped channel starts closing itself;
+/// lapin then drops the connection without a closing handshake, and the broker logs a warning.
+pub(super) struct Operation<'a> {
+    pub(super) connection: &'a Connection,
+    pub(super) user: &'a str,
+    pub(super) stand_ins: &'a StandIns,
+    pub(super) printed: &'a Printed,
+    pub(super) limit: Duration,
+    pub(super) open: Open<'a>,
+}
+
+#[derive(Default)]
+pub(super) struct Open<'a> {
+    channel: Option<Channel>,
+    source: Option<Source>,
+    transfer: Option<Transfer<'a>>,
+    import: Option<Import<'a>>,
+}
+
+impl<'a> Operation<'a> {
+    pub(super) async fn run(
+        &mut self,
+        call: &'a MessageCall,
+        watch: Watch,
+    ) -> Result<CommandOutcome, Ended> {
+        let (connection, open) = (self.connection, &mut self.open);
+        match call {
+            MessageCall::Look(call) => if let Some(start) = call.stream {
+                let channel = open.channel.insert(connection.create_channel().await?);
+                looking::at_stream(channel, call, start).await
+            } else {
+                let opened = Source::open(connection, &call.queue, call.taking).await?;
+                looking::at_queue(connection, open.source.insert(opened), call).await
+            }
+            .map(CommandOutcome::Looked),
+            MessageCall::Migrate(_) => Err(Ended::Refused("it needs the API".to_owned())),
+            MessageCall::Delete(call) => {
+                let channel = open.channel.insert(connection.create_channel().await?);
+                delete(connection, channel, call).await?;
+                Ok(ended(0, self.printed, ""))
+            }
+            MessageCall::Declare(call) => {
+                declare(
+                    open.channel.insert(connection.create_channel().await?),
+                    call,
+                )
+                .await?;
+                Ok(ended(0, self.printed, ""))
+            }
+            MessageCall::Move(call) => Box::pin(self.transfer((call, None), watch)).await,
+            MessageCall::Scan(scan) => {
+                Box::pin(self.transfer((&scan.taken, Some(scan)), watch)).await
+            }
+            MessageCall::Import(call) => Box::pin(self.import(call, watch)).await,
+        }
+    }
+
+    /// How many messages were moved, and how many may be in both places, as the end of a sentence.
+    pub(super) fn in_both(&self) -> String {
+        self.open
+            .transfer
+            .as_ref()
+            .map(Transfer::in_both)
+            .unwrap_or_default()
+    }
+
+    fn outcome(&self, moved: Moved) -> CommandOutcome {
+        match moved {
+            Moved::All => ended(0, self.printed, ""),
+            Moved::UntilStopped(words) => ended(STOPPED, self.printed, &words),
+        }
+    }
+
+    async fn transfer(
+        &mut self,
+        (call, scan): (&'a MessageMove, Option<&'a MessageScan>),
+        watch: Watch,
+    ) -> Result<CommandOutcome, Ended> {
+        let (connection, end) = (self.connection, Instant::now() + self.limit);
+        let source = Source::open(connection, &call.from, call.taking).await?;
+        let scan = scan.map(|it| Scan::open(it, self.stand_ins, source.began_with()));
+        let to = Destinations::new(connection, (&call.to, self.user), self.stand_ins, watch);
+        let transfer = Transfer::new(call, source, to, self.printed).scanning(scan.transpose()?);
+        let transfer = self.open.transfer.insert(transfer);
+        let moved = timeout(self.limit, transfer.go(connection, end)).await;
+        transfer.report();
+        let moved = moved.unwrap_or_else(late)?;
+        Ok(match transfer.looked() {
+            Some(looked) => CommandOutcome::Looked(looked),
+            None => self.outcome(moved),
+        })
+    }
+
+    async fn import(
+        &mut self,
+        call: &'a MessageImport,
+        watch: Watch,
+    ) -> Result<CommandOutcome, Ended> {
+        let mut to = Destinations::new(
+            self.connection,
+            (&call.taken.to, self.user),
+            self.stand_ins,
+            watch,
+        );
+        to.leg = Some(Leg::Import);
+        let import = Import::open(call, to, (self.stand_ins, self.printed))?;
+        let import = self.open.import.insert(import);
+        let moved = Box::pin(import.go(self.connection)).await;
+        let _tried = timeout(CLOSE, import.destinations.remove_detours()).await;
+        Ok(self.outcome(moved?))
+    }
+}
+
+async fn declare(channel: &Channel, call: &NewQueue) -> Result<(), Ended> {
+    let mut arguments = FieldTable::default();
+    let kind = AMQPValue::LongString(call.queue_type.as_str().into());
+    arguments.insert("x-queue-type".into(), kind);
+    let declared = channel.queue_declare(
+        call.queue.0.raw().into(),
+        QueueDeclareOptions::durable(),
+        arguments,
+    );
+    declared
+        .await
+        .map(drop)
+        .map_err(|it| Ended::Refused(format!("{} was not declared: {it}", call.queue)))
+}

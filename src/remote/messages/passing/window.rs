@@ -1,0 +1,172 @@
+//! One window of a move: it takes messages, chooses among them, hands the chosen ones on, and only then
+//! acknowledges them.
+
+use super::super::Ended;
+use super::super::destinations::{Parcel, Stay};
+use super::super::properties::digest;
+use super::super::publisher::Receipt;
+use super::super::scanning::Scan;
+use super::super::source::{Held, Settled, Source};
+use super::{Transfer, WINDOW_BYTES};
+use crate::invocation::messages::{Destination, HELD};
+use lapin::Connection;
+
+impl Transfer<'_> {
+    /// Whether this message is to be moved. Each digest stands for one message.
+    fn picks(&mut self, held: &Held) -> bool {
+        if !self.call.only.is_empty() {
+            let digest = digest(held);
+            let Some(place) = self.sought.iter().position(|it| *it == digest) else {
+                return false;
+            };
+            self.sought.swap_remove(place);
+        }
+        self.scan.as_ref().is_none_or(|it| it.matches(held))
+    }
+
+    /// How many messages to take now.
+    async fn width(&mut self, widest: usize) -> Result<usize, Ended> {
+        let is_search = self.scan.as_ref().is_some_and(Scan::is_search);
+        let places = if is_search {
+            u64::MAX
+        } else if self.publishes() {
+            match self.destinations.places(self.left()).await {
+                Ok(places) => places,
+                Err(full) => return Err(self.stop_short(&full.to_string()).await),
+            }
+        } else {
+            self.left()
+        };
+        let room = (self.held() > 0).then(|| HELD.saturating_sub(self.held()) as u64);
+        let places = places.min(self.reach().or(room).unwrap_or(u64::MAX));
+        let most = usize::try_from(places).map_or(widest, |it| it.min(widest));
+        Ok(most.min((WINDOW_BYTES / self.largest).max(1)))
+    }
+
+    /// Moves up to `width` messages; returns `true` if there were none to take.
+    pub(super) async fn round(
+        &mut self,
+        connection: &Connection,
+        width: usize,
+    ) -> Result<bool, Ended> {
+        self.destinations.begin_window();
+        let (most, mut left) = (self.width(width).await?, self.left());
+        let taken = self.source.take(connection, most, self.holds()).await?;
+        if taken.is_empty() {
+            return Ok(true);
+        }
+        if let Some(scan) = &mut self.scan {
+            scan.seen += taken.len() as u64;
+        }
+        let (mut parcels, mut chosen, mut passed, mut full) =
+            (Vec::new(), Vec::new(), Vec::new(), None);
+        for held in taken {
+            self.largest = self.largest.max(held.data.len());
+            // Smaller messages must not overtake one that did not fit.
+            if full.is_some() || left == 0 || !self.picks(&held) {
+                passed.push(held);
+                continue;
+            }
+            left -= 1;
+            if !self.publishes() {
+                chosen.push(held);
+                continue;
+            }
+            match self.destinations.admit(&self.call.from, &held).await {
+                Ok(parcel) => parcels.push((held, parcel)),
+                Err(Stay::NoRoom(reason)) if self.has_one_target() => {
+                    full = Some(reason.to_string());
+                    passed.push(held);
+                }
+                Err(reason) => self.stay.push((held, reason.to_string())),
+            }
+        }
+        let fault = self.deliver(chosen, passed).await?;
+        match self.pass_on(connection, parcels).await?.or(fault).or(full) {
+            Some(reason) => Err(self.stop_short(&reason).await),
+            None => Ok(false),
+        }
+    }
+
+    /// Saves, shows or deletes the `chosen` messages, and holds those that stay. Returns why the move cannot
+    /// go on, if it cannot.
+    async fn deliver(
+        &mut self,
+        mut chosen: Vec<Held>,
+        mut passed: Vec<Held>,
+    ) -> Result<Option<String>, Ended> {
+        let Some(scan) = &mut self.scan else {
+            self.others.extend(passed);
+            return Ok(None);
+        };
+        let fault = if chosen.is_empty() {
+            None
+        } else {
+            scan.deliver(&chosen).err()
+        };
+        let done = if fault.is_none() { chosen.len() } else { 0 };
+        if fault.is_some() || !scan.call.outlet.removes() {
+            passed.append(&mut chosen);
+            passed.sort_by_key(|it| it.delivery_tag);
+        }
+        scan.replaced += self.source.keep(passed, &mut self.others).await?;
+        if chosen.is_empty() {
+            self.moved += done as u64;
+        } else {
+            self.unsettled = chosen.len();
+            self.settle(&chosen).await?;
+        }
+        Ok(fault)
+    }
+
+    async fn settle(&mut self, confirmed: &[Held]) -> Result<(), Ended> {
+        Source::acknowledge(confirmed, self.held()).await?;
+        self.moved += confirmed.len() as u64;
+        self.settled = self.source.settled(self.holds()).await?;
+        if self.settled == Settled::Yes {
+            self.unsettled = 0;
+        }
+        Ok(())
+    }
+
+    fn has_one_target(&self) -> bool {
+        matches!(self.call.to, Destination::Queue(_))
+    }
+
+    /// Publishes the messages, and acknowledges those that the broker confirms; the others stay.
+    /// Returns why the move cannot go on, if it cannot. Dead letters go to different places, so one that
+    /// is plainly refused does not stop the others.
+    async fn pass_on(
+        &mut self,
+        connection: &Connection,
+        parcels: Vec<(Held, Parcel)>,
+    ) -> Result<Option<String>, Ended> {
+        if parcels.is_empty() {
+            return Ok(None);
+        }
+        self.unsettled = parcels.len();
+        let bodies: Vec<_> = parcels
+            .iter()
+            .map(|(held, parcel)| (held.data.as_slice(), parcel))
+            .collect();
+        let receipts = self.publisher.send(connection, &bodies).await?;
+        let (mut confirmed, mut fault) = (Vec::new(), None);
+        for ((held, _), receipt) in parcels.into_iter().zip(receipts) {
+            let is_doubtful = matches!(receipt, Receipt::Doubtful(_));
+            match receipt {
+                Receipt::Confirmed => confirmed.push(held),
+                Receipt::Refused(reason) | Receipt::Doubtful(reason) => {
+                    self.doubtful += usize::from(is_doubtful);
+                    if is_doubtful || self.has_one_target() {
+                        fault.get_or_insert_with(|| {
+                            format!("a message cannot be published: {reason}")
+                        });
+                    }
+                    self.stay.push((held, reason));
+                }
+            }
+        }
+        self.settle(&confirmed).await?;
+        Ok(fault)
+    }
+}

@@ -1,0 +1,128 @@
+//! What a move does differently when it searches its queue, or when its messages go to a file, to the screen or
+//! nowhere: which it takes, how far it may look, and where it puts them.
+
+use super::Ended;
+use super::file::Writer;
+use super::file::record::Record;
+use super::looking::{head, shown_message};
+use super::short_strings::StandIns;
+use super::source::Held;
+use crate::invocation::scan::{MessageScan, Outlet};
+use crate::model::message::choice::MessageFilter;
+use crate::model::message::{Message, SHOWN};
+use tokio::time::Instant;
+
+/// A scan in progress.
+pub(super) struct Scan<'a> {
+    pub(super) call: &'a MessageScan,
+    stand_ins: &'a StandIns,
+    filter: Option<MessageFilter>,
+    file: Option<Writer>,
+    /// The messages for the screen.
+    pub(super) found: Vec<Message>,
+    /// How many were ready when it began, and how many of them it has taken.
+    ready: u64,
+    pub(super) seen: u64,
+    /// How many had no delivery left, and were replaced by copies.
+    pub(super) replaced: usize,
+    begun: Instant,
+}
+
+fn refused(error: impl Into<Box<dyn std::error::Error>>) -> Ended {
+    Ended::Refused(error.into().to_string())
+}
+
+impl<'a> Scan<'a> {
+    /// `ready` is the queue's own count, if it gave one.
+    pub(super) fn open(
+        call: &'a MessageScan,
+        stand_ins: &'a StandIns,
+        ready: Option<u64>,
+    ) -> Result<Self, Ended> {
+        let filter = call.filter.as_deref().map(MessageFilter::parse);
+        let filter = filter.transpose().map_err(refused)?;
+        let file = match &call.outlet {
+            Outlet::File(to) => Some(Writer::appending(to).map_err(refused)?),
+            Outlet::Copy(to) => Some(Writer::whole(to).map_err(refused)?),
+            Outlet::Broker | Outlet::Nowhere | Outlet::Screen => None,
+        };
+        Ok(Self {
+            call,
+            stand_ins,
+            filter,
+            file,
+            found: Vec::new(),
+            ready: ready.unwrap_or(call.taken.had),
+            seen: 0,
+            replaced: 0,
+            begun: Instant::now(),
+        })
+    }
+
+    /// Whether it takes messages that it may not choose.
+    pub(super) fn is_search(&self) -> bool {
+        self.filter.is_some() || !self.call.taken.only.is_empty()
+    }
+
+    /// How many more it may take, if it holds them. Later ones may be its own copies.
+    pub(super) fn reach(&self) -> Option<u64> {
+        let holds = self.call.holds?;
+        Some(holds.messages.min(self.ready).saturating_sub(self.seen))
+    }
+
+    /// Says so if the broker's consumer timeout draws near.
+    pub(super) fn is_overdue(&self) -> bool {
+        self.call
+            .holds
+            .is_some_and(|it| self.begun.elapsed() > it.time)
+    }
+
+    pub(super) fn matches(&self, held: &Held) -> bool {
+        self.filter
+            .as_ref()
+            .is_none_or(|it| it.matches(&head(held), &held.data))
+    }
+
+    /// Writes or shows messages. Those that leave their queue may be acknowledged afterwards.
+    pub(super) fn deliver(&mut self, chosen: &[Held]) -> Result<(), String> {
+        match (&self.call.outlet, &mut self.file) {
+            (Outlet::File(to) | Outlet::Copy(to), Some(file)) => {
+                let origin = (&self.call.taken, to);
+                let records = chosen
+                    .iter()
+                    .map(|it| Record::of(origin, it, self.stand_ins));
+                file.write(records).map_err(|it| it.to_string())
+            }
+            (Outlet::Screen, _) => {
+                for held in chosen {
+                    // Only the last of a look is kept whole.
+                    if let Some(last) = self.found.last_mut().filter(|it| it.bytes > SHOWN as u64) {
+                        last.cut();
+                    }
+                    self.found
+                        .push(shown_message(held, self.found.len() as u64 + 1, None));
+                }
+                Ok(())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) fn complete(&mut self) -> Result<(), Ended> {
+        self.file
+            .iter_mut()
+            .try_for_each(Writer::complete)
+            .map_err(refused)
+    }
+
+    /// A copy that is not complete has saved nothing.
+    pub(super) fn summary(&self, chosen: u64) -> String {
+        let chosen = if self.file.as_ref().is_some_and(Writer::is_partial) {
+            0
+        } else {
+            chosen
+        };
+        self.call
+            .summary(chosen, (self.seen, self.ready.max(self.seen)))
+    }
+}

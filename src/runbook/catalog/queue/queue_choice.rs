@@ -1,0 +1,181 @@
+//! The queues and messages that a purge or a delete is about: queues by name or by `--pattern`, and the steps
+//! that take only some messages, or save them first.
+
+use super::export_file::{SAVE, export_file};
+use super::message_choice::{MATCH, selection};
+use super::move_steps::{Batch, Request};
+use super::queue_names::{MOST, named};
+use crate::action::Selection;
+use crate::action::queue_options::QueueOptions;
+use crate::invocation::scan::{ExportFile, Outlet};
+use crate::model::fate::migration::is_auxiliary;
+use crate::model::fate::topology::Topology;
+use crate::model::policy::pattern::Pattern;
+use crate::runbook::arg::Answers;
+use crate::runbook::loss::Consent;
+use crate::runbook::prelude::*;
+
+pub(super) const PATTERN: Arg = Arg {
+    key: "pattern",
+    takes: Takes::Pattern,
+    value: "RE",
+    help: "instead of names, the queues of the vhost that match this regular expression",
+    // The console filters and marks.
+    ask: Some(|_| Prompt::Settled),
+    ..OPTION
+};
+
+/// The most queues that a pattern may choose.
+const MOST_MATCHED: usize = 1000;
+
+/// The options that were given, of those that the runbook has.
+pub(super) fn options(given: &Answers) -> QueueOptions {
+    let optional = |key: &str| given.has(key).then(|| given.text(key).to_owned());
+    QueueOptions {
+        filter: optional(MATCH.key),
+        pattern: optional(PATTERN.key),
+        save: optional(SAVE.key),
+        create: optional("create"),
+        ..QueueOptions::default()
+    }
+}
+
+/// The vhost, and the action's field for its queues and options.
+pub(super) fn named_or_matched(given: &Answers) -> Result<(VhostName, Vec<QueueName>), Fault> {
+    let ((vhost, queues), mut options) = (named(given)?, options(given));
+    if queues.is_empty() == options.pattern.is_none() {
+        return Err(Fault::new(
+            "queues",
+            "name the queues, or give --pattern instead",
+        ));
+    }
+    if given.has("limit") || given.has("only") {
+        let Selection { limit, only } = selection(given)?;
+        if !only.is_empty() && options.pattern.is_some() {
+            return Err(Fault::new("only", "--only takes messages of one queue"));
+        }
+        (options.limit, options.only) = ((limit > 0).then_some(limit), only);
+    }
+    Ok((vhost, options.after(queues)))
+}
+
+impl QueueOptions {
+    /// Whether messages are taken one by one.
+    pub(super) fn needs_amqp(&self) -> bool {
+        self.filter.is_some()
+            || self.save.is_some()
+            || self.limit.is_some()
+            || !self.only.is_empty()
+    }
+}
+
+/// The queues that match, and those of them that nobody else may change or that a migration needs.
+fn matched(
+    model: &Model,
+    (vhost, pattern): (&VhostName, &str),
+    now: Moment,
+) -> Result<[Vec<QueueName>; 2], String> {
+    let (page, gap) = model.listed_queues(now)?;
+    if let Some(gap) = gap {
+        return Err(gap);
+    }
+    let (pattern, mut chosen, mut spared) = (Pattern::new(pattern), Vec::new(), Vec::new());
+    for row in page.rows.iter().filter(|it| it.vhost == *vhost) {
+        let name = row.name.clone();
+        match pattern.matches(name.0.raw()) {
+            None => {
+                return Err(format!(
+                    "whether the pattern matches {name} cannot be worked out"
+                ));
+            }
+            Some(true) if row.exclusive == Some(true) || is_auxiliary(&name) => spared.push(name),
+            Some(true) => chosen.push(name),
+            Some(false) => {}
+        }
+    }
+    chosen.sort();
+    Ok([chosen, spared])
+}
+
+pub(super) fn follow_ups(Asked { action, model, now }: Asked<'_>) -> Vec<Fact> {
+    let (_, options) = action.queue_options();
+    let mut facts = Vec::from_iter(options.save.clone().map(Fact::NewFile));
+    if options.needs_amqp() {
+        facts.extend([SourceKind::OperatorPolicies, SourceKind::Settings].map(Fact::Source));
+    }
+    if let Some((vhost, pattern)) = action.vhost().zip(options.pattern.as_deref()) {
+        facts.push(Fact::Source(SourceKind::Queues));
+        let [chosen, _] = matched(model, (vhost, pattern), now).unwrap_or_default();
+        let few = chosen.iter().filter(|_| chosen.len() <= MOST);
+        facts.extend(few.map(|it| Fact::Details(Subject::queue(vhost, it))));
+    }
+    facts
+}
+
+/// The queues of the action, and a line about those that its pattern spares.
+pub(super) fn queues(
+    target: Target<'_>,
+    vhost: &VhostName,
+) -> Result<(Vec<QueueName>, Option<String>), Refusal> {
+    let ((named, options), mut checks) =
+        (target.action.queue_options(), Checks::new(target.action));
+    let Some(pattern) = &options.pattern else {
+        return Ok((named, None));
+    };
+    let found = matched(target.model, (vhost, pattern), target.now);
+    let [chosen, spared] =
+        found.map_err(|why| checks.refused(format!("the queues are not known: {why}")))?;
+    let most = if options.needs_amqp() {
+        MOST
+    } else {
+        MOST_MATCHED
+    };
+    if chosen.is_empty() {
+        let reason = format!(
+            "no queue of vhost {vhost} that can be changed matches {}",
+            Shown::new(pattern)
+        );
+        return checks.refuse(reason, "`rmqtop queues` shows their names");
+    } else if chosen.len() > most {
+        let reason = format!(
+            "{} queues match, which are too many for one run: at most {most}",
+            chosen.len()
+        );
+        return checks.refuse(reason, "narrow the pattern");
+    }
+    let spared = (!spared.is_empty()).then(|| {
+        format!(
+            "left out, because they are exclusive or belong to a migration: {}",
+            some(spared)
+        )
+    });
+    Ok((chosen, spared))
+}
+
+/// The messages that the options choose, and the file that gets them.
+pub(super) fn batch<'a>(
+    target: Target<'a>,
+    topology: &'a Topology,
+    (vhost, queues): (&VhostName, &[QueueName]),
+    consent: Consent,
+) -> Result<(Checks<'a>, Batch<'a>, Option<ExportFile>), Refusal> {
+    let (_, options) = target.action.queue_options();
+    let file = options
+        .save
+        .as_ref()
+        .map(|_| export_file(target, &mut Checks::new(target.action)));
+    let file = file.transpose()?;
+    let which = Selection {
+        limit: options.limit.unwrap_or(0),
+        only: options.only,
+    };
+    let request = Request {
+        vhost,
+        queues,
+        which: &which,
+        filter: options.filter.as_deref(),
+        outlet: file.clone().map_or(Outlet::Nowhere, Outlet::File),
+    };
+    let (checks, batch) = Batch::of(target, topology, request, consent)?;
+    Ok((checks, batch, file))
+}

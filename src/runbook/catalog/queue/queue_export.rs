@@ -1,0 +1,119 @@
+//! `queue-export`: writes messages to a file. They stay in their queue, or leave it once they are on disk.
+
+use super::export_file::{FILE, export_file, way_back};
+use super::message_choice::{LIMIT, MATCH, ONLY, selection};
+use super::move_steps::{Batch, Request};
+use super::policy::VHOST_OF_CHOICE;
+use super::queue_names::QUEUE;
+use crate::action::Selection;
+use crate::invocation::scan::Outlet;
+use crate::runbook::loss::{ACCEPT_LOSS, Consent};
+use crate::runbook::prelude::*;
+
+pub(in crate::runbook) static EXPORT: Entry = RunbookSpec {
+    name: "queue-export",
+    known_as: &["dump"],
+    group: Group::Queues,
+    words: "save a queue's messages in a file",
+    details: "The file is JSON Lines of mode 600, which queue-import reads. The messages stay in their queue; \
+        with --remove, each leaves it after it is on disk.",
+    args: &[
+        QUEUE,
+        VHOST_OF_CHOICE,
+        Arg {
+            key: "output",
+            place: Place::Needed,
+            help: "a new file",
+            ..FILE
+        },
+        MATCH,
+        LIMIT,
+        ONLY,
+        Arg {
+            key: "remove",
+            takes: Takes::Flag {
+                field: "remove",
+                off: "stay in the queue",
+                on: "leave the queue",
+            },
+            label: "they",
+            help: "remove each message from the queue after it is on disk",
+            ..OPTION
+        },
+        ACCEPT_LOSS,
+    ],
+    make: Some(|given| {
+        if !given.has("output") {
+            return Err(Fault::new("output", "name the file"));
+        }
+        let optional = |key: &str| given.has(key).then(|| given.shown(key));
+        Ok(Action::QueueExport {
+            vhost: VhostName(given.shown("vhost")),
+            queue: QueueName(given.shown("queue")),
+            output: given.shown("output"),
+            filter: optional(MATCH.key),
+            which: selection(given)?,
+            remove: optional("remove"),
+        })
+    }),
+    tier: |action| {
+        if matches!(action, Action::QueueExport { remove: None, .. }) {
+            Tier::Change
+        } else {
+            Tier::Disrupt
+        }
+    },
+    forbids: no_member_runs,
+    ..USUAL
+}
+.requires(Requirements {
+    asks: super::amqp_access::ASKS,
+    looks_into: super::queue_names::looked_up,
+    follow_ups: |asked| {
+        let Action::QueueExport { output, .. } = asked.action else {
+            return Vec::new();
+        };
+        vec![Fact::NewFile(output.raw().to_owned())]
+    },
+    uses_amqp: true,
+    permissions: &[Permission::Read],
+    ..API_ONLY
+});
+
+pub(in crate::runbook) fn plan(
+    target: Target<'_>,
+    (vhost, queue): (&VhostName, &QueueName),
+    (filter, which): (Option<&Shown>, &Selection),
+    (remove, consent): (Option<&Shown>, Consent),
+) -> Result<Plan, Refusal> {
+    let file = export_file(target, &mut Checks::new(target.action))?;
+    let (outlet, fate) = match remove {
+        Some(_) => (
+            Outlet::File(file.clone()),
+            "and each leaves the queue after it is on disk",
+        ),
+        None => (Outlet::Copy(file.clone()), "and stay in the queue"),
+    };
+    let topology = target.model.topology(vhost, [queue], target.now);
+    let request = Request {
+        vhost,
+        queues: std::slice::from_ref(queue),
+        which,
+        filter: filter.map(Shown::raw),
+        outlet,
+    };
+    let (mut checks, batch) = Batch::of(target, &topology, request, consent)?;
+    let steps = batch.own_steps(&mut checks, "export")?;
+    let path = Shown::new(&file.path);
+    let first = format!(
+        "{} of {queue} (vhost {vhost}) are saved in {path}, {fate}",
+        batch.messages()
+    );
+    let plan = checks.plan(target, [vec![first], batch.caveats()].concat(), steps)?;
+    Ok(Plan {
+        closing: remove
+            .map(|_| way_back(&file, vhost, &[queue], ""))
+            .unwrap_or_default(),
+        ..plan
+    })
+}

@@ -1,0 +1,199 @@
+//! `queue-import`: publishes the messages of an export to one queue, if every line is valid and they fit.
+
+use super::amqp_access;
+use super::export_file::FILE;
+use super::policy::{self, VHOST};
+use super::target_queue::{CREATE, TO, TargetQueue};
+use crate::invocation::messages::{Destination, MessageCall, MessageMove, Taking, window};
+use crate::invocation::scan::MessageImport;
+use crate::model::fate::topology::Load;
+use crate::model::message::export::{ExportSummary, Exported};
+use crate::model::policy::given_name;
+use crate::runbook::judge::queue::unblocked;
+use crate::runbook::loss::{self, ACCEPT_LOSS, Consent};
+use crate::runbook::prelude::*;
+
+pub(in crate::runbook) static IMPORT: Entry = RunbookSpec {
+    name: "queue-import",
+    group: Group::Queues,
+    words: "publish the messages of an export to a queue",
+    details: "The whole file is checked first. Only that queue gets them, at its end, with their routing keys.",
+    args: &[
+        Arg {
+            key: "file",
+            place: Place::Word,
+            help: "a file of queue-export or --save",
+            ..FILE
+        },
+        Arg {
+            ask: Some(|asking| {
+                let selected = asking.queues.first().map(|it| it.name.0.raw());
+                Prompt::Text(selected.unwrap_or_default().to_owned())
+            }),
+            help: "the queue that gets them",
+            ..TO
+        },
+        Arg {
+            ask: Some(|asking| {
+                let selected = asking.queues.first().map(|it| it.vhost.0.raw());
+                Prompt::Text(selected.unwrap_or("/").to_owned())
+            }),
+            ..VHOST
+        },
+        Arg {
+            key: "from",
+            takes: Takes::Text(|text| fault(given_name(text, "a queue"))),
+            value: "QUEUE",
+            label: "saved from",
+            help: "of a file with several queues, only the messages of this one",
+            ..OPTION
+        },
+        CREATE,
+        ACCEPT_LOSS,
+    ],
+    tier: |_| Tier::Disrupt,
+    forbids: no_member_runs,
+    ..USUAL
+}
+.requires(Requirements {
+    asks: amqp_access::ASKS,
+    looks_into: super::queue_names::looked_up,
+    follow_ups: |asked| {
+        let Action::QueueImport { file, .. } = asked.action else {
+            return Vec::new();
+        };
+        let mut facts = whole_vhosts(asked);
+        facts.push(Fact::MessageFile(file.raw().to_owned()));
+        facts
+    },
+    uses_amqp: true,
+    permissions: &[Permission::Write],
+    ..API_ONLY
+});
+
+const DEADLINE: Duration = Duration::from_secs(24 * 3600);
+const CHANGES: [&str; 2] = [
+    "each is published anew: its TTL starts again, and it loses its delivery count and a user_id that names \
+     another user",
+    "each keeps its routing key and CC, and its exchange if that leads to this queue alone; otherwise it shows \
+     the exchange rmqtop.via.….EXCHANGE. Without the permission to declare that, it loses CC, and its routing \
+     key if a queue has that name",
+];
+
+/// The messages that are meant.
+fn chosen(
+    summary: &ExportSummary,
+    from: Option<&QueueName>,
+    checks: &mut Checks<'_>,
+) -> Result<Exported, Refusal> {
+    let names: Vec<&QueueName> = summary.queues.keys().flatten().collect();
+    let instead = || format!("choose with --from: it has those of {}", some(&names));
+    if let Some(from) = from {
+        let own = summary.queues.get(&Some(from.clone())).cloned();
+        return own.map_or_else(
+            || checks.refuse(format!("the file has no message of {from}"), instead()),
+            Ok,
+        );
+    } else if names.len() > 1 {
+        return checks.refuse("the file has the messages of several queues", instead());
+    }
+    let mut all = Exported::default();
+    for part in summary.queues.values() {
+        all.messages += part.messages;
+        all.bytes += part.bytes;
+        all.queue_type = all.queue_type.or_else(|| part.queue_type.clone());
+    }
+    Ok(all)
+}
+
+fn type_of(exported: &Exported) -> QueueType {
+    match exported.queue_type.as_ref().map(Shown::raw) {
+        Some("quorum") => QueueType::Quorum,
+        _ => QueueType::Classic,
+    }
+}
+
+fn call(
+    summary: &ExportSummary,
+    (vhost, to): (&VhostName, &QueueName),
+    from: Option<&QueueName>,
+    messages: u64,
+) -> MessageCall {
+    MessageCall::Import(MessageImport {
+        taken: MessageMove {
+            vhost: vhost.clone(),
+            from: to.clone(),
+            to: Destination::Queue(to.clone()),
+            count: messages,
+            only: Vec::new(),
+            taking: Taking {
+                delivery_limit: None,
+                is_quorum: false,
+            },
+            had: 0,
+        },
+        path: summary.path.clone(),
+        digest: summary.digest.clone(),
+        from: from.cloned(),
+        messages,
+    })
+}
+
+pub(in crate::runbook) fn plan(
+    target: Target<'_>,
+    (vhost, to): (&VhostName, &QueueName),
+    (from, create): (Option<&QueueName>, Option<&Shown>),
+    consent: Consent,
+) -> Result<Plan, Refusal> {
+    let Target { model, now, .. } = target;
+    let mut checks = policy::changing(target, [vhost.0.raw(), to.0.raw()])?;
+    let summary = match &model.message_file {
+        Some(Ok(summary)) => summary,
+        Some(Err(why)) => return checks.refuse(why.clone(), "correct that; nothing was published"),
+        None => return Err(checks.refused("the file was not read")),
+    };
+    let exported = chosen(summary, from, &mut checks)?;
+    if exported.messages == 0 {
+        let nothing = "nothing: the file has no message".to_owned();
+        return checks.plan(target, vec![nothing], Vec::new());
+    }
+    checks.found(&PUBLISHING, unblocked(model, now));
+    let mut topology = model.topology(vhost, [to], now);
+    let kind = create.map(|_| type_of(&exported));
+    let receiver = TargetQueue::of(target, &mut checks, &mut topology, (vhost, to), kind)?;
+    let load = Load {
+        messages: Some(exported.messages),
+        bytes: Some(exported.bytes),
+    };
+    let instead = format!("raise the limits of {to}, or name another target");
+    let mut outcome = receiver.weigh(&mut checks, &topology, (load, instead), consent)?;
+    let accepted = loss::queues(outcome.misfits());
+    // The remark on a move's routing key does not apply.
+    outcome.0.retain(|it| !it.cause.contains("a moved"));
+    let messages = count(exported.messages, "message");
+    let call = call(summary, (vhost, to), from, exported.messages);
+    let title = format!("publish {messages} to {to}");
+    let served = Question::queue_served(vhost, to);
+    let mut step = amqp_access::step(target, &mut checks, "import", title, DEADLINE, call, served)?;
+    let scope = receiver.scope(&topology);
+    step.before
+        .push(Question::room_known(vhost, to, scope, accepted));
+    let (path, twice) = (
+        Shown::new(&summary.path),
+        exported.messages.min(2 * window(exported.messages) as u64),
+    );
+    let effects = [
+        vec![format!(
+            "{messages} of {path} go to the end of {to} (vhost {vhost})"
+        )],
+        receiver.effects(&topology),
+        loss::effects(&outcome),
+        CHANGES.map(str::to_owned).to_vec(),
+        vec![format!(
+            "the file stays. After a kill, `resume` publishes the rest, and up to {twice} twice"
+        )],
+    ];
+    let mut steps = Vec::from_iter(receiver.step(target, &mut checks)?);
+    steps.push(step);
+    checks.plan(target, effects.concat(), steps)
+}

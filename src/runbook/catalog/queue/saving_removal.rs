@@ -1,0 +1,129 @@
+//! A purge of chosen messages, and a purge or a delete that saves them first. Each takes them over AMQP.
+
+use super::amqp_access;
+use super::export_file::way_back;
+use super::purge_delete::{DEADLINE, copy_note, id, of_queues, purgeable};
+use super::queue_choice::batch;
+use crate::invocation::messages::{CheckedDelete, MessageCall};
+use crate::model::fate::topology::Contents;
+use crate::model::queue::Condition;
+use crate::runbook::judge::queue::{has_no_consumer, holds_none};
+use crate::runbook::loss::Consent;
+use crate::runbook::prelude::*;
+
+pub(super) fn purge(
+    target: Target<'_>,
+    (vhost, queues): (&VhostName, &[QueueName]),
+    consent: Consent,
+) -> Result<Plan, Refusal> {
+    let topology = target.model.topology(vhost, queues, target.now);
+    let (mut checks, batch, file) = batch(target, &topology, (vhost, queues), consent)?;
+    let steps = batch.own_steps(&mut checks, "purge")?;
+    let which = format!(
+        "{} in {} of vhost {vhost}",
+        batch.messages(),
+        batch.sources()
+    );
+    let first = match &file {
+        Some(file) => format!(
+            "{which} are saved in {}, and each is removed after it is on disk",
+            Shown::new(&file.path)
+        ),
+        None => format!(
+            "{which} will be deleted for good: no copy is kept, and no dead-letter exchange gets them"
+        ),
+    };
+    let plan = checks.plan(target, [vec![first], batch.caveats()].concat(), steps)?;
+    Ok(Plan {
+        closing: file
+            .map(|it| way_back(&it, vhost, &batch.queues(), ""))
+            .unwrap_or_default(),
+        ..plan
+    })
+}
+
+/// Only ready messages can be saved.
+fn has_only_ready(row: &QueueRow) -> Answer {
+    let (name, figures) = (&row.name, row.figures());
+    match figures.unacknowledged.zip(Contents(figures).withheld()) {
+        Some((0, 0)) => has_no_consumer(row),
+        Some(_) => no(format!(
+            "{name} has messages that are not ready, and so cannot be saved"
+        ))
+        .instead("stop its consumers, and wait until all its messages are ready"),
+        None => unknown(format!("the broker has not counted {name} yet")),
+    }
+}
+
+/// The broker or rmqtop checks that a queue is empty and unused as it is deleted.
+fn delete_steps(
+    target: Target<'_>,
+    checks: &mut Checks<'_>,
+    (vhost, queues): (&VhostName, &[QueueName]),
+) -> Result<Vec<Step>, Refusal> {
+    let step = |(place, queue): (usize, &QueueName)| {
+        let call = MessageCall::Delete(CheckedDelete {
+            vhost: vhost.clone(),
+            queue: queue.clone(),
+            only: vec![Condition::IfEmpty, Condition::IfUnused],
+        });
+        let id = id("delete", queues.len(), place);
+        let title = format!("delete {queue} in vhost {vhost}");
+        let gone = Question::queue_gone(vhost, queue);
+        let step = amqp_access::step(target, checks, &id, title, DEADLINE, call, gone.clone())?;
+        Ok(step.proved_by([gone]))
+    };
+    queues.iter().enumerate().map(step).collect()
+}
+
+pub(super) fn delete(
+    target: Target<'_>,
+    (vhost, queues): (&VhostName, &[QueueName]),
+    only: &[Condition],
+) -> Result<Plan, Refusal> {
+    let topology = target.model.topology(vhost, queues, target.now);
+    let (mut checks, rows) = of_queues(target, vhost, queues)?;
+    let (mut steps, mut effects, mut closing) = (Vec::new(), Vec::new(), Vec::new());
+    if rows.iter().all(|it| it.figures().ready == Some(0)) {
+        checks.found(
+            &QUEUE_PURGEABLE,
+            Answer::gravest(rows.iter().map(purgeable)),
+        );
+        effects.push("no message is ready, so no file is written".to_owned());
+    } else {
+        let (own, batch, file) = batch(target, &topology, (vhost, queues), Consent::Withheld)?;
+        checks = own;
+        steps = batch.own_steps(&mut checks, "save")?;
+        let path = file.iter().map(|it| Shown::new(&it.path));
+        effects.push(format!(
+            "{} in {} are saved in {}",
+            batch.messages(),
+            batch.sources(),
+            and(path)
+        ));
+        effects.extend(batch.caveats());
+        closing.push("to get arguments and bindings back first: rmqtop run definitions-restore, with the id of this run".to_owned());
+        closing.extend(
+            file.iter()
+                .flat_map(|it| way_back(it, vhost, &batch.queues(), " --create")),
+        );
+    }
+    checks.found(
+        &QUEUE_UNUSED,
+        Answer::gravest(rows.iter().map(has_only_ready)),
+    );
+    if only.contains(&Condition::IfEmpty) {
+        checks.found(&QUEUE_EMPTY, Answer::gravest(rows.iter().map(holds_none)));
+    }
+    steps.extend(delete_steps(target, &mut checks, (vhost, queues))?);
+    effects.push(format!(
+        "{} of vhost {vhost} will then be deleted with all bindings, unless a new message or a consumer has come",
+        and(queues)
+    ));
+    effects.push(copy_note(target));
+    let plan = checks.plan(target, effects, steps)?;
+    Ok(Plan {
+        closing,
+        ..plan.copying(vec![target.node.clone()])
+    })
+}

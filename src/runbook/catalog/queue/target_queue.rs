@@ -1,0 +1,170 @@
+//! The queue that a move or an import fills: whether it is there or is declared first, and whether it keeps what
+//! it gets.
+
+use super::amqp_access;
+use crate::invocation::messages::MessageCall;
+use crate::invocation::scan::NewQueue;
+use crate::model::fate::topology::{Load, Queue, Topology};
+use crate::model::fate::{Fate, Outcome};
+use crate::model::policy::given_name;
+use crate::model::queue::NoQueue;
+use crate::runbook::judge::fate::known;
+use crate::runbook::judge::queue::{free, there};
+use crate::runbook::loss::{self, Consent};
+use crate::runbook::prelude::*;
+
+pub(super) const TO: Arg = Arg {
+    key: "to",
+    place: Place::Needed,
+    takes: Takes::Text(|text| fault(given_name(text, "a queue"))),
+    value: "QUEUE",
+    help: "the target queue, in the same vhost",
+    ..OPTION
+};
+
+pub(super) const CREATE: Arg = Arg {
+    key: "create",
+    takes: Takes::Flag {
+        field: "create",
+        off: "refuse",
+        on: "declare it",
+    },
+    label: "if missing",
+    help: "declare the target if it is missing: durable, and of the type that the messages come from",
+    ..OPTION
+};
+
+const DEADLINE: Duration = Duration::from_secs(60);
+
+pub(super) struct TargetQueue<'a> {
+    vhost: &'a VhostName,
+    name: &'a QueueName,
+    /// Set if it is declared first.
+    new: Option<NewQueue>,
+}
+
+impl<'a> TargetQueue<'a> {
+    /// With a type to `create`, a missing queue is added to `topology`.
+    pub(super) fn of(
+        Target { model, now, .. }: Target<'_>,
+        checks: &mut Checks<'_>,
+        topology: &mut Topology,
+        (vhost, name): (&'a VhostName, &'a QueueName),
+        create: Option<QueueType>,
+    ) -> Result<Self, Refusal> {
+        let is_absent = matches!(model.queue_at(vhost, name, now), Err(NoQueue::Absent));
+        let mut queue = Self {
+            vhost,
+            name,
+            new: None,
+        };
+        if let Some(kind) = create.filter(|_| is_absent) {
+            let is_quorum = kind == QueueType::Quorum;
+            queue.new = Some(NewQueue {
+                vhost: vhost.clone(),
+                queue: name.clone(),
+                queue_type: if is_quorum { "quorum" } else { "classic" }.to_owned(),
+            });
+            model.add_queue(topology, (vhost, name), kind, now);
+            let is_allowed = !name.0.raw().starts_with("amq.") && name.0.raw().len() <= 255;
+            let answer = if is_allowed {
+                yes(format!("{name} is declared first"))
+            } else {
+                no("no queue can be declared whose name begins with amq. or has over 255 bytes")
+                    .instead("choose another name")
+            };
+            checks.found(&QUEUE_TARGET, answer);
+        } else {
+            let (mut answer, row) = there(model, vhost, name, now);
+            answer.instead = answer.instead.map(|it| {
+                if is_absent {
+                    format!("{it}; --create declares it")
+                } else {
+                    it
+                }
+            });
+            checks.found(&QUEUE_TARGET, row.as_ref().map_or(answer, free));
+        }
+        checks.verdict()?;
+        known(topology, model, vhost, name, now).map_err(|gap| checks.refused(gap.words()))?;
+        Ok(queue)
+    }
+
+    /// What becomes of `load` there. `instead` is the advice if it does not fit.
+    pub(super) fn weigh(
+        &self,
+        checks: &mut Checks<'_>,
+        topology: &Topology,
+        (load, instead): (Load, String),
+        consent: Consent,
+    ) -> Result<Outcome, Refusal> {
+        let name = self.name;
+        let queue = topology
+            .queue(name)
+            .ok_or_else(|| checks.refused(format!("{name} is not known")))?;
+        let outcome = topology.move_into(queue, load);
+        let answer = loss::answer(
+            outcome.misfits(),
+            format!("{name} has room for them"),
+            instead,
+        );
+        if outcome
+            .misfits()
+            .any(|it| it.queue == *name && it.fate == Fate::Rejected)
+        {
+            // Nothing would be lost, and no consent makes them fit.
+            checks.found(&QUEUE_ROOM, answer);
+        } else {
+            loss::weigh(checks, &QUEUE_ROOM, answer, consent);
+        }
+        Ok(outcome)
+    }
+
+    /// What the run watches.
+    pub(super) fn scope(&self, topology: &Topology) -> Subject {
+        if topology.is_whole() {
+            Subject::Vhost(self.vhost.clone())
+        } else {
+            Subject::queue(self.vhost, self.name)
+        }
+    }
+
+    pub(super) fn effects(&self, topology: &Topology) -> Vec<String> {
+        let name = self.name;
+        let declared = self.new.as_ref().map(|it| {
+            format!(
+                "{name} is declared as a durable {} queue, without arguments or bindings",
+                it.queue_type
+            )
+        });
+        let is_read = topology.queue(name).is_some_and(Queue::has_consumers);
+        let read = is_read.then(|| format!("{name} has consumers, who get them at once"));
+        declared.into_iter().chain(read).collect()
+    }
+
+    /// The step that declares it.
+    pub(super) fn step(
+        &self,
+        target: Target<'_>,
+        checks: &mut Checks<'_>,
+    ) -> Result<Option<Step>, Refusal> {
+        let Some(new) = self.new.clone() else {
+            return Ok(None);
+        };
+        let (title, proof) = (
+            format!("declare {}", self.name),
+            Question::queue_served(self.vhost, self.name),
+        );
+        let call = MessageCall::Declare(new);
+        let step = amqp_access::step(
+            target,
+            checks,
+            "declare",
+            title,
+            DEADLINE,
+            call,
+            proof.clone(),
+        )?;
+        Ok(Some(step.proved_by([proof])))
+    }
+}
