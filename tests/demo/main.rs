@@ -12,6 +12,7 @@ mod advice;
 mod clients;
 mod definitions;
 mod engine;
+mod exports;
 mod logs;
 mod recording;
 mod recovery;
