@@ -5,6 +5,7 @@ from dataclasses import dataclass, field, replace
 from random import Random
 
 import trial
+from exports import EXPORT, FILE
 from limits import (MINUTE, Limits, Room, ample_bytes, dead_letter_route, declare, queue_type,
                     roomy, tight)
 from messages import HOUR, Message, Shape, plain, shapes
@@ -299,9 +300,42 @@ def migrate(random: Random, vhost: Vhost) -> Trial:
                  done=lambda: vhost.statistics("source")["type"] == "quorum", keeps=("routing key",))
 
 
+def saved(random: Random, vhost: Vhost) -> Trial:
+    """Every way into a file, for all messages or for those that match."""
+    is_killed = random.random() < 0.25
+    content = plain(random.choice([600, 2500])) if is_killed else shapes(random, random.randint(2, 30), cc="idle")
+    content = [replace(it, headers={**it.headers, "bad": "yes"}) if at % 3 == 0 else it for at, it in enumerate(content)]
+    kind = queue_type(random)
+    messages = fill_source(random, vhost, kind, {"delivery-limit": 5} if kind == "quorum" else {}, content)
+    bystander(vhost)
+    way = random.choice([["queue-export", "--output"], ["queue-export", "--remove", "--output"],
+                         ["queue-purge", "--save"], ["queue-delete", "--save"]])
+    options = []
+    if way[0] != "queue-delete" and random.random() < 0.5:
+        options, messages = ["--match", "header.bad:=yes"], messages[::3]
+    return Trial([way[0], "source", *way[1:], EXPORT, *options], Answer.SAFE, {it.number: FILE for it in messages},
+                 is_killed=is_killed and len(way) + len(options) != 2, is_copy=way == ["queue-export", "--output"],
+                 is_put_back=random.random() < 0.6, keeps=("routing key", "CC"))
+
+
+def matched(random: Random, vhost: Vhost) -> Trial:
+    content = shapes(random, random.randint(2, 60), cc="nobody")
+    content = [replace(it, headers={**it.headers, "bad": "yes"}) if at % 4 == 1 else it for at, it in enumerate(content)]
+    messages = fill_source(random, vhost, queue_type(random), {}, content)[1::4]
+    match = ["--match", "header.bad:=yes"]
+    if random.random() < 0.3:
+        return Trial(["queue-look", "source", *match], Answer.SAFE, run_says=(r"\d+ found",))
+    if random.random() < 0.4:
+        return Trial(["queue-purge", "source", *match], Answer.DELIBERATE, deletes={it.number for it in messages})
+    vhost.queues.append("target")
+    vhost.undeclared.add("target")
+    return Trial(["queue-move", "source", "--to", "target", "--create", *match], Answer.SAFE,
+                 {it.number: "target" for it in messages})
+
+
 WEIGHTS: dict[Callable[[Random, Vhost], Trial], int] = {
     move: 26, replay: 26, replay_of_two_queues: 5, killed: 4, look: 9, purge_or_delete: 8, policy: 22,
-    migrate: 8,
+    migrate: 8, saved: 18, matched: 10,
 }
 
 

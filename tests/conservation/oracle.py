@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from broker import holds_within
+from exports import EXPORT, FILE, read_export
 from messages import Copy, changes
 from product import Ended, Plan, Product, can_accept_loss
 from trial import Answer, Trial
@@ -57,6 +58,8 @@ def carry_out(trial: Trial, vhost: Vhost, product: Product) -> Outcome:
 
     def has_begun() -> bool:
         queue = next(iter(trial.bound_for.values()))
+        if queue == FILE:
+            return any(it.stat().st_size for it in product.folder.glob(f"{EXPORT}*"))
         return (vhost.ready(queue) or 0) > len(vhost.held_by(queue))
 
     run = product.run(command, has_begun if trial.is_killed else None)
@@ -74,9 +77,11 @@ def carry_out(trial: Trial, vhost: Vhost, product: Product) -> Outcome:
 class Census:
     """Where each message is after the run."""
 
-    def __init__(self, trial: Trial, vhost: Vhost, named: float) -> None:
+    def __init__(self, trial: Trial, vhost: Vhost, named: float, saved: list[Copy]) -> None:
         self.trial, self.vhost = trial, vhost
         self.copies: dict[int | None, list[Copy]] = defaultdict(list)
+        for copy in saved:
+            self.copies[copy.number].append(copy)
         self.withheld = 0
         self.take()
         self.withheld = vhost.withheld().total()
@@ -93,7 +98,8 @@ class Census:
     def homes(self, number: int) -> list[str]:
         """A copy in another bound queue does not make up for a letter that its own never got."""
         origin = self.vhost.messages[number].queue
-        return [it for it in self.queues(number) if it == origin or it not in self.trial.also_bound]
+        beside = (*self.trial.also_bound, *([FILE] if self.trial.is_copy else []))
+        return [it for it in self.queues(number) if it == origin or it not in beside]
 
     @property
     def missing(self) -> int:
@@ -111,12 +117,27 @@ def judge(trial: Trial, vhost: Vhost, product: Product) -> tuple[Outcome, list[F
         faults.append(Fault("changed though refused", "the policies differ"))
     may_lose = outcome.has_accepted or trial.answer is Answer.DELIBERATE
     named = outcome.plan.lost if may_lose and outcome.run.code != REFUSED else 0
-    census = Census(trial, vhost, named)
+    named = named if trial.deletes is None else min(named, len(trial.deletes))
+    census = Census(trial, vhost, named, read_export(product.folder))
+    if trial.deletes is not None and {it for it in vhost.messages if not census.homes(it)} != trial.deletes:
+        faults.append(Fault("chose others", "the messages that are gone are not those that match"))
     if census.missing > named:
         detail = f"{census.missing} of {len(vhost.messages)} are gone; the confirmed loss was {named}"
         faults.append(Fault("lost", detail))
     faults += [*of_places(census, outcome), *of_copies(census, outcome), *of_contents(census, outcome)]
+    if trial.is_put_back and outcome.run.code == DONE:
+        faults += of_import(vhost, product)
     return outcome, faults
+
+
+def of_import(vhost: Vhost, product: Product) -> Iterator[Fault]:
+    """The census has emptied all queues, so they must hold exactly the file afterwards."""
+    ended, saved = product.put_back(vhost.name), read_export(product.folder)
+    found = vhost.drain()
+    if ended.code != DONE or [(it.queue, it.number) for it in found] != [("source", it.number) for it in saved]:
+        yield Fault("not put back", f"exit {ended.code}; {len(found)} messages for {len(saved)} lines")
+    elif changed := {it for copy in found if copy.number for it in changes(vhost.messages[copy.number], copy)} - {"user_id"}:
+        yield Fault("altered by the import", ", ".join(sorted(changed)))
 
 
 def of_exit_code(trial: Trial, outcome: Outcome) -> Iterator[Fault]:
@@ -163,6 +184,8 @@ def of_places(census: Census, outcome: Outcome) -> Iterator[Fault]:
         yield Fault("false success", f"exit 0, but {arrived} of {due} arrived")
     if arrived > due and not outcome.was_killed:
         yield Fault("moved too many", f"{arrived} instead of {due}")
+    if strays := [it for it in messages if FILE in census.queues(it) and it not in trial.bound_for]:
+        yield Fault("chose others", f"the file has {len(strays)} messages that do not match")
     elsewhere = [(number, queue) for number, message in messages.items()
                  for queue in census.homes(number) if queue != message.queue]
     if outcome.run.code == REFUSED and elsewhere and not outcome.was_killed:
@@ -179,7 +202,7 @@ def of_copies(census: Census, outcome: Outcome) -> Iterator[Fault]:
     extra = sum(max(0, len(census.homes(number)) - 1) for number in messages)
     if extra > (IN_FLIGHT if outcome.was_killed else 0):
         yield Fault("duplicated", f"{extra} messages too many")
-    shared = [it for it in messages if len(census.queues(it)) > len(census.homes(it))]
+    shared = [it for it in messages if len(census.queues(it)) > len(census.homes(it)) and not trial.is_copy]
     if shared and not re.search(r"\bbound\b|gets? (a copy|copies)", outcome.plan.sentences):
         yield Fault("duplicated", f"other queues got {len(shared)} copies, which the plan did not say")
     stayed = [it for it in shared if trial.bound_for.get(it) not in census.queues(it)]

@@ -11,6 +11,7 @@ from functools import cache
 from pathlib import Path
 
 from broker import Broker, holds_within
+from exports import EXPORT
 
 CLUSTER = "lab"
 # The user of rmqtop; its password is in RMQTOP_PASSWORD.
@@ -65,7 +66,7 @@ class Product:
     """Runs without SSH where it can. Its state folder and its "host" are its own, so scenarios share no lock."""
 
     def __init__(self, binary: str, broker: Broker, folder: Path) -> None:
-        self.binary = binary
+        self.binary = os.path.abspath(binary)
         self.folder = folder
         self.history: list[Ended] = []
         config = f"""
@@ -80,7 +81,7 @@ class Product:
         """
         (folder / "api.toml").write_text(config)
         (folder / "host.toml").write_text(config + 'ssh = "local"\n')
-        self.launcher = [binary, "--config", str(folder / "api.toml")]
+        self.launcher = [self.binary, "--config", str(folder / "api.toml")]
 
     def prepare_for(self, runbook: str) -> None:
         if runbook in NEED_A_HOST:
@@ -92,7 +93,7 @@ class Product:
         with out.open("wb") as stdout, err.open("wb") as stderr:
             process = subprocess.Popen(
                 [*self.launcher, *command],
-                stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr, env=os.environ | homes)
+                stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr, cwd=self.folder, env=os.environ | homes)
         try:
             if kill_when:
                 holds_within(RUN_SECONDS, lambda: process.poll() is not None or kill_when(),
@@ -118,6 +119,10 @@ class Product:
 
     def run(self, command: list[str], kill_when: Callable[[], bool] | None = None) -> Ended:
         return self.call(["run", *command, *confirmation(command)], kill_when)
+
+    def put_back(self, vhost: str) -> Ended:
+        return self.call(["run", "queue-import", EXPORT, "--to", "source", "--create", "--vhost", vhost,
+                          "--execute", "--confirm", "source"])
 
     def resume(self, command: list[str]) -> Ended:
         (journal,) = (self.folder / "state/rmqtop/runs").glob("*.jsonl")

@@ -42,6 +42,11 @@ class Trial:
     # Whether the run is killed when its first message arrives, and then resumed.
     is_killed: bool = False
     rounds: int = 1
+    # Whether the messages stay where they are too, and whether their file is imported afterwards.
+    is_copy: bool = False
+    is_put_back: bool = False
+    # The messages that a purge chooses.
+    deletes: set[int] | None = None
     # What must not change in a message, even if the plan names it.
     keeps: tuple[str, ...] = ()
     # Patterns that the plan, its refusal, and the output of a run must contain.

@@ -26,6 +26,8 @@ class Vhost:
         self.messages: dict[int, Message] = {}
         # Queues with dead letters that wait for a route, where no client can fetch them.
         self.withholding: set[str] = set()
+        # Queues that rmqtop is to declare.
+        self.undeclared: set[str] = set()
         # What was set up, for the report of a failure.
         self.log: list[str] = []
         self.consumers: list[BlockingChannel] = []
@@ -147,7 +149,7 @@ class Vhost:
             is_idle = bool(self.consumers) or seen.get("messages_unacknowledged") == 0
             return seen.get("messages") == len(held) and seen.get("message_bytes", -1) >= size and is_idle
 
-        for queue in self.queues:
+        for queue in set(self.queues) - self.undeclared:
             wait_until(f"the statistics show the messages of {queue}", lambda: shows(queue), 0.5)
 
     def await_policy(self, queue: str, definition: Settings) -> None:
@@ -160,8 +162,8 @@ class Vhost:
     def await_rest(self) -> None:
         """After a run: until the statistics agree with the queues, whatever those hold."""
         for queue in self.queues:
-            wait_until(f"the statistics of {queue} are current",
-                       lambda: self.statistics(queue).get("messages") == self.ready(queue), 0.5)
+            wait_until(f"the statistics of {queue} are current", lambda: self.ready(queue) is None
+                       or self.statistics(queue).get("messages") == self.ready(queue), 0.5)
 
     def drain(self) -> list[Copy]:
         """Takes all ready messages out of all queues."""
