@@ -1,7 +1,9 @@
-"""Clients with habits that a migration must notice or keep. Each declares what it needs."""
+"""Clients with habits that a migration or an export must notice or keep. Each declares what it needs."""
 
+import gzip
 import sys
 from decimal import Decimal
+from itertools import islice
 
 import pika
 from pika.adapters.blocking_connection import BlockingChannel
@@ -80,7 +82,40 @@ def verify(channel: BlockingChannel, count: str) -> None:
         assert list(dict.fromkeys(bodies)) == list(range(20 if number % 10 else 0, 21)), (number, bodies)
 
 
+def order(number: int, count: int, state: str) -> tuple[bytes, pika.BasicProperties]:
+    """Three are in that state; every hundredth of the others is compressed."""
+    is_bad = number in (1, count // 2, count - 1)
+    body = b'{"id":%d,"state":"%s"}' % (number, state.encode() if is_bad else b"fine")
+    headers = {"n": number, "big": 2**60 + 1, "raw": b"\xff", "sum": Decimal("1.5"), "none": None}
+    properties = pika.BasicProperties(delivery_mode=2, message_id=f"m-{number}", headers=headers)
+    return gzip.compress(body, mtime=0) if number % 100 == 7 else body, properties
+
+
+def orders(channel: BlockingChannel, queue: str, count: str) -> None:
+    channel.queue_bind(queue, "amq.topic", f"{queue}.#")
+    for number in range(int(count)):
+        channel.basic_publish("amq.topic", f"{queue}.new", *order(number, int(count), "poison"))
+    while channel.queue_declare(queue, passive=True).method.message_count < int(count):
+        channel.connection.sleep(0.1)
+
+
+def mended(channel: BlockingChannel, queue: str, count: str) -> None:
+    """Empties the queue, and fails unless it has every order byte for byte, the three mended. Prints how many
+    came twice, and whether the others were in their order."""
+    ready, numbers = channel.queue_declare(queue, passive=True).method.message_count, []
+    for delivery, properties, body in islice(channel.consume(queue, auto_ack=True, inactivity_timeout=60), ready):
+        numbers.append(properties.headers["n"])
+        for counter in ("x-delivery-count", "x-acquired-count"):
+            properties.headers.pop(counter, None)
+        due, sent = order(numbers[-1], int(count), "mended")
+        assert (delivery.exchange, delivery.routing_key) == ("amq.topic", f"{queue}.new"), delivery
+        assert (body, vars(properties)) == (due, vars(sent)), (body, properties)
+    assert set(numbers) == set(range(int(count))), f"{len(set(numbers))} of {count}"
+    others = [it for it in dict.fromkeys(numbers) if it not in (1, int(count) // 2, int(count) - 1)]
+    print(len(numbers) - int(count), "twice,", "in order" if others == sorted(others) else "reordered")
+
+
 if __name__ == "__main__":
     with pika.BlockingConnection(pika.ConnectionParameters(sys.argv[1])) as connection:
-        commands = (habits, shop, reject, oversized, many, redeclare, verify)
+        commands = (habits, shop, reject, oversized, many, redeclare, verify, orders, mended)
         {it.__name__: it for it in commands}[sys.argv[2]](connection.channel(), *sys.argv[3:])

@@ -13,6 +13,7 @@ from pathlib import Path
 
 USAGE = "usage: rights_matrix.py RMQTOP EXPORT CONFIGURATION..."
 NODE = "rabbit@rabbit-node3"
+MESSAGES = Path(__file__).resolve().parents[2] / "fixtures/messages/format-1.jsonl"
 CHECKS_OF_RIGHTS = {"P20", "P37", "P38", "P98", "P105", "P106", "P108"}
 # What rights.sh has declared in the virtual host `shop`. Other runbooks take a node, or nothing.
 ARGUMENTS = {
@@ -29,6 +30,8 @@ ARGUMENTS = {
     "policy-clear": "cap --vhost shop",
     "policy-set": 'wide --vhost shop --pattern ^orders --priority 3 --definition {"max-length":900}',
     "queue-delete": "orders --vhost shop",
+    "queue-export": "orders --vhost shop --output EXPORT.new",
+    "queue-import": "MESSAGES --to spare --vhost shop",
     "queue-look": "orders --vhost shop",
     "queue-move": "orders --to spare --vhost shop",
     "queue-purge": "orders --vhost shop",
@@ -50,7 +53,8 @@ def arguments(runbook: str, config: str) -> list[str]:
     usage = re.search(r"Usage: .*", call("plan", runbook, "--help").stdout)
     usual = NODE if usage and "<NODE>" in usage[0] else ""
     user = Path(config).stem.split("-")[1]
-    return ARGUMENTS.get(runbook, usual).replace("EXPORT", sys.argv[2]).replace("USER", user).split()
+    words = ARGUMENTS.get(runbook, usual).replace("EXPORT", sys.argv[2]).replace("MESSAGES", str(MESSAGES))
+    return words.replace("USER", user).split()
 
 
 def outcome(config: str, runbook: str) -> tuple[str, str]:
