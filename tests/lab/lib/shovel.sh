@@ -89,3 +89,40 @@ figures_of_move() {
     awk '{ printf "  %-46s %.1f MB (goal under 64)\n", "its peak resident memory", $1 * 1024 / 1e6 }' \
         "$CASE_DIR/many.rss"
 }
+
+# Runs a runbook on the queue `source`; its time is added to a file, and its peak memory is in FILE.kB.
+timed_on_source() { # file runbook argument...
+    RUN_WITH="/usr/bin/time -f %M -o $1.kB" timed_into "$1" rmqtop_raw run "${@:2}" --execute --confirm source > "$out"
+}
+
+export_and_import() { # type messages
+    fill_source "$1" "$2"
+    timed_on_source "$CASE_DIR/export" queue-export source --remove --output "$CASE_DIR/saved"
+    eventually 60 "the statistics show the source" is_counted source 0
+    timed_on_source "$CASE_DIR/import" queue-import "$CASE_DIR/saved" --to source
+    rm "$CASE_DIR/saved"
+    eventually 60 "the statistics show the source" is_counted source "$2"
+}
+
+figures_of_export() {
+    local type i way
+    config_file > /dev/null
+    for type in classic quorum; do
+        rm -f "$CASE_DIR"/{export,import,move}
+        for ((i = 0; i < MOVE_ROUNDS; i++)); do
+            export_and_import "$type" "$MESSAGES"
+            timed_on_source "$CASE_DIR/move" queue-move source --to target
+            count_and_clear "$MESSAGES"
+        done
+        for way in export import; do
+            echo "queue-$way of $MESSAGES messages of 1 kB in a $type queue, against queue-move:"
+            ratio_of_sums "$CASE_DIR/$way" "$CASE_DIR/move" 1.2
+        done
+    done
+    export_and_import classic "$MANY_MESSAGES"
+    numbered count source "$MANY_MESSAGES"
+    delete_queues
+    for way in export import; do
+        echo "peak memory of queue-$way for $MANY_MESSAGES: $(($(< "$CASE_DIR/$way.kB") * 1024 / 1000000)) MB (goal 64)"
+    done
+}
