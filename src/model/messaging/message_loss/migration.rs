@@ -178,9 +178,9 @@ impl QueueMigration {
     pub(crate) fn effort(&self) -> Duration {
         let messages = self.messages.unwrap_or(0);
         let declaring = if self.skips_holding && messages == 0 {
-            60
+            20
         } else {
-            250
+            100
         };
         let moving = messages / 4 + messages.saturating_mul(self.weight) / 20_000;
         Duration::from_millis(moving.saturating_add(declaring))
