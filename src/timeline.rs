@@ -433,16 +433,16 @@ impl Change {
                     (_, None) => "cleared",
                     _ => "changed",
                 };
-                format!("{kind} {name} of vhost {vhost} was {done}")
+                format!("{kind} {name} in vhost {vhost} was {done}")
             }
-            Self::Connections { from, to } => format!("{to} client connections, {from} before"),
+            Self::Connections { from, to } => format!("{to} client connections, was {from}"),
             Self::FindingOpened { finding } => format!("{}: {}", finding.severity, finding.title),
             Self::FindingClosed {
                 finding,
                 now,
                 is_out_of_sight,
             } => match now {
-                Some(now) => format!("{now} now, was {}: {}", finding.severity, finding.title),
+                Some(now) => format!("now {now}, was {}: {}", finding.severity, finding.title),
                 None if *is_out_of_sight => format!("no longer known: {}", finding.title),
                 None => format!("cleared: {}", finding.title),
             },

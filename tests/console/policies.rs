@@ -333,7 +333,7 @@ fn a_change_of_an_operator_policy_is_reported_as_such() {
     assert!(changes(Cluster::healthy().with_policy(limit).policy_rows()).is_empty());
     assert_eq!(
         changes(Vec::new()),
-        ["operator policy limit of vhost / was cleared"]
+        ["operator policy limit in vhost / was cleared"]
     );
 }
 

@@ -61,7 +61,7 @@ fn clients_that_leave_after_a_vip_move_are_explained_by_it() {
 fn timeline_lists_a_findings_start_escalation_and_end() {
     let (warning, critical) = (Some(Severity::Warning), Some(Severity::Critical));
     let slow = [(0, warning), (5000, critical), (10_000, None)];
-    let worse = "critical now, was warning: it is down";
+    let worse = "now critical, was warning: it is down";
     assert_eq!(
         listed(&slow),
         ["warning: it is down", worse, "cleared: it is down"]
