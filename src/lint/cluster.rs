@@ -284,12 +284,12 @@ impl Linted {
                     self.defects.push(Defect::without_file(
                         &OWN_CHECK,
                         name.as_str(),
-                        format!("the check of {program} itself fails: {said}"),
+                        format!("{program}'s own configuration check fails: {said}"),
                     ));
                     continue;
                 }
                 Some((Fit::Fits, None)) => continue,
-                Some((Fit::Unchecked, _)) => "this release cannot".to_owned(),
+                Some((Fit::Unchecked, _)) => "this release has no such check".to_owned(),
                 Some((Fit::Unknown(why), _)) => why,
                 None => reading
                     .failure()

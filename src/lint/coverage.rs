@@ -73,7 +73,7 @@ fn of_file(document: &Document, kind: Kind) -> Option<String> {
     match kind {
         Kind::Other if must_have_text && text.trim().is_empty() => Some(format!("{name} is empty")),
         Kind::Other if must_have_text && text.lines().all(is_comment) => {
-            Some(format!("{name} is empty but for comments"))
+            Some(format!("{name} contains only comments"))
         }
         Kind::Template | Kind::Other if !has_settings => {
             Some(format!("{name} is {kind}, and was not checked"))

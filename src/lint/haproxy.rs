@@ -341,7 +341,7 @@ fn idle(
         _ => return None,
     };
     let words = format!(
-        "a connection that is silent for {} s is closed",
+        "a connection that is idle for {} s is closed",
         limit.as_secs_f64()
     );
     Some(source.defect(rule, line, "", words))

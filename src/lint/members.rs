@@ -65,8 +65,9 @@ fn number(members: usize) -> Option<(&'static Rule, String)> {
         }
         _ if members > 2 && members.is_multiple_of(2) => {
             let (less, lost) = (members - 1, members / 2 - 1);
-            let words =
-                format!("{members} members can lose only {lost}, the same as {less} members");
+            let words = format!(
+                "{members} members tolerate losing only {lost}, the same as {less} members"
+            );
             Some((&EVEN_MEMBERS, words))
         }
         _ => None,

@@ -186,15 +186,15 @@ fn lines(source: &Document) -> Vec<Defect> {
 fn partitions(member: &Member<'_>, known: &Known) -> Option<Defect> {
     let said = member.says("cluster_partition_handling")?;
     if known.store == Some(MetadataStore::Khepri) {
-        let words = "Khepri, which keeps the metadata of this cluster, ignores this setting";
+        let words = "Khepri, this cluster's metadata store, ignores this setting";
         return Some(said.defect(&IGNORED, words));
     }
     // One of two members is not a majority: with pause_minority both would stop.
     let has_majority = known.members.is_empty() || known.members.len() > 2;
     (has_majority && said.value() == Some("ignore")).then(|| {
         let words =
-            "after a network partition both sides keep running separately, unless Khepri keeps the \
-             metadata";
+            "after a network partition both sides keep running separately, unless the metadata \
+             store is Khepri";
         said.defect(&PARTITIONS, words)
             .better("cluster_partition_handling = pause_minority")
     })

@@ -49,7 +49,7 @@ pub fn find(id: &str) -> Option<&'static Rule> {
 }
 
 rules! {
-    POLICIES "L2" Warning "policies whose effect is random"
+    POLICIES "L2" Warning "overlapping policies with the same priority"
         => "A queue has one policy at a time: the one with the highest priority that matches its \
             name. If several have the same priority, any of them may win, and the winner may \
             change after a restart. Give them different priorities."
@@ -75,17 +75,17 @@ rules! {
         from "HAProxy configuration manual: on-marked-down.";
     IDLE_LIMIT "L8" Warning "idle connections are closed too soon"
         => "Clients and brokers send heartbeats, usually every 30 seconds, and some clients send \
-            none. HAProxy closes a connection that was silent for `timeout tunnel`, or else for \
+            none. HAProxy closes a connection that was idle for `timeout tunnel`, or else for \
             the shorter of `timeout client` and `timeout server`. Allow more than two minutes."
         from "HAProxy configuration manual: timeout tunnel; RabbitMQ documentation, Heartbeats.";
     SHARED_FACILITY "L9" Info "HAProxy and keepalived log to one facility"
         => "A syslog rule that sorts by facility writes both into one file. `logs-setup` sorts by program."
         from "HAProxy configuration manual: log; keepalived(8): --log-facility.";
-    OPEN_STATISTICS "L10" Info "statistics without a password"
+    OPEN_STATISTICS "L10" Info "a statistics page without a password"
         => "Whoever reaches the port sees every server and how many clients it has. Add `stats auth`, or bind the page \
             to an address that only operators reach."
         from "HAProxy configuration manual: stats auth.";
-    NO_LEGENDS "L11" Info "statistics without legends"
+    NO_LEGENDS "L11" Info "a statistics page without show-legends"
         => "`stats show-legends` adds the addresses of servers to the page."
         from "HAProxy configuration manual: stats show-legends.";
     NO_SOCKET "L12" Warning "no runtime socket with admin level"
@@ -176,9 +176,9 @@ rules! {
     NO_CHECK "LN7" Warning "a server without a health check"
         => "HAProxy sends clients to it whether it runs or not."
         from "HAProxy configuration manual: check.";
-    PER_NODE "LN8" Warning "a balanced port that belongs to one node"
-        => "Whoever uses ports 4369, 25672 or 15692 means one particular node, and gets any of \
-            them. Connect to each node directly."
+    PER_NODE "LN8" Warning "a node-specific port that is load-balanced"
+        => "A connection to port 4369, 25672 or 15692 is meant for one particular node, but \
+            HAProxy may send it to any. Connect to each node directly."
         from "RabbitMQ documentation, Networking: port access.";
     KNOWN_PASSWORD "LN9" Warning "a statistics page that lets anybody disable servers"
         => "With `stats admin` anyone who knows the password can disable every server. Choose one that nobody guesses."
@@ -201,13 +201,13 @@ rules! {
         => "They come with text copied from a web page, and the programs read them as part of a \
             word. Type them again."
         from "Seen in published files.";
-    UNEVEN_LIMITS "LN16" Info "different idle limits on the ways to one backend"
+    UNEVEN_LIMITS "LN16" Info "frontends with different idle timeouts for one backend"
         => "A client that works through one frontend is cut off through another. Give them the \
             same `timeout client`, or set `timeout tunnel` in the backend."
         from "HAProxy configuration manual: timeout client, timeout tunnel.";
     STANDBY "LN17" Info "backup servers for long-lived connections"
         => "One broker takes all clients, and after a failover they stay on the backup. Let all \
-            members serve, or add `on-marked-up shutdown-backup-sessions` to the usual server."
+            members serve, or add `on-marked-up shutdown-backup-sessions` to the primary server."
         from "HAProxy configuration manual: backup, on-marked-up.";
     FEW_CONNECTIONS "LN18" Info "a low connection limit"
         => "AMQP connections last for days, so a client beyond the limit waits until it gives \
@@ -216,13 +216,13 @@ rules! {
     LONG_PASSWORD "LN20" Info "a VRRP password of more than 8 characters"
         => "keepalived uses the first 8. They are sent unencrypted: this protects against mistakes, not against attackers."
         from "keepalived.conf(5): auth_pass.";
-    PREEMPTS_ANYWAY "LN21" Warning "nopreempt without effect"
+    PREEMPTS_ANYWAY "LN21" Warning "nopreempt that has no effect"
         => "keepalived obeys it only if the initial state is BACKUP."
         from "keepalived.conf(5): nopreempt.";
-    NO_SCRIPT "LN22" Warning "a check that keepalived does not know"
+    NO_SCRIPT "LN22" Warning "a tracked script that keepalived does not know"
         => "A script must be defined above the instance that tracks it. Otherwise keepalived ignores the line."
         from "The source of keepalived, vrrp_track.c; tried with 2.2.7.";
-    BROKEN_BLOCK "LN23" Warning "a missing or surplus brace"
+    BROKEN_BLOCK "LN23" Warning "a missing or extra brace"
         => "keepalived reads everything up to the next closing brace as part of the block, and ignores what does not \
             belong there. Close the block."
         from "The source of keepalived, lib/parser.c.";
@@ -261,7 +261,7 @@ rules! {
         => "keepalived uses only the first. Guides often print the files of both hosts one after \
             the other: keep only this host's part."
         from "Seen in published files.";
-    SYNC_GROUP "LN33" Info "a sync group that keeps nothing together"
+    SYNC_GROUP "LN33" Info "a sync group that has no effect"
         => "It needs a `group` block with two or more instances. keepalived ignores the checks \
             of its members that have a weight."
         from "keepalived.conf(5): vrrp_sync_group.";
@@ -327,7 +327,7 @@ rules! {
             `haproxy -c -f FILE` or `keepalived -t` on the host for the whole message."
         from "haproxy(1): -c; keepalived(8): --config-test.";
     INVALID "LN48" Warning "a line that keepalived cannot use"
-        => "keepalived logs it and goes on without it, so an address, a check or a whole instance may be \
+        => "keepalived logs it and skips it, so an address, a check or a whole instance may be \
             missing. `keepalived -t -f FILE` tests the file."
         from "Files that `keepalived -t` objects to; tried with 2.2 and 2.3.";
 }

@@ -113,7 +113,7 @@ mod tests {
     #[rstest]
     #[case("haproxy.cfg", "", "haproxy.cfg is empty")]
     #[case("keepalived.conf", " \n", "keepalived.conf is empty")]
-    #[case("haproxy.cfg", "# soon\n", "haproxy.cfg is empty but for comments")]
+    #[case("haproxy.cfg", "# soon\n", "haproxy.cfg contains only comments")]
     fn an_empty_file_is_called_empty(#[case] name: &str, #[case] text: &str, #[case] words: &str) {
         assert_eq!(linted(&[(name, text)]).unread, [words]);
     }

@@ -136,7 +136,7 @@ fn uneven(source: &Document, back: &Proxy<'_>, fronts: &[&Proxy<'_>]) -> Option<
     (short < long).then(|| {
         let (short, long) = (short.as_secs_f64(), long.as_secs_f64());
         let words = format!(
-            "clients may be silent for {short} s here, but for {long} s on another way to the same \
+            "clients may be idle for {short} s here, but for {long} s on another path to the same \
              brokers"
         );
         source.defect(&UNEVEN_LIMITS, line, "", words)
@@ -147,7 +147,7 @@ fn standby(source: &Document, back: &Proxy<'_>) -> Option<Defect> {
     let is_backup = |server: &&Line| back.has(server, "backup") && !server.has("no-backup");
     let first = back.servers().find(is_backup)?;
     let returns = back.servers().any(|it| back.has(it, "on-marked-up"));
-    let words = "once the usual server is back, new clients go there while old ones stay here";
+    let words = "once the primary server is back, new clients go there while old ones stay here";
     (!returns).then(|| source.defect(&STANDBY, first.number, "backup", words))
 }
 

@@ -133,7 +133,7 @@ fn typography(source: &Document, line: &Line) -> Option<Defect> {
     let written = line.words.iter();
     let mut written = written.filter_map(|word| source.text.get(word.at.clone()));
     let words = if line.keyword().contains(['\u{a0}', '\u{3000}']) {
-        "this line has a special space, which HAProxy reads as part of the keyword"
+        "this line has a non-ASCII space, which HAProxy reads as part of the keyword"
     } else if line.keyword() != "description" && written.any(|word| word.starts_with(CURLY)) {
         "HAProxy reads typographic quotes as part of the word"
     } else {

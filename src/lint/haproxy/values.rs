@@ -70,7 +70,7 @@ fn value(line: &Line) -> Option<Fault<'_>> {
         }
         ("mode", Some(mode), _) if !has("tcp http log spop health cli haterm", mode) => Some((
             mode,
-            "the mode is `tcp` or `http`, in small letters".to_owned(),
+            "the mode is `tcp` or `http`, in lower case".to_owned(),
         )),
         ("balance", Some(word), _) => misspelt(&[BALANCE], word),
         ("option", Some(word), _) => misspelt(&[OPTIONS], word),
@@ -142,7 +142,7 @@ fn server_options(line: &Line, first: usize) -> Option<Fault<'_>> {
         };
         let fault = match (option, value.parse::<u64>()) {
             ("inter" | "fastinter" | "downinter" | "slowstart", _) => time(value),
-            ("rise" | "fall", Ok(0)) => Some((option, format!("`{option}` is at least 1"))),
+            ("rise" | "fall", Ok(0)) => Some((option, format!("`{option}` must be at least 1"))),
             ("weight", Ok(257..)) => Some((option, "the highest weight is 256".to_owned())),
             ("on-marked-down", _) => misspelt(&["shutdown-sessions"], value),
             _ => None,

@@ -134,7 +134,7 @@ fn group(setup: &Setup<'_>, body: &[Statement], group: &Statement) -> Option<Def
     let words = if let Some(member) = members.iter().find(|member| !is_known(member)) {
         format!("there is no vrrp_instance {member}: keepalived leaves it out of the group")
     } else if members.len() == 1 && (!is_cut || names.len() == 1) {
-        "a group with one instance keeps nothing together".to_owned()
+        "a sync group with one instance has no effect".to_owned()
     } else {
         return None;
     };
@@ -180,7 +180,8 @@ pub(super) fn of_instance(instance: &Instance<'_>) -> Vec<Defect> {
             .iter()
             .any(|it| ["--resolve", "--connect-to", "-H"].contains(it));
         if command.first().is_some_and(is_client) && !is_led && parts.any(|it| vips.contains(it)) {
-            let words = "this asks the VIP, so it checks the host that holds it, not this one";
+            let words =
+                "this connects to the VIP, so it checks the host that holds it, not this one";
             defects.push(at(setup, &WRONG_TARGET, line, words));
         }
     }

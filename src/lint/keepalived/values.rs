@@ -75,7 +75,7 @@ pub(super) fn lint(setup: &Setup<'_>) -> Vec<Defect> {
             setup,
             &WRONG_QUOTES,
             line,
-            "this line has a special space, which keepalived reads as part of the keyword",
+            "this line has a non-ASCII space, which keepalived reads as part of the keyword",
         )
     }));
     defects
@@ -103,7 +103,7 @@ fn of_line(setup: &Setup<'_>, line: &Statement, keywords: &'static str) -> Optio
             setup,
             &INVALID,
             wrong,
-            "this is not an IP address: keepalived goes on without it",
+            "this is not an IP address: keepalived ignores it",
         ));
     }
     let value = line.value().filter(|it| !it.contains('$'))?;
@@ -123,7 +123,7 @@ fn of_line(setup: &Setup<'_>, line: &Statement, keywords: &'static str) -> Optio
     let wanted = match keyword {
         "virtual_router_id" | "priority" if !is_within(1, 255) => "a number from 1 to 255",
         "weight" if !is_within(-254, 254) => "a number from -253 to 253",
-        "rise" | "fall" if !is_within(1, i64::MAX) => "a number from 1",
+        "rise" | "fall" if !is_within(1, i64::MAX) => "a number of 1 or more",
         "advert_int" | "interval" | "timeout" | "preempt_delay"
             if !value.parse().is_ok_and(|it: f64| it >= 0.0) =>
         {

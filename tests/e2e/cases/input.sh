@@ -121,7 +121,7 @@ case_lint_reports_what_the_programs_refuse() {
     rmqtop lint
     expect_code 1
     expect "HAProxy's verdict" says 'no-such-keyword'
-    expect "keepalived's verdict" says 'check of keepalived itself fails'
+    expect "keepalived's verdict" says "keepalived's own configuration check fails"
     expect "the encoding" says 'not UTF-8'
     expect "the key" says 'is not a key'
     expect "the dot" says 'the final'
