@@ -77,7 +77,7 @@ pub(super) fn capped(model: &Model, found: Vec<Finding>) -> Vec<Finding> {
         let others = counting.len() - 1;
         counting.truncate(1);
         for first in &mut counting {
-            first.title = format!("{}; likewise {others} others", first.title);
+            first.title = format!("{}; {others} more like it", first.title);
             first.subject = model.subject();
             first.evidence.push(names.clone());
         }

@@ -23,7 +23,7 @@ pub(super) const CHECK: Check = Check {
     finds: &[Explanation {
         id: "Q19",
         title: "replicas of quorum queues are damaged",
-        means: "The queues work, but survive one fault fewer: a replica has crashed, or has stopped \
+        means: "The queues work, but tolerate one failure fewer: a replica has crashed, or has stopped \
             following its leader.",
         needs: "The list of queues. A replica that runs but lags shows only over SSH, and is looked \
             for only while another one is offline.",
@@ -51,7 +51,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             .any(|it| it.subject == Subject::Node(node.clone()));
         if !rows.is_empty() && !is_named {
             let queues = count(rows.len(), "quorum queue");
-            let title = format!("{node} runs, but is offline in {queues}");
+            let title = format!("{node} runs, but is an offline member of {queues}");
             let finding =
                 Finding::new("Q19", Severity::Warning, Subject::Node(node.clone()), title);
             let finding = finding.evidence([some(rows.iter().map(|it| &it.name))]);
@@ -76,12 +76,12 @@ fn stuck(model: &Model, now: Moment) -> Vec<Finding> {
             .filter(|it| it.replicas.get(node) == Some(&ReplicaState::Stuck));
         let queues: Vec<_> = own.flat_map(|it| &it.queues).map(qualified).collect();
         let title = format!(
-            "{node} lags in {}, and makes no progress",
+            "{node} is behind on {} and is not catching up",
             count(queues.len(), "quorum queue")
         );
         let finding = Finding::new("Q19", Severity::Warning, Subject::Node(node.clone()), title);
         let cause = Cause::suspected(
-            "the log of a replica no longer fits its leader's, as after lost writes",
+            "the log of a replica has diverged from its leader's, for example after lost writes",
             "its disk or its network is stalled",
         );
         offer(
@@ -112,7 +112,7 @@ pub(super) fn explain(
         let member = rows.first().and_then(|it| it.online.first());
         return finding.causes(member.filter(|_| nodes.is_empty()).map(|node| {
             format!(
-                "next: wait for their election; if that never comes, `rmqtop run restart-app {node}`"
+                "next: wait for their leader election; if that never comes, `rmqtop run restart-app {node}`"
             )
         }));
     };
@@ -136,7 +136,7 @@ pub(super) fn explain(
     let next = match row.online.first() {
         Some(survivor) => model.rescue_on(survivor, node, now),
         None => format!(
-            "copy the folder quorum in the data directory of {node}, and restore the queue's files \
+            "copy the `quorum` folder in the data directory of {node}, and restore the queue's files \
              from a backup"
         ),
     };
@@ -193,7 +193,7 @@ fn offer(finding: Finding, model: &Model, node: &NodeName) -> Finding {
         .is_some_and(|it| model.takes_commands(it))
     {
         return finding.causes([format!(
-            "next: on the host of {node}, copy the folder quorum of its data directory, and run for \
+            "next: on the host of {node}, copy the `quorum` folder in its data directory, and run for \
              each queue `rabbitmq-queues delete_member --vhost VHOST QUEUE {node}`, then the same \
              with add_member"
         )]);

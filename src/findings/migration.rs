@@ -16,11 +16,12 @@ pub(super) const CHECK: Check = Check {
     reads: &[SourceKind::Queues],
     finds: &[Explanation {
         id: "Q20",
-        title: "a migration of queues has not ended",
-        means: "Until it ends, the clients of the virtual host may be kept out, and messages may wait in \
+        title: "a queue migration is unfinished",
+        means: "Until it finishes, the clients of the virtual host may be locked out, and messages may wait in \
             queues named rmqtop.holding.*, where no consumer gets them. None is lost.",
         needs: "The list of queues.",
-        next: "If no rmqtop is working on it, resume its run, from any machine. Delete no holding queue.",
+        next: "If no rmqtop is working on it, resume its run, from any machine. Do not delete the \
+            rmqtop.holding.* queues.",
         origin: "quorum-migrate declares a queue rmqtop.migration.RUN first, and deletes it last.",
     }],
 };
@@ -44,9 +45,9 @@ fn finding(model: &Model, vhost: &VhostName, rows: &[&QueueRow]) -> Finding {
     let held = rows.iter().map(|it| &it.name);
     let held: Vec<_> = held.filter(|it| Marker::of(it).is_none()).collect();
     let effect = if markers.iter().any(|it| it.pause.is_some()) {
-        "keeps its clients out"
+        "is locking clients out"
     } else {
-        "has not ended"
+        "is unfinished"
     };
     let again = format!(
         "`rmqtop run quorum-migrate --vhost {} --ready-only`",
@@ -54,7 +55,7 @@ fn finding(model: &Model, vhost: &VhostName, rows: &[&QueueRow]) -> Finding {
     );
     let next = match markers.last() {
         Some(Marker { run, .. }) => format!(
-            "next: unless that run is still at work, `rmqtop resume {run}`; if it was abandoned, {again}"
+            "next: unless that run is still in progress, `rmqtop resume {run}`; if it was abandoned, {again}"
         ),
         None => format!(
             "next: `rmqtop runs --hosts` lists the run, and `rmqtop resume RUN` finishes it; if it was \

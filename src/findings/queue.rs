@@ -28,7 +28,7 @@ pub(super) const CHECK: Check = Check {
             title: "some queues are unavailable",
             means: "Clients that publish to these queues or consume from them get errors, or wait.",
             needs: "The management API, and a user who may see the queues.",
-            next: "Bring back the members that are named. No message is lost as long as one \
+            next: "Bring back the members that the finding names. No message is lost as long as one \
                 replica's data survives.",
             origin: "RabbitMQ documentation, Quorum Queues: availability; Classic Queues.",
         },
@@ -255,7 +255,7 @@ fn unsynchronised(model: &Model, rows: &[QueueRow]) -> Option<Finding> {
         several => (model.subject(), format!("{} queues have", several.len())),
     };
     let title = format!("{which} no mirror in sync");
-    let cause = "the mirrors are younger than some messages, and ha-sync-mode is manual";
+    let cause = "the mirrors were added after some messages arrived, and ha-sync-mode is manual";
     let finding = Finding::new("Q8", Severity::Warning, subject, title);
     Some(finding.evidence([names(&rows)]).causes([cause]))
 }
@@ -284,7 +284,7 @@ fn finding(
     let place = match (trouble, nodes) {
         (_, []) => String::new(),
         (Trouble::Stopped(_), nodes) => format!(" on {}", and(nodes)),
-        (_, nodes) => format!(": not online on {}", and(nodes)),
+        (_, nodes) => format!(": offline on {}", and(nodes)),
     };
     let title = format!("{count} {}{place}", trouble.words());
     let away = nodes.iter().filter_map(|name| {

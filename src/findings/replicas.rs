@@ -23,24 +23,24 @@ pub(super) const CHECK: Check = Check {
             title: "quorum queues or streams have only two replicas",
             means: "They work, but stop if either replica does: a majority of two is two.",
             needs: "The list of queues.",
-            next: "quorum-grow NODE gives a member its replicas.",
+            next: "quorum-grow NODE adds replicas on that member.",
             origin: "RabbitMQ documentation, Quorum Queues: replica management.",
         },
         Explanation {
             id: "Q10",
             title: "the stream coordinator has lost a member",
-            means: "Streams look healthy, but survive one fault fewer: without a majority of their \
-                coordinator, none gets a new leader.",
+            means: "Streams look healthy, but tolerate one failure fewer: if the coordinator loses \
+                its majority, no stream can elect a new leader.",
             needs: "SSH to the brokers. It is checked every two minutes while there are streams.",
-            next: "quorum-grow NODE gives the member its place back.",
+            next: "quorum-grow NODE adds the member back to the coordinator.",
             origin: "Seen on RabbitMQ 3.12 to 4.1 after a member was reset and joined again.",
         },
         Explanation {
             id: "Q16",
             title: "quorum queues or streams have only one replica",
-            means: "They stop with its member, and are lost with its disk.",
+            means: "They stop if that member stops, and are lost if its disk fails.",
             needs: "The list of queues, and at least three members.",
-            next: "quorum-grow NODE gives a member its replicas; run it for two members.",
+            next: "quorum-grow NODE adds replicas on that member; run it for two members.",
             origin: "RabbitMQ documentation, Quorum Queues: controlling the initial replication factor.",
         },
     ],
@@ -113,6 +113,6 @@ fn thin<'a>(
 
 fn finding(id: &'static str, node: &NodeName, title: String) -> Finding {
     Finding::new(id, Severity::Warning, Subject::Node(node.clone()), title)
-        .causes(["a member that joins, or was reset, does not get its replicas by itself"])
+        .causes(["a member that joins, or was reset, does not get replicas automatically"])
         .answered_by(Remedy::for_subject(Runbook::QuorumGrow))
 }

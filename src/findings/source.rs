@@ -25,7 +25,7 @@ pub(super) const CHECK: Check = Check {
     ],
     finds: &[Explanation {
         id: "S1",
-        title: "a source cannot be read",
+        title: "a data source cannot be read",
         means: "Clients may not notice anything. This source's data is missing or shown with its \
                 age, and rmqtop draws no conclusions from it.",
         needs: "Nothing: the failed request is the evidence.",
@@ -309,7 +309,7 @@ fn cause(system: System, kind: FailureKind, message: &str) -> Option<&'static st
         FailureKind::Timeout => "the host is too slow, or a firewall drops packets",
         FailureKind::Mute => "it is overloaded, or hangs",
         FailureKind::HeldUp => {
-            "a member does not answer, and the others wait for it until net_ticktime is over"
+            "a member does not answer, and the others wait for it until net_ticktime expires"
         }
         FailureKind::Unreachable => "no route, or the name does not resolve",
         FailureKind::Lost => "the connection was cut",

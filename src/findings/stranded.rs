@@ -18,7 +18,7 @@ pub(super) const CHECK: Check = Check {
     finds: &[
         Explanation {
             id: "Q17",
-            title: "queues lost their majority with former members",
+            title: "queues lost their majority when members were removed",
             means: "These quorum queues or streams are unavailable. The surviving replicas keep their messages.",
             needs: "The list of queues, and the members.",
             next: "From 3.12, recover-lost-node --fenced lets them continue. Before that, a host must \
@@ -27,7 +27,7 @@ pub(super) const CHECK: Check = Check {
         },
         Explanation {
             id: "Q18",
-            title: "queues had their only copies on former members",
+            title: "queues had their only copies on removed members",
             means: "They are unavailable, and cannot be declared again while they are listed. Their \
                 messages are only on the disks of those nodes.",
             needs: "The list of queues, and the members.",
@@ -61,7 +61,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             ),
             Stranded::NoCopy => ("Q18", "a copy", vec![free(first, &rows)]),
         };
-        let title = format!("{queues} without {what}: the cluster has given up {nodes}");
+        let title = format!("{queues} without {what}: the cluster no longer includes {nodes}");
         let names = rows
             .iter()
             .map(|row| format!("{} in vhost {}", row.name, row.vhost));

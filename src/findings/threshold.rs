@@ -82,8 +82,9 @@ fn queues(model: &Model, most: u64, now: Moment) -> Option<Finding> {
     deep.sort_by_key(|row| std::cmp::Reverse(messages(row)));
     let have = if deep.len() == 1 { "has" } else { "have" };
     let title = format!(
-        "{} {have} more than {most} messages",
-        count(deep.len(), "queue")
+        "{} {have} more than {}",
+        count(deep.len(), "queue"),
+        count(most, "message")
     );
     let named = deep
         .iter()
@@ -94,7 +95,8 @@ fn queues(model: &Model, most: u64, now: Moment) -> Option<Finding> {
 
 /// With this many queues, messages are counted only on request.
 fn uncounted(model: &Model, most: u64) -> Finding {
-    let title = "whether a queue has too many messages is not known: there are too many to count them often";
+    let title =
+        "queue depths are not checked: there are too many queues to count their messages often";
     let severity = if model.depths.failure().is_some() {
         Severity::Unknown
     } else {

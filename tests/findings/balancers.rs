@@ -143,7 +143,7 @@ fn servers_decide_if_the_backend_line_is_unreadable() {
 #[rstest]
 #[case(all_are("MAINT (resolution)"), &["no server name resolves on rabbit-node1: DNS or its resolver fails"])]
 #[case(all_are("MAINT"), &["every server is disabled, manually or by `disabled` in haproxy.cfg"])]
-#[case(all_are("DRAIN"), &["somebody took every server out of use"])]
+#[case(all_are("DRAIN"), &["somebody took every server out of rotation"])]
 #[case(all_are("DOWN (agent)"), &["every server's agent says that it is down", CUT_OFF])]
 #[case(all_are("DOWN"), &[CUT_OFF])]
 #[case(all_are("NOLB"), &[])]

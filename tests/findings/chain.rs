@@ -4,7 +4,7 @@
 use super::*;
 use rstest::rstest;
 
-const STORY: &str = "HAProxy ended on rabbit-node2, and keepalived stopped 6.0 s later: probably \
+const STORY: &str = "HAProxy exited on rabbit-node2, and keepalived stopped 6.0 s later: probably \
     its check script stopped it; start HAProxy first, then keepalived";
 
 /// On the standby, HAProxy failed 100 s after boot, and keepalived stopped at this time.

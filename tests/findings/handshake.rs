@@ -39,7 +39,7 @@ fn a_vip_that_serves_clients_is_not_lost() {
     assert_eq!((vip.id.as_str(), vip.severity), ("D6", Severity::Warning));
     assert_eq!(
         vip.title,
-        "no declared host holds the VIP 192.168.0.200, yet something serves clients there"
+        "no configured host holds the VIP 192.168.0.200, yet something serves clients there"
     );
 }
 

@@ -188,7 +188,7 @@ fn member_restarting_after_a_kill_is_not_reported_as_waiting() {
     let log = "Waiting for Mnesia tables for 30000 ms, 9 retries left";
     life(&mut cluster, UnitState::Activating, again, log);
     let first = &found(&cluster)[0];
-    let title = "RabbitMQ on rabbit-node3 ended and is starting again";
+    let title = "RabbitMQ on rabbit-node3 exited and is restarting";
     assert_eq!((first.title.as_str(), &first.runbook), (title, &None));
 }
 

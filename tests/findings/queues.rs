@@ -34,7 +34,7 @@ fn a_thousand_queues_with_the_same_problem_are_one_finding() {
         (
             "Q2",
             Severity::Warning,
-            "1000 queues with a bare majority of replicas online: not online on \
+            "1000 queues with a bare majority of replicas online: offline on \
              rabbit@rabbit-node3"
         )
     );
@@ -390,7 +390,7 @@ fn an_unfinished_migration_is_critical_and_names_its_run() {
         (paused.id.as_str(), paused.severity),
         ("Q20", Severity::Critical)
     );
-    assert!(paused.title.ends_with("keeps its clients out"));
+    assert!(paused.title.ends_with("is locking clients out"));
     assert!(paused.causes[0].contains("`rmqtop resume 20260101-101010-ab12`"));
     let held = finding(&["rmqtop.holding.orders"]).unwrap();
     assert_eq!(

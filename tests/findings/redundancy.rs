@@ -95,7 +95,7 @@ fn a_finding_says_how_old_its_evidence_is_and_what_would_rule_its_cause_out() {
     );
     let disproof = finding.disproof(&finding.causes[0]).unwrap();
     assert!(
-        disproof.starts_with("ruled out if a connection from rabbit-node1 to"),
+        disproof.starts_with("ruled out if a manual connection from rabbit-node1 to"),
         "{disproof}"
     );
 }

@@ -422,7 +422,7 @@ fn a_member_without_a_server_is_reported_with_the_unmatched_servers() {
     );
     let lines = [
         "rabbit-node2 has one",
-        "on rabbit-node1, mq-c (10.0.0.9:5672) belongs to no declared host",
+        "on rabbit-node1, mq-c (10.0.0.9:5672) belongs to no configured host",
     ];
     assert_eq!(
         (doubt.severity, doubt.evidence),
@@ -440,7 +440,7 @@ fn evidence_lists_all_servers_that_match_no_declared_host() {
     });
     cluster.sees(0, Payload::Haproxy(report));
     let line = "on rabbit-node1, mq-node2 (10.0.0.8:5672) and mq-node3 (10.0.0.9:5672) belong to \
-                no declared host";
+                no configured host";
     let doubt = finding(&cluster, "S4", "rabbit@rabbit-node3");
     assert!(doubt.evidence.contains(&line.to_owned()), "{doubt:#?}");
 }
@@ -480,6 +480,6 @@ fn server_whose_checks_pass_again_is_reported_as_recovering(
         ("D1", severity),
         "{all:#?}"
     );
-    let is_told = all[0].title.contains("comes back");
+    let is_told = all[0].title.contains("is coming back up");
     assert_eq!(is_told, severity == Severity::Info, "{}", all[0].title);
 }

@@ -160,7 +160,11 @@ fn a_source_that_fails_because_of_this_machine_is_reported() {
     }
     let found = found(&cluster);
     let member = found.iter().find(|finding| finding.id == "N1").unwrap();
-    assert!(member.title.contains("cannot be asked"), "{}", member.title);
+    assert!(
+        member.title.contains("cannot be queried"),
+        "{}",
+        member.title
+    );
 }
 
 /// `rabbitmqctl` is queried while a member seems stopped, and not again afterwards.

@@ -365,7 +365,7 @@ fn doubt_about_a_third_host_does_not_hide_a_known_standby(
     let mut pair = Pair::well();
     pair.mute.push(1);
     pair
-}, "lb2 cannot be asked over SSH")]
+}, "lb2 cannot be queried over SSH")]
 fn an_uncertain_standby_is_not_a_fault(#[case] pair: Pair, #[case] cause: &str) {
     assert_eq!(pair.verdict(), VipVerdict::Unknown);
     let causes = vec![cause.to_owned()];

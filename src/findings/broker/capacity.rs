@@ -22,7 +22,7 @@ pub(in crate::findings) const CHECK: Check = Check {
                 limit, new clients are refused.",
             needs: "The management API of any member.",
             next: "See which clients open so many connections (the Connections pane). Raise the \
-                limit of the service, and restart the node.",
+                service's limit, and restart the node.",
             origin: "RabbitMQ documentation, Networking: open file handle limit; Runtime Tuning.",
         },
         Explanation {

@@ -15,8 +15,8 @@ pub(in crate::findings) const CHECK: Check = Check {
     finds: &[Explanation {
         id: "S10",
         title: "the brokers refuse many logins",
-        means: "Some client cannot work, and keeps trying. Or somebody is guessing passwords.",
-        needs: "SSH, and a broker's log file that the login may read. Otherwise the management API \
+        means: "A client cannot log in and keeps trying, or somebody is guessing passwords.",
+        needs: "SSH, and read access to a broker's log file. Otherwise the management API \
                 of each member, which counts refusals but names no user.",
         next: "Correct the client's password. The broker's log names the user and the address, \
                 beside `invalid credentials`.",
@@ -56,7 +56,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
     );
     let cause = Cause::suspected(
         "a client has an old or wrong password",
-        "the broker's log names many different users: then somebody is guessing",
+        "the broker's log names many different users: then somebody is guessing passwords",
     );
     let next = "next: search the brokers' logs for `invalid credentials`, which names the user and the \
                 address, and correct that client's login";

@@ -34,7 +34,7 @@ pub(in crate::findings) const CHECK: Check = Check {
                 a majority of their replicas is online.",
             needs: "The management API of any member. With SSH, rmqtop also shows why: the app is \
                 stopped, the service is down, it is starting, it keeps restarting, or it hangs.",
-            next: "If its host is silent, bring the host back first. Then start-node NODE if its \
+            next: "If its host does not answer, bring the host back first. Then start-node NODE if its \
                 service is down, or start-app NODE if only the app is stopped.",
             origin: "RabbitMQ documentation, Clustering: node failure handling.",
         },
@@ -51,7 +51,7 @@ pub(in crate::findings) const CHECK: Check = Check {
         },
         Explanation {
             id: "N4",
-            title: "a declared node runs but is not a member",
+            title: "a configured node is running but is not a cluster member",
             means: "Clients that reach it see a different broker: other queues, other messages, \
                 perhaps other users. It is critical if a load balancer sends clients to it.",
             needs: "The management API of the node itself and of another member.",
@@ -73,7 +73,7 @@ pub(in crate::findings) const CHECK: Check = Check {
             title: "too few members are running to form a majority",
             means: "Quorum queues and streams stop if most of their replicas are down. With Khepri \
                 nothing can be declared any more, and a member that starts waits for a majority.",
-            needs: "The management API of a member that runs, or the hosts over SSH if none does.",
+            needs: "The management API of a running member, or SSH to the hosts if none is running.",
             next: "start-cluster starts what can be started. If hosts are lost for good, \
                 recover-lost-node --fenced continues without them.",
             origin: "RabbitMQ documentation, Quorum Queues: availability; Metadata Store.",

@@ -150,7 +150,7 @@ fn apart(
         finding.title = match Vec::from_iter(doubted).as_slice() {
             [one] => format!("the members do not agree yet on whether {one} runs"),
             several => format!(
-                "the members do not agree yet on which of them run: {}",
+                "the members do not agree yet on which of them are running: {}",
                 and(several)
             ),
         };

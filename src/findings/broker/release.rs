@@ -33,7 +33,7 @@ pub(in crate::findings) const CHECK: Check = Check {
                 late when a queue's leader moves.",
             needs: "SSH to two hosts or more. Their clocks are read while the Hosts pane is shown.",
             next: "Look at `timedatectl` on the hosts, and set up NTP.",
-            origin: "An operating rule: logs and expiry times need agreeing clocks.",
+            origin: "An operating rule: logs and expiry times need synchronised clocks.",
         },
         Explanation {
             id: "N11",

@@ -36,7 +36,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
         let title = format!("{} runs, but reports no statistics", node.name);
         let others = and(with.iter().map(|other| &other.name));
         Finding::new("D15", Severity::Info, node.subject(), title)
-            .evidence([format!("there are statistics of {others}")])
+            .evidence([format!("statistics are available for {others}")])
             .causes([Cause::suspected(
                 "the plugin rabbitmq_management_agent is off there, or its collector has failed",
                 "`rabbitmq-plugins list -e` shows it there, and the node's log has no crash of it",

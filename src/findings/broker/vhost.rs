@@ -22,7 +22,7 @@ pub(in crate::findings) const CHECK: Check = Check {
         means: "This member refuses the clients of that virtual host, and its queues there are \
                 stopped. Load balancers do not notice, and keep sending clients to it.",
         needs: "The management API of the member itself.",
-        next: "Take its server out. Its log says why it stopped; then vhost-start VHOST.",
+        next: "Take its server out. The member's log says why the virtual host stopped; then vhost-start VHOST.",
         origin: "RabbitMQ documentation, Monitoring: check_virtual_hosts.",
     }],
 };

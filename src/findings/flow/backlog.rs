@@ -77,7 +77,7 @@ fn finding(id: &str, queue: &QueueFlow, title: String) -> Finding {
 fn stuck(queue: &QueueFlow) -> Option<Finding> {
     let target = (queue.stuck_letters > 0).then(|| queue.settings().dead_letter)??;
     let title = format!(
-        "{} holds {} that it cannot pass on",
+        "{} holds {} that it cannot forward",
         queue.name,
         count(queue.stuck_letters, "dead letter")
     );
@@ -86,7 +86,7 @@ fn stuck(queue: &QueueFlow) -> Option<Finding> {
         name => format!("the exchange {}", Shown::new(name)),
     };
     let key = target.key.map_or_else(String::new, |key| {
-        format!(" with the key {}", Shown::new(&key))
+        format!(" with the routing key {}", Shown::new(&key))
     });
     Some(finding("Q14", queue, title).causes([format!(
         "{exchange}{key} leads to no queue, or to one that is full or unavailable"
@@ -159,7 +159,7 @@ fn growing(queue: &QueueFlow) -> Option<Finding> {
         return None;
     }
     let title = format!(
-        "{} keeps growing: {ready} messages wait, {grown} more than {minutes} minutes ago",
+        "{} keeps growing: {ready} messages ready, up {grown} in {minutes} minutes",
         queue.name
     );
     let root = if queue.figures.consumers == Some(0) {

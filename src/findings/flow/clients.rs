@@ -17,7 +17,7 @@ pub(in crate::findings) const CHECK: Check = Check {
     finds: &[
         Explanation {
             id: "D23",
-            title: "a connection has nearly all the channels that it may have",
+            title: "a connection is close to its channel limit",
             means: "At the limit the client cannot open another channel, and each one costs the \
                     broker memory.",
             needs: "The management API with statistics. At most 5000 connections.",
@@ -54,7 +54,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             .evidence(
                 flow.totals
                     .connections
-                    .map(|open| format!("open at a time: {open}")),
+                    .map(|open| format!("open connections: {open}")),
             )
             .evidence(
                 (!flow.newest_clients.is_empty())

@@ -12,7 +12,7 @@ pub(in crate::findings) const CHECK: Check = Check {
     reads: &[SourceKind::Flow, SourceKind::Links],
     finds: &[Explanation {
         id: "S12",
-        title: "the flow of messages is not fully checked",
+        title: "message flow is not fully checked",
         means: "Unroutable messages, full or growing queues, or dead links may go unreported.",
         needs: "Nothing: the evidence says what is missing.",
         next: "Enable what the evidence names. With more than 2000 queues, name the important \
@@ -63,7 +63,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             "S12",
             severity,
             model.subject(),
-            "the flow of messages is not fully checked",
+            "message flow is not fully checked",
         )
         .evidence(gaps),
     ]

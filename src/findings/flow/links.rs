@@ -21,10 +21,10 @@ pub(in crate::findings) const CHECK: Check = Check {
         id: "Q15",
         title: "a shovel or federation link is down",
         means: "No messages cross it; they wait at its source, if a queue holds them there.",
-        needs: "The plugin rabbitmq_shovel_management or rabbitmq_federation_management. To miss \
-                    a shovel that has vanished, the tag `policymaker`.",
-        next: "Mend what the reason names: the address, login or queue at the other end. A link \
-                    tries again by itself; link-restart NAME does it now.",
+        needs: "The plugin rabbitmq_shovel_management or rabbitmq_federation_management. Detecting \
+                    a shovel that has vanished needs the tag `policymaker`.",
+        next: "Fix what the error points to: the address, login or queue at the other end. A \
+                    link retries by itself; link-restart NAME does it now.",
         origin: "RabbitMQ documentation, Shovel and Federation: monitoring.",
     }],
 };

@@ -51,7 +51,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
                 } else {
                     Severity::Warning
                 },
-                "no queue has the name in their routing key; a reply queue may have gone with its client",
+                "no queue is named after their routing key; a reply queue may have gone with its client",
             )
         } else {
             (

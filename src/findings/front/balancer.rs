@@ -41,7 +41,7 @@ pub(in crate::findings) const CHECK: Check = Check {
             means: "Clients of this load balancer lost their connections. If it does not hold the \
                 VIP, only the standby is lost.",
             needs: "The statistics of HAProxy or, if they do not answer, SSH to its host.",
-            next: "Start it: the finding has the command, and names what must be repaired first.",
+            next: "Start it: the finding gives the command, and says what to repair first.",
             origin: "HAProxy management guide, 9: statistics; systemctl(1).",
         },
         Explanation {
@@ -56,7 +56,7 @@ pub(in crate::findings) const CHECK: Check = Check {
         },
         Explanation {
             id: "H3",
-            title: "a load balancer is closed or full",
+            title: "a load balancer's frontend is stopped or full",
             means: "Clients cannot connect through it, or wait until others leave.",
             needs: "The statistics of HAProxy.",
             next: "Enable the frontend, or raise the maxconn. Leaked connections count too: look \
@@ -193,7 +193,7 @@ fn explained(
             let finding = if host.services.is_container(service) {
                 let log = host.services.log_of(service);
                 finding.causes([format!(
-                    "its container ended; next: {log} on {name} says why"
+                    "its container exited; next: {log} on {name} says why"
                 )])
             } else {
                 finding.causes(["the service was stopped"])

@@ -36,7 +36,7 @@ pub(in crate::findings) const CHECK: Check = Check {
                 bypassing it.",
             next: "On a client's machine, look up the VIP's MAC address (ip neigh) and compare it \
                 with the holder's. A router or client may have cached the previous holder: \
-                vip-move sends new announcements.",
+                vip-move triggers new gratuitous ARPs.",
             origin: "RFC 5798, 8.1: the VIP depends on ARP; the canary compares the paths.",
         },
         Explanation {

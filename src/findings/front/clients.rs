@@ -36,7 +36,7 @@ pub(in crate::findings) const CHECK: Check = Check {
                 moves, and land on another broker.",
             needs: "The list of connections: it is fetched if the brokers have more clients than \
                 HAProxy reports, and at most 5000.",
-            next: "Give these clients the port of HAProxy. To prevent it, let the brokers listen \
+            next: "Point these clients at HAProxy's port. To prevent it, let the brokers listen \
                 on the addresses of their hosts only.",
             origin: "RabbitMQ documentation, Networking: listeners bind to all addresses by default.",
         },

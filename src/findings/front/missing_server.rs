@@ -109,5 +109,5 @@ fn strangers(model: &Model, on: &HostName, now: Moment) -> Option<String> {
     } else {
         "belong"
     };
-    (!names.is_empty()).then(|| format!("on {on}, {} {belong} to no declared host", and(names)))
+    (!names.is_empty()).then(|| format!("on {on}, {} {belong} to no configured host", and(names)))
 }

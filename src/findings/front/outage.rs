@@ -32,7 +32,7 @@ pub(in crate::findings) const CHECK: Check = Check {
         Explanation {
             id: "D25",
             title: "no client can connect, on any path",
-            means: "Clients that are connected may go on, but no new one gets in.",
+            means: "Existing connections may keep working, but new ones fail.",
             needs: "The canary (`[clusters.NAME.canary]`).",
             next: "The brokers' logs say why they close these connections. Compare their listeners, \
                     TLS and `proxy_protocol` with what clients send.",
@@ -40,7 +40,7 @@ pub(in crate::findings) const CHECK: Check = Check {
         },
         Explanation {
             id: "V4",
-            title: "the holder of the VIP drops its packets",
+            title: "the VIP holder drops packets sent to the VIP",
             means: "The VIP is in place and HAProxy listens, but connections to the VIP time out.",
             needs: "SSH to the hosts with keepalived.",
             next: "Remove `vrrp_strict` or `no_accept` from keepalived.conf on every host, and \

@@ -64,7 +64,7 @@ pub(in crate::findings) const CHECK: Check = Check {
         Explanation {
             id: "S2",
             title: "a server is DOWN because its node is not running",
-            means: "HAProxy does the right thing: the node behind the server is not running, so it \
+            means: "HAProxy is working as intended: the node behind the server is not running, so it \
                 gets no clients.",
             needs: "The statistics of HAProxy.",
             next: "See the node's finding: it says what to do.",
@@ -72,11 +72,11 @@ pub(in crate::findings) const CHECK: Check = Check {
         },
         Explanation {
             id: "S3",
-            title: "an operator, a check or DNS has taken a server out",
+            title: "an operator, a check or DNS has taken a server out of rotation",
             means: "Existing clients stay, new ones go elsewhere. Such a server is easily \
                 forgotten.",
             needs: "The statistics of HAProxy.",
-            next: "If nobody is working on the member any more, put the server back into use: the \
+            next: "If nobody is working on the member any more, put the server back into rotation: the \
                 evidence has the command.",
             origin: "HAProxy management guide, 9.3: set server.",
         },
@@ -293,7 +293,7 @@ fn unexplained(model: &Model, seen: &Seen<'_>, now: Moment) -> Finding {
     };
     if let Some(reason) = reason {
         let where_on = where_on(&hosts(&down), model);
-        let title = format!("{} comes back on {where_on}: {reason}", seen.name());
+        let title = format!("{} is coming back up on {where_on}: {reason}", seen.name());
         let id = if is_partial { "D2" } else { "D1" };
         return Finding::new(id, Severity::Info, seen.subject.clone(), title)
             .evidence(down.iter().chain(&up).map(line));
@@ -336,7 +336,7 @@ fn consequence(model: &Model, seen: &Seen<'_>) -> Finding {
         down_where(model, seen),
     )
     .evidence(down.iter().chain(&up).map(line));
-    let nobodys = "no declared node is behind it";
+    let nobodys = "no configured node is behind it";
     let finding = finding.evidence(seen.node.is_none().then(|| nobodys.to_owned()));
     let causes = cause::of_down(model, seen.node.as_ref(), &down, &up);
     cause::explained(finding, causes, &cause::next(&down))
@@ -485,13 +485,14 @@ fn line(sight: &Sight<'_>) -> String {
         _ => String::new(),
     };
     // HAProxy counts from the last UP or DOWN, not from an administrator's command.
-    let since = match (server.last_change_s, &server.status) {
+    let lasted = server.last_change_s.map(Duration::from_secs).map(age);
+    let since = match (lasted, &server.status) {
         (None, _) | (_, ServerStatus::Drain(_) | ServerStatus::DrainByAgent) => String::new(),
         _ if server.weight == Some(0) => String::new(),
-        (Some(s), _) if server.status.is_set_aside() => format!(", not up for {s} s"),
+        (Some(s), _) if server.status.is_set_aside() => format!(", not up for {s}"),
         // In `DOWN 1/2` the latest check has passed, but only just.
-        (Some(s), _) if server.state().starts_with("DOWN ") => format!(", down for {s} s"),
-        (Some(s), _) => format!(", for {s} s"),
+        (Some(s), _) if server.state().starts_with("DOWN ") => format!(", down for {s}"),
+        (Some(s), _) => format!(", for {s}"),
     };
     format!("{}: {}{check}{since}", sight.on, server.state())
 }

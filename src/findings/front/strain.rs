@@ -39,11 +39,11 @@ pub(in crate::findings) const CHECK: Check = Check {
         },
         Explanation {
             id: "H6",
-            title: "a load balancer counts many errors",
+            title: "a load balancer reports many errors",
             means: "Some clients are refused or delayed, or their log lines are lost.",
             needs: "The statistics of HAProxy; for dropped logs, its socket.",
-            next: "HAProxy's log has the connections. For dropped logs, see whether its syslog \
-                    target runs.",
+            next: "HAProxy's log shows the affected connections. For dropped logs, check that \
+                    its syslog server is running.",
             origin: "Awesome Prometheus Alerts: HAProxy.",
         },
     ],
@@ -138,7 +138,7 @@ fn flapping(
     } else if is_up && changed < SPAN && total > 0 && !has_restarted() {
         (
             Severity::Info,
-            format!("{name} was out of use in the last five minutes"),
+            format!("{name} was out of rotation in the last five minutes"),
         )
     } else {
         return None;

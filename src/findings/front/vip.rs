@@ -18,7 +18,7 @@ use crate::model::observation::{FailureKind, SourceKind};
 use crate::model::reading::Reading;
 use crate::model::subject::Subject;
 use crate::model::vip::{VipVerdict, VipView};
-use crate::model::words::and;
+use crate::model::words::{and, count};
 use std::time::Duration;
 
 pub(in crate::findings) const CHECK: Check = Check {
@@ -75,8 +75,8 @@ pub(in crate::findings) const CHECK: Check = Check {
             title: "the VIP holder is not known",
             means: "Whether a failover would work is not known. Clients may well be served.",
             needs: "SSH to every host with keepalived.",
-            next: "Restore the connection to the hosts that are named.",
-            origin: "A rule of rmqtop: a host that cannot be asked may hold the VIP.",
+            next: "Restore SSH access to the hosts that the finding names.",
+            origin: "A rule of rmqtop: a host that cannot be queried may hold the VIP.",
         },
     ],
 };
@@ -154,7 +154,7 @@ fn judge(model: &Model, vip: &VipView, now: Moment) -> Option<Finding> {
                 "D6",
                 Severity::Warning,
                 format!(
-                    "no declared host holds the VIP {address}, yet something serves clients there"
+                    "no configured host holds the VIP {address}, yet something serves clients there"
                 ),
             )
             .evidence([line])
@@ -388,7 +388,8 @@ fn sessions(model: &Model, now: Moment) -> Vec<String> {
         let report = model.balancer(&host.name, now)?;
         let servers = report.backends.iter().flat_map(|backend| &backend.servers);
         let sessions: u64 = servers.filter_map(|server| server.sessions).sum();
-        Some(format!("HAProxy on {} has {sessions} sessions", host.name))
+        let sessions = count(sessions, "session");
+        Some(format!("HAProxy on {} has {sessions}", host.name))
     });
     counts.collect()
 }

@@ -56,8 +56,8 @@ fn obstacle(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<(Cause, S
     };
     if running.iter().all(is_unknown) {
         let cause = Cause::suspected(
-            format!("{host} does not resolve the names of {others}"),
-            "Erlang has names of its own there (an inetrc file, or a container's)",
+            format!("{host} cannot resolve the names of {others}"),
+            "Erlang resolves names differently there (through an inetrc file, or in a container)",
         );
         let repair = format!("put the name and address of every member into /etc/hosts on {host}");
         return Some((cause, repair));
@@ -68,8 +68,8 @@ fn obstacle(model: &Model, node: &NodeView<'_>, now: Moment) -> Option<(Cause, S
     };
     running.iter().all(is_barred).then(|| {
         let cause = Cause::suspected(
-            format!("{host} does not reach {others}: a firewall, or the network between them"),
-            format!("a connection from {host} to their ports 4369 and 25672 opens by hand"),
+            format!("{host} cannot reach {others}: a firewall, or the network between them"),
+            format!("a manual connection from {host} to their ports 4369 and 25672 succeeds"),
         );
         let repair = format!(
             "restore the network from {host} to {others} (ports 4369 and 25672, in both directions)"

@@ -134,8 +134,8 @@ fn no_holder(model: &Model, vip: &Subject, now: Moment) -> Option<String> {
         return Some(order(model, host, Front::Keepalived, "start"));
     }
     Some(format!(
-        "on {names}, mend what keepalived.conf tracks: run its check script by hand, and see that its \
-         interface is up; keepalived then takes the VIP by itself"
+        "on {names}, fix what keepalived.conf tracks: run its check script by hand, and make sure \
+         that its interface is up; keepalived then takes the VIP by itself"
     ))
 }
 
@@ -203,7 +203,7 @@ fn balancer_down(model: &Model, host: &HostEntry, now: Moment) -> String {
         return format!("power {name} on, or restore its network; then `rmqtop check`");
     }
     format!(
-        "{} on {name} shows its state; unless it serves by then, {}",
+        "{} on {name} shows its state; unless it is accepting clients by then, {}",
         host.services.status_of(&host.services.haproxy),
         order(model, host, Front::Haproxy, "restart")
     )

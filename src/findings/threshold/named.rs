@@ -92,7 +92,7 @@ fn old_head(entries: &[QueueThresholds], queue: &QueueFlow, at: Moment) -> Optio
             .filter(|_| it.applies_to(&queue.vhost, &queue.name))
     })?;
     let title = format!(
-        "the first message of {} is {} old",
+        "the message at the head of {} is {} old",
         queue.name,
         age(Duration::from_secs(waited))
     );

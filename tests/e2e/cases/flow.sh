@@ -35,7 +35,7 @@ case_trends_are_seen_by_a_single_check() {
 [[clusters.lab.thresholds.exchanges]]\npattern = "fanout"\nmin_per_minute = 1\n' >> "$(config_file)"
     traffic growing
     traffic churning
-    eventually 60 "the old message" finds T1 'first message of backlog'
+    eventually 60 "the old message" finds T1 'message at the head of backlog'
     expect "the missing consumer" finds T1 'backlog has 0 consumers'
     expect "the silent exchange" finds T1 'amq.fanout got 0'
     eventually 360 "the churn" finds D24 'keep reconnecting'

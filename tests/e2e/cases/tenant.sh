@@ -79,7 +79,7 @@ info     nodes, links and other vhosts are hidden: hosted lacks the tag monitori
     eventually 30 "its backlog is a warning" check_ends_with 1
     open_console monitor
     eventually 30 "the console says what is hidden" on_screen 'nodes, links and other vhosts are hidden'
-    eventually 30 "the console has the backlog" on_screen '1 queue has more than 1 messages'
+    eventually 30 "the console has the backlog" on_screen '1 queue has more than 1 message\b'
     expect_not "a count of members" on_screen 'nodes [0-9]/'
     expect_same "the requests that the brokers have denied" "$before" "$(refused_logins)"
     tag_tenant monitoring

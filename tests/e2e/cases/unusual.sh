@@ -50,7 +50,7 @@ case_limits_that_keep_clients_out_are_named() {
     stop_background
     restart_haproxy_with 's/maxconn 4096/maxconn 5/'
     start idlers idlers
-    eventually 20 "the process is full" is_first critical 'is full: 5 connections in all' 'global'
+    eventually 20 "the process is full" is_first critical 'is full: 5 connections in total' 'global'
     stop_background
     inside rabbit-node1 systemctl restart haproxy
     for host in "${LAB_BALANCERS[@]}"; do

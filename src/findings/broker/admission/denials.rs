@@ -15,7 +15,7 @@ use crate::model::observation::SourceKind;
 use crate::model::source::admission::denial::{Denial, Ongoing, Reason};
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
-use crate::model::words::and;
+use crate::model::words::{and, count};
 use std::time::Duration;
 
 pub(in crate::findings) const CHECK: Check = Check {
@@ -25,17 +25,17 @@ pub(in crate::findings) const CHECK: Check = Check {
         Explanation {
             id: "S14",
             title: "a client keeps being refused for lack of a permission",
-            means: "That client cannot work, and keeps trying. Others notice nothing.",
-            needs: "SSH, and a broker's log file that the login may read.",
+            means: "That client cannot work, and keeps trying. Other clients are not affected.",
+            needs: "SSH, and read access to a broker's log file.",
             next: "If the user should have access, grant it: the finding has the command.",
             origin: "RabbitMQ documentation, Access Control: troubleshooting authorisation.",
         },
         Explanation {
             id: "S16",
             title: "TLS handshakes keep failing because of an expired certificate",
-            means: "These clients cannot connect. Their own certificate has expired, or an \
-                    intermediate one of the broker.",
-            needs: "SSH, and a broker's log file that the login may read.",
+            means: "These clients cannot connect. Either their own certificate or one of \
+                    the broker's intermediate certificates has expired.",
+            needs: "SSH, and read access to a broker's log file.",
             next: "Renew the certificate that the finding names; for a broker, then \
                    certificate-reload.",
             origin: "RFC 8446, 6.2: certificate_expired.",
@@ -180,7 +180,7 @@ fn login(model: &Model, user: &Shown, cause: &str, next: &str) -> Finding {
     let title = format!("the brokers keep refusing the login of {user}");
     let cause = Cause::suspected(
         cause,
-        "the address is not a client's: then somebody is guessing",
+        "the address is not a client's: then somebody is guessing passwords",
     );
     Finding::new("S10", Severity::Warning, model.subject(), title)
         .causes([cause, format!("next: {next}").into()])
@@ -202,11 +202,11 @@ fn connections(owner: &LimitOwner, limit: u64) -> Finding {
         LimitOwner::Vhost(vhost) => format!("--vhost={}", quoted(vhost.0.as_str())),
         LimitOwner::User(user) => format!("--user={}", quoted(user.as_str())),
     };
-    let title =
-        format!("new clients are refused: {owner} has reached its limit of {limit} connections");
+    let most = count(limit, "connection");
+    let title = format!("new clients are refused: {owner} has reached its limit of {most}");
     if limit == 0 {
         let next = format!(
-            "next: if no run (`rmqtop runs`) and no operator keeps them out on purpose, \
+            "next: unless a run (`rmqtop runs`) or an operator is blocking them on purpose, \
              `rmqtop run connection-limit none {whose}`"
         );
         return Finding::new("S11", Severity::Warning, Subject::Clients, title).causes([next]);
@@ -232,7 +232,7 @@ fn handshakes(model: &Model, host: &HostEntry, reason: &Reason) -> Finding {
              {}, and compare the clients' clocks; then `rmqtop run certificate-reload`",
             host.name
         );
-        ("clients find a certificate of the broker expired", next)
+        ("clients reject a broker certificate as expired", next)
     };
     let title = format!("TLS handshakes keep failing: {what}");
     Finding::new("S16", Severity::Warning, Subject::Clients, title)

@@ -29,7 +29,7 @@ pub(in crate::findings) fn root(model: &Model, host: &HostEntry, now: Moment) ->
 pub(super) fn finding(node: &NodeView<'_>, host: &HostName) -> Finding {
     let title = format!("the host {host} hangs: its programs accept connections but do not answer");
     let cause = Cause::suspected(
-        "the machine is frozen, swaps, or waits for its disk",
+        "the machine is frozen, swapping, or waiting for its disk",
         "commands run promptly on its console",
     );
     let next = format!("next: look at the console of {host}, or reset it");

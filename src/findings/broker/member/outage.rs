@@ -101,7 +101,7 @@ pub(super) fn advise(
         None
     } else if silent.is_empty() {
         Some(format!(
-            "next: wait for the start of {}; if that never comes, `rmqtop run start-cluster` reports what \
+            "next: wait for {} to start; if that never comes, `rmqtop run start-cluster` reports what \
              each waits for",
             names(away)
         ))
@@ -110,7 +110,7 @@ pub(super) fn advise(
     } else {
         Some(format!(
             "next: wait for the host of {}, and then start-cluster loses nothing; if that never comes, make sure \
-             that what is lost stays off, and run `rmqtop run recover-lost-node --fenced`",
+             that the lost hosts stay off, and run `rmqtop run recover-lost-node --fenced`",
             names(&silent)
         ))
     };
@@ -151,7 +151,7 @@ pub(super) fn beside_last_member(nodes: &[NodeView<'_>], found: &mut [Finding]) 
         own.runbook = None;
         own.causes.retain(|it| !it.contains("next: "));
         own.causes.push(format!(
-            "next: the node that runs does not list it. If the cluster has continued without it, `rmqtop run \
+            "next: the running node does not list it. If the cluster has continued without it, `rmqtop run \
              rejoin {}`; if this node has the cluster's data, start-cluster",
             node.name
         ));

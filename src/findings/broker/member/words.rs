@@ -132,7 +132,7 @@ fn sentence(node: &NodeView<'_>, why: Option<&str>) -> (Severity, String) {
                 _ if is_forgotten(node) => ": no other member lists it".to_owned(),
                 Some(why) => format!(": {why}"),
                 None if is_first_restart(node) => {
-                    return critical(format!("RabbitMQ on {host} ended and is starting again"));
+                    return critical(format!("RabbitMQ on {host} exited and is restarting"));
                 }
                 None => String::new(),
             };
@@ -185,7 +185,7 @@ fn unknown(node: &NodeView<'_>, host: &str) -> (Severity, String) {
         let title = format!("no load balancer reaches {name}, and {door}");
         (Severity::Critical, title)
     } else if node.rule == StateRule::NothingAnswers {
-        let title = format!("no host answers this machine, including {host}");
+        let title = format!("no host answers from here, including {host}");
         (Severity::Unknown, title)
     } else if node.rule == StateRule::Disputed {
         let (up, down) = (&node.known.up, &node.known.down);
@@ -226,9 +226,9 @@ fn door(node: &NodeView<'_>, host: &str) -> String {
         (_, Some(FailureKind::Secret)) => {
             format!("the management API of {host} needs a password")
         }
-        (Response::Unknown, Some(_)) => format!("the management API of {host} cannot be asked"),
+        (Response::Unknown, Some(_)) => format!("the management API of {host} cannot be queried"),
         (Response::Unknown | Response::Open, _) => {
-            format!("the management API of {host} has not been asked recently")
+            format!("the management API of {host} has not been queried recently")
         }
     }
 }
@@ -323,7 +323,7 @@ fn down(node: &NodeView<'_>, host: &str) -> String {
             format!("its {} was stopped", noun(node))
         }
         Some(UnitState::Failed) if result == "start-limit-hit" => format!(
-            "it was started too often and systemd gave up; next: {} on {host}",
+            "it was restarted too often and systemd gave up; next: {} on {host}",
             asks(node, ServiceNames::log_of)
         ),
         Some(UnitState::Failed) => {
@@ -357,7 +357,7 @@ fn unreachable(node: &NodeView<'_>, host: &str) -> String {
 fn unseen(node: &NodeView<'_>, host: &str) -> String {
     let why = match &node.known.no_service {
         _ if node.known.host.is_none() => {
-            return "cause not known: its host is not declared; next: read its log, or ask \
+            return "cause not known: its host is not in your configuration; next: read its log, or ask \
                     whoever runs it"
                 .to_owned();
         }

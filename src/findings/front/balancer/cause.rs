@@ -89,7 +89,7 @@ fn taken_out(servers: &[ServerRow]) -> String {
     if all.any(|server| server.status == ServerStatus::Maint) {
         "every server is disabled, manually or by `disabled` in haproxy.cfg".to_owned()
     } else {
-        "somebody took every server out of use".to_owned()
+        "somebody took every server out of rotation".to_owned()
     }
 }
 

@@ -55,7 +55,7 @@ fn full(
     if let Some(limit) = report.full_at {
         return Some((
             format!(
-                "HAProxy on {on} is full: {limit} connections in all; new clients of {name} wait"
+                "HAProxy on {on} is full: {limit} connections in total; new clients of {name} wait"
             ),
             "more clients than the `maxconn` of its `global` section allows",
         ));

@@ -10,9 +10,9 @@ use crate::model::subject::Subject;
 
 pub(super) const REACHED: Explanation = Explanation {
     id: "S11",
-    title: "a limit of connections or channels is reached",
+    title: "a connection or channel limit is reached",
     means: "New clients are refused until others leave; those that are connected notice nothing.",
-    needs: "SSH, and a broker's log file that the login may read; or the canary \
+    needs: "SSH, and read access to a broker's log file; or the canary \
         (`[clusters.NAME.canary]`), in the virtual host of the clients.",
     next: "Look for an application that leaks connections, or raise the limit: `max-connections` of \
         the virtual host, or `connection_max` of the node.",

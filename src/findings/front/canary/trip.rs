@@ -13,8 +13,8 @@ use std::collections::BTreeMap;
 pub(super) const STUCK: Explanation = Explanation {
     id: "S9",
     title: "clients can connect, but a message does not get through",
-    means: "Clients connect, but cannot declare queues or publish. It is critical if that is so on \
-            every path.",
+    means: "Clients connect, but cannot declare queues or publish. It is critical if every path is \
+            affected.",
     needs: "The canary with `round_trip = true`, and a session that is not read-only.",
     next: "The evidence names the step that fails. Declaring needs a majority on Khepri; \
             publishing needs a cluster without alarms, and no policy that rejects the message.",

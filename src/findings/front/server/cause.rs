@@ -120,7 +120,7 @@ pub(super) fn of_down(
                 let (on, to) = (sight.on, place(sight));
                 Cause::suspected(
                     words,
-                    format!("a connection from {on} to {to} opens by hand"),
+                    format!("a manual connection from {on} to {to} succeeds"),
                 )
             } else {
                 words.into()
@@ -144,7 +144,7 @@ fn of_one(
         return Some(format!("its agent reported it as down to HAProxy on {on}"));
     }
     if let Some(tracked) = &server.tracks {
-        return Some(format!("it follows {tracked}, which is DOWN there"));
+        return Some(format!("it tracks {tracked}, which is DOWN there"));
     }
     let text = server.check_text.as_ref().map(Shown::as_str);
     let said = text.filter(|text| !text.is_empty());

@@ -98,7 +98,7 @@ pub(in crate::findings) fn chain(model: &Model, host: &HostEntry, now: Moment) -
     let slowest = checks.map(|check| check.notices).max()?;
     (TOGETHER..=slowest + SCRIPT).contains(&gap).then(|| {
         format!(
-            "HAProxy ended on {name}, and keepalived stopped {:.1} s later: probably its check \
+            "HAProxy exited on {name}, and keepalived stopped {:.1} s later: probably its check \
              script stopped it; start HAProxy first, then keepalived",
             gap.as_secs_f64()
         )
@@ -275,7 +275,7 @@ pub(super) fn of_wrong_holder(model: &Model, vip: &VipView, now: Moment) -> Vec<
     let report = model.keepalived(holder, now);
     if report.is_some_and(|report| report.daemon.is_down()) {
         return vec![
-            "keepalived left the address behind when it ended, or someone added it".into(),
+            "keepalived left the address behind when it exited, or someone added it".into(),
         ];
     }
     if model.has_no_instance(holder, vip.address, now) {
@@ -362,7 +362,7 @@ pub(super) fn of_unknown(model: &Model, vip: &VipView, now: Moment) -> Vec<Strin
         })
         .collect();
     if causes.is_empty() && !unasked.is_empty() {
-        causes.push(format!("{} cannot be asked over SSH", and(unasked)));
+        causes.push(format!("{} cannot be queried over SSH", and(unasked)));
     }
     causes
 }
