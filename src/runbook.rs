@@ -132,8 +132,24 @@ pub fn forbids(action: &Action, model: &Model, now: Moment) -> Option<String> {
         | NodeState::Restarting
         | NodeState::Hung => spec.begins.contains(&state),
     };
-    let words: Vec<&str> = spec.begins.iter().map(|state| state.words()).collect();
-    (!fits).then(|| format!("it must be {}", words.join(" or ")))
+    (!fits).then(|| wrong_state(action, state))
+}
+
+/// Why `action` does not apply to a node in this state.
+fn wrong_state(action: &Action, state: NodeState) -> String {
+    let words = match (action, state) {
+        (Action::StartApp { .. }, NodeState::Running) => "the app is already running",
+        (Action::StartApp { .. }, NodeState::Down) => "the node is down: use start-node",
+        (Action::StopApp { .. }, NodeState::AppStopped) => "the app is already stopped",
+        (Action::StartNode { .. }, NodeState::Running) => "the node is already running",
+        (Action::StartNode { .. }, NodeState::AppStopped) => {
+            "only the app is stopped: use start-app"
+        }
+        (Action::StopNode { .. }, NodeState::Down) => "the node is already stopped",
+        (_, NodeState::AppStopped) => "the node's app is stopped",
+        _ => return format!("the node is {}", state.words()),
+    };
+    words.to_owned()
 }
 
 #[cfg(test)]

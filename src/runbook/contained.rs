@@ -28,7 +28,7 @@ impl Outside {
         let mut programs = self.programs.iter();
         let container = programs.find_map(|program| containers.of(*program))?;
         let (on, why) = (&host.name, self.why);
-        Some(format!("{on} has the container {container}, {why}"))
+        Some(format!("{on} uses the container {container}, {why}"))
     }
 }
 

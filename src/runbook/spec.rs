@@ -25,7 +25,7 @@ pub struct RunbookSpec {
     pub known_as: &'static [&'static str],
     /// Its heading in the menu.
     pub group: Group,
-    /// A summary of at most 53 characters, to fit the menu.
+    /// A summary of at most 52 characters, to fit the menu.
     pub words: &'static str,
     /// What else an operator should know before asking for it, in sentences; empty: nothing.
     pub details: &'static str,

@@ -136,7 +136,7 @@ fn a_loss_is_accepted_in_the_form() {
 fn marked_messages_are_purged_but_their_queue_is_not_deleted() {
     let mut stage = messages("paid", 1);
     stage.press("space j j space");
-    let whole = "it is for a whole queue, not for marked messages";
+    let whole = "it acts on whole queues, not on marked messages";
     assert_eq!(refusal(&stage, "queue-delete").as_deref(), Some(whole));
     stage.press(":");
     stage.types("queue-purge");
@@ -228,7 +228,7 @@ fn single_target_runbook_refuses_several_marked_rows(
     stage.press(&format!("{pane} space"));
     assert_eq!(refusal(&stage, runbook), None);
     stage.press("j space");
-    let why = format!("it works on one {thing} at a time, but 2 are marked");
+    let why = format!("one {thing} at a time only, but 2 are marked");
     assert_eq!(refusal(&stage, runbook), Some(why));
 }
 

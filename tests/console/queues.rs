@@ -234,7 +234,7 @@ fn action_applies_to_all_marked_queues() {
     let offers = stage.app.offers(None, stage.now);
     let offer = |name| offers.iter().find(|offer| offer.spec.name == name).unwrap();
     assert_eq!(offer("queue-purge").availability, Availability::Enabled);
-    let one = "it works on one queue at a time, but 2 are marked".to_owned();
+    let one = "one queue at a time only, but 2 are marked".to_owned();
     assert_eq!(
         offer("queue-look").availability,
         Availability::Disabled(one)

@@ -43,7 +43,7 @@ fn actions_unsupported_in_containers_are_refused_with_a_reason() {
         (deploy(vec![first]), "lb"),
     ] {
         let refusal = runbook::plan(&action, &model, Moment::ORIGIN).unwrap_err();
-        let words = format!("has the container {container}, ");
+        let words = format!("uses the container {container}, ");
         assert!(refusal.reason.contains(&words), "{refusal:?}");
         assert!(refusal.instead.is_some(), "{refusal:?}");
         // The menu shows the same reason.

@@ -28,7 +28,7 @@ fn only_containers_in_front_on_the_holder_prevent_a_drill() {
     plan(&model, Failing::Keepalived).unwrap();
     model.inventory.hosts[0].services.containers.haproxy = name;
     let reason = plan(&model, Failing::Keepalived).unwrap_err().reason;
-    assert!(reason.starts_with("rabbit-node1 has the container box"));
+    assert!(reason.starts_with("rabbit-node1 uses the container box"));
 }
 
 #[test]

@@ -77,5 +77,5 @@ impl Asking<'_> {
 
 /// Why a runbook cannot act on everything that is marked.
 pub(in crate::runbook) fn one_at_a_time(thing: &str, marked: usize) -> String {
-    format!("it works on one {thing} at a time, but {marked} are marked")
+    format!("one {thing} at a time only, but {marked} are marked")
 }

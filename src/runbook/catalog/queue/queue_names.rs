@@ -30,7 +30,7 @@ pub(super) const WHOLE_QUEUES: Arg = Arg {
     place: Place::Words,
     ask: Some(|asking| {
         if asking.looked.is_some() && !asking.marks.is_empty() {
-            Prompt::Unanswerable("it is for a whole queue, not for marked messages".to_owned())
+            Prompt::Unanswerable("it acts on whole queues, not on marked messages".to_owned())
         } else {
             marked(asking)
         }
