@@ -156,7 +156,12 @@ pub(super) fn of_removal(target: Target<'_>, fate: &str) -> Vec<String> {
         (&removal.quorum, "quorum queue"),
         (&removal.streams, "stream"),
     ] {
-        let words = || format!("a replica of {} is lost", count(lost.len(), thing));
+        let verb = if lost.len() == 1 {
+            "loses"
+        } else {
+            "each lose"
+        };
+        let words = || format!("{} {verb} a replica", count(lost.len(), thing));
         sentences.extend((!lost.is_empty()).then(words));
     }
     sentences.extend(closes(target));
@@ -177,7 +182,7 @@ fn closes(target: Target<'_>) -> Vec<String> {
 fn moved(impact: &StopImpact) -> Vec<String> {
     let leaders = (impact.leaders > 0).then(|| {
         let queues = count(impact.leaders, "replicated queue");
-        format!("{queues} with the leader here will elect a new one")
+        format!("{queues} led by this node will elect a new leader")
     });
     let connections = match impact.connections {
         Some(0) => None,

@@ -149,7 +149,7 @@ checks! {
     /// By the replicas' own answers, in every virtual host.
     MAJORITY_ELSEWHERE "P123" Forbids "a current majority exists without the replicas to replace" => by_runbook;
     REPLICAS_MOVABLE "P124" Forbids "the files of the member's replicas can be moved aside" => by_runbook;
-    REPLICAS_TO_BLAME "P125" Warns "its replicas are what keeps the member from booting" => by_runbook;
+    REPLICAS_TO_BLAME "P125" Warns "damaged replicas keep the member from booting" => by_runbook;
     /// If one member is already down, a second must not stop.
     WHOLE "P33" Forbids "every member is running, and none is in maintenance mode"
         => cluster::whole;
@@ -163,8 +163,8 @@ checks! {
         => |target| rule::rights(target, POLICYMAKERS);
     MAY_SYNCHRONISE "P38" Forbids "the user may synchronise mirrors"
         => |target| rule::rights(target, ADMINISTRATORS);
-    CONVERTIBLE "P99" Forbids "the queues can be quorum queues, and their clients can go on" => by_runbook;
-    QUEUES_IDLE "P100" Forbids "nobody uses the queues meanwhile" => by_runbook;
+    CONVERTIBLE "P99" Forbids "the queues can be quorum queues, and their clients keep working" => by_runbook;
+    QUEUES_IDLE "P100" Forbids "no client uses the queues during the migration" => by_runbook;
     COPY_FITS "P101" Forbids "the disks have room for the copies" => by_runbook;
     NEW_DEFAULTS "P102" Warns "no new default drops messages or refuses clients" => by_runbook;
     ONE_RELEASE "P103" Forbids "all members run the same series" => upgrade::one_series;
@@ -205,7 +205,7 @@ checks! {
     /// Shown only with `--accept-loss`; the plan is then confirmed like one that destroys data.
     LOSS_ACCEPTED "P94" Warns "--accept-loss is not set" => by_runbook;
     /// A subscription would wait behind the active consumer, and a quorum queue allows no other fetch.
-    QUEUE_FETCHABLE "P95" Forbids "no single active consumer keeps others from the messages"
+    QUEUE_FETCHABLE "P95" Forbids "no single active consumer blocks access to the messages"
         => by_runbook;
     /// Up to 4.2 a look at a quorum queue counts as a delivery. Only a copy saves a message that has none
     /// left.
@@ -228,7 +228,7 @@ checks! {
     CLIENTS_ARRIVE "P82" Forbids "this machine can reach a broker through the VIP" => by_runbook;
     PROGRAMS "P96" Forbids "the hosts have the programs that the plan runs" => by_runbook;
     CERTIFICATE_FITS "P131" Forbids "each certificate file is valid now, and matches its key" => by_runbook;
-    SHAKES_HANDS "P132" Warns "a handshake can prove each reload" => by_runbook;
+    SHAKES_HANDS "P132" Warns "a TLS handshake can verify each reload" => by_runbook;
     SELINUX "P97" Forbids "SELinux allows what the new configuration does" => by_runbook;
     /// Otherwise the host comes back without them.
     STARTS_AGAIN "P83" Forbids "the host's services start again after a reboot" => by_runbook;

@@ -103,7 +103,7 @@ impl<'a> Files<'a> {
         let answer = if self.wanted.is_empty() {
             yes(evidence)
         } else {
-            warning(evidence)
+            outdated(evidence)
         };
         checks.found(&FILE_SO, answer);
     }
@@ -404,4 +404,11 @@ pub(super) fn runs(asked: Asked<'_>, host: &HostEntry, program: Front) -> bool {
             report.is_none_or(|report| !report.daemon.is_down())
         }
     }
+}
+
+/// The warning that the run has work to do on files; `evidence` says which.
+pub(super) fn outdated(mut evidence: Vec<String>) -> Answer {
+    let line = "some files are not up to date, or not in use yet";
+    evidence.insert(0, line.to_owned());
+    warning(evidence)
 }

@@ -52,7 +52,7 @@ pub(super) const FENCED: Arg = Arg {
         on: "are off and stay off: force queues",
     },
     label: "lost hosts",
-    help: "you attest that the lost hosts are off and stay off; queues without a majority then \
+    help: "you confirm that the lost hosts are off and stay off; queues without a majority then \
         continue from their surviving replicas",
     ..OPTION
 };

@@ -99,7 +99,7 @@ const STEPS: &[(&[Check], &str)] = &[
             checks::BLANK,
             checks::NO_STRANGER,
         ],
-        "see in `rmqtop status` that this is the node that you mean; take it out of its other cluster \
+        "check in `rmqtop status` that this is the right node; take it out of its other cluster \
          first, and move its messages away",
     ),
     (

@@ -322,21 +322,21 @@ questions! { model, now;
 
     /// `from` is how many were ready before.
     QueuePurged as queue_purged { vhost: VhostName, queue: QueueName, from: u64 }
-        ("few of the {from} messages are left in {queue} of vhost {vhost}")
+        ("the queue is purged: {queue} in vhost {vhost}")
         into [Subject::queue(vhost, queue)]
         about [], needs MANAGEMENT, queue::of(model, vhost, queue, now, |row| queue::purged(row, *from, model.series(now)));
     /// `had` is how many messages both held before.
     QueueMoved as queue_moved { vhost: VhostName, from: QueueName, to: QueueName, count: u64, had: (u64, u64) }
-        ("in vhost {vhost}, {to} has got {count} more messages, or {from} has {count} fewer")
+        ("in vhost {vhost}, {to} has gained {}, or {from} has {count} fewer", crate::model::words::count(*count, "message"))
         into [Subject::queue(vhost, from), Subject::queue(vhost, to)]
         about [], needs ALONE, queue::moved(model, vhost, from, to, *count, *had, now);
     /// `had` is how many messages it held before.
     QueueLeft as queue_left { vhost: VhostName, queue: QueueName, count: u64, had: u64 }
-        ("{count} fewer messages are in {queue} of vhost {vhost}, or their own queues have them")
+        ("{queue} of vhost {vhost} has {count} fewer messages, or they are back in their original queues")
         into [Subject::queue(vhost, queue)]
         about [], needs ALONE, queue::of(model, vhost, queue, now, |row| queue::left(row, *count, *had));
     QueueTakes as queue_takes { vhost: VhostName, queue: QueueName, count: u64 }
-        ("{queue} of vhost {vhost} has room for {count} messages") into [Subject::queue(vhost, queue)]
+        ("{queue} of vhost {vhost} has room for {}", crate::model::words::count(*count, "message")) into [Subject::queue(vhost, queue)]
         about [], needs SETTINGS, fate::takes(model, vhost, queue, *count, now);
     /// `scope` is the target of a move, or the whole vhost. The run watches the room of every queue
     /// that gets messages, except those in which the operator has `accepted` a loss.
@@ -393,7 +393,7 @@ questions! { model, now;
         ("{node} reports that the vhost {vhost} runs there") into [Subject::Resources(ListedKind::Vhosts)]
         about [], needs &[SourceKind::VirtualHosts], vhost::runs(model, vhost, node, now)?;
     LinkRuns as link_runs { vhost: VhostName, name: Shown, serves: Option<Shown>, before: Option<Shown> }
-        ("{name} of vhost {vhost} has started anew, and runs")
+        ("{name} of vhost {vhost} has restarted and is running")
         about [], needs &[SourceKind::Links], vhost::link_runs(&model.links_named(vhost, name, now)?, serves.as_ref(), before.as_ref());
     LimitIs as limit_is { owner: LimitOwner, limit: Option<u64> }
         ("{}", vhost::limit_words(owner, *limit))
@@ -435,13 +435,13 @@ questions! { model, now;
         ("a handshake with port {} of {host} shows the valid certificate of its file", and(ports)) from [Subject::Host(host.clone())]
         about [], needs &[SourceKind::Certificates], super::judge::tls::served(model, host, *program, ports, now)?;
     ReplicasDropped as replicas_dropped { lost: Vec<NodeName> }
-        ("no quorum queue with a surviving majority counts on a lost node")
+        ("no quorum queue with a surviving majority has a replica on a lost node")
         about [], needs SURVIVAL, survival::dropped(model, lost, now)?;
     QuorumsRestored as quorums_restored { lost: Vec<NodeName> }
         ("every quorum queue with a surviving replica has a majority")
         about [], needs SURVIVAL, survival::restored(model, lost, now)?;
     SurvivingQueuesUp as surviving_queues_up { lost: Vec<NodeName> }
-        ("no queue that can do without the lost nodes is down")
+        ("no queue is down, except those that need the lost nodes")
         about [], needs SURVIVAL, survival::up(model, lost, now)?;
     MigratedBack as migrated_back { vhost: VhostName, queues: Vec<QueueName> }
         ("each is a classic queue, and no holding queue is left")

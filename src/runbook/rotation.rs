@@ -52,7 +52,7 @@ pub(super) fn seen(target: Target<'_>) -> Vec<(&HostName, Seen<'_>)> {
 fn seen_on<'a>(target: Target<'a>, host: &'a HostEntry, entry: &BalancerEntry) -> Vec<Seen<'a>> {
     let (model, node, on) = (target.model, target.node, &host.name);
     let Some(report) = model.balancer(on, target.now) else {
-        return vec![Seen::Nothing(format!("HAProxy on {on} cannot be asked"))];
+        return vec![Seen::Nothing(format!("HAProxy on {on} cannot be queried"))];
     };
     let servers = model.servers_of(node, host, report);
     if servers.is_empty() && model.placed(node, host, target.now) == Placed::Unknown {
@@ -323,7 +323,7 @@ impl Servers {
         for (on, seen) in seen(target) {
             match seen {
                 Seen::Nothing(why) => all.risks.push(format!(
-                    "{why}: it may send clients to {node} as soon as that is up"
+                    "{why}: it may send clients to {node} as soon as the node is up"
                 )),
                 Seen::Missing => {}
                 Seen::Server(server, command) => all.sort_in(target, on, server, command),

@@ -52,9 +52,15 @@ fn effects(plan: &Plan) -> Vec<String> {
     let is_step =
         |line: &String| steers && line.contains("HAProxy on ") && line.contains(" out until ");
     let is_loss = |line: &String| {
-        [" lost", " deleted", " dropped"]
-            .iter()
-            .any(|it| line.contains(it))
+        [
+            " lost",
+            " deleted",
+            " dropped",
+            " lose a replica",
+            " loses a replica",
+        ]
+        .iter()
+        .any(|it| line.contains(it))
     };
     let (losses, mut others): (Vec<String>, Vec<String>) = plan
         .blast_radius

@@ -368,7 +368,7 @@ fn a_running_cluster_is_not_offered_runbooks_for_a_stopped_one() {
         stage.types(name);
         assert!(stage.press("enter").is_empty());
         let text = stage.text(120, 40);
-        assert!(text.contains("forget removes a lost member"), "{text}");
+        assert!(text.contains("use forget instead"), "{text}");
         stage.press("esc esc");
     }
 }

@@ -112,7 +112,7 @@ async fn shared_files_stay_while_one_queue_has_no_majority_elsewhere() {
     let (reason, instead) = refused(&demo, &repair(2, &[])).await;
     let queue = first_quorum_queue(&demo);
     assert!(
-        reason.ends_with(&format!("no majority works for {queue}")),
+        reason.ends_with(&format!("there is no working majority for {queue}")),
         "{reason}"
     );
     assert!(

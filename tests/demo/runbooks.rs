@@ -438,7 +438,7 @@ async fn connections_are_closed_by_name_or_by_user() {
     assert_eq!(sent.len(), 2, "{sent:?}");
     assert!(sent[0].contains("X-Reason: a test"), "{}", sent[0]);
     let refusal = demo.engine().plan(&close(two, None)).await.unwrap_err();
-    assert!(refusal.reason.contains("closed already"), "{refusal}");
+    assert!(refusal.reason.contains("already closed"), "{refusal}");
     done(&demo, close(Vec::new(), Some("mail"))).await;
     let is_of_mail = |row: &&ConnectionRow| row.user == Some(Shown::new("mail"));
     let after = open().await;

@@ -57,7 +57,7 @@ fn a_replica_on_a_down_member_is_not_online() {
     let answer = probe.ask(&cluster.model(now), now);
     assert_eq!(
         answer.words(),
-        "the replicas on rabbit@rabbit-node3 of orders are not online"
+        "the replicas of orders on rabbit@rabbit-node3 are not online"
     );
 }
 

@@ -171,7 +171,7 @@ async fn a_source_that_fails_before_a_command_is_asked_again(
     assert_eq!(ran.sent.len(), sent, "{}", ran.story());
     assert_eq!(ran.outcome == RunOutcome::Done, until.is_some());
     assert_written(&ran);
-    let blind = "could not be asked whether a quorum depends on it";
+    let blind = "did not report whether a quorum depends on it";
     let waits = ran.events.iter().filter(
         |event| matches!(&event.what, RunEventKind::Waiting { words, .. } if words.contains(blind)),
     );

@@ -240,15 +240,15 @@ fn patterns_that_match_too_much_or_cannot_be_checked_are_reported() {
             Err(refusal) => format!("refused: {}", refusal.reason),
         }
     };
-    assert_eq!(evidence("^"), "it matches every name");
+    assert_eq!(evidence("^"), "the pattern matches every name");
     assert_eq!(evidence("^orders$"), "it is a regular expression");
     assert_eq!(
         evidence("orders"),
-        "it does not start with ^, so it matches anywhere in a name"
+        "the pattern does not start with ^, so it matches anywhere in a name"
     );
     assert!(evidence("^ha.").contains("character 4"));
     assert_eq!(evidence("^(?!amq)"), "it is a regular expression");
-    assert!(evidence("^a{,3}").contains("only the broker can evaluate it"));
+    assert!(evidence("^a{,3}").contains("only the broker can evaluate the pattern"));
     assert!(evidence("^(").starts_with("refused: the pattern is not a regular expression"));
 }
 
@@ -327,7 +327,7 @@ async fn a_run_fails_if_a_node_disagrees_and_is_unknown_if_one_is_silent() {
         panic!("{:?}", ran.outcome);
     };
     assert!(
-        reason.contains("rabbit-node3 knows no policy ha-all"),
+        reason.contains("rabbit-node3 has no policy ha-all"),
         "{reason}"
     );
 
@@ -363,7 +363,7 @@ async fn a_policy_created_since_planning_is_not_overwritten() {
     let RunOutcome::Refused { reason } = &ran.outcome else {
         panic!("{:?}", ran.outcome);
     };
-    assert!(reason.contains("knows the policy ha-all"), "{reason}");
+    assert!(reason.contains("still has the policy ha-all"), "{reason}");
     assert!(ran.sent.is_empty());
 }
 

@@ -54,7 +54,7 @@ pub(crate) fn checked(
     now: Moment,
 ) -> Answer {
     let Some(report) = model.balancer(on, now) else {
-        return unknown(format!("HAProxy on {on} cannot be asked"));
+        return unknown(format!("HAProxy on {on} cannot be queried"));
     };
     let servers = report.backend(proxy).map_or(&[][..], |it| &it.servers);
     let is_behind = |server: &&ServerRow| {
@@ -202,7 +202,7 @@ pub(crate) fn sessions_back(model: &Model, on: &[HostName], at_least: u64, now: 
             some >= at_least,
             format!("{some} of {at_least} sessions are on {}", and(on)),
         ),
-        None => unknown(format!("HAProxy on {} cannot be asked", and(on))),
+        None => unknown(format!("HAProxy on {} cannot be queried", and(on))),
     }
 }
 
@@ -293,8 +293,8 @@ pub(crate) fn connections(target: Target<'_>) -> Answer {
     let Target { model, now, .. } = target;
     match model.connections_of(target.node, now) {
         Some(0) => yes("none"),
-        Some(here) => no(format!("{} would close", count(here, "connection"))),
-        None => unknown("how many connections would close is not known"),
+        Some(here) => no(format!("{} would be closed", count(here, "connection"))),
+        None => unknown("the number of connections that would be closed is not known"),
     }
 }
 

@@ -154,7 +154,7 @@ pub(crate) fn company(target: Target<'_>) -> Answer {
             majority of members; otherwise it waits up to 300 s for the others"
         }
     };
-    no(format!("no other member runs: {wait}"))
+    no(format!("no other member is running: {wait}"))
 }
 
 pub(crate) fn nothing_else(target: Target<'_>) -> Answer {
@@ -275,7 +275,7 @@ pub(crate) fn not_critical(model: &Model, node: &NodeName, now: Moment) -> Answe
         ))
     } else {
         unknown(format!(
-            "{node} could not be asked whether a quorum depends on it"
+            "{node} did not report whether a quorum depends on it"
         ))
     }
 }

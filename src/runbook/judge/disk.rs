@@ -68,7 +68,9 @@ pub(crate) fn cookie_can_move(target: Target<'_>) -> Answer {
     let node = target.node;
     let (own, other) = match (cookie(model, node, now), cookie(model, via, now)) {
         (Ok(own), Ok(other)) => (own, other),
-        (Err(words), _) | (_, Err(words)) => return unknown(words),
+        (Err(words), _) | (_, Err(words)) => {
+            return unknown(format!("the Erlang cookies could not be checked: {words}"));
+        }
     };
     let mut faults = Vec::new();
     if other.digest.is_none() {
@@ -139,7 +141,7 @@ pub(crate) fn data_there(target: Target<'_>) -> Answer {
     }
     let report = match data(model, node, now) {
         Ok(report) => report,
-        Err(words) => return warning(words),
+        Err(words) => return warning(format!("the data directory could not be checked: {words}")),
     };
     let (dir, member) = (&report.dir, model.is_member(node, now));
     let mut held = report.holds.iter();
@@ -174,14 +176,14 @@ pub(crate) fn data_movable(target: Target<'_>) -> Answer {
     let (model, node, now) = (target.model, target.node, target.now);
     if let Some(container) = &target.host.services.containers.broker {
         return no(format!(
-            "it is in a volume of the container {container}, which cannot be moved aside while it is attached"
+            "the node's data is in a volume of the container {container}, which cannot be moved aside while it is attached"
         ))
         .instead(VOLUME_BY_HAND);
     }
     let report = match data(model, node, now) {
         Ok(report) => report,
         Err(words) => {
-            return unknown(words)
+            return unknown(format!("the data directory could not be checked: {words}"))
                 .instead("find its data directory and move it by hand, with the service stopped");
         }
     };
@@ -192,8 +194,9 @@ pub(crate) fn data_movable(target: Target<'_>) -> Answer {
     match report.state {
         DataState::Directory if strange.is_empty() => {
             let entries = report.holds.len();
+            let noun = if entries == 1 { "entry" } else { "entries" };
             yes(format!(
-                "{place} is a plain directory with {entries} entries"
+                "{place} is a plain directory with {entries} {noun}"
             ))
         }
         DataState::Directory => no(format!("{place} holds data of another node: {strange}"))

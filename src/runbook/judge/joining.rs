@@ -17,7 +17,9 @@ fn status(target: Target<'_>) -> Result<&NodeStatus, String> {
 pub(crate) fn holdings(target: Target<'_>) -> Answer {
     let Target { model, now, .. } = target;
     if target.state != NodeState::Running {
-        return warning("it is not running, so what it holds is not known; all of it is lost");
+        return warning(
+            "the joining node is not running, so its data cannot be checked; all of it is lost",
+        );
     }
     let status = match status(target) {
         Ok(status) => status,
@@ -34,18 +36,20 @@ pub(crate) fn holdings(target: Target<'_>) -> Answer {
         .is_some_and(|via| model.is_forgotten_by(via, target.node, now))
     {
         return warning(format!(
-            "it still thinks it is clustered with {with}, which has forgotten it: everything it \
+            "the joining node still thinks it is clustered with {with}, which has forgotten it: everything it \
             has received since is lost"
         ));
     }
     if is_member {
-        return no(format!("it is a member of another cluster, with {with}"))
-            .instead("remove it from that cluster first");
+        return no(format!(
+            "the joining node is a member of another cluster, with {with}"
+        ))
+        .instead("remove it from that cluster first");
     }
     let Some(held) = status.holdings else {
-        return unknown("it does not say what it holds");
+        return unknown("the joining node does not report what data it holds");
     };
-    let words = format!("it holds {held}");
+    let words = format!("the joining node holds {held}");
     if held.queues == 0 {
         return yes(words);
     }
@@ -102,15 +106,19 @@ pub(crate) fn versions(target: Target<'_>) -> Answer {
     // The installed release is the one that will start.
     let own = running.or_else(|| files?.release.as_ref());
     match (own, model.capability(now).version) {
-        (Some(own), Some(cluster)) if own.series() == cluster.series() => {
-            yes(format!("it has {own}, the cluster {cluster}"))
-        }
-        (Some(own), Some(cluster)) => no(format!("it has {own}, the cluster {cluster}"))
-            .instead("install the cluster's release on it first"),
+        (Some(own), Some(cluster)) if own.series() == cluster.series() => yes(format!(
+            "the node has RabbitMQ {own}, the cluster {cluster}"
+        )),
+        (Some(own), Some(cluster)) => no(format!(
+            "the node has RabbitMQ {own}, the cluster {cluster}"
+        ))
+        .instead("install the cluster's release on it first"),
         (None, _) if target.state != NodeState::Running => warning(
-            "it is not running, so its version is not known; the broker refuses an incompatible one",
+            "the node is not running, so its version is not known; the broker refuses an incompatible one",
         ),
-        (None, _) | (_, None) => unknown("one of the versions is not known"),
+        (None, _) | (_, None) => {
+            unknown("the RabbitMQ version of the node or of the cluster is not known")
+        }
     }
 }
 
@@ -118,7 +126,10 @@ pub(crate) fn cookie(target: Target<'_>, via: &NodeName) -> Answer {
     let (model, node, now) = (target.model, target.node, target.now);
     let shared = cookie_shared(model, node, via, now).unwrap_or_else(unknown);
     match shared.verdict {
-        Verdict::CannotTell => warning(format!("they could not be compared: {}", shared.words())),
+        Verdict::CannotTell => warning(format!(
+            "the Erlang cookies could not be compared: {}",
+            shared.words()
+        )),
         Verdict::Failed => shared.instead(format!("align it: cookie-align {node}")),
         Verdict::Passed | Verdict::NotApplicable | Verdict::Warning => shared,
     }
@@ -127,7 +138,7 @@ pub(crate) fn cookie(target: Target<'_>, via: &NodeName) -> Answer {
 pub(crate) fn handshake(target: Target<'_>, via: &NodeName) -> Answer {
     if target.state != NodeState::Running {
         return warning(format!(
-            "it is not running, so its connection to {via} was not tested"
+            "the node is not running, so its connection to {via} was not tested"
         ));
     }
     let status = status(target).ok();
@@ -193,7 +204,7 @@ fn found(model: &Model, by: &NodeName, of: &NodeName, now: Moment) -> Answer {
     let (name, declared) = (of.host_part(), &there.addresses);
     match report.finds(of, declared) {
         Found::Nowhere => no(format!("{here} cannot resolve {name}")),
-        Found::There(at) => yes(format!("{here} finds {name} at {at}")),
+        Found::There(at) => yes(format!("{here} resolves {name} to {at}")),
         Found::Elsewhere(at) => no(format!(
             "{here} resolves {name} to {at}, but rmqtop's configuration says {}",
             and(declared)
@@ -285,7 +296,7 @@ pub(crate) fn curable(target: Target<'_>) -> Answer {
     let services = model.service(&target.host.name, now);
     let log = services.map_or(&[][..], |services| &services.start_log);
     let Some((fault, line)) = StartFault::read(log) else {
-        return warning("its log does not say why it does not boot");
+        return warning("the node's log does not say why it does not boot");
     };
     let words = format!("{}: {line}", fault.words());
     match fault {

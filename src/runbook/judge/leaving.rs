@@ -15,10 +15,13 @@ pub(crate) fn losses(target: Target<'_>) -> Answer {
     let Target { model, now, .. } = target;
     let impact = model.removal_impact(target.node, now);
     let deleted = (!impact.deleted.is_empty()).then(|| {
-        format!(
-            "queues with their only usable copy there: {}",
-            some(&impact.deleted)
-        )
+        let have = if impact.deleted.len() == 1 {
+            "has its"
+        } else {
+            "have their"
+        };
+        let (queues, names) = (count(impact.deleted.len(), "queue"), some(&impact.deleted));
+        format!("{queues} {have} only copy here: {names}")
     });
     match (impact.gap, deleted) {
         (Some(gap), deleted) => {
@@ -32,7 +35,7 @@ pub(crate) fn losses(target: Target<'_>) -> Answer {
 
 pub(crate) fn backup(target: Target<'_>) -> Answer {
     let Some((keeper, is_reached)) = target.keeper() else {
-        return no("no other member runs: the definitions would be lost with it")
+        return no("no other member is running: the definitions would be lost with this node")
             .instead("bring another member up first");
     };
     let kept = format!("{keeper} keeps users, virtual hosts and policies");
@@ -40,7 +43,7 @@ pub(crate) fn backup(target: Target<'_>) -> Answer {
         yes(format!("{kept}; {}", copied("")))
     } else {
         warning(format!(
-            "{kept}; no copy is made, because commands cannot reach its host"
+            "{kept}; no backup is saved, because commands cannot reach its host"
         ))
     }
 }
@@ -79,17 +82,17 @@ pub(crate) fn replicas(target: Target<'_>) -> Answer {
         return unknown(words);
     }
     let words = format!(
-        "quorum queues with a replica there: {}",
-        impact.quorum.len()
+        "{} would lose a replica",
+        count(impact.quorum.len(), "quorum queue")
     );
     if impact.even == 0 {
         return yes(words);
     }
     let even = format!(
-        "left with an even number of replicas, which is no safer than one replica fewer: {}",
-        impact.even
+        "{} would be left with an even number of replicas, which is no safer than one fewer",
+        count(impact.even, "queue")
     );
-    warning(vec![words, even])
+    warning(vec![even, words])
 }
 
 pub(crate) fn unreplicated(target: Target<'_>) -> Answer {
@@ -129,7 +132,7 @@ pub(crate) fn death(target: Target<'_>) -> Answer {
             let peers = model.peers_say(node, now);
             let away = peers.iter().filter(|(_, runs)| !runs).count();
             let count_words = format!(
-                "{away} of {} members that answer do not see it",
+                "{node} is down according to {away} of the {} members that answer",
                 peers.len()
             );
             if away > 0 && away == peers.len() {
@@ -147,10 +150,14 @@ pub(crate) fn death(target: Target<'_>) -> Answer {
             warning([vec![line], evidence].concat())
         }
         NodeState::Starting | NodeState::Restarting | NodeState::Hung => {
-            no(evidence).instead(format!("stop it first: stop-node {node}"))
+            let line = format!("{node} is {}, not down", target.state.words());
+            no([vec![line], evidence].concat()).instead(format!("stop it first: stop-node {node}"))
         }
-        NodeState::NotRunning | NodeState::Unknown => unknown(evidence)
-            .instead("find out its state first: check its sources in `rmqtop status`"),
+        NodeState::NotRunning | NodeState::Unknown => {
+            let line = format!("whether {node} is really down is not known");
+            unknown([vec![line], evidence].concat())
+                .instead("find out its state first: check its sources in `rmqtop status`")
+        }
     }
 }
 

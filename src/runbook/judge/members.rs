@@ -97,7 +97,7 @@ pub(super) fn silence(model: &Model, node: &NodeName) -> Answer {
         Some(failure) if failure.kind == FailureKind::Refused => {
             no(format!("{api} is not open yet"))
         }
-        Some(failure) => unknown(format!("{api} does not say: {failure}")),
+        Some(failure) => unknown(format!("{api} fails: {failure}")),
         None => unknown(format!("{api} does not answer")),
     }
 }
@@ -205,7 +205,7 @@ pub(crate) fn alone(model: &Model, node: &NodeName, now: Moment) -> Answer {
 fn solitude(node: &NodeName, status: Result<&NodeStatus, String>) -> Answer {
     let status = match status {
         Ok(status) => status,
-        Err(why) => return unknown(format!("{node} does not say: {why}")),
+        Err(why) => return unknown(format!("{node} does not report its status: {why}")),
     };
     let mut others = status.members().filter(|member| *member != node).peekable();
     if others.peek().is_some() {
@@ -236,7 +236,7 @@ pub(crate) fn blank(model: &Model, node: &NodeName, now: Moment) -> Answer {
             yes(format!("{node} runs as a cluster of its own, and is blank"))
         }
         Ok(Some(held)) => no(format!("{node} holds {held}")),
-        Ok(None) => unknown(format!("{node} does not say what it holds")),
+        Ok(None) => unknown(format!("{node} does not report what data it holds")),
         Err(words) => unknown(words),
     }
 }

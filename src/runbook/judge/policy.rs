@@ -66,7 +66,7 @@ pub(crate) fn is(model: &Model, rule: &PolicyRule, now: Moment) -> Answer {
             None if known.unread.contains(name) => {
                 Some(format!("has a policy {name} that rmqtop cannot read"))
             }
-            None => Some(format!("knows no policy {name}")),
+            None => Some(format!("has no policy {name}")),
         }
     };
     unanimous(model, now, differs, &format!("{name} is {}", body(rule)))
@@ -84,7 +84,7 @@ pub(crate) fn none(model: &Model, vhost: &VhostName, name: &PolicyName, now: Mom
     let differs = |view: &PolicyView| {
         let mut known = view.policies.iter();
         let found = known.any(|policy| policy.vhost == *vhost && policy.name == name.0);
-        found.then(|| format!("knows the policy {name}"))
+        found.then(|| format!("still has the policy {name}"))
     };
     unanimous(model, now, differs, &format!("there is no policy {name}"))
 }

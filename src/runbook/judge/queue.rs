@@ -87,7 +87,7 @@ fn kind(row: &QueueRow) -> &str {
 pub(crate) fn free(row: &QueueRow) -> Answer {
     match row.exclusive {
         Some(true) => no(format!(
-            "{} belongs to one connection, and nobody else may change it",
+            "{} is exclusive to one connection, and nobody else may change it",
             row.name
         ))
         .instead("close that connection: the broker deletes the queue with it"),
@@ -126,14 +126,12 @@ pub(crate) fn purged(row: &QueueRow, from: u64, series: Series) -> Answer {
     match Contents(row.figures()).purgeable(series) {
         Some(0) => yes(format!("no message is ready in {queue}")),
         Some(ready) if ready <= from / 10 => {
-            yes(format!("{ready} are ready in {queue}, of {from} before"))
+            yes(format!("{queue} has {ready} ready, down from {from}"))
         }
         Some(ready) if ready < from => unknown(format!(
-            "{ready} are ready in {queue}, of {from} before: published since, or not removed"
+            "{queue} has {ready} ready, down from {from}: they are new, or were not removed"
         )),
-        Some(ready) => no(format!(
-            "{ready} are ready in {queue}, no fewer than before"
-        )),
+        Some(ready) => no(format!("{queue} has {ready} ready, no fewer than before")),
         None => unknown(format!(
             "how many messages are ready in {queue} is not known"
         )),

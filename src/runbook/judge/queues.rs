@@ -45,7 +45,7 @@ pub(crate) fn all_replicas(page: &QueuePage, node: &NodeName) -> Answer {
         no(format!("{node} has no replica of {lacking}"))
     } else if let Some(offline) = names(quorum(page).filter(|row| !row.online.contains(node))) {
         no(format!(
-            "the replicas on {node} of {offline} are not online"
+            "the replicas of {offline} on {node} are not online"
         ))
     } else {
         let count = quorum(page).count();
@@ -63,7 +63,7 @@ pub(crate) fn restored(page: &QueuePage, node: &NodeName) -> Answer {
         no(format!("{node} has no replica of {lacking}"))
     } else if let Some(offline) = names(here().filter(|row| !row.online.contains(node))) {
         no(format!(
-            "the replicas on {node} of {offline} are not online"
+            "the replicas of {offline} on {node} are not online"
         ))
     } else {
         yes(format!(
@@ -104,7 +104,7 @@ pub(crate) fn replicas_online(model: &Model, node: &NodeName, now: Moment) -> An
     let offline = here().filter(|row| !row.online.contains(node) && !is_known_whole(row));
     if let Some(offline) = names(offline) {
         return no(format!(
-            "the replicas on {node} of {offline} are not online"
+            "the replicas of {offline} on {node} are not online"
         ));
     }
     if let Some(lacking) = names(without_mirrors(model, page, now)) {
@@ -203,7 +203,7 @@ pub(crate) fn mirrors_behind(target: Target<'_>) -> Answer {
     }
     let (page, gap) = match model.listed_queues(now) {
         Ok(listed) => listed,
-        Err(gap) => return unknown(format!("unknown: {gap}")),
+        Err(gap) => return unknown(format!("the state of the mirrors is not known: {gap}")),
     };
     let is_behind = |row: &&QueueRow| {
         let mut members = row.members.iter();
@@ -218,7 +218,7 @@ pub(crate) fn mirrors_behind(target: Target<'_>) -> Answer {
     let mut lines: Vec<_> = page.rows.iter().filter(is_behind).map(words).collect();
     lines.extend(gap.map(|gap| format!("{gap}: the others are not known")));
     if lines.is_empty() {
-        yes("none is behind")
+        yes("no mirror is out of sync")
     } else {
         no(lines)
     }
@@ -248,7 +248,7 @@ pub(crate) fn mirrors_follow(Target { model, now, .. }: Target<'_>) -> Answer {
         return moot("RabbitMQ 4.0 and later have no mirrored queues");
     }
     let Some(by_hand) = synchronised_by_hand(model, now) else {
-        return warning("the mirrors are not known");
+        return warning("the sync mode of the mirrors is not known");
     };
     if by_hand.is_empty() {
         return match model.all_queues(now) {

@@ -20,7 +20,9 @@ pub(crate) fn spare(report: &ReplicaReport, node: &NodeName, choice: &ReplicaCho
         names(chosen.filter_map(|(id, group)| (group.reserve(node) == reserve).then_some(id)))
     };
     if let Some(queues) = with(Reserve::Minority) {
-        no(format!("without {node}, no majority works for {queues}"))
+        no(format!(
+            "without {node}, there is no working majority for {queues}"
+        ))
     } else if let Some(queues) = with(Reserve::Nothing) {
         no(format!("{node} has the only replica of {queues}"))
     } else if let Some(queues) = with(Reserve::Unproved) {
@@ -52,7 +54,7 @@ pub(crate) fn replaced(report: &ReplicaReport, node: &NodeName) -> Answer {
     if !report.unfinished.contains(node) {
         let current = own().filter(|(_, it)| is_current(it.replicas.get(node)));
         let current = count(current.count(), "current replica");
-        return yes(format!("{node} has {current}, and none is due"));
+        return yes(format!("{node} has {current}, and none is missing"));
     }
     let due = own().filter(|(_, it)| it.owed.contains(node) && !is_current(it.replicas.get(node)));
     no(match names(due.map(|(id, _)| id)) {

@@ -64,7 +64,7 @@ pub(crate) fn has_tag(model: &Model, tags: &[&str], now: Moment) -> Answer {
 fn release(target: Target<'_>, rule: &PolicyRule) -> Answer {
     let capability = target.model.capability(target.now);
     let Some(version) = &capability.version else {
-        return unknown("the release is not known");
+        return unknown("the RabbitMQ version is not known");
     };
     let words = capability.words();
     let mirroring = rule.definition.mirroring();
@@ -100,7 +100,7 @@ fn pattern(ready: &Ready) -> Answer {
         }
         Pattern::Beyond(why) => {
             return warning(format!(
-                "only the broker can evaluate it, so the list of queues below may be incomplete: \
+                "only the broker can evaluate the pattern, so the list of queues below may be incomplete: \
                  {why}"
             ));
         }
@@ -108,9 +108,10 @@ fn pattern(ready: &Ready) -> Answer {
     }
     let mut lines = Vec::new();
     if ready.pattern.matches_everything() == Some(true) {
-        lines.push("it matches every name".to_owned());
+        lines.push("the pattern matches every name".to_owned());
     } else if !text.starts_with('^') && !text.starts_with("\\A") {
-        lines.push("it does not start with ^, so it matches anywhere in a name".to_owned());
+        lines
+            .push("the pattern does not start with ^, so it matches anywhere in a name".to_owned());
     }
     let dots = lone_dots(text);
     if !dots.is_empty() {
@@ -187,7 +188,7 @@ fn mirrors(target: Target<'_>, rule: &PolicyRule) -> Answer {
         );
     }
     if lines.is_empty() {
-        yes("they do")
+        yes("no problem was found")
     } else {
         no(lines)
     }

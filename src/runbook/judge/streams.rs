@@ -13,7 +13,7 @@ pub(crate) fn grown(report: &StreamReport, node: &NodeName, which: Growth) -> An
         return moot("there are no streams");
     }
     if !listed.contains(node) || !report.coordinating.contains(node) {
-        return no(format!("{node} takes no part in the stream coordinator"));
+        return no(format!("{node} is not a member of the stream coordinator"));
     }
     let lacking = report
         .streams
@@ -29,7 +29,7 @@ pub(crate) fn grown(report: &StreamReport, node: &NodeName, which: Growth) -> An
         .filter(|it| it.replicas.contains(node))
         .count();
     yes(format!(
-        "{node} takes part in the stream coordinator, and has replicas of {}",
+        "{node} is a member of the stream coordinator, and has replicas of {}",
         count(held, "stream")
     ))
 }
@@ -42,7 +42,7 @@ pub(crate) fn shrunk(report: &StreamReport, node: &NodeName) -> Answer {
         .filter(|it| it.replicas.len() > 1 && it.replicas.contains(node));
     let left: Vec<&QueueName> = left.map(|it| &it.name).collect();
     if left.is_empty() {
-        yes(format!("no replicated stream counts on {node}"))
+        yes(format!("no replicated stream has a replica on {node}"))
     } else {
         no(format!("{node} still has replicas of {}", some(left)))
     }

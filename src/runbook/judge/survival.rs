@@ -33,7 +33,10 @@ pub(crate) fn dropped(model: &Model, lost: &[NodeName], now: Moment) -> Result<A
         |row: &&QueueRow| left.leave(row).is_none() && !left.missed_by(row).is_empty();
     Ok(match named(quorum(page).filter(counts_on_lost)) {
         Some(names) => no(format!("a lost node still has replicas of {names}")),
-        None => all_listed("no quorum queue with a majority counts on a lost node", gap),
+        None => all_listed(
+            "no quorum queue with a majority has a replica on a lost node",
+            gap,
+        ),
     })
 }
 

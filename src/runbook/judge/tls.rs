@@ -17,12 +17,12 @@ pub(crate) fn served(
         match listener.and_then(|it| Some((it.served.as_ref()?, it.held.as_ref()))) {
             None => no(format!("port {port} of {host} shows no certificate")),
             Some((served, held)) if held.is_some_and(|it| it != served) => no(format!(
-                "port {port} of {host} serves another certificate than its file has"
+                "port {port} of {host} serves a different certificate from the one in its file"
             )),
             Some((served, _)) => so(
                 served.valid.lapse(now.wall).is_none(),
                 format!(
-                    "port {port} of {host} serves a certificate for the time from {} to {}",
+                    "port {port} of {host} serves a certificate valid from {} to {}",
                     served.valid.from, served.valid.until
                 ),
             ),

@@ -65,7 +65,9 @@ pub(crate) async fn faulted(action: &Action, before: &Cluster, count: usize, fai
         let rest = marks.split_at(returned).1.trim_start_matches(['+', '=']);
         let ended = rest.trim_end_matches('-');
         // If the app of a node did not start, it is unknown whether the node is alone.
-        let is_silent = ran.story().contains("does not say: the app is not running");
+        let is_silent = ran
+            .story()
+            .contains("does not report its status: the app is not running");
         let expected = if fault == "fails" && !is_silent {
             "X"
         } else {

@@ -29,7 +29,7 @@ pub(in crate::runbook) static RECOVER_PARTITION: Entry = RunbookSpec {
         let is_khepri = asked.model.capability(asked.now).store == Some(MetadataStore::Khepri);
         let none = || {
             if is_khepri {
-                "on Khepri the members recover automatically once the network works again"
+                "not needed on Khepri: the members recover automatically once the network works again"
                     .to_owned()
             } else {
                 "no member reports a partition".to_owned()

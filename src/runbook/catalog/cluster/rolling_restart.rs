@@ -205,10 +205,7 @@ pub(in crate::runbook) fn blast_radius(
     };
     let mut sentences = vec![match names.as_slice() {
         [one] => format!("{one} is {restarts} while the others serve"),
-        _ => format!(
-            "one {things} after the other is {restarts}: {}",
-            names.join(", ")
-        ),
+        _ => format!("one {things} at a time is {restarts}: {}", names.join(", ")),
     }];
     if !machines.is_empty() {
         sentences.extend(reboot::others(targets));

@@ -144,10 +144,7 @@ const QUEUES_DEADLINE: Duration = Duration::from_secs(180);
 fn a_member_runs(asked: Asked<'_>) -> Option<String> {
     let nodes = asked.model.nodes(asked.now);
     let running = nodes.iter().find(|node| node.state == NodeState::Running)?;
-    Some(format!(
-        "{} runs: forget removes a lost member from a running cluster",
-        running.name
-    ))
+    Some(format!("use forget instead: {} is running", running.name))
 }
 
 /// Whether a member is out of sight, or queues count on former ones.
@@ -247,7 +244,7 @@ fn queues_well(host: HostName, durable: Option<u64>) -> Step {
 
 /// Like `queues_well`, for the queues that can do without the lost nodes.
 fn surviving_queues_well(host: HostName, lost: &[NodeName]) -> Step {
-    let title = "wait for the queues that can do without the lost nodes";
+    let title = "wait for the queues that do not need the lost nodes";
     Step::new("queues", title, host, QUEUES_DEADLINE)
         .proved_by([Question::surviving_queues_up(lost.to_vec())])
 }

@@ -120,7 +120,7 @@ fn step(
     listeners.first()?;
     let (step, runs) = if program == Program::Broker {
         let node = host.node.as_ref()?;
-        let title = format!("let {node} read its certificates again");
+        let title = format!("reload the certificates of {node}");
         let step = Step::new(format!("reload {node}"), title, on.clone(), DEADLINE);
         (
             step.ctl(node, CtlVerb::ClearPemCache),
@@ -196,7 +196,7 @@ fn shakes_hands(on: &HostName, listener: &TlsListener) -> Answer {
         yes(format!("port {port} of {on} shows its certificate"))
     } else {
         no(format!(
-            "port {port} of {on} shows `openssl s_client` on that host no certificate, so the reload is not proven there"
+            "port {port} of {on} presents no certificate to `openssl s_client` on that host, so the reload cannot be verified there"
         ))
     }
 }

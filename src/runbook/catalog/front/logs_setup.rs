@@ -30,7 +30,7 @@ pub(in crate::runbook) static LOGS_SETUP: Entry = RunbookSpec {
     ],
     tier: |_| Tier::Change,
     forbids: |asked| {
-        let none = || "your configuration names no host with HAProxy or keepalived".to_owned();
+        let none = || "no HAProxy or keepalived is configured".to_owned();
         fronts(asked.model).is_empty().then(none)
     },
     outside: Some(Outside {
@@ -85,7 +85,7 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>, hosts: &[HostName]) -> Result<P
     let is_so = if steps.is_empty() {
         yes(evidence)
     } else {
-        warning(evidence)
+        deploy::outdated(evidence)
     };
     checks.found(&FILE_SO, is_so);
     checks.plan(asked, Vec::new(), steps)

@@ -128,7 +128,7 @@ fn ask_host(asking: &Asking<'_>) -> Prompt {
         return refusal;
     }
     let Some(first) = likely(asking) else {
-        let why = "your configuration names neither HAProxy nor keepalived";
+        let why = "no HAProxy or keepalived is configured";
         return Prompt::Unanswerable(why.to_owned());
     };
     let mut choices: Vec<Choice> = Vec::new();

@@ -49,7 +49,7 @@ pub(in crate::runbook) static VIP_DEPLOY: Entry = RunbookSpec {
         if inventory.vips.is_empty() {
             return Some("the configuration names no VIP".to_owned());
         }
-        let none = || "the configuration names no host with keepalived".to_owned();
+        let none = || "no host with keepalived is configured".to_owned();
         inventory.vrrp_hosts().next().is_none().then(none)
     },
     outside: Some(Outside {

@@ -219,7 +219,7 @@ impl Scene<'_> {
             }
             Failing::Hang => {
                 let fault = DrillFault::Hangs(services.haproxy.clone());
-                (fault, format!("let HAProxy on {on} hang"))
+                (fault, format!("freeze HAProxy on {on}"))
             }
             Failing::Host => {
                 let title = format!("cut {on} off from the network");

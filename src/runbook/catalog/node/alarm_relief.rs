@@ -2,6 +2,7 @@
 //! This only buys time: whatever fills the memory or the disk keeps filling it.
 
 use crate::model::alarm::{Alarm, AlarmLimit};
+use crate::model::format;
 use crate::runbook::judge::alarms::is_raised;
 use crate::runbook::prelude::*;
 
@@ -59,10 +60,12 @@ pub(in crate::runbook) fn plan(target: Target<'_>, limit: AlarmLimit) -> Result<
         AlarmLimit::Disk(bytes) => CtlVerb::SetDiskFreeLimit { bytes },
     };
     let what = match limit {
-        AlarmLimit::Memory(percent) => format!("let {node} use {percent} % of the memory"),
-        AlarmLimit::Disk(_) => format!(
-            "let {node} accept messages until its disk has {} left",
-            limit.size()
+        AlarmLimit::Memory(percent) => {
+            format!("set the memory high watermark of {node} to {percent} %")
+        }
+        AlarmLimit::Disk(bytes) => format!(
+            "set the free disk space limit of {node} to {}",
+            format::bytes(bytes)
         ),
     };
     let over = Question::alarm_over(node, resource);
@@ -79,19 +82,19 @@ fn is_safe(target: Target<'_>, limit: AlarmLimit) -> Answer {
     let stats = target.model.node(node, target.now).stats;
     match limit {
         AlarmLimit::Memory(percent) if percent > LAST_SAFE => warning(format!(
-            "with {percent} % little is left for the system: if the memory runs out, the kernel kills \
+            "a watermark of {percent} % leaves little for the system: if the memory runs out, the kernel kills \
              {node}"
         )),
         AlarmLimit::Memory(percent) => yes(format!("{} % is left for the system", 100 - percent)),
         AlarmLimit::Disk(bytes) => match stats.and_then(|stats| stats.disk_free) {
             Some(free) if free <= bytes => no(format!(
                 "the disk of {node} has {} free: the alarm would stay",
-                AlarmLimit::Disk(free).size()
+                format::bytes(free)
             ))
             .instead("give a smaller size, or free space"),
             Some(free) => warning(format!(
-                "{} are left until the alarm comes back; a node whose disk is full crashes",
-                AlarmLimit::Disk(free - bytes).size()
+                "the alarm returns after another {} of disk space is used; a node whose disk is full crashes",
+                format::bytes(free - bytes)
             )),
             None => unknown(format!("the free disk space of {node} is not known")),
         },

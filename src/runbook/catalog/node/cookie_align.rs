@@ -129,7 +129,7 @@ fn is_shared(asked: Asked<'_>, node: &NodeName, from: &NodeName) -> bool {
 
 /// A cookie must not change under a running member: that would cut it off.
 fn untouched(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), Refusal> {
-    checks.require(target, Target::is_seen, "so its disk cannot be seen")?;
+    checks.require(target, Target::is_seen, "so its disk cannot be read")?;
     let node = target.node;
     let own = &target.host.name;
     let mut views = target.model.views(target.now);

@@ -308,7 +308,7 @@ fn entering(target: Target<'_>, kind: NodeType, arrival: Arrival<'_>) -> Vec<Ste
         kind,
     };
     let member = Question::member(node, via);
-    let title = format!("let {node} join {via}");
+    let title = format!("join {node} to {via}");
     steps.push(
         target
             .step("join", title, JOIN_DEADLINE)

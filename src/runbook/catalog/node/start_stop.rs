@@ -26,7 +26,7 @@ pub(in crate::runbook) static STOP_APP: Entry = RunbookSpec {
     name: "stop-app",
     known_as: &["stop_app"],
     group: Group::Application,
-    words: "stop the RabbitMQ application; its Erlang VM stays up",
+    words: "stop the RabbitMQ app; its Erlang VM stays up",
     tier: |_| Tier::Disrupt,
     begins: &[NodeState::Running],
     takes_out: true,
@@ -208,14 +208,22 @@ fn refuse_if_removed(target: Target<'_>, checks: &mut Checks<'_>) -> Result<(), 
 fn stopping_app(target: Target<'_>, steps: Vec<Step>) -> Result<Plan, Refusal> {
     let mut checks = Checks::new(target.action);
     checks.of_stop(target, "the app is already stopped: clients lose nothing");
-    checks.require(target, Target::is_up, "neither running nor app stopped")?;
+    checks.require(
+        target,
+        Target::is_up,
+        "and this needs its Erlang VM to be up",
+    )?;
     checks.plan(target, blast::of_stop(target, "the app runs again"), steps)
 }
 
 pub(in crate::runbook) fn start_app(target: Target<'_>) -> Result<Plan, Refusal> {
     let mut checks = Checks::of_start(target);
     refuse_if_removed(target, &mut checks)?;
-    checks.require(target, Target::is_up, "neither running nor app stopped")?;
+    checks.require(
+        target,
+        Target::is_up,
+        "and this needs its Erlang VM to be up",
+    )?;
     let steps = rotation::started(target, vec![target.start_app()]);
     checks.plan(target, Vec::new(), steps)
 }

@@ -51,7 +51,7 @@ pub(in crate::runbook) fn plan(target: Target<'_>) -> Result<Plan, Refusal> {
     let blankness = blank.ask(target.model, target.now);
     let mut checks = Checks::new(target.action);
     checks.make_all([&FRESH, &CAPABILITY, &STRANGER, &DATA], target);
-    checks.require(target, Target::is_seen, "so its disk cannot be seen")?;
+    checks.require(target, Target::is_seen, "so its disk cannot be read")?;
     // If the app is stopped, blankness is unknown, and nothing is lost by moving the data.
     if target.is_running() && blankness.verdict == Verdict::CannotTell {
         let why = blankness.words();

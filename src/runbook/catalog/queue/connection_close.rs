@@ -196,7 +196,10 @@ fn meant<'a>(
         (found, None) if found < connections.len() => {
             let is_gone = |name: &&Shown| !rows.iter().any(|row| row.name == **name);
             let gone = connections.iter().filter(is_gone);
-            no(format!("closed already: {}", some(gone)))
+            no(format!(
+                "some connections are already closed: {}",
+                some(gone)
+            ))
         }
         (found, _) => yes(format!("{} found", count(found, "connection"))),
     };

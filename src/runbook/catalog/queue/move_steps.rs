@@ -340,8 +340,7 @@ impl<'a> Batch<'a> {
                 None if self.only.is_empty() => Vec::new(),
                 None => {
                     let search = format!(
-                        "only the chosen messages go; to find them, those before them (at most {HELD}) are \
-                         fetched and put back, as in a look"
+                        "only the chosen messages go; to find them, those before them (at most {HELD}) are fetched and requeued, as by queue-look"
                     );
                     [vec![search], loss::effects(&queue.requeue(HELD as u64))].concat()
                 }
@@ -367,7 +366,7 @@ impl<'a> Batch<'a> {
         }
         if let Some(names) = self.those(|it| it.queue.requeue(at_once).losses().next().is_some()) {
             lines.push(format!(
-                "so is one that cannot be moved: there may be no room for its copy in {names}"
+                "the same happens to a message that cannot be moved: there may be no room for its copy in {names}"
             ));
         }
         lines

@@ -73,7 +73,7 @@ pub(in crate::runbook) static IMPORT: Entry = RunbookSpec {
 
 const DEADLINE: Duration = Duration::from_secs(24 * 3600);
 const CHANGES: [&str; 2] = [
-    "each is published anew: its TTL starts again, and it loses its delivery count and a user_id that names \
+    "each is republished: its TTL starts again, and it loses its delivery count and a user_id that names \
      another user",
     "each keeps its routing key and CC, and its exchange if that leads to this queue alone; otherwise it shows \
      the exchange rmqtop.via.….EXCHANGE. Without the permission to declare that, it loses CC, and its routing \
@@ -190,7 +190,7 @@ pub(in crate::runbook) fn plan(
         loss::effects(&outcome),
         CHANGES.map(str::to_owned).to_vec(),
         vec![format!(
-            "the file stays. After a kill, `resume` publishes the rest, and up to {twice} twice"
+            "the file stays. After a kill, `resume` publishes the rest, and may duplicate up to {twice}"
         )],
     ];
     let mut steps = Vec::from_iter(receiver.step(target, &mut checks)?);

@@ -19,7 +19,7 @@ pub(in crate::runbook) static REPLAY: Entry = RunbookSpec {
     name: "queue-replay",
     group: Group::Queues,
     words: "republish dead letters to where they came from",
-    details: "A letter leaves only if the queue in which it died gets it, and no queue overflows. \
+    details: "A message is removed only if the queue that dead-lettered it gets it, and no queue overflows. \
               Other messages stay.",
     args: &[
         QUEUES,
@@ -31,10 +31,10 @@ pub(in crate::runbook) static REPLAY: Entry = RunbookSpec {
                     "exchange",
                     "the exchange where each was first published, with its routing key",
                 ),
-                ("queue", "only the queue in which each first died"),
+                ("queue", "only the queue that first dead-lettered each"),
             ]),
             value: "PLACE",
-            help: "the exchange where each was first published, or only the queue in which it first died",
+            help: "the exchange where each was first published, or only the queue that first dead-lettered it",
             default: Some("exchange"),
             ..OPTION
         },
@@ -179,22 +179,23 @@ impl Replay<'_> {
         let names = some(self.origins.iter().map(|it| it.name()));
         if outcomes.is_empty() {
             return warning(
-                "no queue is known to dead-letter into it; a letter for which there is no room stays",
+                "no queue is known to dead-letter into this queue; a message that finds no room stays here",
             );
         } else if outcomes.iter().all(fits) {
             return yes(format!(
-                "there is room for them all, if they died in {names}"
+                "there is room for them all, if they were dead-lettered from {names}"
             ));
         } else if outcomes.iter().any(fits) {
             let full = some(loss::queues(misfits()));
             return warning(format!(
-                "they may have died in {names}, and {full} cannot take them all; a letter for which \
-                 there is no room stays"
+                "the messages may come from {names}, and {full} cannot take them all; a message that finds no room stays here"
             ));
         }
         let all_fit = |load, audience| self.outcomes(load, audience).iter().all(fits);
-        let own = (self.audience == Audience::Bound && all_fit(batch.load(), Audience::Own))
-            .then(|| "send each only to the queue in which it died, with --into queue".to_owned());
+        let own =
+            (self.audience == Audience::Bound && all_fit(batch.load(), Audience::Own)).then(|| {
+                "send each only to the queue that dead-lettered it, with --into queue".to_owned()
+            });
         let fewer = || batch.fewer(|load| all_fit(load, self.audience));
         let raise = || format!("raise the limits of {}", some(loss::queues(misfits())));
         loss::answer(
@@ -213,7 +214,7 @@ fn effects(batch: &Batch<'_>, vhost: &VhostName, into: ReplayInto) -> Vec<String
              queue bound with that key gets it, even if it had it already (--into queue avoids it)"
         }
         ReplayInto::Queue => {
-            "to the queue in which it first died, and to no other one. It keeps its routing key. \
+            "to the queue that first dead-lettered it, and to no other one. It keeps its routing key. \
              If a queue has that name, this takes the permission to configure an exchange rmqtop.via.*; \
              without it the key becomes the name of its own queue, which a dead-letter exchange may not \
              route"
@@ -228,8 +229,7 @@ fn effects(batch: &Batch<'_>, vhost: &VhostName, into: ReplayInto) -> Vec<String
         "they are published as new: without the x-death headers that consumers use to count \
          attempts"
             .to_owned(),
-        "a letter that had a TTL of its own gets it back, unless that is under a second or its end \
-         would drop the letter"
+        "a message that had its own TTL gets it back, unless that is under a second or the message would be dropped when it expires"
             .to_owned(),
     ]
 }

@@ -19,7 +19,7 @@ pub(in crate::runbook) static REPAIR: Entry = RunbookSpec {
     known_as: &["rabbitmq-queues delete_member"],
     group: Group::Replicas,
     words: "replace damaged quorum replicas from the others",
-    details: "A member that cannot boot gets all its replicas anew, and is started. Its classic \
+    details: "A member that cannot boot gets all its replicas replaced, and is started. Its classic \
         queues stay, and the old files are set aside.",
     args: &[
         NODE,
@@ -107,7 +107,7 @@ pub(in crate::runbook) fn plan(
         Ok(report) => report,
         Err(gap) => {
             let on = target.through_host();
-            let answer = unknown(format!("the replicas could not be asked: {gap}"));
+            let answer = unknown(format!("the replicas could not be queried: {gap}"));
             let instead = format!("try again once `rabbitmqctl status` answers on {on}");
             return Err(Checks::refusal(
                 asked.action,
@@ -344,7 +344,7 @@ impl<'a> Repair<'a> {
         let refused = |answer: Answer| (answer.instead(by_hand.clone()), None);
         if let Some(container) = &self.target.host.services.containers.broker {
             return refused(no(format!(
-                "they are in a volume of the container {container}"
+                "the replicas are in a volume of the container {container}"
             )));
         }
         let folder = match judge::folder(model, node, now) {
@@ -379,7 +379,7 @@ impl<'a> Repair<'a> {
             format!("all replicas on {node} share one WAL, so the intact ones are replaced too")
         });
         let lines = [
-            format!("{number} on {node} will be copied anew from the other members: {names}"),
+            format!("{number} on {node} will be copied again from the other members: {names}"),
             "until that is done, one more failure can stop these queues".to_owned(),
             format!(
                 "the old files stay, and use disk space, until you remove them: the folder that ends \

@@ -10,8 +10,8 @@ pub(in crate::runbook) static GROW: Entry = RunbookSpec {
     name: "quorum-grow",
     known_as: &["rabbitmq-queues grow"],
     group: Group::Replicas,
-    words: "give every quorum queue and stream a replica on a member",
-    details: "It also restores the member's place in the stream coordinator.",
+    words: "add quorum queue and stream replicas to a member",
+    details: "Every quorum queue and stream gets a replica there. It also restores the member's place in the stream coordinator.",
     tier: |_| Tier::Change,
     begins: &[NodeState::Running],
     ..USUAL
@@ -99,7 +99,7 @@ pub(in crate::runbook) fn may_have_streams(Target { model, now, .. }: Target<'_>
 
 pub(in crate::runbook) fn grow_streams(target: Target<'_>, which: Growth) -> Step {
     let (node, by) = (target.node, target.through());
-    let title = format!("give {node} its place in the stream coordinator, and replicas of streams");
+    let title = format!("add {node} to the stream coordinator, and give it stream replicas");
     Step::new("grow-streams", title, target.through_host(), GROW_DEADLINE)
         .ctl(
             by,

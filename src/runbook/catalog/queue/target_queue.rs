@@ -70,7 +70,7 @@ impl<'a> TargetQueue<'a> {
             let answer = if is_allowed {
                 yes(format!("{name} is declared first"))
             } else {
-                no("no queue can be declared whose name begins with amq. or has over 255 bytes")
+                no("a queue name cannot begin with amq. or be longer than 255 bytes")
                     .instead("choose another name")
             };
             checks.found(&QUEUE_TARGET, answer);

@@ -118,7 +118,7 @@ pub(super) fn room(Target { model, now, .. }: Target<'_>, chosen: &[Candidate<'_
                     Some((free, needed)) => so(
                         free > needed,
                         format!(
-                            "{} needs {}, and has {} above its limit",
+                            "{} needs {} of disk space, and has {} above its free disk space limit",
                             node.name,
                             bytes(needed),
                             bytes(free)

@@ -126,7 +126,7 @@ fn of_messages(
     let (inflow, [_, foreign]) = (topology.inflow(), REPUBLISHING);
     let lines = [
         moved(&|_| true).map(|_| {
-            "each message is published anew with its routing keys: its TTL starts again, and it loses its \
+            "each message is republished with its routing keys: its TTL starts again, and it loses its \
              delivery count, its BCC keys, and a user_id that names another user"
                 .to_owned()
         }),
@@ -138,7 +138,7 @@ fn of_messages(
             )
         }),
         moved(&|it| !has(target, Feature::Mirroring) && inflow.gets_dead_letters(it.queue.name()))
-            .map(|it| format!("the x-death counts of the letters in {it} start again when they next die")),
+            .map(|it| format!("the x-death counts of the messages in {it} restart when they are next dead-lettered")),
         those(chosen, |it| it.conversion.migration.feeders.iter().any(|it| !it.has_ttl)).map(|it| {
             format!(
                 "a message whose own TTL ends in a quorum queue is lost if it is \

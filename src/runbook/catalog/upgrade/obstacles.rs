@@ -31,7 +31,11 @@ pub(super) fn flags(target: Target<'_>) -> Answer {
             "{} are enabled",
             count(stable_flags(page).0.len(), "stable feature flag")
         )),
-        off => no(format!("not enabled: {}", some(off))).instead("feature-enable"),
+        off => no(format!(
+            "some stable feature flags are not enabled: {}",
+            some(off)
+        ))
+        .instead("feature-enable"),
     })
 }
 
@@ -132,9 +136,7 @@ fn stores_before_4_3(target: Target<'_>) -> impl Iterator<Item = String> {
         it.argument("x-queue-version").is_some_and(|it| *it == 1)
     });
     metadata.into_iter().chain(old.map(|it| {
-        format!(
-            "4.3 refuses to declare a queue with x-queue-version 1: declare {it} anew without it"
-        )
+        format!("4.3 refuses to declare a queue with x-queue-version 1: redeclare {it} without it")
     }))
 }
 
@@ -278,7 +280,7 @@ fn defaults_of_4_0(target @ Target { model, now, .. }: Target<'_>) -> Vec<String
         lines.push(format!(
             "4.0 refuses messages above 16 MiB instead of 128, unless max_message_size is set; {}",
             large.map_or_else(
-                || "single sizes cannot be seen".to_owned(),
+                || "the sizes of individual messages are not visible".to_owned(),
                 |it| format!("larger ones wait in {it}")
             )
         ));

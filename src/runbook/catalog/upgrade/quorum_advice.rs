@@ -42,7 +42,7 @@ pub(super) fn looks_into(action: &Action) -> Vec<Subject> {
 }
 
 const UNSEEN: &str = "not visible to rmqtop: what clients will declare, whether they delete queues with if-empty or \
-    if-unused, which quorum queues refuse, and the TTLs and priorities of single messages";
+    if-unused, which quorum queues refuse, and the TTLs and priorities of individual messages";
 
 pub(in crate::runbook) fn plan(
     target: Target<'_>,

@@ -150,7 +150,7 @@ fn room(
             so(
                 free > space.used,
                 format!(
-                    "the data of {node} takes {}, and {} are free above its limit",
+                    "the data of {node} takes {}, and {} are free above its disk space limit",
                     bytes(space.used),
                     bytes(free)
                 ),
@@ -167,7 +167,7 @@ fn copy_of(target: Target<'_>, to: &Shown) -> Result<ReleaseChange, String> {
     let data = disk::data(model, node, now)?;
     if !data.holds.iter().any(|it| it.raw() == node.as_str()) {
         return Err(format!(
-            "{} holds no data of {node}, so a copy of it would be no way back",
+            "{} holds no data of {node}, so a copy of it could not be used to roll back",
             data.dir
         ));
     }

@@ -21,8 +21,8 @@ pub(in crate::runbook) static RESTORE: Entry = RunbookSpec {
     name: "definitions-restore",
     known_as: &["import_definitions"],
     group: Group::Definitions,
-    words: "restore users, policies, queues and bindings from a saved copy",
-    details: "It adds what is missing, overwrites what differs, and deletes nothing. A copy holds no messages.",
+    words: "restore definitions from a saved copy",
+    details: "Definitions include users, policies, queues and bindings. It adds what is missing, overwrites what differs, and deletes nothing. A copy holds no messages.",
     args: &[
         Arg {
             key: "from",

@@ -10,7 +10,7 @@ pub(in crate::runbook) static RESTART: Entry = RunbookSpec {
     name: "link-restart",
     known_as: &["restart_shovel", "restart_federation_link"],
     group: Group::Definitions,
-    words: "restart a shovel, or the links of a federation upstream",
+    words: "restart a shovel or a federation upstream's links",
     args: &[
         Arg {
             key: "name",

@@ -72,7 +72,7 @@ pub(super) fn blank(new: &[&Broker<'_>], first: &Broker<'_>) -> Answer {
         .instead(format!("remove it from that cluster first: leave {node}")),
         Some(held) => no(format!("{node} holds {held}, which would be lost"))
             .instead(format!("see what joining would destroy: join {node}")),
-        None => unknown(format!("{node} does not say what it holds")),
+        None => unknown(format!("{node} does not report what data it holds")),
     }
 }
 
@@ -126,7 +126,7 @@ impl Broker<'_> {
         let member = Question::member(node, first.node);
         let runs = Question::peers_see(node, NodeState::Running);
         let (to, kind) = (first.node.clone(), NodeType::Disc);
-        let title = format!("let {node} join {to}");
+        let title = format!("join {node} to {to}");
         let join = self
             .step("join", title, JOIN)
             .ctl(node, CtlVerb::JoinCluster { to, kind });

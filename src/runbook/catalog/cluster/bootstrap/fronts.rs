@@ -2,7 +2,7 @@
 
 use super::boot::enable_front;
 use crate::runbook::catalog::front::{lb_deploy, vip_deploy};
-use crate::runbook::deploy::{Files, Theirs};
+use crate::runbook::deploy::{Files, Theirs, outdated};
 use crate::runbook::prelude::*;
 
 /// Adds the steps, checks and effects; `all` are the nodes of the future cluster, and `evidence` is the
@@ -37,7 +37,7 @@ pub(super) fn add(
     }
     let changes = steps.len() > before;
     let is_so = if changes || written {
-        warning(evidence)
+        outdated(evidence)
     } else {
         yes(evidence)
     };

@@ -13,7 +13,7 @@ pub(super) fn step(asked: Asked<'_>, first: &Broker<'_>) -> Result<Option<Step>,
         return Ok(None);
     }
     if first.is_alone() && first.status.holdings.is_none() {
-        let answer = unknown(format!("{node} does not say what it holds"));
+        let answer = unknown(format!("{node} does not report what data it holds"));
         return Err(Checks::refusal(asked.action, &BLANK, answer));
     }
     if !first.is_blank() {

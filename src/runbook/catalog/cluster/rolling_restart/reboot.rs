@@ -121,7 +121,7 @@ fn starts_again(target: Target<'_>) -> Answer {
     let broker = unless_so(
         broker,
         format!(
-            "let it start with {on}: {}",
+            "enable it at boot on {on}: {}",
             target.host.services.enabling(&unit)
         ),
     );
@@ -141,7 +141,7 @@ fn starts_again(target: Target<'_>) -> Answer {
         }
         unless_so(
             answer,
-            format!("let it start with {on}: service {on} {word} enable"),
+            format!("enable it at boot on {on}: service {on} {word} enable"),
         )
     });
     Answer::gravest(std::iter::once(broker).chain(fronts))

@@ -130,7 +130,7 @@ impl Rescue {
     /// What becomes of the queues without a majority; `None` if there are none.
     fn fate(&self, checks: &mut Checks<'_>) -> Option<String> {
         if self.is_fenced() {
-            let words = "you attest it: a lost host that still runs would serve the same queues, with other messages";
+            let words = "you confirm that the lost hosts stay off: one that still runs would serve the same queues, with different messages";
             checks.found(&HOSTS_FENCED, warning(words));
         }
         let which = match &self.listed {
@@ -141,7 +141,9 @@ impl Rescue {
             None => "quorum queues and streams without a surviving majority".to_owned(),
         };
         Some(if let Some(version) = &self.too_old {
-            let words = format!("RabbitMQ {version} cannot; 3.12 and later can");
+            let words = format!(
+                "RabbitMQ {version} cannot force a quorum queue without a majority; 3.12 and later can"
+            );
             checks.found(&CAN_FORCE, warning(words));
             format!(
                 "{which} stay unavailable, and keep their data: RabbitMQ {version} cannot force them. A quorum \

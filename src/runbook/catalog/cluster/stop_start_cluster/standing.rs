@@ -312,7 +312,7 @@ impl<'a> Roster<'a> {
     fn compared(&self, waves: &[Vec<NodeName>], accounts: &[Account<'_>]) -> Answer {
         match &self.model.remembered {
             Some(record) => order::compared(record, waves, accounts, self.now),
-            None => moot("it records none: the order comes from the disks"),
+            None => moot("the journal records no stop: the order comes from the disks"),
         }
     }
 

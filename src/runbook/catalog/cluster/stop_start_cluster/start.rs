@@ -58,7 +58,7 @@ fn in_order<'a>(
                 ))
             } else {
                 no(format!(
-                    "on Khepri a majority has to start together; {count} can"
+                    "on Khepri a majority has to start together; only {count} can"
                 ))
                 .instead(wait_or_give_up(&and(standing.lost_names())))
             };

@@ -99,8 +99,8 @@ fn check(checks: &mut Checks<'_>, first: Target<'_>, order: &[Target<'_>], runni
     checks.found(&LAST_CAN_START, can_start);
     let connections = match model.connection_count(now) {
         Some(0) => yes("none"),
-        Some(count) => no(format!("connections that close: {count}")),
-        None => unknown("the number of connections that close is not known"),
+        Some(open) => no(format!("{} would be closed", count(open, "connection"))),
+        None => unknown("the number of connections that would be closed is not known"),
     };
     checks.found(&CONNECTIONS, connections);
 }

@@ -86,7 +86,7 @@ pub(in crate::runbook) fn commands_for<'a>(
                  continues as before"
             )),
             BalancerState::Up | BalancerState::Unknown => {
-                unknown(format!("HAProxy on {on} cannot be asked"))
+                unknown(format!("HAProxy on {on} cannot be queried"))
             }
         });
     }

@@ -208,7 +208,7 @@ fn obstacle(cluster: Admission<'_>, object: &Object) -> Option<&'static str> {
     };
     let why = match object.id.part {
         Part::Queues | Part::Exchanges if is_reserved(object.text("name")) => {
-            Some("only the broker gives such names")
+            Some("their names are reserved for the broker")
         }
         Part::Queues => {
             let is_transient = object.fields.get("durable").is_some_and(|it| it == false);
