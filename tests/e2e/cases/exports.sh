@@ -75,6 +75,7 @@ case_three_among_50000_are_mended_despite_kills() {
 has_ready_at_least() { api rabbit-node1 "queues/%2F/$1" | jq -e ".messages_ready >= $2"; } # queue messages
 
 # In a mount namespace of its own, whose small disk is copied out at the end.
+# shellcheck disable=SC2034 # the expectations read $code
 on_small_disk() { # argument...
     code=0
     mkdir -p "$CASE_DIR/disk"

@@ -6,7 +6,7 @@ types_on() { ctl "$1" list_queues --no-table-headers name type | sort | xargs; }
 is_open() { api "rabbit-$1" vhost-limits | jq -e 'all(.value | tostring | contains("max-connections") | not)'; } # node
 expect_in() { eventually 20 "$1 has $2 messages" holds_messages "$@"; } # queue messages
 holds_messages() { ctl node1 list_queues --no-table-headers name messages | grep -xF "$1"$'\t'"$2"; }
-migrate_all() { carry_out quorum-migrate --pause-clients --clients-ready "$@"; }
+migrate_all() { carry_out quorum-migrate --pause-clients --clients-ready; }
 migration_killed_at() { expect "the run gets there" killed_at "$1" run quorum-migrate --pause-clients --clients-ready; }
 
 # With their AMQP types, which no list shows.
