@@ -46,12 +46,14 @@ open_broker_file() {
 # shellcheck disable=SC2317 # not every script calls it
 data_base() { set_to MNESIA_BASE | grep . || echo "${RMQTOP_DATA:-$prefix/var/lib/rabbitmq/mnesia}"; }
 set_to() {
+    case $environment$env_conf in *"$1"*) ;; *) return 0 ;; esac
     printf '%s\n' "$environment" | tr ' ' '\n' | tr -d '"' |
         sed -n "s/^\(Environment=\)\{0,1\}RABBITMQ_$1=//p" | tail -n 1 | grep . && return
     printf '%s\n' "$env_conf" |
         sed -n "s/^[[:space:]]*\(export[[:space:]]\{1,\}\)\{0,1\}\(RABBITMQ_\)\{0,1\}$1=//p" | tail -n 1 | tr -d "\"'"
 }
 configured() {
+    case $main_conf in *"${1%%[!a-z_]*}"*) ;; *) return 0 ;; esac
     printf '%s\n' "$main_conf" | sed -n "s/^[[:space:]]*$1[[:space:]]*=[[:space:]]*//p" | tail -n 1
 }
 logs=$(configured 'log\.dir')
