@@ -54,11 +54,14 @@ figures_of_snapshot() {
         timed "$CASE_DIR/requests" bare_requests
         timed "$CASE_DIR/logins" bare_logins
         timed "$CASE_DIR/status" rmqtop status --format json
+        timed "$CASE_DIR/tool" in_operator ssh -F "$LAB_STATE/ssh_config" rabbit-node1 rabbitmqctl cluster_status
     done
     echo "one snapshot of three hosts:"
     spread "curl overview and nodes, three at once" "$CASE_DIR/requests"
     spread "ssh ip addr, three at once" "$CASE_DIR/logins"
     spread "rmqtop status --format json" "$CASE_DIR/status"
+    echo "the same, against rabbitmqctl cluster_status over SSH:"
+    ratio_of_sums "$CASE_DIR/status" "$CASE_DIR/tool" 0.4
 }
 
 # ---- steps beside their bare commands ---------------------------------------
