@@ -15,6 +15,7 @@ mod log_file;
 mod login;
 pub mod man;
 mod messages;
+mod narration;
 mod options;
 pub mod outcome;
 pub mod output;

@@ -283,18 +283,50 @@ fn signals_restore_the_terminal() {
     }
 }
 
+fn demo(home: &Path, release: &str, rows: u16, cols: u16) -> Seat {
+    let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_rmqtop"));
+    command.args(["demo", "--release", release]);
+    command.env("TERM", "xterm-256color");
+    for name in ["HOME", "TMPDIR", "XDG_STATE_HOME", "XDG_CONFIG_HOME"] {
+        command.env(name, home);
+    }
+    let mut seat = Seat::start(command, rows, cols);
+    seat.wait_for("nothing is wrong");
+    seat
+}
+
+#[test]
+fn the_deepest_queue_shows_its_application_and_messages_in_three_keys() {
+    let home = tempfile::tempdir().unwrap();
+    let mut seat = demo(home.path(), "4.3", 24, 80);
+    seat.type_keys(b"3");
+    seat.wait_for("READY↓");
+    seat.wait_for("orders.new");
+    seat.type_keys(b"\r");
+    seat.wait_until("an application", |screen| {
+        let line = screen.lines().find(|it| it.contains("consumed by"));
+        line.is_some_and(|it| it.contains("consumer") && !it.contains("user "))
+    });
+    seat.type_keys(b"m");
+    seat.wait_for("Messages 10");
+}
+
+#[test]
+fn a_look_that_counts_as_a_delivery_is_confirmed_first() {
+    let home = tempfile::tempdir().unwrap();
+    let mut seat = demo(home.path(), "4.0", 24, 80);
+    seat.type_keys(b"3");
+    seat.wait_for("orders.new");
+    seat.type_keys(b"/=mail.dead.1\rm");
+    seat.wait_for("Reads messages");
+    seat.wait_for("counts as a delivery");
+}
+
 /// Runs a runbook on the embedded cluster by keys alone, and leaves nothing behind.
 #[test]
 fn the_demo_runs_a_runbook_by_keyboard_and_leaves_no_files() {
     let home = tempfile::tempdir().unwrap();
-    let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_rmqtop"));
-    command.args(["demo", "--release", "4.0"]);
-    command.env("TERM", "xterm-256color");
-    for name in ["HOME", "TMPDIR", "XDG_STATE_HOME", "XDG_CONFIG_HOME"] {
-        command.env(name, home.path());
-    }
-    let mut seat = Seat::start(command, 44, 120);
-    seat.wait_for("nothing is wrong");
+    let mut seat = demo(home.path(), "4.0", 44, 120);
     seat.wait_for("DEMO");
     seat.type_keys(b"2");
     seat.wait_for("DISK FREE");
@@ -307,6 +339,9 @@ fn the_demo_runs_a_runbook_by_keyboard_and_leaves_no_files() {
     seat.wait_for("rabbit-node3: rabbit@rabbit-node3");
     seat.type_keys(b"\r");
     seat.wait_for("done after");
+    assert!(!seat.screen.screen().contents().contains("rabbitmqctl"));
+    seat.type_keys(b"\r");
+    seat.wait_for("rabbitmqctl");
     seat.type_keys(b"\x1b");
     seat.wait_gone("done after");
     seat.type_keys(b"q");

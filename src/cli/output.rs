@@ -6,6 +6,7 @@ use super::{ColorChoice, Common};
 use crate::config::Cluster;
 use crate::findings::Severity;
 use crate::model::escape;
+use crate::view::text::cut_end;
 use anstyle::{AnsiColor, Style};
 use std::fmt::Display;
 use std::io::{self, IsTerminal, Write};
@@ -68,6 +69,27 @@ impl Out {
         out.flush()
     }
 
+    /// Replaces the terminal's current line, and stays in it.
+    pub(super) fn status(&self, text: &str) -> io::Result<()> {
+        let size = crossterm::terminal::size()
+            .ok()
+            .filter(|(columns, _)| *columns > 1);
+        let room = usize::from(size.map_or(80, |(columns, _)| columns) - 1);
+        let text = cut_end(&escape::terminal(text).replace('\n', " "), room, "");
+        let mut out = io::stdout().lock();
+        write!(
+            out,
+            "\r{}\r{}",
+            " ".repeat(room),
+            if text.is_empty() {
+                text
+            } else {
+                self.dim(text)
+            }
+        )?;
+        out.flush()
+    }
+
     /// `text` in `style`, if colours are on.
     pub fn paint(&self, style: Style, text: impl Display) -> String {
         if self.colored {
@@ -119,7 +141,8 @@ pub fn progress(text: impl Display) {
 pub fn announce(cluster: &Cluster) {
     let hosts = cluster.inventory.hosts.len();
     progress(format_args!(
-        "looking at {hosts} hosts of {} …",
+        "looking at {} of {} …",
+        crate::model::words::count(hosts, "host"),
         cluster.name
     ));
 }

@@ -1,6 +1,7 @@
 //! Owns `rmqtop resume` and `rmqtop abandon`: the remaining steps of an interrupted run, the
 //! confirmation, and the rest of the run. Uses the same engine and guard as `run`.
 
+use super::narration::Narration;
 use super::output::{Out, announce, failed, say};
 use super::run::{self, Format};
 use super::runs::id_of;
@@ -100,7 +101,7 @@ async fn go_on(
         Err(denied) => Err(denied),
     };
     match begun {
-        Ok(handle) => run::followed(handle, args.format, out).await,
+        Ok(handle) => run::followed(handle, Narration::of(args.format, false), out).await,
         Err(denied) => Ok(run::not_begun(&denied, "resume it")),
     }
 }

@@ -1,6 +1,7 @@
 //! Owns `rmqtop run`: plans, confirms and executes a run, printing its events as lines. Uses the
 //! same engine and guard as the console.
 
+use super::narration::Narration;
 use super::outcome;
 use super::output::{Out, announce, say};
 use super::plan::{self, Format as PlanFormat};
@@ -10,12 +11,11 @@ use crate::engine::Engine;
 use crate::engine::prepare::StartError;
 use crate::engine::run::RunHandle;
 use crate::executor::control::{Controller, Stop};
-use crate::executor::event::{Noticed, RunEvent, RunEventKind, RunOutcome};
+use crate::executor::event::RunOutcome;
 use crate::executor::hosts::HostLockError;
 use crate::executor::lock::LockError;
 use crate::executor::record::RunRecord;
 use crate::guard::{self, Confirmation, Denied, Execute, Mode};
-use crate::invocation::brief;
 use crate::model::name::RunId;
 use crate::runbook::plan::{Plan, Refusal};
 use anyhow::Context;
@@ -127,7 +127,7 @@ pub async fn run(cluster: &Cluster, mode: &Mode, args: &RunArgs, out: &Out) -> a
         Err(denied) => Err(denied),
     };
     let code = match begun {
-        Ok(handle) => followed(handle, run_format, out).await,
+        Ok(handle) => followed(handle, Narration::of(run_format, args.verbose), out).await,
         Err(denied) => Ok(not_begun(&denied, "do it")),
     };
     engine.close();
@@ -217,9 +217,10 @@ fn answer_to(question: &str) -> anyhow::Result<String> {
 /// Prints a run's events until it ends, handles the operator's signals, and returns the exit code.
 pub(super) async fn followed(
     mut handle: RunHandle,
-    format: Format,
+    narration: Narration,
     out: &Out,
 ) -> anyhow::Result<u8> {
+    let format = narration.format();
     let _heeding = match heed(handle.controller.clone()) {
         Ok(heeding) => heeding,
         Err(error) => {
@@ -237,8 +238,8 @@ pub(super) async fn followed(
     }
     while let Some(event) = handle.next().await {
         // A closed output must not stop a run half-way; the journal has everything.
-        drop(print_event(&event, &handle.record.plan, format, out));
         handle.record.apply(&event);
+        drop(narration.print(&event, &handle.record, out));
     }
     if format == Format::Text {
         for line in handle.record.measured() {
@@ -334,74 +335,4 @@ pub(super) fn heed(controller: Controller) -> std::io::Result<Heeding> {
             }
         }
     })))
-}
-
-/// Prints an event.
-pub(super) fn print_event(
-    event: &RunEvent,
-    plan: &Plan,
-    format: Format,
-    out: &Out,
-) -> anyhow::Result<()> {
-    match format {
-        Format::Jsonl => out.line(&serde_json::to_string(event)?)?,
-        Format::Text => {
-            if let Some(line) = narrate(&event.what, plan) {
-                let at = out.dim(format!("{:>6.1}s", event.elapsed.as_secs_f64()));
-                out.line(&format!("{at}  {line}"))?;
-            }
-        }
-    }
-    Ok(())
-}
-
-/// Formats an event as a line; `None` if the event has nothing to show.
-fn narrate(what: &RunEventKind, plan: &Plan) -> Option<String> {
-    let total = plan.steps.len();
-    let title = |step: usize| plan.steps.get(step).map_or("", |step| step.title.as_str());
-    Some(match what {
-        RunEventKind::Announced { definitions, .. } if definitions.is_empty() => return None,
-        RunEventKind::Announced { definitions, .. } => {
-            let paths: Vec<String> = definitions
-                .iter()
-                .map(|path| path.display().to_string())
-                .collect();
-            let previous = if plan.action.runbook() == "definitions-save" {
-                ""
-            } else {
-                "previous "
-            };
-            format!(
-                "the {previous}definitions are saved in {}",
-                paths.join(" and ")
-            )
-        }
-        RunEventKind::Resumed { who, .. } => format!("resumed by {who}"),
-        RunEventKind::Abandoned { who, .. } => format!("closed by {who}"),
-        RunEventKind::StepStarted { step } => {
-            format!("step {} of {total}: {}", step + 1, title(*step))
-        }
-        RunEventKind::Sending { command, .. } => format!("  $ {}", brief(command)),
-        RunEventKind::Output { line, .. } => format!("  | {line}"),
-        RunEventKind::CommandEnded { words, .. } => format!("  {words}"),
-        RunEventKind::Waiting { words, .. } => format!("  waiting: {words}"),
-        RunEventKind::Uncopied { host, reason } => {
-            format!("  {host} could not add to its copy of the journal: {reason}")
-        }
-        // There is one every second; the summary has those that matter.
-        RunEventKind::Noticed {
-            noticed: Noticed::Advert { .. },
-            ..
-        } => return None,
-        RunEventKind::Noticed { after, noticed } => {
-            format!("  at {:.2} s {noticed}", after.as_secs_f64())
-        }
-        RunEventKind::StepEnded { step, outcome } => {
-            format!("step {} {outcome}", step + 1)
-        }
-        RunEventKind::Ended {
-            outcome: RunOutcome::Done,
-        } => "done: the cluster confirmed every step".to_owned(),
-        RunEventKind::Ended { outcome } => outcome.to_string(),
-    })
 }

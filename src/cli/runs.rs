@@ -152,7 +152,7 @@ async fn follow(state: &StateDir, id: &RunId, format: Format, out: &Out) -> anyh
                 plan.action, plan.cluster, record.who
             ))?;
         }
-        running::print_event(event, plan, format, out)
+        super::narration::print_event(event, plan, format, out)
     });
     Ok(match ending.await? {
         Ending::Ended(outcome) => {

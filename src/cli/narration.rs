@@ -1,0 +1,174 @@
+//! Prints the events of a run: all of them in a pipe, and one line for each step on a terminal.
+
+use super::output::Out;
+use super::run::Format;
+use crate::executor::event::{Noticed, RunEvent, RunEventKind, RunOutcome, StepOutcome};
+use crate::executor::record::RunRecord;
+use crate::invocation::brief;
+use crate::runbook::plan::Plan;
+use std::io::IsTerminal;
+
+/// How many lines of its output a step shows if it went wrong.
+const TAIL: usize = 3;
+
+/// How much of a run is printed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Narration {
+    Events(Format),
+    Steps,
+}
+
+impl Narration {
+    pub(super) fn of(format: Format, is_verbose: bool) -> Self {
+        if format == Format::Text && !is_verbose && std::io::stdout().is_terminal() {
+            Self::Steps
+        } else {
+            Self::Events(format)
+        }
+    }
+
+    pub(super) fn format(self) -> Format {
+        match self {
+            Self::Events(format) => format,
+            Self::Steps => Format::Text,
+        }
+    }
+
+    /// `record` has the event already.
+    pub(super) fn print(
+        self,
+        event: &RunEvent,
+        record: &RunRecord,
+        out: &Out,
+    ) -> anyhow::Result<()> {
+        match self {
+            Self::Events(format) => print_event(event, &record.plan, format, out),
+            Self::Steps => print_step(event, record, out),
+        }
+    }
+}
+
+/// The current step rewrites its line until it ends.
+fn print_step(event: &RunEvent, record: &RunRecord, out: &Out) -> anyhow::Result<()> {
+    let plan = &record.plan;
+    let head = |step: usize| {
+        let title = plan.steps.get(step).map_or("", |it| it.title.as_str());
+        format!(
+            "{:>6.1}s  {}/{} {title}",
+            event.elapsed.as_secs_f64(),
+            step + 1,
+            plan.steps.len()
+        )
+    };
+    match &event.what {
+        RunEventKind::StepStarted { step } => out.status(&head(*step))?,
+        RunEventKind::Output { step, line, .. } => {
+            out.status(&format!("{}: {line}", head(*step)))?;
+        }
+        RunEventKind::Waiting { step, words, .. } => {
+            out.status(&format!("{}: {words}", head(*step)))?;
+        }
+        RunEventKind::Sending { .. } | RunEventKind::CommandEnded { .. } => {}
+        RunEventKind::StepEnded { step, outcome } => {
+            let counts = plan
+                .steps
+                .get(*step)
+                .is_some_and(|it| it.message_call().is_some());
+            let (end, tail) = match outcome {
+                StepOutcome::Done { .. } if counts => (outcome.to_string(), 0),
+                StepOutcome::Done { .. } => ("done".to_owned(), 0),
+                StepOutcome::AlreadySo { .. } => ("nothing to do".to_owned(), 0),
+                StepOutcome::NotRun { .. } => ("not run".to_owned(), 0),
+                StepOutcome::Failed { .. }
+                | StepOutcome::Stopped { .. }
+                | StepOutcome::Unknown { .. } => (outcome.to_string(), TAIL),
+            };
+            out.status("")?;
+            out.line(&format!("{}: {end}", head(*step)))?;
+            let output = record.steps.get(*step).map_or(&[][..], |it| &it.output);
+            for line in output.iter().skip(output.len().saturating_sub(tail)) {
+                out.line(&format!("           | {line}"))?;
+            }
+        }
+        RunEventKind::Announced { .. }
+        | RunEventKind::Resumed { .. }
+        | RunEventKind::Abandoned { .. }
+        | RunEventKind::Uncopied { .. }
+        | RunEventKind::Noticed { .. }
+        | RunEventKind::Ended { .. } => {
+            out.status("")?;
+            print_event(event, plan, Format::Text, out)?;
+        }
+    }
+    Ok(())
+}
+
+/// Prints an event.
+pub(super) fn print_event(
+    event: &RunEvent,
+    plan: &Plan,
+    format: Format,
+    out: &Out,
+) -> anyhow::Result<()> {
+    match format {
+        Format::Jsonl => out.line(&serde_json::to_string(event)?)?,
+        Format::Text => {
+            if let Some(line) = narrate(&event.what, plan) {
+                let at = out.dim(format!("{:>6.1}s", event.elapsed.as_secs_f64()));
+                out.line(&format!("{at}  {line}"))?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Formats an event as a line; `None` if the event has nothing to show.
+fn narrate(what: &RunEventKind, plan: &Plan) -> Option<String> {
+    let total = plan.steps.len();
+    let title = |step: usize| plan.steps.get(step).map_or("", |step| step.title.as_str());
+    Some(match what {
+        RunEventKind::Announced { definitions, .. } if definitions.is_empty() => return None,
+        RunEventKind::Announced { definitions, .. } => {
+            let paths: Vec<String> = definitions
+                .iter()
+                .map(|path| path.display().to_string())
+                .collect();
+            let previous = if plan.action.runbook() == "definitions-save" {
+                ""
+            } else {
+                "previous "
+            };
+            format!(
+                "the {previous}definitions are saved in {}",
+                paths.join(" and ")
+            )
+        }
+        RunEventKind::Resumed { who, .. } => format!("resumed by {who}"),
+        RunEventKind::Abandoned { who, .. } => format!("closed by {who}"),
+        RunEventKind::StepStarted { step } => {
+            format!("step {} of {total}: {}", step + 1, title(*step))
+        }
+        RunEventKind::Sending { command, .. } => format!("  $ {}", brief(command)),
+        RunEventKind::Output { line, .. } => format!("  | {line}"),
+        RunEventKind::CommandEnded { words, .. } => format!("  {words}"),
+        RunEventKind::Waiting { words, .. } => format!("  waiting: {words}"),
+        RunEventKind::Uncopied { host, reason } => {
+            format!("  {host} could not add to its copy of the journal: {reason}")
+        }
+        // There is one every second; the summary has those that matter.
+        RunEventKind::Noticed {
+            noticed: Noticed::Advert { .. },
+            ..
+        } => return None,
+        RunEventKind::Noticed { after, noticed } => {
+            format!("  at {:.2} s {noticed}", after.as_secs_f64())
+        }
+        RunEventKind::StepEnded { step, outcome } => {
+            format!("step {} {outcome}", step + 1)
+        }
+        RunEventKind::Ended {
+            outcome: RunOutcome::Done,
+        } => "done: the cluster confirmed every step".to_owned(),
+        RunEventKind::Ended { outcome } => outcome.to_string(),
+    })
+}
