@@ -226,7 +226,7 @@ impl HostFacts {
         }
         if self.brokers.is_empty() {
             let words = said.unwrap_or_else(|| "no broker is registered with epmd".to_owned());
-            self.gap(&format!("its broker cannot be asked: {words}"));
+            self.gap(&format!("its broker could not be queried: {words}"));
         }
     }
 

@@ -88,7 +88,7 @@ pub enum Kind {
 #[serde(rename_all = "snake_case")]
 pub enum State {
     /// The right is granted.
-    #[strum(serialize = "there")]
+    #[strum(serialize = "granted")]
     There,
     /// The right is missing.
     #[strum(serialize = "missing")]

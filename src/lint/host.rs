@@ -56,7 +56,7 @@ fn at_boot(model: &Model, host: &HostEntry) -> Vec<Defect> {
     let off = machine.into_iter().flat_map(MachineReport::not_started);
     let off = off.filter(|unit| belong.contains(&(true, unit.as_str())));
     off.map(|unit| {
-        let words = format!("{unit} does not start with the host");
+        let words = format!("{unit} does not start at boot");
         Defect::without_file(&NOT_AT_BOOT, host.name.as_str(), words)
     })
     .collect()

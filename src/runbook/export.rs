@@ -207,9 +207,9 @@ pub fn plan_script(plan: &Plan, ways: Ways<'_>) -> String {
     );
     text.comment("everything under \"then\" is true.");
     for check in &plan.preflight {
-        let (id, title, verdict) = (&check.id, &check.title, word(check.verdict));
+        let (id, (title, evidence), verdict) = (&check.id, check.statement(), word(check.verdict));
         text.comment(format_args!("{id} {title}: {verdict}"));
-        for line in &check.evidence {
+        for line in evidence {
             text.comment(format_args!("   {line}"));
         }
     }
@@ -279,16 +279,16 @@ fn conditions(step: &Step) -> impl Iterator<Item = String> {
 fn checks_text(text: &mut Written, checks: &[Preflight]) {
     text.line("checks:");
     for check in checks {
-        let (id, title, verdict) = (&check.id, &check.title, word(check.verdict));
+        let (id, (title, evidence), verdict) = (&check.id, check.statement(), word(check.verdict));
         text.line(format_args!("  {verdict:<14} {id:<3} {title}"));
-        text.each("                     ", &check.evidence);
+        text.each("                     ", evidence);
     }
 }
 
 fn checks_markdown(text: &mut Written, checks: &[Preflight]) {
     text.line("## Checks");
     text.blank();
-    text.line("| check | verdict | what | evidence |");
+    text.line("| check | verdict | required | found |");
     text.line("|---|---|---|---|");
     for check in checks {
         let (id, title, verdict) = (&check.id, escaped(&check.title), word(check.verdict));

@@ -191,6 +191,22 @@ pub struct Preflight {
     pub evidence: Vec<String>,
 }
 
+impl Preflight {
+    /// Whether the operator need not read it.
+    pub(crate) fn is_quiet(&self) -> bool {
+        matches!(self.verdict, Verdict::Passed | Verdict::NotApplicable)
+    }
+
+    /// Its first line, and the evidence below. A check that did not pass begins with what it found, because its title
+    /// says the opposite.
+    pub(crate) fn statement(&self) -> (&str, &[String]) {
+        match self.evidence.split_first() {
+            Some((found, rest)) if !self.is_quiet() => (found, rest),
+            _ => (&self.title, &self.evidence),
+        }
+    }
+}
+
 /// The result of a check. "Cannot tell" never counts as a pass.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

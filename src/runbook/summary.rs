@@ -91,10 +91,7 @@ pub(crate) fn refusal(refusal: &Refusal) -> String {
 
 /// `said` stands above already.
 fn checks(text: &mut Written, checks: &[Preflight], said: &str) {
-    for check in checks
-        .iter()
-        .filter(|it| !matches!(it.verdict, Verdict::Passed | Verdict::NotApplicable))
-    {
+    for check in checks.iter().filter(|it| !it.is_quiet()) {
         let evidence: Vec<&str> = check
             .evidence
             .iter()
@@ -102,7 +99,7 @@ fn checks(text: &mut Written, checks: &[Preflight], said: &str) {
             .filter(|it| *it != said)
             .collect();
         let words = if evidence.is_empty() {
-            check.title.clone()
+            format!("it requires that {}", check.title)
         } else {
             evidence.join("; ")
         };

@@ -200,7 +200,7 @@ fn several_queues_get_a_step_each_and_share_the_room_of_the_target() {
 }
 
 #[test]
-fn chosen_messages_must_be_within_reach() {
+fn chosen_messages_are_sought_in_the_whole_queue() {
     let action = r#"{"runbook":"queue-move","vhost":"/","queues":["paid"],"to":"empty","limit":0,"only":["0123456789ab"]}"#;
     let action = serde_json::from_str(action).unwrap();
     let mut cluster = with_queues();
@@ -209,8 +209,10 @@ fn chosen_messages_must_be_within_reach() {
     let plan = with_arguments(&cluster, &action, "{}").unwrap();
     assert_eq!(plan.steps[0].title, "move 1 message from paid to empty");
     assert!(plan.picks_messages());
-    let refusal = with_arguments(&cluster, &action, r#"{"x-delivery-limit":-1}"#).unwrap_err();
-    assert!(refusal.reason.contains("to the end of paid"), "{refusal}");
+    let plan = with_arguments(&cluster, &action, r#"{"x-delivery-limit":-1}"#).unwrap();
+    let effects = plan.blast_radius.join("\n");
+    assert!(effects.contains("up to 1001 messages of paid"), "{effects}");
+    assert!(effects.contains("to the end of paid"), "{effects}");
 }
 
 #[test]

@@ -189,8 +189,8 @@ fn a_silent_port_is_closed_only_if_its_host_answers_elsewhere() {
     assert_eq!(
         states(Knocked::Silent, FailureKind::Login),
         [
-            "a TCP 22 from this machine (SSH) there",
-            "b TCP 2222 from this machine (SSH) there",
+            "a TCP 22 from this machine (SSH) granted",
+            "b TCP 2222 from this machine (SSH) granted",
             "a TCP 15672 from this machine (management API) missing",
             "a TCP 8100 from this machine (statistics of HAProxy) missing",
             "b TCP 15672 from this machine (management API) missing",

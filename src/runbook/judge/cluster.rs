@@ -270,7 +270,7 @@ pub(crate) fn not_critical(model: &Model, node: &NodeName, now: Moment) -> Answe
         loses(&lost, ", according to the members shown online")
     } else if model.node(node, now).draining == Some(true) && model.all_queues(now).is_ok() {
         yes(format!(
-            "{node} is in maintenance mode and cannot be asked; according to the members shown \
+            "{node} is in maintenance mode and does not answer; according to the members shown \
             online, no queue loses its quorum without it"
         ))
     } else {

@@ -75,7 +75,7 @@ pub(crate) fn holds(model: &Model, host: &HostName, address: IpAddr, now: Moment
     match vip.holders.as_slice() {
         [one] if one == own && vip.unknown.is_empty() => yes(format!("{host} holds {address}")),
         [] if !vip.unknown.is_empty() => unknown(format!(
-            "who holds {address} is not known: {} cannot be asked",
+            "the holder of {address} is unknown: {} did not answer",
             and(&vip.unknown)
         )),
         [one] if one == own => unknown(format!(

@@ -295,5 +295,7 @@ pub(crate) fn in_sync(
         }
         return no(words);
     }
-    yes(format!("all {copies} copies of {queue} are in sync, {by}"))
+    yes(format!(
+        "every copy of {queue} is in sync ({copies} in all), {by}"
+    ))
 }

@@ -50,7 +50,7 @@ pub(crate) fn all_replicas(page: &QueuePage, node: &NodeName) -> Answer {
     } else {
         let count = quorum(page).count();
         yes(format!(
-            "all {count} quorum queues have a replica on {node}, online"
+            "every quorum queue has an online replica on {node} ({count} in all)"
         ))
     }
 }
@@ -113,7 +113,7 @@ pub(crate) fn replicas_online(model: &Model, node: &NodeName, now: Moment) -> An
     let count = here().count();
     match gap {
         None => yes(format!(
-            "all {count} replicas of quorum queues on {node} are online"
+            "every quorum queue replica on {node} is online ({count} in all)"
         )),
         Some(_) if doubtful.is_empty() => yes(format!(
             "the {count} replicas of quorum queues on {node} that could be listed are online, and no member is quorum critical"
@@ -190,7 +190,7 @@ pub(crate) fn mirrors_ready(model: &Model, node: &NodeName, now: Moment) -> Answ
         (Some(gap), _) => unknown(gap),
         (None, 0) => yes(format!("{node} leads no mirrored queue")),
         (None, count) => yes(format!(
-            "all {count} mirrored queues that {node} leads have a synchronised mirror"
+            "every mirrored queue that {node} leads has a synchronised mirror ({count} in all)"
         )),
     }
 }

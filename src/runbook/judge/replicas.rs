@@ -59,7 +59,7 @@ pub(crate) fn replaced(report: &ReplicaReport, node: &NodeName) -> Answer {
     let due = own().filter(|(_, it)| it.owed.contains(node) && !is_current(it.replicas.get(node)));
     no(match names(due.map(|(id, _)| id)) {
         Some(due) => format!("{node} has no current replica of {due}"),
-        None => format!("the repair of {node} has not ended"),
+        None => format!("the repair of {node} has not finished"),
     })
 }
 

@@ -127,7 +127,7 @@ pub(crate) fn migrated(
         no(format!("not migrated: {}", some(left)))
     } else if let Some(marker) = declared.keys().find_map(Marker::of) {
         no(format!(
-            "the run {} has not ended its migration",
+            "the run {} has not finished its migration",
             marker.run
         ))
     } else {

@@ -10,7 +10,7 @@ use super::super::words;
 use super::{Lines, scrolled, width};
 use crate::app::modal::Scroll;
 use crate::model::format;
-use crate::runbook::plan::{Plan, Preflight, Refusal, Step, Verdict};
+use crate::runbook::plan::{Plan, Preflight, Refusal, Step};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
@@ -52,28 +52,33 @@ pub fn blast(scene: &Scene<'_>, title: &'static str, plan: &Plan, columns: usize
     lines
 }
 
-/// The checks with their results, and the evidence unless a check simply passed.
+/// The checks with their results: first, and with their evidence, those that did not pass.
 pub fn preflight(scene: &Scene<'_>, checks: &[Preflight], columns: usize) -> Lines {
     let mut lines = Vec::new();
-    for check in checks {
+    let (quiet, loud): (Vec<&Preflight>, Vec<_>) = checks.iter().partition(|it| it.is_quiet());
+    for check in loud.into_iter().chain(quiet) {
         let mark = words::verdict(check.verdict);
-        let quiet = matches!(check.verdict, Verdict::Passed | Verdict::NotApplicable);
+        let (quiet, (statement, evidence)) = (check.is_quiet(), check.statement());
         let role = if quiet { Role::Dim } else { Role::Text };
         let id = format!(" {:<3} ", check.id);
-        let verdict = format!("  {}", mark.words);
-        let room = columns.saturating_sub(8 + verdict.len());
-        let mut wrapped = text::wrap(&check.title, room.max(20)).into_iter();
-        lines.push(vec![
+        let room = columns.saturating_sub(10 + mark.words.len());
+        let mut wrapped = text::wrap(statement, room.max(20)).into_iter();
+        let first = scene.span_raw(role, wrapped.next().unwrap_or_default());
+        let mut line = vec![
             Span::raw("  "),
             scene.sign(mark.sign_role(), mark.glyph),
             scene.span_raw(Role::Dim, id),
-            scene.span_raw(role, wrapped.next().unwrap_or_default()),
-            scene.span(mark.role, verdict),
-        ]);
+        ];
+        line.extend(if quiet {
+            [first, scene.span(mark.role, format!("  {}", mark.words))]
+        } else {
+            [scene.span(mark.role, format!("{}: ", mark.words)), first]
+        });
+        lines.push(line);
         for rest in wrapped {
             lines.push(vec![Span::raw("        "), scene.span_raw(role, rest)]);
         }
-        for why in check.evidence.iter().filter(|_| !quiet) {
+        for why in evidence.iter().filter(|_| !quiet) {
             for line in text::wrap(why, columns.saturating_sub(10)) {
                 lines.push(vec![
                     Span::raw("          "),
@@ -96,7 +101,7 @@ fn step_lines(scene: &Scene<'_>, number: usize, step: &Step, columns: usize) -> 
     ]];
     let command = step
         .argv()
-        .map_or_else(|| "waits only".to_owned(), |argv| argv.brief());
+        .map_or_else(|| "waits; no command".to_owned(), |argv| argv.brief());
     let place = format!("{}: ", step.host);
     let indent = " ".repeat(5);
     let room = columns.saturating_sub(5 + text::width(&place));

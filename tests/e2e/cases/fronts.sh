@@ -429,7 +429,7 @@ case_lint_judges_hosts_and_members() {
     inside rabbit-node2 systemctl enable haproxy
     inside rabbit-node3 mv /root/kept.conf /etc/rabbitmq/rabbitmq.conf
     expect_code 1
-    expect "the service" says 'rabbit-node2: LN35 haproxy does not start with the host'
+    expect "the service" says 'rabbit-node2: LN35 haproxy does not start at boot'
     expect "the setting" says 'rabbit-node3:/etc/rabbitmq/rabbitmq.conf:3:1: LN38'
     expect "the other members" says 'heartbeat is 60 on rabbit-node1'
     expect_not "the password" says canary

@@ -196,7 +196,7 @@ case_mirrors_follow_the_release() {
     expect "what it does to the queue" says 'accepts and delivers nothing'
     rmqtop run mirror-sync orders --execute
     expect_code 0
-    expect "every copy is in sync" says 'copies of orders are in sync'
+    expect "every copy is in sync" says 'every copy of orders is in sync'
     expect_same "mirrors in sync by rabbitmqctl" 1 \
         "$(ctl node2 list_queues name synchronised_slave_pids --formatter json | jq '.[] | select(.name == "orders") | .synchronised_slave_pids | length')"
     expect_not "a mirror that lags" lags
