@@ -6,6 +6,7 @@ use crate::invocation::quoted;
 use crate::model::format::bytes;
 use crate::model::message::{Looked, Message, SHOWN};
 use crate::model::text::Shown;
+use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::{Value, json};
 
 /// Prints the messages with their headers, deaths and bodies.
@@ -61,6 +62,8 @@ fn event(looked: &Looked) -> Value {
             let is_cut =
                 looked.is_cut(message) || message.gzip().is_some_and(|it| it.raw().contains("cut"));
             row.insert("cut".to_owned(), is_cut.into());
+            let encoded = message.body.dumped().map(|it| BASE64_STANDARD.encode(it));
+            row.extend(encoded.map(|it| ("body_base64".to_owned(), it.into())));
         }
     }
     event

@@ -167,6 +167,18 @@ impl Body {
         })
     }
 
+    /// What a hex dump shows.
+    pub(crate) fn dumped(&self) -> Option<Vec<u8>> {
+        let Self::Bytes(lines) = self else {
+            return None;
+        };
+        let digits = lines
+            .iter()
+            .filter_map(|it| it.raw().split_once("  ")?.1.get(..HEX * 3));
+        let bytes = digits.flat_map(str::split_whitespace);
+        bytes.map(|it| u8::from_str_radix(it, 16).ok()).collect()
+    }
+
     /// The name of its format.
     pub fn form(&self) -> &'static str {
         match self {
@@ -458,5 +470,11 @@ mod tests {
             ("paid", "eu.paid")
         );
         assert_eq!(Message::default().first_death(), None);
+    }
+
+    #[test]
+    fn a_hex_dump_gives_its_bytes_back() {
+        let bytes: Vec<u8> = (0..=255).chain(*b" 20  a").collect();
+        assert_eq!(Body::of(&bytes, bytes.len()).dumped(), Some(bytes));
     }
 }
