@@ -125,6 +125,10 @@ pub struct App {
     drafts: BTreeMap<&'static str, Form>,
     /// The action whose plan was asked for last.
     last_planned: Option<Action>,
+    /// The plan that the key for a look has asked for.
+    quick_look: Option<Ticket>,
+    /// Whether runs are shown with their commands and output.
+    pub(crate) shows_commands: bool,
     tickets: u64,
     size: (u16, u16),
     fit: Fit,
@@ -175,6 +179,8 @@ impl App {
             resumed: None,
             drafts: BTreeMap::new(),
             last_planned: None,
+            quick_look: None,
+            shows_commands: false,
             tickets: 0,
             fit: Fit::default(),
             size: (80, 24),
@@ -240,7 +246,7 @@ impl App {
             Msg::Reported(Ok(words)) => self.say(Tone::Plain, words, now),
             Msg::Resized { width, height } => self.resized((width, height)),
             Msg::Observed(batch) => self.observed(batch, now),
-            Msg::Planned { ticket, answer } => self.planned(ticket, *answer, now),
+            Msg::Planned { ticket, answer } => return self.planned(ticket, *answer, now),
             Msg::Reviewed { ticket, answer } => self.reviewed(ticket, *answer, now),
             Msg::Abandoned { run, answer } => match answer {
                 Ok(()) => {

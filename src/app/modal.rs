@@ -138,7 +138,11 @@ impl App {
                 self.set_filter("");
                 return Some(Vec::new());
             }
-            (Command::Edit, Modal::Detail(thing, ..))
+            (Command::Open, Modal::Run(..)) => {
+                self.shows_commands = !self.shows_commands;
+                return Some(Vec::new());
+            }
+            (Command::Edit | Command::Look, Modal::Detail(thing, ..))
                 if self.selected(now).as_ref() == Some(thing) => {}
             (Command::Logs | Command::Filter, Modal::Detail(..))
             | (
@@ -301,7 +305,8 @@ impl App {
         let node = self.selected_node(now);
         let offer = self.offer(spec, &self.asking(node.as_ref(), now));
         if let Availability::Disabled(reason) = offer.availability {
-            self.say(Tone::Refused, format!("{}: {reason}", spec.name), now);
+            let words = format!("{}: {}", spec.name, self.with_demo_hint(&reason));
+            self.say(Tone::Refused, words, now);
             return Vec::new();
         }
         self.begin(spec, node.as_ref(), now)
@@ -439,19 +444,6 @@ impl App {
             plan: Box::new(plan),
             confirmation,
         }]
-    }
-
-    /// Shows the plan or refusal that arrived, if the console is still waiting for it.
-    pub(super) fn planned(&mut self, ticket: Ticket, answer: Result<Plan, Refusal>, now: Moment) {
-        match self.modals.last() {
-            Some(Modal::Surveying(asked)) if asked.ticket == ticket => {}
-            _ => return,
-        }
-        self.modals.pop();
-        self.modals.push(match answer {
-            Ok(plan) => Modal::Confirm(Box::new(Confirm::new(plan, now))),
-            Err(refusal) => Modal::Refused(Box::new(refusal), Scroll::default()),
-        });
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::App;
 use super::effect::Effect;
+use super::modal::Modal;
 use crate::action::Runbook;
 use crate::executor::event::{RunEvent, RunEventKind};
 use crate::model::moment::Moment;
@@ -64,7 +65,11 @@ impl App {
             // This applies to the selected policy, not to the marked ones.
             self.list_state_mut().marked.clear();
         }
-        self.begin_if_possible(Runbook::PolicySet.spec(), now)
+        let effects = self.begin_if_possible(Runbook::PolicySet.spec(), now);
+        if let Some(Modal::Form(form)) = self.modals.last_mut() {
+            form.go_to("definition");
+        }
+        effects
     }
 
     /// The policy that `subject` names.

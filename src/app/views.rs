@@ -15,6 +15,16 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Views(BTreeMap<String, View>);
 
+impl Views {
+    /// The same, with the deepest queues first unless the operator has chosen another order.
+    #[must_use]
+    pub(crate) fn deepest_first(mut self) -> Self {
+        let queues = self.0.entry("queues".to_owned()).or_default();
+        queues.sort.get_or_insert_with(|| "ready".to_owned());
+        self
+    }
+}
+
 /// The choices for one list. A column that no longer exists is ignored.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]

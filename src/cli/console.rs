@@ -92,7 +92,7 @@ pub async fn show(
     left: &(dyn Fn(&RunId) + Sync),
 ) -> anyhow::Result<Leaving> {
     let views = engine.state.open().map_err(anyhow::Error::from);
-    let views = views.and_then(|state| kept::read(&state.views()));
+    let views = views.and_then(|state| kept::read(&state.views()).map(Views::deepest_first));
     let views =
         views.map_err(|error| format!("the saved columns cannot be used: {}", chain(&error)));
     let (seen, observations) = mpsc::channel(QUEUED);

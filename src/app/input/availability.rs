@@ -42,6 +42,17 @@ impl App {
         }
     }
 
+    /// Its key is the first letter of READY, which another letter sorts by.
+    fn lacks_run(&self) -> String {
+        let headings = self.list().headings();
+        let meant = headings.iter().find(|it| it.title == "READY");
+        let meant = meant.map(|it| format!("; {} sorts by {}", it.letter, it.title));
+        format!(
+            "nothing was run in this session{}",
+            meant.unwrap_or_default()
+        )
+    }
+
     /// Whether `command` can be used now.
     #[expect(clippy::too_many_lines, reason = "a table: what each command needs")]
     pub fn availability(&self, command: Command, now: Moment) -> Availability {
@@ -52,6 +63,10 @@ impl App {
             Command::Edit => Availability::when(
                 matches!(self.selected(now), Some(Subject::Policy { .. })),
                 "only a policy can be edited",
+            ),
+            Command::Look => Availability::when(
+                matches!(self.selected(now), Some(Subject::Queue { .. })),
+                "select a queue first",
             ),
             Command::NextList => {
                 Availability::when(self.pane().beside.is_some(), "this view has one list only")
@@ -70,14 +85,11 @@ impl App {
                 .uncounted(now)
                 .map_or(Availability::Enabled, Availability::Disabled),
             Command::Count => self.may_count(),
-            Command::Run => Availability::when(
-                self.run_in_focus().is_some(),
-                "nothing was run in this session",
-            ),
+            Command::Run => Availability::when(self.run_in_focus().is_some(), &self.lacks_run()),
             Command::Plan | Command::Undo if self.forbids_any().is_some() => {
                 Availability::Disabled(self.forbids_any().unwrap_or_default())
             }
-            Command::Plan => Availability::when(self.aside.is_some(), "no plan was put aside"),
+            Command::Plan => Availability::when(self.aside.is_some(), "there is no plan to reopen"),
             Command::Undo => Availability::when(
                 self.way_back(now).is_some(),
                 "only a run that changed a policy can be undone here",

@@ -26,7 +26,7 @@ pub enum Command {
     Faults,
     /// Opens the column chooser.
     Columns,
-    /// Marks or unmarks the selected thing.
+    /// Marks or unmarks the selected row.
     Mark,
     /// Marks the rows between the selected one and the nearest mark.
     MarkRange,
@@ -78,6 +78,8 @@ pub enum Command {
     Quit,
     /// Stops the current run, or quits.
     Interrupt,
+    /// Shows the next messages of the selected queue.
+    Look,
 }
 
 /// The format in which a view is saved.
@@ -133,7 +135,7 @@ impl Group {
     pub fn title(self) -> &'static str {
         match self {
             Self::Views => "Views",
-            Self::Selected => "The selected thing",
+            Self::Selected => "The selected row",
             Self::Moving => "Moving",
             Self::Console => "The console",
         }
@@ -204,16 +206,17 @@ pub static COMMANDS: &[CommandSpec] = &[
     spec(Command::Palette, "palette", &[":"], Group::Console, "Finds a command or a runbook by its name.").hint("command"),
     spec(Command::Filter, "filter", &["/"], Group::Selected, "Shows only rows with this text; in details, only such lines. Also: !text for rows without it, =text for a whole name or number, -f text for its letters in order, ~pattern for a regular expression, column:text for one column, column:>9 for greater figures; ! inverts each of these.").hint("filter"),
     spec(Command::Help, "help", &["?", "f1"], Group::Console, "Lists every command with its keys.").hint("help"),
-    spec(Command::Actions, "actions", &["a"], Group::Selected, "Lists what can be done to the selected node and to the cluster; type to find an action by its name or its rabbitmqctl command. Nothing is done until you have seen and confirmed the plan.").hint("actions"),
-    spec(Command::Open, "details", &["enter", "d"], Group::Selected, "Opens everything known about the selected thing, with the evidence.").everywhere().hint("details"),
+    spec(Command::Actions, "actions", &["a"], Group::Selected, "Lists what can be done to the selected row and to the cluster; type to find an action by its name or its rabbitmqctl command. Nothing is done until you have seen and confirmed the plan.").hint("actions"),
+    spec(Command::Open, "details", &["enter", "d"], Group::Selected, "Opens everything known about the selected row. In a run, shows or hides the commands.").everywhere().hint("details"),
     spec(Command::Back, "close", &["esc"], Group::Selected, "Closes what is open, clears the filter, or goes back.").everywhere(),
     spec(Command::Faults, "faults", &["ctrl-z"], Group::Selected, "Toggles between rows with faults and all rows.").hint("faults"),
     spec(Command::Columns, "columns", &["ctrl-w"], Group::Selected, "Shows, hides, widens and moves the columns of a list."),
     spec(Command::Mark, "mark", &["space"], Group::Selected, "Marks or unmarks the selected thing. Actions then apply to everything that is marked; esc clears all marks."),
     spec(Command::MarkRange, "mark-range", &["ctrl-space"], Group::Selected, "Marks every row from the selected one to the nearest mark."),
-    spec(Command::Logs, "its-logs", &["l"], Group::Selected, "Opens the logs of the selected host or node, or the entries that name the selected thing."),
+    spec(Command::Logs, "its-logs", &["l"], Group::Selected, "Opens the logs of the selected host or node, or the entries that name the selected row."),
     spec(Command::Edit, "edit", &["e"], Group::Selected, "Edits the selected policy. Nothing is done until you have seen and confirmed the plan."),
-    spec(Command::Copy, "copy", &["c"], Group::Selected, "Copies the names of what is marked, or of the selected thing, to the clipboard, through the terminal (OSC 52)."),
+    spec(Command::Look, "look", &["m"], Group::Selected, "Shows the next messages of the selected queue, and puts them back. It asks first if that could cost a message or has other side effects."),
+    spec(Command::Copy, "copy", &["c"], Group::Selected, "Copies the names of what is marked, or of the selected row, to the clipboard, through the terminal (OSC 52)."),
     spec(Command::Save, "save", &["ctrl-s"], Group::Selected, "Offers to save the screen as text or as a picture, or the rows of the list as JSON or CSV."),
     spec(Command::SaveAs(SavedAs::Text), "save-text", &[], Group::Selected, "Saves the screen as text, in the current folder."),
     spec(Command::SaveAs(SavedAs::Svg), "save-svg", &[], Group::Selected, "Saves the screen as a picture, in the current folder."),
@@ -226,10 +229,10 @@ pub static COMMANDS: &[CommandSpec] = &[
     spec(Command::PageDown, "page-down", &["pagedown", "ctrl-f"], Group::Moving, "Selects a screenful below.").everywhere(),
     spec(Command::Top, "top", &["g", "home"], Group::Moving, "Selects the first row.").everywhere(),
     spec(Command::Bottom, "bottom", &["shift-g", "end"], Group::Moving, "Selects the last row.").everywhere(),
-    spec(Command::Run, "run", &["shift-r"], Group::Console, "Shows the run under way, or else the last one of this session."),
+    spec(Command::Run, "run", &["shift-r"], Group::Console, "Shows the current run, or else the last one of this session."),
     spec(Command::Plan, "plan", &["ctrl-p"], Group::Console, "Reopens the plan that you closed last, and checks it against the cluster again."),
     spec(Command::Undo, "undo", &[], Group::Console, "Plans how to undo the selected run, or the last one, if it changed a policy."),
-    spec(Command::PollNow, "poll", &["r", "ctrl-r"], Group::Console, "Asks every source at once."),
+    spec(Command::PollNow, "poll", &["r", "ctrl-r"], Group::Console, "Refreshes everything now."),
     spec(Command::Count, "count", &["#"], Group::Console, "Counts the messages of very many queues, for the Overview or for saving, until you leave the view."),
     spec(Command::Pause, "pause", &["p"], Group::Console, "Freezes the screen, and polls nothing until you continue.").hint("pause"),
     spec(Command::Earlier, "earlier", &["{"], Group::Console, "Shows the whole console as it was ten seconds earlier, up to half an hour back; very long lists are not kept. Nothing is polled meanwhile."),

@@ -89,6 +89,7 @@ pub fn rebound(
             ..**spec
         }));
     }
+    yield_later_keys(&mut commands, rules);
     let mut taken: HashMap<KeyCombination, &'static str> = HashMap::new();
     for spec in &commands {
         for chord in spec.chords {
@@ -111,6 +112,25 @@ pub fn rebound(
         }
     }
     Ok(commands)
+}
+
+/// A released configuration may already use the key of a command that came later, which then has none.
+fn yield_later_keys(commands: &mut [&'static CommandSpec], rules: &KeyRules) {
+    let key = |chord: &str| {
+        crokey::parse(&spelled(chord))
+            .ok()
+            .map(KeyCombination::normalized)
+    };
+    let is_used = |chord: &&str| rules.values().flatten().any(|it| key(it) == key(chord));
+    for spec in commands {
+        let is_later = spec.command == Command::Look && !rules.contains_key(spec.name);
+        if is_later && spec.chords.iter().any(is_used) {
+            *spec = Box::leak(Box::new(CommandSpec {
+                chords: &[],
+                ..**spec
+            }));
+        }
+    }
 }
 
 /// A key as crokey needs it. The console shows `shift-r` as `R`, which crokey would take for `r`.

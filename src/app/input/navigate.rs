@@ -46,7 +46,7 @@ impl App {
         }
         let letter = press.typed.filter(char::is_ascii_uppercase);
         let mut anywhere = self.pane().lists().flat_map(List::headings);
-        if self.list().headings().is_empty() && anywhere.any(|it| Some(it.letter) == letter) {
+        if self.list().headings().is_empty() && anywhere.any(|it| it.has_letter(letter)) {
             // The letter is on screen, in the heading of the pane's other list.
             self.next_list();
         }
@@ -54,7 +54,7 @@ impl App {
         if letter.is_some() && headings.is_empty() {
             self.say(Tone::Refused, self.lacks_columns(), now);
         }
-        if let Some(heading) = headings.into_iter().find(|it| Some(it.letter) == letter) {
+        if let Some(heading) = headings.into_iter().find(|it| it.has_letter(letter)) {
             self.list_state_mut().sort(heading);
             return vec![Effect::Keep(self.views())];
         }
@@ -94,6 +94,12 @@ impl App {
         if let Some(motion) = command.motion() {
             self.step(motion, now);
             return Vec::new();
+        }
+        if matches!(
+            command,
+            Command::Actions | Command::Open | Command::Look | Command::Palette
+        ) {
+            self.hold_selection(now);
         }
         match command {
             Command::Pane(name) => self.visit(name),
@@ -137,6 +143,7 @@ impl App {
             Command::Copy => return self.copy(self.chosen(now), now),
             Command::Back => self.back_out(now),
             Command::Edit => return self.edit(now),
+            Command::Look => return self.look_at_once(now),
             Command::Run => {
                 if let Some(run) = self.run_in_focus() {
                     self.show_run(run.id().clone());
@@ -146,7 +153,7 @@ impl App {
             Command::Earlier => self.travel(Step::Earlier, now),
             Command::Later => self.travel(Step::Later, now),
             Command::PollNow => {
-                self.say(Tone::Plain, "every source is asked now", now);
+                self.say(Tone::Plain, "refreshing", now);
                 return vec![Effect::PollNow];
             }
             Command::Count => self.toggle_counting(now),
@@ -380,6 +387,7 @@ impl App {
                 self.lead_to(pane, subject.name());
                 Some(Vec::new())
             }
+            (None, Some("policy-set")) => Some(self.edit(now)),
             (None, Some(name)) => {
                 let spec = Runbook::iter().map(Runbook::spec);
                 let spec = spec.into_iter().find(|spec| spec.name == name)?;
@@ -435,6 +443,13 @@ impl App {
     pub fn selected(&self, now: Moment) -> Option<Subject> {
         let rows = self.list().open(self, self.shown_at(now));
         self.list_state().subject(&*rows)
+    }
+
+    /// In a sorted list the first row may change, and what was opened for it must not.
+    fn hold_selection(&mut self, now: Moment) {
+        if self.list_state().choice.sorting.is_some() {
+            self.select(now, |place, _| place);
+        }
     }
 
     pub(in crate::app) fn step(&mut self, motion: Motion, now: Moment) {

@@ -191,13 +191,17 @@ impl Form {
             .find_map(|field| Some(Fault::new(field.arg.key, &field.fault()?)))
     }
 
+    /// Moves the cursor to the field with this key.
+    pub(in crate::app) fn go_to(&mut self, key: &str) {
+        if let Some(number) = self.fields.iter().position(|field| field.arg.key == key) {
+            self.at = self.first_row(number);
+        }
+    }
+
     /// Shows why the form cannot be submitted, next to the field concerned.
     pub(super) fn object(&mut self, fault: Fault) {
-        let number = fault
-            .key
-            .and_then(|key| self.fields.iter().position(|field| field.arg.key == key));
-        if let Some(number) = number {
-            self.at = self.first_row(number);
+        if let Some(key) = fault.key {
+            self.go_to(key);
         }
         self.objection = Some(fault);
     }

@@ -38,7 +38,7 @@ impl Choice {
     pub fn words(self) -> &'static str {
         match self {
             Self::Resume => "check the cluster again, and show the remaining steps",
-            Self::Abandon => "close it for good; the cluster stays as it is",
+            Self::Abandon => "give it up; the cluster stays as it is",
         }
     }
 }

@@ -1,14 +1,18 @@
 //! Owns the request for a plan: from a submitted form to the effect that surveys the cluster.
 
+use super::confirm::Confirm;
 use super::form::Form;
-use super::{Modal, Surveying};
-use crate::action::Action;
+use super::{Modal, Scroll, Surveying};
+use crate::action::{Action, Runbook};
 use crate::app::App;
 use crate::app::effect::Effect;
+use crate::app::msg::Ticket;
 use crate::app::notice::Tone;
+use crate::guard::{Confirmation, Execute};
 use crate::model::moment::Moment;
 use crate::runbook::fence::{Attestation, Fence};
 use crate::runbook::loss::Consent;
+use crate::runbook::plan::{Plan, Refusal};
 
 impl App {
     /// Requests the plan for the answers in the form; the form stays below it, so that nothing
@@ -32,6 +36,62 @@ impl App {
                 Vec::new()
             }
         }
+    }
+
+    /// Plans a look with the form's first answers. The key that asked for it confirms a harmless one.
+    pub(in crate::app) fn look_at_once(&mut self, now: Moment) -> Vec<Effect> {
+        let (spec, under) = (Runbook::QueueLook.spec(), self.modals.len());
+        // It applies to the selected queue, not to the marked ones.
+        let marked = std::mem::take(&mut self.list_state_mut().marked);
+        self.drafts.remove(spec.name);
+        self.begin_if_possible(spec, now);
+        let form = self.modals.drain(under..).next();
+        let action = match form {
+            Some(Modal::Form(form)) => self.form_action(&form, now).ok(),
+            _ => None,
+        };
+        self.list_state_mut().marked = marked;
+        let effects = action.map(|it| self.ask_for_plan(it, Consent::Withheld, now));
+        self.quick_look = effects.is_some().then_some(Ticket(self.tickets));
+        effects.unwrap_or_default()
+    }
+
+    /// Shows the plan or refusal that arrived, if the console is still waiting for it.
+    pub(in crate::app) fn planned(
+        &mut self,
+        ticket: Ticket,
+        answer: Result<Plan, Refusal>,
+        now: Moment,
+    ) -> Vec<Effect> {
+        match self.modals.last() {
+            Some(Modal::Surveying(asked)) if asked.ticket == ticket => {}
+            _ => return Vec::new(),
+        }
+        self.modals.pop();
+        let modal = match answer {
+            Ok(plan) if self.quick_look == Some(ticket) && plan.is_harmless_look() => {
+                let confirmation = Confirmation {
+                    execute: Execute::Yes,
+                    typed: Vec::new(),
+                };
+                return self.execute(plan, confirmation);
+            }
+            Ok(plan) => Modal::Confirm(Box::new(Confirm::new(plan, now))),
+            Err(refusal) => Modal::Refused(Box::new(refusal), Scroll::default()),
+        };
+        self.modals.push(modal);
+        Vec::new()
+    }
+
+    /// The demo can play an older release, which has what a later one removed.
+    pub(crate) fn with_demo_hint(&self, reason: &str) -> String {
+        let is_other = self.setup.cluster == "DEMO" && reason.contains("removed in RabbitMQ");
+        let hint = if is_other {
+            "; try `rmqtop demo --release 3.10`"
+        } else {
+            ""
+        };
+        format!("{reason}{hint}")
     }
 
     /// Plans the refused action again, with its losses accepted. The plan still has to be confirmed.

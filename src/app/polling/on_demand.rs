@@ -109,6 +109,12 @@ impl App {
             )
         });
         asked.extend(is_host.then_some(SourceKind::Names));
+        // Only its connection knows the name of a consumer's application.
+        let queue = self
+            .opened()
+            .and_then(|it| self.model.queue.of(&it)?.last());
+        let is_read = queue.is_some_and(|it| it.consumers.iter().flatten().next().is_some());
+        asked.extend(is_read.then_some(SourceKind::Connections));
         self.asked.shown.clone_from(&asked);
         let due = needs::due(&self.model, now).into_iter();
         asked.extend(due.filter(|kind| !self.asked.shown.contains(kind)));

@@ -74,7 +74,7 @@ impl App {
             self.list_state_mut().choice.sorting = sorting;
         } else if let Some(sorting) = sorting {
             let column = sorting.column;
-            let words = format!("not sorted by {column} as last time: that would count all queues");
+            let words = format!("not sorted by {column}: that would count all queues");
             self.say(Tone::Plain, words, now);
         }
     }

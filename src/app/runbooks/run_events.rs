@@ -123,11 +123,7 @@ impl App {
                 .get(id)
                 .is_some_and(|run| run.way_back().is_some())
             {
-                self.say(
-                    Tone::Plain,
-                    self.with_keys("<undo> plans the way back"),
-                    now,
-                );
+                self.say(Tone::Plain, self.with_keys("<undo> undoes it"), now);
             }
         }
         let is_shown = matches!(self.modals.last(), Some(Modal::Run(..)));

@@ -119,7 +119,7 @@ impl Run {
         if self.has_journal {
             self.record.closed()
         } else {
-            Some("it never began".to_owned())
+            Some("it never started".to_owned())
         }
     }
 

@@ -1,5 +1,5 @@
-//! Owns the look of a run: every step with its state, the output of its command, the elapsed time
-//! and the deadline, and what the cluster reports meanwhile. It stays open after the end.
+//! Owns the look of a run: a line for each step, what the current one reports, and on request every command with
+//! its output. It stays open after the end.
 
 use super::super::Drawn;
 use super::super::glyphs::Glyph;
@@ -69,6 +69,16 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, run: &Run, scroll: 
         scene.span_raw(Role::Dim, format!("  {}", run.id())),
     ];
     let mut inside = paint::frame(buf, at, scene, role, title);
+    draw_hints(buf, inside, scene, run);
+    inside.height = inside.height.saturating_sub(2);
+    Drawn {
+        fit: scrolled(buf, inside, scene, lines, scroll),
+        ..Drawn::default()
+    }
+}
+
+/// Fills the last two rows.
+fn draw_hints(buf: &mut Buffer, inside: Rect, scene: &Scene<'_>, run: &Run) {
     let last = paint::line(inside, inside.height.saturating_sub(1));
     paint::fitted(
         buf,
@@ -76,11 +86,19 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, run: &Run, scroll: 
         scene,
         vec![scene.span(Role::Dim, scene.app.with_keys(hint(scene, run)))],
     );
-    inside.height = inside.height.saturating_sub(2);
-    Drawn {
-        fit: scrolled(buf, inside, scene, lines, scroll),
-        ..Drawn::default()
-    }
+    let verb = if scene.app.shows_commands {
+        "hides"
+    } else {
+        "shows"
+    };
+    let words = scene
+        .app
+        .with_keys(&format!("<details> {verb} the commands"));
+    paint::left(
+        buf,
+        paint::line(inside, inside.height.saturating_sub(2)),
+        vec![scene.span(Role::Dim, words)],
+    );
 }
 
 /// How many steps are left out above, so that the current one is on screen while it runs.
@@ -109,7 +127,7 @@ fn hint(scene: &Scene<'_>, run: &Run) -> &'static str {
             "another process runs it and can stop it   esc leaves it running"
         }
         (Writer::Elsewhere | Writer::Gone, _) => match scene.app.can_be_resumed(run.id()) {
-            Availability::Enabled => "<actions> resumes it or closes it   esc closes",
+            Availability::Enabled => "<actions> resumes or abandons it   esc closes",
             Availability::Disabled(_) => "esc closes   <run> shows it again",
         },
     }
@@ -178,7 +196,7 @@ fn facts(scene: &Scene<'_>, record: &RunRecord, room: usize) -> Lines {
         let at = at.to_zoned(scene.app.setup.zone.clone());
         at.strftime("%Y-%m-%d %H:%M:%S").to_string()
     };
-    let words = format!("by {}, begun {}", record.who, at(record.started));
+    let words = format!("started by {} at {}", record.who, at(record.started));
     lines.push(vec![scene.span(Role::Dim, words)]);
     for signature in &record.resumed {
         let words = format!("resumed by {} {}", signature.who, at(signature.at));
@@ -204,7 +222,7 @@ fn step_mark(state: &StepState) -> Mark {
         words: words.to_owned(),
     };
     match state {
-        StepState::Pending => mark(Glyph::Resting, Role::Dim, "ahead"),
+        StepState::Pending => mark(Glyph::Resting, Role::Dim, "pending"),
         StepState::Checking => mark(Glyph::Expected, Role::Expected, "checking first"),
         StepState::Sent => mark(Glyph::Expected, Role::Expected, "sent"),
         StepState::Waiting => mark(Glyph::Expected, Role::Expected, "waiting for the cluster"),
@@ -226,32 +244,60 @@ fn step_lines(
     } else {
         Role::Text
     };
-    let mut first = vec![
-        scene.sign(mark.sign_role(), mark.glyph),
-        scene.span(Role::Dim, format!(" {number:>2} ")),
-        scene.span_raw(title_role, step.title.as_str()),
-        scene.span(mark.role, format!("  {}", mark.words)),
-    ];
+    let mut state = vec![scene.span(mark.role, format!("  {}", mark.words))];
     if let Some(elapsed) = run.step_elapsed(record, scene.now) {
+        let is_running = record.outcome().is_none();
+        let limit = is_running.then(|| format!(" of {}", format::age(step.deadline)));
         let words = format!(
-            "  {} of {}",
+            "  {}{}",
             format::stopwatch(elapsed),
-            format::age(step.deadline)
+            limit.unwrap_or_default()
         );
-        let role = if record.outcome().is_none() && elapsed > step.deadline {
+        let role = if is_running && elapsed > step.deadline {
             Role::Warn
         } else {
             Role::Dim
         };
-        first.push(scene.span(role, words));
+        state.push(scene.span(role, words));
     }
+    let (left, cut) = (
+        room.saturating_sub(5 + usize::from(paint::spans_width(&state))),
+        scene.theme.sign(Glyph::Ellipsis),
+    );
+    let mut first = vec![
+        scene.sign(mark.sign_role(), mark.glyph),
+        scene.span(Role::Dim, format!(" {number:>2} ")),
+        scene.span_raw(title_role, text::cut_end(&step.title, left, cut)),
+    ];
+    first.extend(state);
     let mut lines = vec![first];
-    for (role, words) in description(step, record) {
+    let details = if scene.app.shows_commands {
+        description(step, record)
+    } else {
+        essentials(step, record)
+    };
+    for (role, words) in details {
         for line in text::wrap(&words, room.saturating_sub(5)) {
             lines.push(vec![Span::raw("     "), scene.span_raw(role, line)]);
         }
     }
     lines
+}
+
+/// What is shown without the commands: how far the current step is, why one went wrong, and how many messages one
+/// has handled.
+fn essentials(step: &Step, record: &StepRecord) -> Vec<(Role, String)> {
+    let mut details = description(step, record);
+    details.retain(|(role, _)| *role != Role::Info);
+    let wanted = match record.outcome() {
+        None => 1,
+        Some(StepOutcome::Done { .. }) => usize::from(step.message_call().is_some()),
+        Some(StepOutcome::AlreadySo { .. } | StepOutcome::NotRun { .. }) => 0,
+        Some(
+            StepOutcome::Failed { .. } | StepOutcome::Stopped { .. } | StepOutcome::Unknown { .. },
+        ) => details.len(),
+    };
+    details.split_off(details.len().saturating_sub(wanted))
 }
 
 /// What a step has reported so far.

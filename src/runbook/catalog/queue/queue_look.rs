@@ -15,6 +15,7 @@ use crate::model::fate::topology::Queue;
 use crate::model::message::Start;
 use crate::runbook::judge::queue::unblocked;
 use crate::runbook::loss::{self, ACCEPT_LOSS, Consent};
+use crate::runbook::plan::Preflight;
 use crate::runbook::prelude::*;
 
 pub(in crate::runbook) static LOOK: Entry = RunbookSpec {
@@ -143,24 +144,44 @@ fn search(
     checks.plan(target, [vec![first], batch.caveats()].concat(), steps)
 }
 
+const AT_ONCE: &str = " within a second";
+const LATER: &str = "its consumers get them slightly later, perhaps out of order";
+const SWAPPED: &str = "they may change places with messages that were put back before";
+
+fn as_stream(name: &QueueName) -> String {
+    format!("{name} is a stream: reading it changes nothing")
+}
+
+fn put_back(name: &QueueName, when: &str) -> String {
+    format!("the messages are put back into {name}{when}, marked as redelivered")
+}
+
 /// What clients notice.
 fn effects(queue: &Queue) -> Vec<String> {
     let name = queue.name();
     if queue.settings.kind == Kind::Stream {
-        return vec![format!("{name} is a stream: reading it changes nothing")];
+        return vec![as_stream(name)];
     }
-    let when = queue
-        .settings
-        .retry_delay
-        .map_or(" within a second", |_| "");
-    let mut effects = vec![format!(
-        "the messages are put back into {name}{when}, marked as redelivered"
-    )];
-    if queue.has_consumers() {
-        effects.push("its consumers get them slightly later, perhaps out of order".to_owned());
-    }
-    if queue.settings.kind == Kind::Quorum {
-        effects.push("they may change places with messages that were put back before".to_owned());
-    }
+    let when = queue.settings.retry_delay.map_or(AT_ONCE, |_| "");
+    let mut effects = vec![put_back(name, when)];
+    effects.extend(queue.has_consumers().then(|| LATER.to_owned()));
+    effects.extend((queue.settings.kind == Kind::Quorum).then(|| SWAPPED.to_owned()));
     effects
+}
+
+impl Plan {
+    /// Whether it is a look that does no more than any look does: no delivery is counted, no message is delayed or
+    /// moved to the end, and no check has a doubt about the queue or the cluster.
+    pub(crate) fn is_harmless_look(&self) -> bool {
+        let is_quiet = |check: &Preflight| {
+            check.id != QUEUE_TAKES_COPIES.id && (check.is_quiet() || check.id == HOSTS_LOCKED.id)
+        };
+        let Some(MessageCall::Look(look)) = self.steps.first().and_then(Step::message_call) else {
+            return false;
+        };
+        let usual = [as_stream(&look.queue), put_back(&look.queue, AT_ONCE)];
+        let is_usual =
+            |line: &String| usual.contains(line) || [LATER, SWAPPED].contains(&line.as_str());
+        self.preflight.iter().all(is_quiet) && self.blast_radius.iter().all(is_usual)
+    }
 }

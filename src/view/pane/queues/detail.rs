@@ -15,8 +15,10 @@ use crate::model::queue::{is_mirrored, is_stopped, is_unavailable, may_hide_mirr
 use crate::model::reading::{Freshness, Reading};
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
+use crate::model::words::{count, some};
 use crate::view::list::Listing;
-use crate::view::pane::{say_outdated, unasked};
+use crate::view::pane::{connections, say_outdated, unasked};
+use std::collections::BTreeSet;
 
 /// The maximum number of consumers and bindings listed; there may be thousands.
 const LISTED: usize = 50;
@@ -46,8 +48,11 @@ pub(super) fn detail(page: &mut Page<'_>, thing: &Subject) {
     }
     state(page, row, report);
     backlog(page, listed, row);
-    replicas(page, row);
     messages(page, row, report.filter(|_| latest.is_some()));
+    replicas(page, row);
+    if let Some(report) = report.filter(|_| latest.is_some()) {
+        history(page, report);
+    }
     policies(page, row, latest.is_some() || !app.model.counts_apart);
     let Some(report) = report else {
         return say_why(page, listed, reading);
@@ -61,7 +66,7 @@ pub(super) fn detail(page: &mut Page<'_>, thing: &Subject) {
         .settings(&row.vhost, row.queue_type.as_ref(), report);
     page.heading("Settings");
     if settings.is_empty() {
-        page.say(Role::Dim, "none: the defaults are in force");
+        page.say(Role::Dim, "none: the defaults apply");
     }
     for setting in &settings {
         set(page, setting);
@@ -92,12 +97,15 @@ fn state(page: &mut Page<'_>, row: &QueueRow, report: Option<&QueueReport>) {
     if let Some(trouble) = trouble(row).filter(|_| !is_stopped(row)) {
         page.figure("trouble", Some(trouble.words()));
     }
+    if let Some(consumers) = report.and_then(|it| it.consumers.as_deref()) {
+        page.figure("consumed by", Some(applications(page, consumers)));
+    }
     page.figure("type", kind(row).map(ToOwned::to_owned));
     let yes = |fact: bool| if fact { "yes" } else { "no" }.to_owned();
     page.figure("durable", row.durable.map(yes));
     page.figure("exclusive", row.exclusive.map(yes));
     let auto_delete = report.and_then(|report| report.auto_delete);
-    page.figure("deleted when unused", auto_delete.map(yes));
+    page.figure("auto-delete", auto_delete.map(yes));
 }
 
 /// Why the messages wait according to the list, unless the newer `row` contradicts that.
@@ -105,7 +113,7 @@ fn backlog(page: &mut Page<'_>, listed: &QueueRow, row: &QueueRow) {
     if let Some(stuck) = page.scene.app.model.stuck_letters(row, page.scene.at) {
         page.say(
             Role::Warn,
-            &format!("dead letters that their target does not take: {stuck}"),
+            &format!("dead letters that their target queue rejects or cannot receive: {stuck}"),
         );
     }
     let has_consumers = row.figures().consumers != Some(0);
@@ -167,7 +175,6 @@ fn messages(page: &mut Page<'_>, row: &QueueRow, report: Option<&QueueReport>) {
     page.figure("delivered", figures.delivered.map(format::rate));
     let Some(report) = report else { return };
     page.figure("acknowledged", report.acknowledged.map(format::rate));
-    history(page, report);
 }
 
 fn history(page: &mut Page<'_>, report: &QueueReport) {
@@ -228,6 +235,27 @@ fn age(page: &mut Page<'_>, reading: &Reading<Box<QueueReport>>) {
     }
 }
 
+/// The name that its connection gives, or else its client library.
+fn application<'a>(page: &Page<'a>, consumer: &Consumer) -> Option<&'a Shown> {
+    let (connection, _number) = consumer.channel.as_ref()?.raw().rsplit_once(" (")?;
+    let mut rows = page.scene.app.model.connections.last()?.rows.iter();
+    connections::application(rows.find(|it| it.name.raw() == connection)?)
+}
+
+/// The applications of the consumers, or else their users, each once.
+fn applications(page: &Page<'_>, consumers: &[Consumer]) -> String {
+    let name = |it: &Consumer| match (application(page, it), &it.user) {
+        (Some(name), _) => name.to_string(),
+        (None, Some(user)) => format!("user {user}"),
+        (None, None) => it.tag.to_string(),
+    };
+    let names: BTreeSet<String> = consumers.iter().take(LISTED).map(name).collect();
+    match consumers.len() {
+        0 => "nobody".to_owned(),
+        all => format!("{} ({})", some(names), count(all, "consumer")),
+    }
+}
+
 fn consumers(page: &mut Page<'_>, report: &QueueReport) {
     page.heading("Consumers");
     let Some(consumers) = &report.consumers else {
@@ -237,13 +265,10 @@ fn consumers(page: &mut Page<'_>, report: &QueueReport) {
         );
     };
     if consumers.is_empty() {
-        page.say(Role::Text, "none: nobody takes its messages");
+        page.say(Role::Text, "none: nothing consumes from it");
     }
     if let Some(share) = report.figures.capacity {
-        let words = format!(
-            "they can take a message at once {:.0}% of the time",
-            share * 100.0
-        );
+        let words = format!("consumer capacity {:.0}%", share * 100.0);
         page.say(Role::Dim, &words);
     }
     page.some(consumers, LISTED, consumes);
@@ -251,26 +276,25 @@ fn consumers(page: &mut Page<'_>, report: &QueueReport) {
 
 fn consumes(page: &mut Page<'_>, consumer: &Consumer) {
     let mut words = vec![match consumer.prefetch {
-        Some(0) => "any number of messages at once".to_owned(),
+        Some(0) => "unlimited prefetch".to_owned(),
         Some(limit) => format!("prefetch {}", format::count(limit)),
         None => "prefetch not known".to_owned(),
     }];
     words.push(
         match consumer.acknowledges {
-            Some(true) => "acknowledges",
-            Some(false) => "does not acknowledge",
-            None => "acknowledgements not known",
+            Some(true) => "manual ack",
+            Some(false) => "auto-ack",
+            None => "ack mode not known",
         }
         .to_owned(),
     );
     if consumer.active == Some(false) {
-        words.push("waits: another one is active".to_owned());
+        words.push("waiting: another consumer is active".to_owned());
     }
     words.extend(consumer.user.as_ref().map(|user| format!("user {user}")));
-    page.say(
-        Role::Text,
-        &format!("{}  {}", consumer.tag, words.join(", ")),
-    );
+    let name = application(page, consumer).map(|it| format!("{it}  "));
+    let (name, words) = (name.unwrap_or_default(), words.join(", "));
+    page.say(Role::Text, &format!("{name}{}  {words}", consumer.tag));
     page.say(Role::Dim, &way(page, consumer));
 }
 
@@ -306,11 +330,8 @@ fn set(page: &mut Page<'_>, setting: &Setting) {
     };
     let (role, note) = match setting.counts {
         Some(true) => (Role::Text, ""),
-        Some(false) => (Role::Dim, ", not in force"),
-        None => (
-            Role::Text,
-            ", set twice: which one is in force is not known",
-        ),
+        Some(false) => (Role::Dim, ", overridden"),
+        None => (Role::Text, ", set twice: which one applies is not known"),
     };
     let value = page.scene.span_raw(role, setting.value.as_str());
     let origin = page.scene.span_raw(Role::Dim, format!("  {origin}{note}"));
