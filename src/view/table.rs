@@ -12,8 +12,9 @@ use super::scene::Scene;
 use super::text;
 use super::theme::Role;
 use crate::app::App;
+use crate::app::list::growth::Growth;
 use crate::app::list::{Choice, Heading, Order, Sorting, Value};
-use fit::{fitting, wanted, widths};
+use fit::{fitting, is_uniform, wanted, widths};
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Rect;
 use ratatui::text::Span;
@@ -192,7 +193,12 @@ pub fn draw<L: Listing>(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         .in_order(columns.collect(), |column| column.id);
     let columns = columns.into_iter();
     let wanted = columns.map(|column| (column, wanted(column, &shown, scene)));
-    let kept = fitting(wanted.collect(), area.width, state);
+    let kept = fitting(
+        wanted.collect(),
+        area.width,
+        state,
+        &uniform::<L>(&rows, &shown, scene),
+    );
     let widths = widths(&kept, area.width);
     let kept: Vec<&Column<L>> = kept.into_iter().map(|(column, _)| column).collect();
     if focus::<L>(scene) == Focused::Yes {
@@ -227,6 +233,30 @@ pub fn draw<L: Listing>(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
             format!(" {}-{} of {total}", first + 1, first + shown.len()),
         );
     }
+}
+
+/// The columns that tell no rows apart. Of a long list, only the rows on screen and a sample are compared.
+fn uniform<'a, L: Listing>(
+    rows: &[L::Row<'a>],
+    shown: &[&L::Row<'a>],
+    scene: &Scene<'_>,
+) -> Vec<&'static str> {
+    const SAMPLE: usize = 64;
+    // The next row of a log may come from anywhere.
+    let is_comparable = rows.len() > 1 && L::GROWTH == Growth::Anywhere;
+    let compared = || {
+        shown
+            .iter()
+            .copied()
+            .chain(rows.iter().step_by(rows.len() / SAMPLE + 1))
+    };
+    let columns = L::COLUMNS
+        .iter()
+        .filter(|it| it.priority > 0 && is_comparable);
+    columns
+        .filter(|it| is_uniform(it, compared(), scene))
+        .map(|it| it.id)
+        .collect()
 }
 
 /// Shows on the rule above the table which rows are on screen.

@@ -1,4 +1,4 @@
-//! Owns the help: every command of the table with its keys, and the meaning of the symbols.
+//! Owns the help: the keys of the pane at a glance, then every command of the table with its keys, and the meaning of the symbols.
 
 use super::super::Drawn;
 use super::super::glyphs::Glyph;
@@ -8,7 +8,7 @@ use super::super::text;
 use super::super::theme::Role;
 use super::{Lines, scrolled, width};
 use crate::app::availability::Availability;
-use crate::app::command::Group;
+use crate::app::command::{Command, Group};
 use crate::app::keymap::chord_words;
 use crate::app::modal::Scroll;
 use ratatui::buffer::Buffer;
@@ -35,8 +35,65 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, scroll: Scroll) -> 
 const KEYS: usize = 16;
 const NAMES: usize = 12;
 
+/// The commands of the first page, with their labels.
+const AT_A_GLANCE: [(Command, &str); 20] = [
+    (Command::Open, "details"),
+    (Command::Actions, "actions"),
+    (Command::Filter, "filter"),
+    (Command::Look, "look at messages"),
+    (Command::Edit, "edit the policy"),
+    (Command::NextList, "go to the other list"),
+    (Command::Mark, "mark for an action"),
+    (Command::Faults, "show only faults"),
+    (Command::Logs, "logs"),
+    (Command::Count, "count all queues"),
+    (Command::Columns, "choose columns"),
+    (Command::Copy, "copy the name"),
+    (Command::Save, "save the view"),
+    (Command::Run, "show the last run"),
+    (Command::Palette, "find a view or runbook"),
+    (Command::PollNow, "refresh"),
+    (Command::Pause, "pause"),
+    (Command::Earlier, "go back in time"),
+    (Command::Back, "close, or go back"),
+    (Command::Quit, "quit"),
+];
+
+/// What can be done in this pane now, in two columns.
+fn at_a_glance(scene: &Scene<'_>, columns: usize) -> Lines {
+    let app = scene.app;
+    let usable = AT_A_GLANCE.iter().filter_map(|(command, label)| {
+        let spec = app.commands().iter().find(|it| it.command == *command)?;
+        let is_usable = app.availability(*command, scene.at) == Availability::Enabled;
+        is_usable.then(|| (app.with_keys(&format!("<{}>", spec.name)), *label))
+    });
+    let mut keys: Vec<(String, &str)> = usable.collect();
+    let is_table = !app.list().headings().is_empty();
+    keys.extend(is_table.then(|| ("shift+letter".to_owned(), "sort by that column")));
+    let title = format!("Keys in {}", app.pane().title);
+    let mut lines = vec![vec![Span::styled(title, scene.bold(Role::Title))]];
+    let room = (columns / 2).saturating_sub(KEYS - 1);
+    let cell = |(key, label): &(String, &str)| {
+        [
+            scene.span(Role::Accent, format!("  {key:<w$}", w = KEYS - 3)),
+            scene.span(Role::Text, format!("{label:<room$}")),
+        ]
+    };
+    lines.extend(
+        keys.chunks(2)
+            .map(|pair| pair.iter().flat_map(cell).collect()),
+    );
+    let filters = if is_table {
+        "  filters: text  !text  =name  ~regex  column:text  column:>9"
+    } else {
+        "  filters: text  !text  =name  ~regex"
+    };
+    lines.extend([vec![scene.span(Role::Dim, filters)], Vec::new()]);
+    lines
+}
+
 fn lines(scene: &Scene<'_>, columns: usize) -> Lines {
-    let mut lines: Lines = Vec::new();
+    let mut lines = at_a_glance(scene, columns);
     for group in Group::iter() {
         lines.push(vec![Span::styled(group.title(), scene.bold(Role::Title))]);
         let commands = scene.app.commands().iter();
@@ -64,8 +121,8 @@ fn lines(scene: &Scene<'_>, columns: usize) -> Lines {
             }
         }
         if group == Group::Selected {
-            let words = "Shift with the letter that stands out in a heading sorts by that column; \
-                         again, the other way round.";
+            let words = "Shift and the highlighted letter of a heading sorts by that column; \
+                         press it again to reverse the order.";
             for part in text::wrap(words, columns.saturating_sub(2)) {
                 lines.push(vec![scene.span(Role::Dim, format!("  {part}"))]);
             }
@@ -78,7 +135,7 @@ fn lines(scene: &Scene<'_>, columns: usize) -> Lines {
 
 /// The legend of the symbols.
 fn signs(scene: &Scene<'_>) -> Lines {
-    let mut lines: Lines = vec![vec![Span::styled("Signs", scene.bold(Role::Title))]];
+    let mut lines: Lines = vec![vec![Span::styled("Symbols", scene.bold(Role::Title))]];
     let signs = [
         (Glyph::Well, Role::Ok, "running, up"),
         (Glyph::Warning, Role::Warn, "degraded, on its way down"),
@@ -93,8 +150,8 @@ fn signs(scene: &Scene<'_>) -> Lines {
             Role::Unknown,
             "unknown, or the last answer is too old",
         ),
-        (Glyph::Expected, Role::Expected, "caused by our own run"),
-        (Glyph::Holder, Role::Accent, "holds the virtual address"),
+        (Glyph::Expected, Role::Expected, "expected: caused by a run"),
+        (Glyph::Holder, Role::Accent, "holds the VIP"),
     ];
     for (glyph, role, words) in signs {
         lines.push(vec![

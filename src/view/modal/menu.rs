@@ -8,7 +8,7 @@ use super::super::table::first_shown;
 use super::super::text;
 use super::super::theme::Role;
 use super::{indented, width};
-use crate::action::Tier;
+use crate::action::{Action, Tier};
 use crate::app::availability::Availability;
 use crate::app::field::Field;
 use crate::app::modal::Surveying;
@@ -24,13 +24,15 @@ use ratatui::text::Span;
 /// The widths of the columns for names and for the corresponding rabbitmqctl commands.
 const NAMES: usize = 19;
 const KNOWN_AS: usize = 26;
+/// The room for a description; without it, the rabbitmqctl commands are shown only during a search.
+const WORDS: usize = 52;
 
 /// Draws the action menu: one row per runbook, scrolled if there are too many, and below them
 /// either the full reason why the selected one is not available, or how to confirm it.
 pub fn actions(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, menu: &ActionMenu) -> Drawn {
     let columns = width(body, 104);
     let room = usize::from(columns.saturating_sub(6));
-    let about = description(menu, room);
+    let about = description(scene, menu, room);
     let bottom = u16::try_from(about.len()).unwrap_or(1).max(1) + 2;
     let rows = menu.rows();
     // As high as the complete menu, so that typing does not move it.
@@ -42,7 +44,9 @@ pub fn actions(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, menu: &ActionMen
         height: inside.height.saturating_sub(2 + bottom),
         ..paint::below(inside, 2)
     };
-    draw_rows(buf, list, scene, menu, &rows);
+    let first = draw_rows(buf, list, scene, menu, &rows);
+    let below = rows.len().saturating_sub(first + usize::from(list.height));
+    more(buf, at, scene, [first, below]);
     let below = paint::below(inside, inside.height.saturating_sub(bottom - 1));
     for ((role, line), row) in about.into_iter().zip(paint::lines(below)) {
         paint::left(buf, indented(row), vec![scene.span(role, line)]);
@@ -117,13 +121,14 @@ fn prompt(buf: &mut Buffer, at: Rect, scene: &Scene<'_>, menu: &ActionMenu) -> (
     (x.min(at.right().saturating_sub(1)), at.y)
 }
 
+/// Returns how many rows are above the first one on screen.
 fn draw_rows(
     buf: &mut Buffer,
     list: Rect,
     scene: &Scene<'_>,
     menu: &ActionMenu,
     rows: &[MenuRow<'_>],
-) {
+) -> usize {
     if rows.is_empty() {
         let words = "no runbook has this name";
         paint::left(buf, indented(list), vec![scene.span(Role::Warn, words)]);
@@ -151,65 +156,92 @@ fn draw_rows(
                     paint::select(buf, at, scene, Focused::Yes);
                 }
                 let inner = indented(at);
-                paint::left(buf, inner, offer_row(scene, offer, inner.width));
+                paint::left(buf, inner, offer_row(scene, menu, offer, inner.width));
             }
         }
     }
-    more(buf, list, scene, first, rows.len());
+    first
 }
 
-/// Shows how much of the menu is not on screen.
-fn more(buf: &mut Buffer, list: Rect, scene: &Scene<'_>, first: usize, all: usize) {
-    let below = all.saturating_sub(first + usize::from(list.height));
-    for (count, row, words) in [
-        (first, 0, "above"),
-        (below, list.height.saturating_sub(1), "below"),
-    ] {
-        if count > 0 {
-            let words = format!("…  {count} more {words}");
-            let at = paint::line(list, row);
-            paint::right(buf, at, vec![scene.span(Role::Accent, words)]);
-        }
+/// Shows in the lower edge of the frame how much of the menu is not on screen.
+fn more(buf: &mut Buffer, frame: Rect, scene: &Scene<'_>, counts: [usize; 2]) {
+    let parts = counts
+        .into_iter()
+        .zip(["above", "below"])
+        .filter(|(count, _)| *count > 0);
+    let parts: Vec<String> = parts
+        .map(|(count, side)| format!("{count} more {side}"))
+        .collect();
+    if !parts.is_empty() {
+        let edge = Rect {
+            width: frame.width.saturating_sub(2),
+            ..paint::line(frame, frame.height.saturating_sub(1))
+        };
+        let words = format!(" {} ", parts.join(", "));
+        paint::right(buf, edge, vec![scene.span(Role::Accent, words)]);
     }
 }
 
-fn offer_row(scene: &Scene<'_>, offer: &Offer, columns: u16) -> Vec<Span<'static>> {
+fn offer_row(
+    scene: &Scene<'_>,
+    menu: &ActionMenu,
+    offer: &Offer,
+    columns: u16,
+) -> Vec<Span<'static>> {
     let cut = scene.theme.sign(Glyph::Ellipsis);
     let (name, known, doc) = match &offer.availability {
         Availability::Enabled => (Role::Text, Role::Info, offer.spec.words.to_owned()),
         Availability::Disabled(reason) => (Role::Dim, Role::Dim, format!("not now: {reason}")),
     };
     let known_as = offer.spec.known_as.first().copied().unwrap_or_default();
-    let room = usize::from(columns).saturating_sub(NAMES + KNOWN_AS);
-    vec![
-        scene.span(name, format!("{:<NAMES$}", offer.spec.name)),
-        scene.span(
-            known,
-            format!("{:<KNOWN_AS$}", text::cut_end(known_as, KNOWN_AS - 1, cut)),
-        ),
-        scene.span(Role::Dim, text::cut_end(&doc, room, cut)),
-    ]
+    let mut room = usize::from(columns).saturating_sub(NAMES);
+    let mut row = vec![scene.span(name, format!("{:<NAMES$}", offer.spec.name))];
+    if room >= KNOWN_AS + WORDS || !menu.field.text().is_empty() {
+        room = room.saturating_sub(KNOWN_AS);
+        let known_as = text::cut_end(known_as, KNOWN_AS - 1, cut);
+        row.push(scene.span(known, format!("{known_as:<KNOWN_AS$}")));
+    }
+    row.push(scene.span(Role::Dim, text::cut_end(&doc, room, cut)));
+    row
 }
 
 /// The details of the selected runbook, in full, because the list may cut them.
-fn description(menu: &ActionMenu, room: usize) -> Vec<(Role, String)> {
+fn description(scene: &Scene<'_>, menu: &ActionMenu, room: usize) -> Vec<(Role, String)> {
     let Some(offer) = menu.selected() else {
         return Vec::new();
     };
     let (role, words) = match (&offer.availability, offer.tier) {
-        (Availability::Disabled(reason), _) => (Role::Warn, format!("not now: {reason}")),
+        (Availability::Disabled(reason), _) => (
+            Role::Warn,
+            format!("not now: {}", scene.app.with_demo_hint(reason)),
+        ),
         (Availability::Enabled, Some(Tier::Destroy)) => (
             Role::Crit,
-            "destroys data: its names must be typed to confirm it".to_owned(),
+            format!(
+                "destroys data: to confirm, type the {} and cluster names",
+                if offer.spec.is_on_node() {
+                    "node"
+                } else {
+                    "target"
+                }
+            ),
         ),
         (Availability::Enabled, Some(Tier::Disrupt)) => (
             Role::Dim,
-            "disrupts service: its name must be typed to confirm it".to_owned(),
+            "disrupts service: to confirm, type the name that the plan asks for".to_owned(),
         ),
         (Availability::Enabled, None) => (Role::Dim, "its plan says how to confirm it".to_owned()),
-        (Availability::Enabled, Some(Tier::Change)) => (Role::Dim, "confirmed with y".to_owned()),
+        (Availability::Enabled, Some(Tier::Change)) => {
+            (Role::Dim, "to confirm, press y".to_owned())
+        }
     };
-    let does = format!("{}: {}", offer.spec.name, offer.spec.words);
+    let known_as = offer.spec.known_as.first().map(|it| format!(" ({it})"));
+    let does = format!(
+        "{}{}: {}",
+        offer.spec.name,
+        known_as.unwrap_or_default(),
+        offer.spec.words
+    );
     let parts = [(Role::Text, does), (role, words)];
     let wrapped = parts.into_iter().flat_map(|(role, words)| {
         let lines = text::wrap(&words, room).into_iter();
@@ -224,13 +256,21 @@ pub fn surveying(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, asked: &Survey
     let title = vec![Span::styled(asked.action.brief(), scene.bold(Role::Title))];
     let inside = paint::frame(buf, at, scene, Role::Frame, title);
     let elapsed = format::stopwatch(scene.now.since(asked.since));
-    let words = "checking the current state of the cluster";
+    let is_about_limits = matches!(
+        asked.action,
+        Action::PolicySet { .. } | Action::PolicyClear { .. }
+    );
+    let words = if is_about_limits && scene.now.since(asked.since).as_secs() >= 1 {
+        "waiting for the broker's next message counts (every 5 s)"
+    } else {
+        "checking the current state of the cluster"
+    };
     let spans = vec![
         scene.span(Role::Text, words),
         scene.span(Role::Dim, format!("  {elapsed}")),
     ];
     paint::left(buf, paint::line(inside, 0), spans);
-    let hint = "nothing is changed   esc gives up";
+    let hint = "nothing is changed   esc cancels";
     paint::left(
         buf,
         paint::line(inside, 2),

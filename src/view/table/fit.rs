@@ -1,10 +1,11 @@
 //! Owns how the columns of a table share its width, and which are left out.
 
-use super::{Column, GAP, MARGIN};
+use super::{Align, Column, GAP, MARGIN};
 use crate::app::list::{Heading, ListState};
 use crate::view::list::Listing;
 use crate::view::paint;
 use crate::view::scene::Scene;
+use crate::view::theme::Role;
 
 /// The maximum width of a widened column: the maximum length of an AMQP name.
 const WIDEST: u16 = 255;
@@ -70,23 +71,51 @@ pub(super) fn wanted<L: Listing>(
     }
 }
 
+/// Whether a column of words says the same unremarkable thing in these rows.
+pub(super) fn is_uniform<'r, 'a: 'r, L: Listing>(
+    column: &Column<L>,
+    mut rows: impl Iterator<Item = &'r L::Row<'a>>,
+    scene: &Scene<'_>,
+) -> bool
+where
+    L::Row<'a>: 'r,
+{
+    let is_words = column.align == Align::Left
+        && matches!(column.width, Width::Fixed(_) | Width::Names { .. });
+    let Some(first) = rows.next().filter(|_| is_words) else {
+        return false;
+    };
+    let alarms = [Role::Warn, Role::Crit].map(|it| scene.style(it));
+    let value = (column.value)(first);
+    rows.all(|row| (column.value)(row) == value)
+        && (column.cell)(first, scene)
+            .iter()
+            .all(|it| !alarms.contains(&it.style))
+}
+
 /// The columns that fit, in their order, with their preferred widths. Columns are dropped before a
-/// name is cut, except those that the operator sorts by, filters by or has widened.
+/// name is cut, the `uniform` ones first, except those that the operator sorts by, filters by or has widened.
 pub(super) fn fitting<L: Listing>(
     mut kept: Vec<(&'static Column<L>, u16)>,
     width: u16,
     state: &ListState,
+    uniform: &[&str],
 ) -> Vec<(&'static Column<L>, u16)> {
     let headings: Vec<Heading> = L::COLUMNS.iter().map(Column::heading).collect();
     let used = state.choice.uses(&headings);
     let priority = |column: &Column<L>| {
         let is_wanted = used.contains(&column.id) || state.columns.is_wide(column.id);
-        if is_wanted { 0 } else { column.priority }
+        match column.priority {
+            _ if is_wanted => 0,
+            own @ 1.. if uniform.contains(&column.id) => own.saturating_add(100),
+            own => own,
+        }
     };
     let needs = |kept: &[(&Column<L>, u16)]| {
         let columns: u16 = kept.iter().map(|(_, wanted)| wanted + GAP).sum();
         MARGIN + columns.saturating_sub(GAP)
     };
+    let all = kept.clone();
     while needs(&kept) > width {
         let Some(last) = kept.iter().map(|(column, _)| priority(column)).max() else {
             break;
@@ -107,6 +136,19 @@ pub(super) fn fitting<L: Listing>(
             _ => drop(kept.remove(at)),
         }
     }
+    // A wide column that went later may have left room for a uniform one.
+    let place = |id: &str| all.iter().position(|(it, _)| it.id == id);
+    let mut spare: Vec<_> = all
+        .iter()
+        .filter(|(it, _)| uniform.contains(&it.id))
+        .collect();
+    spare.sort_by_key(|(it, _)| it.priority);
+    for (column, wanted) in spare {
+        if kept.iter().all(|(it, _)| it.id != column.id) && needs(&kept) + GAP + wanted <= width {
+            kept.push((*column, *wanted));
+        }
+    }
+    kept.sort_by_key(|(it, _)| place(it.id));
     kept
 }
 
