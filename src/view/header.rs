@@ -189,7 +189,7 @@ fn session(scene: &Scene<'_>) -> Vec<Vec<Span<'static>>> {
         let words = if scene.app.size().0 < 100 {
             " run ".to_owned()
         } else {
-            format!(" {} under way ", run.record.plan.action.runbook())
+            format!(" {} running ", run.record.plan.action.runbook())
         };
         parts.push(vec![
             scene.sign(Role::Expected, Glyph::Expected),

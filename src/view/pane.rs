@@ -155,7 +155,7 @@ pub(in crate::view) fn unasked(scene: &Scene<'_>) -> String {
     if scene.app.is_in_past() {
         "not recorded at that moment".to_owned()
     } else if scene.app.frozen.is_some() {
-        "not asked while the screen is paused".to_owned()
+        "not polled while the screen is paused".to_owned()
     } else {
         format!("asking {}", scene.theme.sign(Glyph::Ellipsis))
     }

@@ -100,7 +100,7 @@ impl<'a> Scene<'a> {
     pub fn service(&self, mark: Option<&Mark>) -> Vec<Span<'static>> {
         match mark {
             Some(mark) => self.mark(mark),
-            None => vec![self.span(Role::Dim, "not declared")],
+            None => vec![self.span(Role::Dim, "not used")],
         }
     }
 

@@ -363,7 +363,7 @@ pub fn standing(standing: &Standing) -> Mark {
 pub fn outcome(outcome: &StepOutcome) -> Mark {
     match outcome {
         StepOutcome::Done { .. } => Mark::new(Glyph::Well, Role::Ok, "done"),
-        StepOutcome::AlreadySo { .. } => Mark::new(Glyph::Well, Role::Dim, "already so"),
+        StepOutcome::AlreadySo { .. } => Mark::new(Glyph::Well, Role::Dim, "nothing to do"),
         StepOutcome::Failed { .. } => Mark::new(Glyph::Broken, Role::Crit, "failed"),
         StepOutcome::Stopped { .. } => Mark::new(Glyph::Resting, Role::Warn, "stopped"),
         StepOutcome::Unknown { .. } => Mark::new(Glyph::Unknown, Role::Unknown, "unknown"),

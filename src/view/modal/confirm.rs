@@ -24,7 +24,10 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, confirm: &Confirm) 
     let needed = u16::try_from(lines.len()).unwrap_or(u16::MAX);
     let at = paint::middle(body, columns, needed.saturating_add(fields + 5));
     let (role, word) = match (&confirm.purpose, confirm.plan.tier()) {
-        (Purpose::Abandon(_), _) => (Role::Frame, "Close for good  "),
+        (Purpose::Abandon(_), _) => (Role::Frame, "Abandon  "),
+        (_, Tier::Change) if confirm.plan.action.runbook() == "queue-look" => {
+            (Role::Frame, "Reads messages  ")
+        }
         (_, Tier::Change) => (Role::Frame, "Change  "),
         (_, Tier::Disrupt) => (Role::Warn, "Disrupts service  "),
         (_, Tier::Destroy) => (Role::Crit, "Destroys data  "),
@@ -80,7 +83,7 @@ fn shown(scene: &Scene<'_>, confirm: &Confirm, columns: usize) -> Lines {
                 lines.extend(wrapped(line));
             }
             lines.push(Vec::new());
-            let title = "What the whole run does, with what is already done";
+            let title = "What the whole run does, including the finished steps";
             lines.extend(plan::blast(scene, title, &confirm.plan, columns));
             lines
         }
@@ -107,7 +110,7 @@ fn ask(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, confirm: &Confirm) -> Op
     let mut cursor = None;
     if confirm.demands.is_empty() && !confirm.plan.is_advice() {
         let words = vec![
-            scene.span(Role::Text, "Do it?  "),
+            scene.span(Role::Text, "Run this plan?  "),
             Span::styled("y", scene.bold(Role::Accent)),
             scene.span(Role::Dim, " yes   "),
             Span::styled("N", scene.bold(Role::Accent)),

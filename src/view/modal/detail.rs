@@ -56,6 +56,10 @@ pub fn draw(
         title.push(scene.span(Role::Accent, "  a"));
         title.push(scene.span(Role::Dim, " actions"));
     }
+    if matches!(subject, Subject::Queue { .. }) {
+        title.push(scene.span(Role::Accent, scene.app.with_keys("  <look>")));
+        title.push(scene.span(Role::Dim, " messages"));
+    }
     let inside = paint::frame(buf, body, scene, Role::Frame, title);
     let mut page = Page {
         scene: scene.clone(),
@@ -208,7 +212,7 @@ impl Page<'_> {
             self.server_line(&host, &server);
             self.figure("status", Some(server.state()));
             if let Some(by) = server.kept_out_by() {
-                self.figure("kept out", Some(by));
+                self.figure("out of rotation", Some(by));
             }
             self.figure("backend", Some(backend));
             self.figure("address", server.address.as_ref().map(ToString::to_string));

@@ -126,7 +126,7 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         let words = if is_disabled {
             "  no states and rates: the broker keeps no statistics"
         } else {
-            "  too many to ask for their states and rates"
+            "  too many to read their states and rates"
         };
         notes.push(scene.span(Role::Dim, words));
     }
@@ -144,7 +144,7 @@ fn word(word: Option<&Shown>) -> Option<&str> {
 }
 
 /// The name that the client application reports, or else its library.
-fn application(row: &ConnectionRow) -> Option<&Shown> {
+pub(super) fn application(row: &ConnectionRow) -> Option<&Shown> {
     row.given_name.as_ref().or(row.library.as_ref())
 }
 

@@ -39,7 +39,7 @@ const GROUP: (u16, u16) = (47, 27);
 pub static PANE: PaneSpec = PaneSpec {
     pane: Pane {
         title: "HAProxy",
-        short: "HAProxy",
+        short: "LBs",
         command: CommandSpec::pane(
             "haproxy",
             &["6"],

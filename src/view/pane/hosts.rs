@@ -209,7 +209,7 @@ fn clock(row: &HostRow<'_>, scene: &Scene<'_>) -> Vec<Span<'static>> {
         return vec![scene.figure(None)];
     };
     if !row.is_late() {
-        return vec![scene.span(Role::Dim, "right")];
+        return vec![scene.span(Role::Dim, "in sync")];
     }
     let sign = if ahead > 0 { "+" } else { "-" };
     let off = format::age(std::time::Duration::from_secs(ahead.unsigned_abs()));
@@ -247,7 +247,7 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
         page.figure(place, Some(words));
     }
     for unit in machine.not_started() {
-        page.say(Role::Warn, &format!("{unit} does not start with the host"));
+        page.say(Role::Warn, &format!("{unit} does not start at boot"));
     }
     page.part(thing);
 }

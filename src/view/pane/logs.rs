@@ -86,7 +86,7 @@ impl Listing for Logs {
         } else if pages.values().any(|page| page.last().is_some()) {
             Loaded::Rows
         } else {
-            Loaded::Failed("no host could be asked".to_owned())
+            Loaded::Failed("no host could be reached".to_owned())
         }
     }
 
@@ -124,7 +124,7 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
     }
     if let more @ 1.. = state.unseen() {
         let them = if more == 1 { "it" } else { "them" };
-        let words = format!("  {more} more came since, <bottom> shows {them}");
+        let words = format!("  {more} more arrived, <bottom> shows {them}");
         notes.push(scene.span(Role::Accent, scene.app.with_keys(&words)));
     }
     let mut body = titled::<Logs>(buf, area, scene, notes);

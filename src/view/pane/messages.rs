@@ -33,7 +33,7 @@ pub static PANE: PaneSpec = PaneSpec {
             &[],
             "The messages that queue-look showed last, with headers, deaths and body.",
         ),
-        hint: "<details> shows headers and body; <actions> replays, moves or saves",
+        hint: "<details> shows headers and body; <actions> replays, moves, saves, deletes",
         list: &Messages,
         beside: None,
         runbook: None,
@@ -121,9 +121,7 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         return;
     }
     let words = match &scene.app.looked {
-        None => scene
-            .app
-            .with_keys("select a queue, press <actions>, and choose queue-look"),
+        None => scene.app.with_keys("select a queue and press <look>"),
         Some(looked) if looked.messages.is_empty() => "there was no message".to_owned(),
         Some(_) => table::none_left("messages", &scene.app.state_of(MESSAGES).choice),
     };
@@ -163,7 +161,7 @@ fn detail(page: &mut Page<'_>, thing: &Subject) {
     page.figure("routing key", Some(message.key.to_string()));
     page.figure("digest", Some(message.digest.to_string()));
     let again = if message.redelivered { "yes" } else { "no" };
-    page.figure("delivered before", Some(again.to_owned()));
+    page.figure("redelivered", Some(again.to_owned()));
     for (name, value) in &message.properties {
         page.figure(name.as_str(), Some(value.to_string()));
     }
@@ -195,7 +193,10 @@ fn add_death(page: &mut Page<'_>, death: &Death) {
         1 => String::new(),
         more => format!(", {more} times"),
     };
-    page.heading(&format!("Died in {}: {}{times}", death.queue, death.reason));
+    page.heading(&format!(
+        "Dead-lettered in {}: {}{times}",
+        death.queue, death.reason
+    ));
     let zone = page.scene.app.setup.zone.clone();
     let at = death
         .at

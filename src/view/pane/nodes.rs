@@ -33,7 +33,7 @@ pub static PANE: PaneSpec = PaneSpec {
             &["2"],
             "Every member: state, memory, disk, descriptors.",
         ),
-        hint: "<details> shows memory, listeners and who sees whom; <actions> lists the runbooks",
+        hint: "<details> shows memory and listeners; <actions> lists the runbooks",
         list: &Nodes,
         beside: None,
         runbook: None,

@@ -28,7 +28,7 @@ const SIDE_BY_SIDE: u16 = 110;
 pub static PANE: PaneSpec = PaneSpec {
     pane: Pane {
         title: "Overview",
-        short: "Over",
+        short: "Home",
         command: CommandSpec::pane(
             "overview",
             &["1"],

@@ -29,11 +29,11 @@ use std::borrow::Cow;
 pub static PANE: PaneSpec = PaneSpec {
     pane: Pane {
         title: "Policies",
-        short: "Policy",
+        short: "Policies",
         command: CommandSpec::pane(
             "policies",
             &["5"],
-            "Every policy: what it is for, on how many queues, and where priorities tie.",
+            "Every policy: its definition, the queues that it applies to, and priority conflicts.",
         ),
         hint: "<details> shows which queues a policy matches; <edit> edits it",
         list: &PolicyList,
@@ -58,11 +58,11 @@ impl Listing for PolicyList {
         Column::<Self>::new("vhost", "VHOST", 'V', |it| Value::text(it.policy.vhost.0.raw()), vhost).names(5, 20).drops(5),
         Column::<Self>::new("priority", "PRIO", 'I', |it| it.policy.priority.map_or(Value::Unknown, Value::Signed), priority).figures(4).drops(1),
         Column::<Self>::new("queues", "QUEUES", 'Q', |it| it.matching.map(|count| count as u64).into(), queues).figures(6).drops(1),
-        Column::<Self>::new("under", "UNDER IT", 'U', |it| Value::Number(it.in_force as u64), in_force).figures(8).drops(4),
+        Column::<Self>::new("under", "APPLIED", 'L', |it| Value::Number(it.in_force as u64), in_force).figures(8).drops(4),
         Column::<Self>::new("pattern", "PATTERN", 'T', |it| Value::text(it.policy.pattern.raw()), pattern).names(7, 40),
         Column::<Self>::new("applies", "APPLIES TO", 'A', |it| it.policy.apply_to.as_ref().map(Shown::as_str).into(), apply_to).names(10, 15).drops(6),
         Column::<Self>::new("definition", "DEFINITION", 'D', |it| Value::text(it.policy.definition.raw()), definition).sentence(12, 90).drops(3),
-        Column::<Self>::new("standing", "STANDING", 'S', |it| Value::text(own_standing(it)), standing).names(8, 60),
+        Column::<Self>::new("standing", "NOTES", 'S', |it| Value::text(own_standing(it)), standing).names(8, 60),
     ];
 
     fn rows(app: &App, _at: Moment) -> Cow<'_, [PolicyUse]> {

@@ -36,7 +36,7 @@ pub static PANE: PaneSpec = PaneSpec {
         command: CommandSpec::pane(
             "runs",
             &["9"],
-            "Every run of this machine, of the console and of the command line: live, and from its journal.",
+            "Every run on this machine, from the console or the command line, current and past.",
         ),
         hint: "<details> shows a run; <actions> resumes or abandons an interrupted one",
         list: &Runs,
@@ -141,7 +141,7 @@ fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) {
         notes.push(scene.span(Role::Dim, format_older(runs.older)));
     }
     if scene.app.frozen.is_some() && !runs.is_empty() {
-        notes.push(scene.span(Role::Unknown, "  their states are those of now"));
+        notes.push(scene.span(Role::Unknown, "  their states are the current ones"));
     }
     let body = titled::<Runs>(buf, area, scene, notes);
     if let Some((role, words)) = unanswered::<Runs>(scene) {
@@ -249,7 +249,7 @@ fn summary(buf: &mut Buffer, area: Rect, scene: &Scene<'_>, row: RunRow<'_>) {
         },
     };
     let hint = if row.run.as_ref().is_ok_and(Run::is_left) {
-        "enter shows the whole run   <actions> resumes it or closes it"
+        "enter shows the whole run   <actions> resumes or abandons it"
     } else {
         "enter shows the whole run"
     };

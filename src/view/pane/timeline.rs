@@ -25,7 +25,7 @@ use std::borrow::Cow;
 pub static PANE: PaneSpec = PaneSpec {
     pane: Pane {
         title: "Timeline",
-        short: "Time",
+        short: "Events",
         command: CommandSpec::pane(
             "timeline",
             &["0"],

@@ -13,7 +13,7 @@ impl Page<'_> {
         let found = self.scene.app.finding(subject);
         match found {
             Some(finding) => self.one_finding(&finding.clone()),
-            None => self.say(Role::Ok, "this is over"),
+            None => self.say(Role::Ok, "this is resolved"),
         }
     }
 

@@ -192,7 +192,7 @@ impl Page<'_> {
         if views.len() < 2 {
             return;
         }
-        self.heading("Who sees whom running");
+        self.heading("Which nodes each member sees running");
         for (host, seen) in views {
             let by = self.scene.span_raw(Role::Text, format!("  {host}: "));
             self.line(std::iter::once(by).chain(seen).collect());

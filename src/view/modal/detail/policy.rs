@@ -94,8 +94,7 @@ impl Page<'_> {
         if it.rule.is_none() || it.matching.is_none() {
             self.say(
                 Role::Warn,
-                "only the broker can evaluate its pattern: these are the queues on which it is in \
-                force",
+                "only the broker can evaluate its pattern: these are the queues to which it applies",
             );
         }
         let operators =

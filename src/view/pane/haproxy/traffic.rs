@@ -108,7 +108,7 @@ impl Listing for Traffic {
         Column::<Self>::new("errors", "ERRORS", 'O', |it| it.server.and_then(|it| it.errors).into(), |it, scene| it.count(|it| it.errors, scene)).figures(6).drops(2),
         Column::<Self>::new("retries", "RETRIES", 'T', |it| it.server.and_then(|it| it.retries).into(), |it, scene| it.count(|it| it.retries, scene)).figures(7).drops(6),
         Column::<Self>::new("weight", "WEIGHT", 'W', |it| it.server.and_then(|it| it.weight).into(), |it, scene| it.count(|it| it.weight, scene)).figures(6).drops(1),
-        Column::<Self>::new("detection", "FAULT SEEN IN", 'F', |it| it.detection.into(), detection).figures(13).drops(3),
+        Column::<Self>::new("detection", "DETECTION TIME", 'C', |it| it.detection.into(), detection).figures(14).drops(3),
     ];
 
     fn rows(app: &App, at: Moment) -> Cow<'_, [Row<'_>]> {

@@ -92,7 +92,7 @@ fn ranking(
 fn uncounted(scene: &Scene<'_>) -> String {
     let app = scene.app;
     match app.model.depths.failure() {
-        _ if !app.is_counting() => app.with_keys("press <count> to count so many queues"),
+        _ if !app.is_counting() => app.with_keys("press <count> to count all queues"),
         Some(why) => format!("not counted: {why}"),
         None => unasked(scene),
     }
