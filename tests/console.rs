@@ -18,12 +18,16 @@ mod caveats;
 mod cluster;
 #[path = "console/columns.rs"]
 mod columns;
+#[path = "console/command_lines.rs"]
+mod command_lines;
 #[path = "console/connections.rs"]
 mod connections;
 #[path = "console/details.rs"]
 mod details;
 #[path = "console/figures.rs"]
 mod figures;
+#[path = "console/first_contact.rs"]
+mod first_contact;
 #[path = "console/fit.rs"]
 mod fit;
 #[path = "console/fleet.rs"]

@@ -147,7 +147,7 @@ fn an_invalid_filter_cannot_be_kept() {
 fn the_column_chooser_names_the_columns_without_room() {
     let mut stage = queues::pane();
     stage.press("ctrl-w");
-    shows(&stage.text(80, 24), &[&["vhost", "no room"]]);
+    shows(&stage.text(80, 24), &[&["leader", "no room"]]);
     assert!(!stage.text(250, 50).contains("no room"));
 }
 

@@ -115,7 +115,7 @@ fn connections_are_listed_with_their_route() {
         let tab = if width > 80 {
             "4 Connections"
         } else {
-            "3 Queues 4 Conns 5 Policy"
+            "3 Queues 4 Conns 5 Policies"
         };
         let rows: &[&[&str]] = &[
             &[tab],
@@ -229,7 +229,7 @@ fn list_without_connection_states_explains_why() {
         stage.press("4");
         stage.text(120, 40)
     };
-    let rows: &[&[&str]] = &[&["too many to ask"], &["shop", "–", "rabbit-node1", "–"]];
+    let rows: &[&[&str]] = &[&["too many to read"], &["shop", "–", "rabbit-node1", "–"]];
     shows(&text(&scene), rows);
     let totals = MessageTotals {
         stats_disabled: Some(true),
@@ -282,7 +282,7 @@ fn connections_are_polled_only_while_they_are_on_screen() {
     assert_eq!(stage.press("1"), [looks(None)]);
     stage.press("p 4");
     let text = stage.text(80, 24);
-    assert!(text.contains("not asked while the screen is paused"));
+    assert!(text.contains("not polled while the screen is paused"));
     // A source that is no longer polled is not shown as stale.
     let mut quiet = Scene::healthy("4.0.5");
     quiet.sees(0, Payload::Connections(Page::default()));

@@ -69,16 +69,10 @@ fn hosts_are_listed_with_services_load_disk_and_clock() {
             "● active",
             "0.42/2",
             "9.00 GB",
-            "right",
+            "in sync",
         ],
         &["rabbit-node2", "● active", "1.00 GB", "-1m 30s"],
-        &[
-            "rabbit-node3",
-            "● active",
-            "not declared",
-            "not declared",
-            "–",
-        ],
+        &["rabbit-node3", "● active", "not used", "not used", "–"],
     ];
     let buf = stage.draw(120, 40);
     shows(&super::stage::text(&buf), rows);
@@ -89,7 +83,7 @@ fn hosts_are_listed_with_services_load_disk_and_clock() {
     let detail: &[&[&str]] = &[
         &["haproxy", "2.6.12"],
         &["1.00 GB of 20.0 GB free"],
-        &["haproxy does not start with the host"],
+        &["haproxy does not start at boot"],
         &["Services"],
     ];
     shows(&stage.text(120, 50), detail);
@@ -97,8 +91,8 @@ fn hosts_are_listed_with_services_load_disk_and_clock() {
     stage.press("esc down enter");
     let services: &[&[&str]] = &[
         &["rabbitmq-server", "● active"],
-        &["haproxy", "not declared"],
-        &["keepalived", "not declared"],
+        &["haproxy", "not used"],
+        &["keepalived", "not used"],
     ];
     shows(&stage.text(120, 50), services);
 }
@@ -134,7 +128,7 @@ fn host_details_show_lints() {
         SourceKind::Names,
     ];
     assert_eq!(stage.press("enter"), [Effect::LookAt(looks)]);
-    let rows: &[&[&str]] = &[&["Lints"], &["LN35 haproxy does not start with the host"]];
+    let rows: &[&[&str]] = &[&["Lints"], &["LN35 haproxy does not start at boot"]];
     shows(&stage.text(120, 70), rows);
     let looks = vec![SourceKind::Machine, SourceKind::Cookie];
     assert_eq!(stage.press("esc"), [Effect::LookAt(looks)]);

@@ -120,7 +120,7 @@ fn a_run_of_another_process_is_followed_live() {
     let mut stage = Stage::on(&healthy());
     look(&mut stage, vec![(run_events(4), Writer::Elsewhere)]);
     let text = stage.text(120, 40);
-    assert!(text.contains("restart-app under way"), "{text}");
+    assert!(text.contains("restart-app running"), "{text}");
     stage.press("shift-r");
     let text = stage.text(120, 40);
     assert!(text.contains("another process runs it"), "{text}");
@@ -175,7 +175,7 @@ fn an_interrupted_run_is_reviewed_confirmed_and_resumed() {
     );
     stage.press("9");
     let text = stage.text(120, 40);
-    assert!(text.contains("a resumes it or closes it"), "{text}");
+    assert!(text.contains("a resumes or abandons it"), "{text}");
     let ticket = asked_review(&stage.press("a enter"));
     let record = RunRecord::fold(&half("20261122-140231-7f3a")).unwrap();
     let review = Review {
@@ -205,7 +205,7 @@ fn an_interrupted_run_is_reviewed_confirmed_and_resumed() {
     }));
     let text = stage.text(120, 40);
     assert!(text.contains("refused: failed to lock prod"), "{text}");
-    assert!(text.contains("a resumes it or closes it"), "{text}");
+    assert!(text.contains("a resumes or abandons it"), "{text}");
 }
 
 #[test]

@@ -123,7 +123,7 @@ fn the_view_follows_new_entries_only_at_the_end() {
     let after = stage.text(120, 30);
     shows(
         &after,
-        &[&["Logs 83", "20 more came since"], &["▌", "entry 67."]],
+        &[&["Logs 83", "20 more arrived"], &["▌", "entry 67."]],
     );
     let lines = |text: &str| -> Vec<String> {
         let lines = text.lines().filter(|line| line.contains("entry "));
@@ -133,9 +133,9 @@ fn the_view_follows_new_entries_only_at_the_end() {
     // A late entry belongs before the selected one, and does not count as new.
     comes(&mut stage, vec![entry(9, Level::Info, "late")]);
     assert_eq!(lines(&before), lines(&stage.text(120, 30)));
-    assert!(has_row(&stage.text(120, 30), &["20 more came since"]));
+    assert!(has_row(&stage.text(120, 30), &["20 more arrived"]));
     stage.press("j j j");
-    assert!(has_row(&stage.text(120, 30), &["19 more came since"]));
+    assert!(has_row(&stage.text(120, 30), &["19 more arrived"]));
     stage.press("end");
     comes(&mut stage, many(90, 1));
     let text = stage.text(120, 30);

@@ -231,9 +231,13 @@ fn form_previews_the_effect_of_a_policy_while_typing() {
     stage.press("enter enter");
     shows(&stage.text(120, 40), &[&["enter edits it"]]);
     stage.press("enter");
-    let first: &[&[&str]] = &[&["▌ policy", "short"], &["nothing changes for 1 queue"]];
+    let first: &[&[&str]] = &[
+        &["policy", "short"],
+        &["▌ definition"],
+        &["nothing changes for 1 queue"],
+    ];
     shows(&stage.text(120, 40), first);
-    stage.press("down down ctrl-u");
+    stage.press("up up up ctrl-u");
     stage.types("^ha");
     let matched: &[&[&str]] = &[
         &["▌ pattern", "^ha"],
@@ -405,7 +409,7 @@ fn a_long_list_of_gains_does_not_push_the_loss_out_of_the_preview() {
     scene.sees(0, Payload::Queues(cluster.queue_page()));
     scene.sees(0, Payload::Policies(cluster.policy_rows()));
     let mut stage = pane(&scene);
-    stage.press("e down down ctrl-u");
+    stage.press("e up up up ctrl-u");
     stage.types("^a");
     shows(
         &stage.text(80, 24),
@@ -421,7 +425,7 @@ fn the_preview_names_the_queues_that_an_operator_policy_limits() {
     scene.sees(0, Payload::Queues(page));
     let mut stage = pane(&scene);
     stage.types("/short");
-    stage.press("enter e down down down down down ctrl-u");
+    stage.press("enter e ctrl-u");
     stage.types(r#"{"max-length":5000}"#);
     shows(
         &stage.text(120, 40),
@@ -432,7 +436,7 @@ fn the_preview_names_the_queues_that_an_operator_policy_limits() {
 #[test]
 fn an_edit_that_was_left_returns_as_a_draft_and_can_be_discarded() {
     let mut stage = pane(&article("3.10.8"));
-    stage.press("e down down down down");
+    stage.press("e up");
     stage.types("77");
     assert!(!stage.text(80, 24).contains("draft"));
     stage.press("esc e");

@@ -15,7 +15,7 @@ use rmqtop::model::subject::Subject;
 use rmqtop::model::text::Shown;
 
 /// Four queues with their counts; a replica of `paid` is offline, and `new` has no counts.
-fn page() -> QueuePage {
+pub(crate) fn page() -> QueuePage {
     let cluster = Cluster::healthy()
         .with_queue("mail", QueueType::Classic, &[2])
         .with_queue("paid", QueueType::Quorum, &[0, 1, 2])
@@ -175,10 +175,10 @@ fn details_show_consumers_and_the_source_of_each_setting() {
         &["In the last 30s"],
         &["messages", "▁█", "at most 7"],
         &["operator policy", "none"],
-        &["worker", "prefetch 10, does not acknowledge, user shop"],
+        &["worker", "prefetch 10, auto-ack, user shop"],
         &["from an unknown address to rabbit@rabbit-node1, channel 1"],
         &["max-length", "40", "policy short"],
-        &["max-length", "100", "argument, not in force"],
+        &["max-length", "100", "argument, overridden"],
         &["amq.topic", "paid.#"],
     ];
     shows(&stage.text(120, 60), &expected);

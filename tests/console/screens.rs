@@ -201,8 +201,8 @@ fn every_modal_renders_from_the_menu_to_the_end_of_a_run() {
     }
     let done: &[&[&str]] = &[
         &["● done", "7.7s"],
-        &["●  1", "done", "3.5s of 1m 30s"],
-        &["●  2", "done", "0.7s of 1m 30s"],
+        &["●  1", "done", "3.5s"],
+        &["●  2", "done", "0.7s"],
         &["●  3", "done"],
     ];
     shows(&stage.text(80, 24), done);
@@ -214,7 +214,8 @@ fn menus_and_forms_show_the_selection_and_its_command_line() {
     stage.press("a");
     let cluster: &[&[&str]] = &[
         &["Actions on the cluster prod"],
-        &["▌ policy-set", "set_policy"],
+        &["▌ policy-set", "create or replace a policy"],
+        &["policy-set (set_policy)"],
         &["more below"],
     ];
     shows(&stage.text(80, 24), cluster);

@@ -92,10 +92,7 @@ fn a_long_list_is_current_until_the_next_one_and_shows_its_age() {
 fn overview_counts_on_demand_and_shows_the_age_of_the_counts() {
     let mut scene = many(3000);
     let mut stage = Stage::on(&scene);
-    shows(
-        &stage.text(200, 50),
-        &[&["press # to count so many queues"]],
-    );
+    shows(&stage.text(200, 50), &[&["press # to count all queues"]]);
     assert_eq!(stage.types("#"), [asks(&[SourceKind::Depths])]);
     stage.shows(scene.sees(0, swept(100)));
     let again = Payload::Queues(list(&many(3000)));
@@ -158,7 +155,7 @@ fn restored_sort_order_does_not_start_a_sweep() {
     assert_eq!(stage.app.list_state().choice.sorting, None);
     shows(
         &stage.text(120, 40),
-        &[&["not sorted by consumers as last time"]],
+        &[&["not sorted by consumers: that would count"]],
     );
     assert!(stage.press("shift-c").contains(&sweep));
 }

@@ -88,3 +88,22 @@ case_a_resting_console_shows_a_fault_and_keys_show_messages() {
     eventually 30 "the messages are shown" on_screen 'Messages 3'
     ctl node3 start_app
 }
+
+case_a_newcomer_gets_there_in_a_few_keys() {
+    declare_queue shallow classic
+    declare_queue deep classic
+    put_numbers shallow 1
+    put_numbers deep 7
+    eventually 30 "the messages are counted" counts_ready deep 7
+    open_console
+    press 3
+    eventually 30 "the deepest is first" on_screen '▌ deep '
+    press m
+    eventually 30 "its messages are shown without a question" on_screen 'Messages 7'
+    eventually 30 "they are all back" counts_ready deep 7
+    terminal -N new-session -d -x 80 -y 24 \
+        "$RMQTOP --config $(config_file) run restart-app rabbit-node3 --execute --confirm rabbit@rabbit-node3; sleep 60"
+    eventually 120 "the run ends" on_screen 'done: the cluster confirmed'
+    expect "a line for a step" grep -qE '[0-9]/[0-9] stop .*: done' "$out"
+    expect_not "a command" says rabbitmqctl
+}

@@ -1,0 +1,134 @@
+//! An action and its command line stand for each other.
+
+use super::scene::Scene;
+use clap::Parser;
+use rmqtop::action::Runbook;
+use rmqtop::cli::{Cli, Command};
+use strum::IntoEnumIterator;
+
+/// Every runbook, with each of its arguments.
+const LINES: &[&str] = &[
+    "vhost-start shop --on rabbit-node2",
+    "link-restart relay --vhost shop",
+    "connection-limit none --user app",
+    "definitions-restore copy.json",
+    "definitions-save --output copy.json --vhost shop",
+    "queue-export orders --output f --match 'key:=a b' --limit 5 --remove",
+    "queue-import f --to orders --from paid --vhost shop --create",
+    "queue-purge --pattern ^tmp --match a --save f",
+    "queue-delete orders --save f",
+    "quorum-advice --vhost shop",
+    "quorum-migrate orders --pause-clients --clients-ready",
+    "feature-enable khepri_db",
+    "certificate-reload rabbit-node2",
+    "upgrade --to 4.2 --install-command true --only rabbit-node2",
+    "restart-app rabbit-node3",
+    "stop-app rabbit-node3",
+    "start-app rabbit@rabbit-node3",
+    "join rabbit-node3",
+    "join rabbit-node3 --to rabbit-node1 --ram",
+    "rejoin rabbit-node3",
+    "rejoin rabbit-node3 --to rabbit-node1",
+    "leave rabbit-node3",
+    "forget rabbit-node3",
+    "forget rabbit-node3 --via rabbit-node1",
+    "forget-offline rabbit-node3 --on rabbit-node1",
+    "node-type rabbit-node3 disc",
+    "node-type rabbit-node3 ram",
+    "wipe rabbit-node3",
+    "start-node rabbit-node3",
+    "stop-node rabbit-node3",
+    "stop-node rabbit-node3 --kill",
+    "restart-node rabbit-node3",
+    "drain rabbit-node3",
+    "revive rabbit-node3",
+    "quorum-grow rabbit-node3",
+    "quorum-shrink rabbit-node3",
+    "replica-repair rabbit-node3",
+    "replica-repair rabbit-node3 orders log --vhost v",
+    "queue-look orders --limit 3",
+    "queue-look log --from 17 --vhost v",
+    "queue-replay dead",
+    "queue-replay dead --into queue --limit 10",
+    "queue-move orders --to dead",
+    "queue-move orders --to 'a b' --limit 5 --vhost v",
+    "queue-purge orders --vhost 'a b'",
+    "queue-purge a b -- -c -d",
+    "queue-delete orders",
+    "queue-delete orders --if-empty --if-unused",
+    "policy-set limits --pattern '^a b' --definition '{\"max-length\":5}'",
+    "policy-set --pattern -x --definition '{\"max-length\":5}' --apply-to queues --priority -3 --vhost v -- -p",
+    "policy-clear limits --vhost 'a b'",
+    "mirror-majority",
+    "mirror-majority --pattern '^a' --vhost v",
+    "mirror-sync orders",
+    "connection-close '10.0.0.1:5 -> 10.0.0.2:5672'",
+    "connection-close --user shop --reason 'a new version'",
+    "lb-server mq-node3 drain",
+    "lb-server amqp/mq-node3 weight=50",
+    "lb-deploy",
+    "lb-deploy rabbit-node2 --adopt rabbitmq_cluster",
+    "lb-deploy --undo 20261223-131100-62b6",
+    "vip-deploy",
+    "vip-deploy rabbit-node2 --adopt VI_1",
+    "vip-deploy --undo 20261223-131100-62b6",
+    "clients-rebalance",
+    "clients-rebalance --at-once 5",
+    "vip-move",
+    "vip-move --to rabbit-node2",
+    "vip-drill",
+    "vip-drill --mode host",
+    "logs-setup",
+    "logs-setup rabbit-node2",
+    "service rabbit-node1 haproxy reload",
+    "alarm-relief rabbit-node3 memory=60",
+    "rolling-restart",
+    "rolling-restart --only rabbit-node3 rabbit-node1",
+    "stop-cluster",
+    "start-cluster",
+    "rename-cluster 'a cluster'",
+    "rebalance",
+    "recover-lost-node",
+    "recover-partition --trust rabbit-node1",
+    "upgrade-advice",
+    "upgrade-advice --to 4.2",
+    "bootstrap",
+    "bootstrap --install",
+    "cookie-align",
+    "cookie-align rabbit-node3 rabbit-node2",
+];
+
+/// Splits a command line into words as a shell would.
+fn shell_words(line: &str) -> Vec<String> {
+    let (mut words, mut is_quoted) = (vec![String::new()], false);
+    for c in line.chars() {
+        match c {
+            '\'' => is_quoted = !is_quoted,
+            ' ' if !is_quoted => words.push(String::new()),
+            c => words.last_mut().unwrap().push(c),
+        }
+    }
+    words
+}
+
+/// The command line shown below a form is parsed as the action that the form produces.
+#[test]
+fn actions_round_trip_through_the_command_line() {
+    let inventory = Scene::healthy("3.10.8").model.inventory;
+    let read = |line: &str| {
+        let words = ["rmqtop", "run"].map(str::to_owned).into_iter();
+        let cli = Cli::try_parse_from(words.chain(shell_words(line)))
+            .unwrap_or_else(|error| panic!("{line}: {error}"));
+        let Some(Command::Run(args)) = cli.command else {
+            panic!("another command");
+        };
+        args.runbook.action(&inventory).unwrap()
+    };
+    let mut runbooks: Vec<Runbook> = Runbook::iter().collect();
+    for line in LINES {
+        let action = read(line);
+        assert_eq!(read(&action.to_string()), action, "{line}");
+        runbooks.retain(|runbook| *runbook != Runbook::from(&action));
+    }
+    assert!(runbooks.is_empty(), "without an example: {runbooks:?}");
+}
