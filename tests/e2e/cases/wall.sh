@@ -1,0 +1,48 @@
+# shellcheck shell=bash disable=SC2154
+# A wall screen that runs for long.
+
+# The console keeps half an hour to look back on, so it may grow until then.
+FULL_AFTER=$((32 * 60))
+WALL_SECONDS=${WALL_SECONDS:-3000}
+
+one_round_of_faults() {
+    ctl node3 stop_app
+    eventually 60 "the stopped app shows" on_screen 'nodes 2/3'
+    ctl node3 start_app
+    inside rabbit-node2 systemctl stop haproxy
+    eventually 60 "the stopped HAProxy shows" on_screen 'LBs 1/2'
+    inside rabbit-node2 systemctl reset-failed
+    inside rabbit-node2 systemctl start haproxy
+    inside rabbit-node1 systemctl restart keepalived
+    "$LAB" cut rabbit-node3
+    eventually 90 "the lost host shows" on_screen 'nodes 2/3'
+    "$LAB" heal rabbit-node3
+    eventually 180 "all is back" on_screen 'nodes 3/3 +LBs 2/2 +VIP ok'
+    # The time between two rounds is part of what is tested.
+    sleep 20
+}
+
+# The greatest figure of a column among the samples of that time.
+most_between() { # column from until
+    awk -v column="$1" -v from="$2" -v until="$3" '$1 >= from && $1 < until && $column > most { most = $column }
+        END { if (most) print most; else exit 1 }' "$CASE_DIR/samples"
+}
+
+case_a_wall_screen_levels_off() {
+    local pid begun=$SECONDS middle=$(((FULL_AFTER + WALL_SECONDS) / 2)) files full last
+    only_watch
+    fill_both_queues
+    open_console monitor --rotate 10s
+    pid=$(terminal list-panes -F '#{pane_pid}')
+    while ((SECONDS - begun < WALL_SECONDS)); do
+        one_round_of_faults
+        files=("/proc/$pid/fd"/*)
+        echo "$((SECONDS - begun)) $(awk '/^VmRSS/ { print $2 }' "/proc/$pid/status") ${#files[@]}" >> "$CASE_DIR/samples"
+    done
+    full=$(most_between 2 "$FULL_AFTER" "$middle") last=$(most_between 2 "$middle" 999999)
+    figure "$(wc -l < "$CASE_DIR/samples") rounds; kB: $(most_between 2 0 300) at first, $full after half an hour, $last at the end"
+    figure "descriptors: $(most_between 3 0 "$FULL_AFTER") in the first half hour, $(most_between 3 "$middle" 999999) at the end"
+    expect "under 48 MB" test "$((last * 1024))" -lt 48000000
+    expect "memory has levelled off" test "$((last - full))" -lt 1000
+    expect "descriptors have levelled off" test "$(most_between 3 "$middle" 999999)" -le "$(($(most_between 3 0 "$FULL_AFTER") + 3))"
+}
