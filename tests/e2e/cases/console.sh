@@ -105,5 +105,5 @@ case_a_newcomer_gets_there_in_a_few_keys() {
         "$RMQTOP --config $(config_file) run restart-app rabbit-node3 --execute --confirm rabbit@rabbit-node3; sleep 60"
     eventually 120 "the run ends" on_screen 'done: the cluster confirmed'
     expect "a line for a step" grep -qE '[0-9]/[0-9] stop .*: done' "$out"
-    expect_not "a command" says rabbitmqctl
+    expect_not "a command" grep -E '^ *[0-9.]+s +[$] ' "$out"
 }
