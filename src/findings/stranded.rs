@@ -3,7 +3,7 @@
 
 use super::{Check, Explanation, Finding, Severity};
 use crate::model::Model;
-use crate::model::broker::{QueueRow, QueueType};
+use crate::model::broker::QueueRow;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::observation::SourceKind;
@@ -57,7 +57,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
             Stranded::Minority => (
                 "Q17",
                 "a majority",
-                revive(model, &rows, &left.missed_by(first), now),
+                revive(model, &left.missed_by(first), now),
             ),
             Stranded::NoCopy => ("Q18", "a copy", vec![free(first, &rows)]),
         };
@@ -75,7 +75,7 @@ fn check(model: &Model, now: Moment) -> Vec<Finding> {
 }
 
 /// `gone` are the former members that the first of the queues counts on.
-fn revive(model: &Model, rows: &[&QueueRow], gone: &[&NodeName], now: Moment) -> Vec<String> {
+fn revive(model: &Model, gone: &[&NodeName], now: Moment) -> Vec<String> {
     let version = model.capability(now).version;
     let old = version.filter(|it| it.is_release() && !it.has(Feature::ForcedQuorum));
     let Some((version, node)) = old.zip(gone.first()) else {
@@ -85,13 +85,7 @@ fn revive(model: &Model, rows: &[&QueueRow], gone: &[&NodeName], now: Moment) ->
                 .to_owned(),
         ];
     };
-    let has_streams = rows
-        .iter()
-        .any(|row| row.queue_type == Some(QueueType::Stream));
-    let streams = has_streams.then(|| format!(
-        "a stream may stay down after that; then `rmqtop run quorum-grow {node}` restores its coordinator"
-    ));
-    let mut causes = vec![
+    vec![
         format!(
             "the surviving replicas keep their messages, but RabbitMQ {version} cannot force a majority"
         ),
@@ -99,9 +93,7 @@ fn revive(model: &Model, rows: &[&QueueRow], gone: &[&NodeName], now: Moment) ->
             "next: bring back the host of {node}, or install an empty one under that name; then `rmqtop run \
              rejoin {node}` restores the majority. Add a second host only when the queues work"
         ),
-    ];
-    causes.extend(streams);
-    causes
+    ]
 }
 
 /// The command for some queues of the first one's virtual host.

@@ -15,12 +15,29 @@ Await = fun Again(What, Tries, Done, Act) ->
     end
 end,
 Server = {Coordinator, Node},
+% If it still has its log, it only needs a start.
+HasNoLog = fun() -> Coordinates(Node) =:= undefined
+    andalso ok =/= (catch ra:restart_server(coordination, Server)) andalso Coordinates(Node) =:= undefined end,
+% Before 3.12 Ra cannot force a group. If removed and empty members keep it from ever having a majority, the
+% voters that are left drop them from memory. Adding this member then writes the new group to the log.
+Listed = fun(N) -> case catch ra:members({local, {Coordinator, N}}, 3000) of {ok, Known, _} -> [It || {_, It} <- Known]; _ -> [] end end,
+erlang:function_exported(ra_server_proc, force_shrink_members_to_current_member, 1) orelse begin
+    {Gone, Voters} = lists:partition(fun(N) -> not lists:member(N, Members) orelse N =:= Node andalso HasNoLog() end,
+        lists:usort(lists:flatmap(Listed, Coordinating -- [Node]))),
+    Voters =/= [] andalso Voters -- Coordinating =:= [] andalso length(Gone) >= length(Voters) andalso begin
+        Drop = fun(#{cluster := Peers} = Raft) -> Raft#{cluster := maps:without([{Coordinator, N} || N <- Gone], Peers)}; (Other) -> Other end,
+        [sys:replace_state({Coordinator, N}, fun({Role, Data}) -> {Role, list_to_tuple(lists:map(Drop, tuple_to_list(Data)))} end) || N <- Voters],
+        First = {Coordinator, hd(Voters)},
+        Commits = fun() -> ok =:= element(1, ra:process_command(First, {nodeup, Node}, 2000)) end,
+        Await(coordinator_leader, 20, Commits, fun() -> catch ra:trigger_election(First) end),
+        % The broker may have started an empty server there already, and then never adds it.
+        Await(coordinator_member, 20, fun() -> Coordinates(Node) =:= undefined orelse lists:member(Node, Listed(hd(Voters))) end,
+            fun() -> ra:add_member(First, Server) end)
+    end
+end,
 Coordinating =:= [] orelse begin
     {ok, Servers, Leader} = Group(),
-    % If it still has its log, it only needs a start.
-    IsLost = lists:member(Server, Servers) andalso Coordinates(Node) =:= undefined
-        andalso ok =/= (catch ra:restart_server(coordination, Server)) andalso Coordinates(Node) =:= undefined,
-    IsLost andalso ra:remove_member(Leader, Server),
+    lists:member(Server, Servers) andalso HasNoLog() andalso ra:remove_member(Leader, Server),
     IsBack = fun() -> case Group() of {ok, All, _} -> lists:member(Server, All); _ -> false end andalso is_pid(Coordinates(Node)) end,
     % By itself, it looks for new members once a minute.
     Await(coordinator, 180, IsBack, fun() -> ra:cast_aux_command(Leader, maybe_resize_coordinator_cluster) end)

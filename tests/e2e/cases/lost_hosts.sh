@@ -97,8 +97,11 @@ keep_the_queues_for_a_new_host() {
     power_on node2
     eventually 90 "the empty node runs" app_runs rabbit-node2
     rmqtop run rejoin rabbit@rabbit-node2 --execute --confirm rabbit@rabbit-node2 --confirm lab
-    eventually 60 "both queues have their messages" both_queues_are_served
     expect_code 0
+    eventually 60 "both queues have their messages" both_queues_are_served
+    eventually 60 "the stream has its messages" has_100 first log
+    inside rabbit-node1 systemctl restart rabbitmq-server
+    eventually 90 "also after a restart" has_100 first log
 }
 
 # A ghost replica makes the two survivors a minority of two queues, while the cluster keeps its majority. The
