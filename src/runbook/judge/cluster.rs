@@ -36,7 +36,10 @@ pub(crate) fn partition(Target { model, now, .. }: Target<'_>) -> Answer {
         let rows = report.nodes.iter().filter(|row| !row.partitions.is_empty());
         let words = rows.map(|row| {
             let from = and(&row.partitions);
-            format!("{host} says that {} was cut off from {from}", row.name)
+            format!(
+                "{host} reports a partition: {} was cut off from {from}",
+                row.name
+            )
         });
         split.extend(words);
     }

@@ -184,7 +184,7 @@ case_a_partition_is_reported_and_ended() {
     expect "a finding says it" says partition
     rmqtop plan leave "$NODE3"
     expect_code 2
-    expect "the check that refuses" grep -qE 'failed +P3 .*partition' "$out" "$err"
+    expect "the check that refuses" grep -qE 'FAILED +P3 .*cut off' "$out" "$err"
     rmqtop run recover-partition --trust rabbit-node1 --execute --confirm lab
     expect_code 0
     rmqtop run recover-partition --trust rabbit-node1 --execute --confirm lab

@@ -92,7 +92,7 @@ pub(in crate::runbook) fn plan(
             Outlet::File(file.clone()),
             "and each leaves the queue after it is on disk",
         ),
-        None => (Outlet::Copy(file.clone()), "and stay in the queue"),
+        None => (Outlet::Copy(file.clone()), "and will stay in the queue"),
     };
     let topology = target.model.topology(vhost, [queue], target.now);
     let request = Request {
@@ -106,7 +106,7 @@ pub(in crate::runbook) fn plan(
     let steps = batch.own_steps(&mut checks, "export")?;
     let path = Shown::new(&file.path);
     let first = format!(
-        "{} of {queue} (vhost {vhost}) are saved in {path}, {fate}",
+        "{} of {queue} (vhost {vhost}) will be saved in {path}, {fate}",
         batch.messages()
     );
     let plan = checks.plan(target, [vec![first], batch.caveats()].concat(), steps)?;

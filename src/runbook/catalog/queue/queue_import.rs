@@ -184,7 +184,7 @@ pub(in crate::runbook) fn plan(
     );
     let effects = [
         vec![format!(
-            "{messages} of {path} go to the end of {to} (vhost {vhost})"
+            "{messages} of {path} will go to the end of {to} (vhost {vhost})"
         )],
         receiver.effects(&topology),
         loss::effects(&outcome),

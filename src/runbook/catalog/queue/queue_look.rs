@@ -140,7 +140,10 @@ fn search(
     };
     let (mut checks, batch) = Batch::of(target, &topology, request, consent)?;
     let steps = batch.own_steps(&mut checks, "find")?;
-    let first = format!("{} are shown, and stay in {name}", batch.messages());
+    let first = format!(
+        "{} will be shown, and will stay in {name}",
+        batch.messages()
+    );
     checks.plan(target, [vec![first], batch.caveats()].concat(), steps)
 }
 

@@ -26,7 +26,7 @@ pub(super) fn purge(
     );
     let first = match &file {
         Some(file) => format!(
-            "{which} are saved in {}, and each is removed after it is on disk",
+            "{which} will be saved in {}, and each is removed after it is on disk",
             Shown::new(&file.path)
         ),
         None => format!(
@@ -96,7 +96,7 @@ pub(super) fn delete(
         steps = batch.own_steps(&mut checks, "save")?;
         let path = file.iter().map(|it| Shown::new(&it.path));
         effects.push(format!(
-            "{} in {} are saved in {}",
+            "{} in {} will be saved in {}",
             batch.messages(),
             batch.sources(),
             and(path)

@@ -63,7 +63,7 @@ pub(super) fn effects(queue: &Queue, holds: Holding, wanted: u64) -> Vec<String>
         " in their order"
     };
     let mut lines = vec![format!(
-        "up to {} of {name} are held until the end, and those that stay are put back{order}, marked as \
+        "up to {} of {name} will be held until the end, and those that stay are put back{order}, marked as \
          redelivered; no consumer gets them meanwhile",
         count(held, "message")
     )];
