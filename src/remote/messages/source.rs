@@ -28,6 +28,10 @@ use tokio::time::{Instant, sleep, timeout};
 /// How long a quorum queue may take to apply acknowledgements: a channel resends them after 10 s.
 const APPLIED_WITHIN: Duration = Duration::from_secs(15);
 
+/// How long, and how often, a classic queue is counted while it takes messages back.
+const REQUEUED_WITHIN: Duration = Duration::from_secs(60);
+const REQUEUE_POLL: Duration = Duration::from_millis(100);
+
 /// A subscription that gets nothing for this long has taken all that there is.
 const IDLE: Duration = Duration::from_secs(3);
 
@@ -367,7 +371,26 @@ impl Source {
             held -= some.len();
             keeps_up = keeps_up && self.settled(held).await? != Settled::Unproved;
         }
+        if !others.is_empty() {
+            self.await_requeue().await;
+        }
         Ok(spent.len())
+    }
+
+    /// A classic queue answers a count ahead of the requeues in its mailbox, which can take seconds after a long
+    /// scan. Until they are done, the next scan would see only a part of the queue.
+    async fn await_requeue(&self) {
+        let Some(counter) = self.counter.as_ref().filter(|_| !self.taking.is_quorum) else {
+            return;
+        };
+        let (begun, mut last) = (Instant::now(), None);
+        while begun.elapsed() < REQUEUED_WITHIN
+            && let Ok(found) = count(&counter.channel, &self.queue).await
+            && found.message_count() < counter.began_with
+            && last.replace(found.message_count()) < Some(found.message_count())
+        {
+            sleep(REQUEUE_POLL).await;
+        }
     }
 
     /// Whether this is its last delivery.

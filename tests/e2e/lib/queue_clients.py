@@ -99,6 +99,10 @@ def orders(channel: BlockingChannel, queue: str, count: str) -> None:
         channel.connection.sleep(0.1)
 
 
+def ready_count(channel: BlockingChannel, queue: str) -> None:
+    print(channel.queue_declare(queue, passive=True).method.message_count)
+
+
 def mended(channel: BlockingChannel, queue: str, count: str) -> None:
     """Empties the queue, and fails unless it has every order byte for byte, the three mended. Prints how many
     came twice, and whether the others were in their order."""
@@ -117,5 +121,5 @@ def mended(channel: BlockingChannel, queue: str, count: str) -> None:
 
 if __name__ == "__main__":
     with pika.BlockingConnection(pika.ConnectionParameters(sys.argv[1])) as connection:
-        commands = (habits, shop, reject, oversized, many, redeclare, verify, orders, mended)
+        commands = (habits, shop, reject, oversized, many, redeclare, verify, orders, ready_count, mended)
         {it.__name__: it for it in commands}[sys.argv[2]](connection.channel(), *sys.argv[3:])
