@@ -176,6 +176,8 @@ class Vhost:
         while count := self.ready(queue):
             # basic.get would be slower, and a queue with a single active consumer refuses it.
             channel = self.connection.channel()
+            # Without a prefetch, a quorum queue of 3.10 stops at 2000, and the rest would return in any order.
+            channel.basic_qos(prefetch_count=min(count, 65535))
             last = 0
             for delivery, properties, body in islice(channel.consume(queue, inactivity_timeout=2), count):
                 if delivery is None:
