@@ -21,8 +21,8 @@ pub(in crate::findings) const CHECK: Check = Check {
         Explanation {
             id: "H4",
             title: "a server was DOWN in the last five minutes, or keeps failing checks",
-            means: "While it is DOWN, new clients go elsewhere; with `on-marked-down \
-                    shutdown-sessions` its clients are cut off each time.",
+            means: "While it is DOWN, new clients go elsewhere; `on-marked-down \
+                    shutdown-sessions` also cuts off its clients.",
             needs: "The statistics of HAProxy. It is a warning only if rmqtop has watched it happen \
                     three times.",
             next: "HAProxy's log has each failed check. Look for packet loss, an overloaded member, \
