@@ -126,6 +126,8 @@ case_the_canary_sends_a_message() {
     canary_may '' '' ''
     canary_sends_messages canary
     eventually 15 "the missing permission is the canary's own fault" is_first warning 'may not send' set_permissions
+    for _ in 1 2 3 4 5 6 7 8; do rmqtop status --format json; done
+    expect "its repeated refusals are no client's" shows '.findings | all(.id != "S14")'
     rmqtop status --read-only --format json
     expect "nothing is sent in read-only mode" shows \
         'faults == [] and (vip.canary | .result == "served" and .round_trip_ms == null)'

@@ -47,6 +47,8 @@ pub(in crate::findings) const CHECK: Check = Check {
 const LISTED: usize = 5;
 /// In old releases each acceptor lets one more client in.
 const ACCEPTORS: u64 = 10;
+/// How a broker's log names a queue of rmqtop's canary.
+const CANARY_QUEUE: &str = "queue 'rmqtop.canary.";
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let mut found: Vec<Finding> = Vec::new();
@@ -105,6 +107,8 @@ fn finding(model: &Model, host: &HostEntry, denial: &Denial) -> Option<Finding> 
             let step = format!("{}, or narrower patterns", grant(host, user, vhost));
             forbidden(user, &lack, &step)
         }
+        // That is no client's fault, and S6 reports it.
+        Reason::Resource(..) if denial.line.as_str().contains(CANARY_QUEUE) => return None,
         Reason::Resource(user, vhost) => {
             let lack = format!("its permissions in the virtual host {vhost} are too narrow");
             forbidden(user, &lack, &widening(host, user, vhost, &denial.line))
