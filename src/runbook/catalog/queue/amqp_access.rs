@@ -14,6 +14,10 @@ pub(in crate::runbook) const ASKS: &[Ask] = &[
     Ask::Of(SourceKind::Settings),
 ];
 
+/// How long a plan waits for the broker to count new messages. A quorum queue reports every five seconds, and
+/// the management plugin takes as long again to show that.
+pub(in crate::runbook) const COUNTED_WITHIN: Duration = Duration::from_secs(12);
+
 /// A queue from which messages are to be fetched.
 ///
 /// # Errors

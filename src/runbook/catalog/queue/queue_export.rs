@@ -64,6 +64,7 @@ pub(in crate::runbook) static EXPORT: Entry = RunbookSpec {
         }
     },
     forbids: no_member_runs,
+    patience: super::amqp_access::COUNTED_WITHIN,
     ..USUAL
 }
 .requires(Requirements {

@@ -65,6 +65,7 @@ pub(in crate::runbook) static LOOK: Entry = RunbookSpec {
     ],
     tier: |_| Tier::Change,
     forbids: no_member_runs,
+    patience: amqp_access::COUNTED_WITHIN,
     ..USUAL
 }
 .requires(Requirements {

@@ -44,6 +44,7 @@ pub(in crate::runbook) static MOVE: Entry = RunbookSpec {
     }),
     tier: |_| Tier::Disrupt,
     forbids: no_member_runs,
+    patience: super::amqp_access::COUNTED_WITHIN,
     ..USUAL
 }
 .requires(Requirements {

@@ -55,6 +55,7 @@ pub(in crate::runbook) static REPLAY: Entry = RunbookSpec {
     }),
     tier: |_| Tier::Disrupt,
     forbids: no_member_runs,
+    patience: super::amqp_access::COUNTED_WITHIN,
     ..USUAL
 }
 .requires(Requirements {
