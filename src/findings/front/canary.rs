@@ -5,7 +5,7 @@
 
 pub(in crate::findings) mod certificate;
 mod limit;
-mod trip;
+pub(in crate::findings) mod trip;
 
 use super::balancer;
 use crate::findings::broker::vhost;

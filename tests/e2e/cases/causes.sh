@@ -123,11 +123,14 @@ case_the_canary_sends_a_message() {
     only_watch
     jq -n --rawfile word "$LAB_STATE/password" '{password: ($word | rtrimstr("\n")), tags: ""}' |
         api rabbit-node1 users/canary -X PUT -H 'content-type: application/json' -d @-
-    canary_may '' '' ''
     canary_sends_messages canary
-    eventually 15 "the missing permission is the canary's own fault" is_first warning 'may not send' set_permissions
-    for _ in 1 2 3 4 5 6 7 8; do rmqtop status --format json; done
-    expect "its repeated refusals are no client's" shows '.findings | all(.id != "S14")'
+    local queues
+    for queues in '' '^rmqtop\.canary\.'; do
+        canary_may "$queues" '' "$queues"
+        eventually 15 "the missing permission is the canary's own fault" is_first warning 'may not send' set_permissions
+        for _ in 1 2 3 4 5 6 7 8; do rmqtop status --format json; done
+        expect "its repeated refusals are no client's" shows '.findings | all(.id != "S14")'
+    done
     rmqtop status --read-only --format json
     expect "nothing is sent in read-only mode" shows \
         'faults == [] and (vip.canary | .result == "served" and .round_trip_ms == null)'

@@ -3,6 +3,7 @@
 
 use super::descriptors::holder;
 use crate::action::Runbook;
+use crate::findings::front::canary::trip::is_own_refusal;
 use crate::findings::{Cause, Check, Explanation, Finding, Root, Severity};
 use crate::invocation::quoted;
 use crate::model::Model;
@@ -47,12 +48,12 @@ pub(in crate::findings) const CHECK: Check = Check {
 const LISTED: usize = 5;
 /// In old releases each acceptor lets one more client in.
 const ACCEPTORS: u64 = 10;
-/// How a broker's log names a queue of rmqtop's canary.
-const CANARY_QUEUE: &str = "queue 'rmqtop.canary.";
 
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let mut found: Vec<Finding> = Vec::new();
-    for ongoing in model.ongoing_denials(now) {
+    let mut denials = model.ongoing_denials(now);
+    denials.retain(|it| !is_own_refusal(model, &it.denial.line, now));
+    for ongoing in denials {
         let host = ongoing.hosts.first();
         let host = host.and_then(|it| model.inventory.host(it));
         let Some(new) = host.and_then(|host| finding(model, host, &ongoing.denial)) else {
@@ -107,8 +108,6 @@ fn finding(model: &Model, host: &HostEntry, denial: &Denial) -> Option<Finding> 
             let step = format!("{}, or narrower patterns", grant(host, user, vhost));
             forbidden(user, &lack, &step)
         }
-        // That is no client's fault, and S6 reports it.
-        Reason::Resource(..) if denial.line.as_str().contains(CANARY_QUEUE) => return None,
         Reason::Resource(user, vhost) => {
             let lack = format!("its permissions in the virtual host {vhost} are too narrow");
             forbidden(user, &lack, &widening(host, user, vhost, &denial.line))

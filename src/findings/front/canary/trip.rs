@@ -7,6 +7,7 @@ use crate::model::canary::{Greeting, RoundTrip};
 use crate::model::inventory::CANARY_PERMISSIONS;
 use crate::model::moment::Moment;
 use crate::model::subject::Subject;
+use crate::model::text::Shown;
 use crate::model::words::and;
 use std::collections::BTreeMap;
 
@@ -83,4 +84,18 @@ pub(super) fn denied(model: &Model, now: Moment) -> Option<Finding> {
     );
     let finding = Finding::new("S6", Severity::Warning, model.subject(), title);
     Some(finding.evidence(trip.failure()).causes([cause]))
+}
+
+/// Whether this line of a broker's log is about a canary's message, which S6 reports. A refused publish
+/// names no queue, but the canary was told the same words.
+pub(in crate::findings) fn is_own_refusal(model: &Model, line: &Shown, now: Moment) -> bool {
+    let line = line.as_str();
+    let is_told = |trip: &RoundTrip| match trip {
+        RoundTrip::Denied(words) => {
+            let reason = words.as_str().strip_prefix("ACCESS_REFUSED - ");
+            reason.is_some_and(|it| line.ends_with(it))
+        }
+        RoundTrip::Done { .. } | RoundTrip::Blocked(_) | RoundTrip::Failed(_) => false,
+    };
+    line.contains("queue 'rmqtop.canary.") || all(model, now).iter().any(|(_, it)| is_told(it))
 }
