@@ -27,7 +27,7 @@ pub(super) fn restore(target: Target<'_>, steps: &mut Vec<Step>, blast: &mut Vec
         steps.push(replicas::grow_even(target));
     }
     if replicas::may_have_streams(target) {
-        steps.push(replicas::grow_streams(target, Growth::Even));
+        steps.push(replicas::grow_streams(target, Growth::Even, blast));
     }
     if !short.is_empty() {
         blast.push(format!(

@@ -68,7 +68,7 @@ pub(in crate::runbook) fn grow(target: Target<'_>) -> Result<Plan, Refusal> {
             format!("join it first: join {node}"),
         );
     }
-    let blast = vec![format!(
+    let mut blast = vec![format!(
         "the leaders copy their queues to {node} while they serve; an even number of replicas is \
          no safer than one replica fewer"
     )];
@@ -82,7 +82,7 @@ pub(in crate::runbook) fn grow(target: Target<'_>) -> Result<Plan, Refusal> {
         Ok(report) => !report.streams.is_empty() || !report.coordinating.is_empty(),
         Err(_unknown) => may_have_streams(target),
     };
-    let streams = has_streams.then(|| grow_streams(target, Growth::All));
+    let streams = has_streams.then(|| grow_streams(target, Growth::All, &mut blast));
     checks.plan(
         target,
         blast,
@@ -97,8 +97,19 @@ pub(in crate::runbook) fn may_have_streams(Target { model, now, .. }: Target<'_>
         || model.all_queues(now).is_err() && version.is_some_and(|it| it.has(Feature::Streams))
 }
 
-pub(in crate::runbook) fn grow_streams(target: Target<'_>, which: Growth) -> Step {
+pub(in crate::runbook) fn grow_streams(
+    target: Target<'_>,
+    which: Growth,
+    blast: &mut Vec<String>,
+) -> Step {
     let (node, by) = (target.node, target.through());
+    let version = target.model.capability(target.now).version;
+    if version.is_some_and(|it| !it.has(Feature::ForcedQuorum)) {
+        blast.push(
+            "if removed members keep the stream coordinator from a majority, it is forced to go on without them"
+                .to_owned(),
+        );
+    }
     let title = format!("add {node} to the stream coordinator, and give it stream replicas");
     Step::new("grow-streams", title, target.through_host(), GROW_DEADLINE)
         .ctl(
