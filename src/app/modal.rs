@@ -144,7 +144,7 @@ impl App {
             }
             (Command::Edit | Command::Look, Modal::Detail(thing, ..))
                 if self.selected(now).as_ref() == Some(thing) => {}
-            (Command::Logs | Command::Filter, Modal::Detail(..))
+            (Command::Logs | Command::Filter | Command::Run, Modal::Detail(..))
             | (
                 Command::Palette
                 | Command::Plan

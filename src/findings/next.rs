@@ -137,6 +137,17 @@ fn in_general(advice: &str) -> String {
 }
 
 impl Finding {
+    /// The finding whose runbook mends it: itself, or the one among `all` whose step it borrows.
+    pub(crate) fn mended_by<'f>(&'f self, all: &'f [Self]) -> Option<&'f Self> {
+        if self.runbook.is_some() {
+            return Some(self);
+        }
+        let step = self.manual_step()?;
+        let command = step.strip_prefix("`rmqtop run ")?.strip_suffix('`')?;
+        all.iter()
+            .find(|it| it.command().is_some_and(|own| own == command))
+    }
+
     /// What its causes tell the operator to do by hand.
     fn manual_step(&self) -> Option<&str> {
         let mut causes = self.causes.iter();

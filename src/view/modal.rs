@@ -15,12 +15,14 @@ use super::Drawn;
 use super::paint;
 use super::scene::Scene;
 use super::theme::Role;
+use crate::action::Runbook;
 use crate::app::modal::{Modal, Scroll};
 use crate::app::msg::Fit;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Modifier;
 use ratatui::text::Span;
+use strum::IntoEnumIterator;
 
 /// Lines of spans.
 pub type Lines = Vec<Vec<Span<'static>>>;
@@ -65,6 +67,16 @@ pub fn indented(row: Rect) -> Rect {
         width: row.width.saturating_sub(2),
         ..row
     }
+}
+
+/// What a search without a match says: `usual`, unless a runbook was typed with its arguments.
+fn unmatched(typed: &str, usual: &str) -> String {
+    let mut names = Runbook::iter().map(|it| it.spec().name);
+    let named = names.find(|name| typed.split_whitespace().any(|word| word == *name));
+    named.map_or_else(
+        || usual.to_owned(),
+        |name| format!("select the row, and type only {name}; a form asks for the rest"),
+    )
 }
 
 /// Draws lines that may exceed the area.

@@ -3,7 +3,7 @@
 
 use super::cluster::node;
 use super::plans::{asked, plan, refusal};
-use super::scene::Scene;
+use super::scene::{Scene, view};
 use super::stage::Stage;
 use rmqtop::action::{Action, RestartManner, Runbook};
 use rmqtop::app::effect::Effect;
@@ -11,6 +11,8 @@ use rmqtop::app::modal::Modal;
 use rmqtop::app::msg::Msg;
 use rmqtop::model::broker::NodeType;
 use rmqtop::model::name::ClusterName;
+use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
+use rmqtop::runbook::plan::Verdict;
 use rstest::rstest;
 use std::time::Duration;
 use strum::IntoEnumIterator;
@@ -373,4 +375,55 @@ fn the_menu_of_a_node_lists_its_own_runbooks_and_finds_the_others() {
     assert!(!text.contains("policy-set"), "{text}");
     stage.types("policy");
     assert!(stage.text(200, 50).contains("policy-set"));
+}
+
+#[rstest]
+#[case::two_are_stopped(FailureKind::Refused, "start-cluster")]
+#[case::one_of_them_hangs(FailureKind::Mute, "stop-node")]
+fn in_an_outage_the_menu_opens_on_the_remedy(
+    #[case] third: FailureKind,
+    #[case] remedy: &str,
+    #[values("a", "tab a")] keys: &str,
+) {
+    let mut cluster = Scene::healthy("4.3.6");
+    for _ in 0..2 {
+        cluster.passes(Duration::from_secs(10)).service_stopped(1);
+        if third == FailureKind::Refused {
+            cluster.service_stopped(2);
+        }
+        cluster.sees(0, Payload::Management(view(0, "4.3.6", &[1, 2])));
+        cluster.fails(1, SourceKind::Management, FailureKind::Refused);
+        cluster.fails(2, SourceKind::Management, third);
+    }
+    let mut stage = Stage::on(&cluster);
+    assert_eq!(stage.app.findings[0].id, "N5");
+    stage.press(keys);
+    let Some(Modal::Actions(menu)) = stage.app.modals.last() else {
+        panic!("no menu");
+    };
+    let selected = menu.selected().map(|offer| offer.spec.name);
+    assert_eq!(selected, Some(remedy), "{:#?}", stage.app.findings);
+}
+
+#[rstest]
+fn a_command_with_arguments_is_pointed_to_its_form(#[values("a", ":")] open: &str) {
+    let mut stage = third_is(|_| ());
+    stage.types(&format!("{open}stop-node --kill rabbit@rabbit-node3"));
+    let text = stage.text(80, 24);
+    assert!(text.contains("type only stop-node; a form"), "{text}");
+}
+
+#[test]
+fn a_warning_below_the_screen_is_named_beside_the_prompt() {
+    let mut stage = third_is(|_| ());
+    let ticket = asked(&stage.press("a enter")).ticket;
+    let mut plan = plan();
+    plan.blast_radius = vec!["an effect".to_owned(); 30];
+    plan.preflight.truncate(1);
+    plan.preflight[0].verdict = Verdict::CannotTell;
+    let warning = format!("1 warning under Checked: {}", plan.preflight[0].id);
+    let answer = Box::new(Ok(plan));
+    stage.update(Msg::Planned { ticket, answer });
+    let text = stage.text(80, 24);
+    assert!(text.contains(&warning), "{text}");
 }

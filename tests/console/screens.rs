@@ -210,7 +210,7 @@ fn every_modal_renders_from_the_menu_to_the_end_of_a_run() {
 
 #[test]
 fn menus_and_forms_show_the_selection_and_its_command_line() {
-    let mut stage = Stage::on(&app_stopped());
+    let mut stage = Stage::on(&Scene::healthy("3.10.8"));
     stage.press("a");
     let cluster: &[&[&str]] = &[
         &["Actions on the cluster prod"],
@@ -219,7 +219,8 @@ fn menus_and_forms_show_the_selection_and_its_command_line() {
         &["more below"],
     ];
     shows(&stage.text(80, 24), cluster);
-    stage.press("esc 2 shift-g a");
+    let mut stage = Stage::on(&app_stopped());
+    stage.press("2 shift-g a");
     stage.types("rejoin");
     stage.press("enter right");
     let picked: &[&[&str]] = &[

@@ -211,6 +211,29 @@ impl App {
         }
     }
 
+    /// The finding with the runbook for `finding`, if a form can start from it without a selected row.
+    pub(crate) fn mender<'a>(&'a self, finding: &'a Finding) -> Option<&'a Finding> {
+        finding.mended_by(&self.findings).filter(|it| {
+            it.subject == self.model.subject() || self.model.node_of(&it.subject).is_some()
+        })
+    }
+
+    /// The finding whose runbook comes first for `subject`: for a finding that borrows its step, or for the
+    /// clients, who stand for the worst finding.
+    fn first_to_mend(&self, subject: &Subject) -> Option<Subject> {
+        let finding = if *subject == Subject::Clients {
+            self.findings.iter().find(|it| it.counts())?
+        } else {
+            self.finding(subject).filter(|it| it.runbook.is_none())?
+        };
+        let mender = self.mender(finding)?;
+        Some(Subject::Finding {
+            id: mender.id.clone(),
+            about: Box::new(mender.subject.clone()),
+            nth: 0,
+        })
+    }
+
     /// Opens the action menu for the node of `subject`, at the runbook that addresses it; or only for
     /// the cluster if there is no node.
     pub(in crate::app) fn open_actions(&mut self, subject: Option<&Subject>, now: Moment) {
@@ -219,6 +242,8 @@ impl App {
                 .push(Modal::Interrupted(RunMenu::new(id.clone())));
             return;
         }
+        let first = subject.and_then(|it| self.first_to_mend(it));
+        let subject = first.as_ref().or(subject);
         let is_one = self.list_state().marked.len() < 2;
         let node = subject.filter(|_| is_one);
         let node = node.and_then(|subject| self.model.node_of(subject));

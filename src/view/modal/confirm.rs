@@ -12,6 +12,7 @@ use crate::app::modal::confirm::{Confirm, Demand, Purpose};
 use crate::guard::Need;
 use crate::model::format;
 use crate::model::text::Shown;
+use crate::model::words::count;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
@@ -50,12 +51,30 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, confirm: &Confirm) 
     let fit = scrolled(buf, upper, scene, lines, confirm.scroll);
     let lower = paint::below(inside, upper.height);
     paint::rule(buf, lower, scene, Role::Faint);
+    if fit.scroll_limit > 0 {
+        paint::left(buf, paint::line(lower, 0), doubts(scene, confirm));
+    }
     let cursor = ask(buf, paint::below(lower, 1), scene, confirm);
     Drawn {
         fit,
         cursor,
         ..Drawn::default()
     }
+}
+
+/// Names the checks that did not pass, because they may be off the screen while the plan is confirmed.
+fn doubts(scene: &Scene<'_>, confirm: &Confirm) -> Vec<Span<'static>> {
+    let checks = confirm.plan.preflight.iter().filter(|it| !it.is_quiet());
+    let ids: Vec<&str> = checks.map(|it| it.id.as_str()).collect();
+    if ids.is_empty() || !matches!(confirm.purpose, Purpose::Run) {
+        return Vec::new();
+    }
+    let words = format!(
+        "{} under Checked: {} ",
+        count(ids.len(), "warning"),
+        ids.join(", ")
+    );
+    vec![Span::styled(words, scene.bold(Role::Warn))]
 }
 
 /// The text to read before confirming.

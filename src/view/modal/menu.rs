@@ -130,7 +130,7 @@ fn draw_rows(
     rows: &[MenuRow<'_>],
 ) -> usize {
     if rows.is_empty() {
-        let words = "no runbook has this name";
+        let words = super::unmatched(menu.field.text(), "no runbook has this name");
         paint::left(buf, indented(list), vec![scene.span(Role::Warn, words)]);
     }
     let is_selected =

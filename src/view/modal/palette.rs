@@ -42,7 +42,7 @@ pub fn draw(buf: &mut Buffer, body: Rect, scene: &Scene<'_>, palette: &Palette) 
     paint::left(buf, paint::line(inside, 0), prompt);
     let list = paint::below(inside, 2);
     if matches.is_empty() {
-        let words = "nothing has this name";
+        let words = super::unmatched(palette.field.text(), "nothing has this name");
         paint::left(buf, list, vec![scene.span(Role::Warn, words)]);
     }
     let node = scene.app.selected_node(scene.at);

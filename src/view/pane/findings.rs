@@ -256,7 +256,8 @@ fn keys(scene: &Scene<'_>, finding: &Finding) -> Vec<Span<'static>> {
         scene.sign(Role::Accent, Glyph::Enter),
         scene.span(Role::Dim, " evidence"),
     ];
-    if let Some(runbook) = &finding.runbook {
+    let mender = scene.app.mender(finding).unwrap_or(finding);
+    if let Some(runbook) = &mender.runbook {
         spans.push(scene.span(Role::Accent, "   a"));
         spans.push(scene.span(Role::Dim, format!(" {runbook}")));
     }

@@ -72,7 +72,7 @@ pub(in crate::runbook) static START_NODE: Entry = RunbookSpec {
 
 pub(in crate::runbook) static STOP_NODE: Entry = RunbookSpec {
     name: "stop-node",
-    known_as: &["systemctl stop", "shutdown"],
+    known_as: &["systemctl stop", "shutdown", "kill"],
     group: Group::Service,
     words: "stop the service: app and Erlang VM",
     details: "For a member that hangs, use --kill: data not yet written to disk is lost.",
