@@ -56,7 +56,7 @@ case_faults_of_members_are_named_first() {
     signal_broker CONT
     is_well_again
     signal_broker KILL
-    named_first critical 'rabbit-node3 (ended|crashes)' 'signal|killed|KILL' 'rabbit-node3 is not running'
+    named_first critical 'rabbit-node3 (exited|crashes)' 'signal|killed|KILL' 'rabbit-node3 is not running'
     is_well_again
     ctl node3 set_vm_memory_high_watermark absolute 1MB
     named_first critical 'memory alarm on rabbit@rabbit-node3' 'changed its watermark' 'memory alarm'

@@ -30,7 +30,8 @@ run_named_command() { # host words
 }
 
 third_is_back() {
-    application once "amqp://guest:guest@${LAB_ADDRESS[rabbit-node3]}/%2F" && check_ends_with 0
+    application once "amqp://guest:guest@${LAB_ADDRESS[rabbit-node3]}/%2F" && check_ends_with 0 &&
+        is_on_both mq-node3 UP
 }
 
 expect_taken_out_and_put_back() {
