@@ -28,7 +28,7 @@ pub(super) const CHECK: Check = Check {
             title: "some queues are unavailable",
             means: "Clients that publish to these queues or consume from them get errors, or wait.",
             needs: "The management API, and a user who may see the queues.",
-            next: "Bring back the members that the finding names. No message is lost as long as one \
+            next: "Start the members that the finding names. Persistent messages are safe as long as one \
                 replica's data survives.",
             origin: "RabbitMQ documentation, Quorum Queues: availability; Classic Queues.",
         },

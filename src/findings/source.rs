@@ -29,7 +29,7 @@ pub(super) const CHECK: Check = Check {
         means: "Clients may not notice anything. This source's data is missing or shown with its \
                 age, and rmqtop draws no conclusions from it.",
         needs: "Nothing: the failed request is the evidence.",
-        next: "The evidence has the error: a password, a permission, a port or a host key.",
+        next: "Correct what the evidence names: a stopped program, a password, a permission, a port or a host key.",
         origin: "A rule of rmqtop: missing data never counts as healthy.",
     }],
 };

@@ -9,6 +9,7 @@ pub use queue::{Backlog, QueueFacts, QueueFigures, QueuePage, QueueRow, QueueTyp
 
 use super::name::{NodeName, VhostName};
 use super::text::Shown;
+use super::words::count;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -310,11 +311,10 @@ impl Holdings {
 
 impl fmt::Display for Holdings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (queues, users, vhosts) = (self.queues, self.users, self.vhosts);
-        write!(
-            f,
-            "{queues} durable queues, {users} users, {vhosts} virtual hosts"
-        )
+        let queues = count(self.queues, "durable queue");
+        let users = count(self.users, "user");
+        let vhosts = count(self.vhosts, "virtual host");
+        write!(f, "{queues}, {users}, {vhosts}")
     }
 }
 

@@ -170,7 +170,7 @@ impl<'m> Startup<'m> {
                 format!("on {host}, {step}; then {start} there")
             }
             Repair::Rejoin => {
-                format!("`rmqtop run rejoin {node}`; the copies of queues on it are lost")
+                format!("`rmqtop run rejoin {node}`; its queue replicas are lost")
             }
             Repair::AlignCookie => format!(
                 "`rmqtop run stop-node {node}`, then `rmqtop run cookie-align {node}`, which gives \

@@ -104,7 +104,9 @@ pub(super) fn of_drain(target: Target<'_>) -> Vec<String> {
     let impact = target.model.stop_impact(node, target.now);
     let mut sentences = moved(&impact);
     sentences.extend(queues(&impact.unavailable).map(|(queues, _)| {
-        format!("clients can still use {queues} with the only usable copy here, through the other members")
+        format!(
+            "the only usable copy of {queues} is here; clients reach it through the other members"
+        )
     }));
     sentences.push(format!("replicas on {node} are not updated until {until}"));
     sentences.push(format!("the management API of {host} closes too"));
@@ -244,7 +246,7 @@ fn messages(tally: Tally, target: Target<'_>) -> String {
     let words = tally.of("message");
     match (tally.whole(), target.model.figures(target.now).messages) {
         (None, Some(all)) => {
-            format!("{words} (a few seconds ago all queues together held {all})")
+            format!("{words} (the cluster recently had {all} in all)")
         }
         (None, None) | (Some(_), _) => words,
     }

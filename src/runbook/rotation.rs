@@ -135,7 +135,7 @@ pub(super) fn steer(
     let (on, set) = order;
     let (does, deadline) = match set.state {
         _ if set.is_down => (
-            format!("send clients to {node} again once its checks succeed"),
+            format!("wait for {node} to pass its health checks"),
             SOCKET_DEADLINE,
         ),
         ServerState::Drain => (format!("send no new clients to {node}"), SOCKET_DEADLINE),

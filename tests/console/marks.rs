@@ -98,7 +98,7 @@ fn messages_that_were_replaced_by_copies_need_a_new_look() {
     let mut looked = Looked::clone(stage.app.looked.as_ref().unwrap());
     looked.replaced = 2;
     stage.update(Msg::Runs(RunNews::Looked(looked.into())));
-    shows(&stage.text(120, 40), &[&["2 had no delivery left"]]);
+    shows(&stage.text(120, 40), &[&["2 at the delivery limit"]]);
     assert!(
         refusal(&stage, "queue-replay")
             .unwrap()

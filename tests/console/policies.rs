@@ -243,11 +243,11 @@ fn form_previews_the_effect_of_a_policy_while_typing() {
         &["▌ pattern", "^ha"],
         &["2 queues: ha-orders, ha-jobs"],
         &[
-            "2 queues currently",
+            "2 queues under the policy ha-two",
             "come under short",
             "gain max-length=1000",
         ],
-        &["1 queue currently under short", "the same priority"],
+        &["1 queue under the policy short", "the same priority"],
     ];
     shows(&stage.text(120, 40), matched);
     // If the policy applies to everything, exchanges are matched too.

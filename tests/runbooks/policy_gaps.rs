@@ -41,7 +41,7 @@ fn plan_for(length: Option<u32>, model: &Model) -> Plan {
 }
 
 #[rstest]
-#[case(None, "currently under cap will have no policy")]
+#[case(None, "under the policy cap will have no policy")]
 #[case(Some(90), "changes max-length 50 to 90")]
 fn a_queue_that_is_down_still_has_its_policy(
     #[case] length: Option<u32>,

@@ -95,7 +95,7 @@ fn agrees(before: &Cluster, call: ApiCall, told: &[String]) -> Result<(), TestCa
                 .unwrap()
                 .split(", ")
                 .any(|word| word == name);
-            is_about && line.contains(" currently ")
+            is_about && (line.contains(" under the policy ") || line.contains(" without a policy"))
         });
         prop_assert_eq!(line.is_some(), moves, "{} of {:?}", name, told);
         if let Some(line) = line {

@@ -140,17 +140,17 @@ impl TlsFault {
     pub fn cause(self) -> &'static str {
         match self {
             Self::Authority => {
-                "its certificate is not trusted: `ca_file` in your configuration names the authority that signed it"
+                "its certificate is not trusted: set `ca_file` in your configuration to the CA that signed it"
             }
             Self::Name => {
                 "its certificate is for another name: use that name as its address in your configuration"
             }
             Self::Client => {
-                "it wants a client certificate from an authority that it trusts: `client_cert` in your configuration names one"
+                "it wants a client certificate from a CA that it trusts: set `client_cert` in your configuration"
             }
             Self::Dates => "its certificate has expired, or is not valid yet",
             Self::Other => {
-                "the certificate is not trusted (`ca_file` names a private authority), or the port does not speak TLS"
+                "the certificate is not trusted (for a private CA, set `ca_file`), or the port does not speak TLS"
             }
         }
     }

@@ -211,7 +211,7 @@ impl Model {
                 }
             }
             Takeover::Never(why) if failing == Failing::Host => {
-                Reach::Shut(format!("nobody takes {address}: {why}"))
+                Reach::Shut(format!("no host takes over {address}: {why}"))
             }
             Takeover::Never(why) => Reach::Shut(format!("{address} stays on {holder}: {why}")),
             Takeover::Unknown(why) => {

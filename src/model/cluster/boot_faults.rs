@@ -110,10 +110,7 @@ impl StartFault {
     /// The manual fix, if no runbook handles the fault.
     pub fn advice(self) -> &'static str {
         match self {
-            Self::Forgotten => {
-                "rejoin makes it a member again; the copies of queues on it are \
-                lost"
-            }
+            Self::Forgotten => "rejoin makes it a member again; its queue replicas are lost",
             Self::Cookie => "stop it, then give it the cookie of the others",
             Self::DiskFull => {
                 "free space on the disk of its data, but delete nothing in that folder"

@@ -81,7 +81,7 @@ const USER: &str = "remove it, and have the install command add anonymous_login_
 const PASSWORD: &str = "remove it, and have the install command add anonymous_login_pass";
 const VHOST: &str = "remove it; AMQP 1.0 clients that name no virtual host then get default_vhost";
 const MIRRORS: &str = "there are no mirrored queues";
-const CACERTS: &str = "remove it; cacertfile names the authorities";
+const CACERTS: &str = "remove it; use cacertfile instead";
 const SHUTDOWN: &str = "remove it; its successors begin with federation.exchanges.shutdown and \
     federation.queues.shutdown";
 const KUBERNETES: &str = "every pod joins the one with the lowest ordinal";

@@ -257,7 +257,7 @@ fn disk_full(attempt: Attempt<'_>) -> Diagnosis {
 
 fn descriptors(attempt: Attempt<'_>) -> Diagnosis {
     let limit = attempt.host.descriptors;
-    let limit = limit.map_or_else(String::new, |it| format!("; its service may open {it}"));
+    let limit = limit.map_or_else(String::new, |it| format!("; its service's limit is {it}"));
     let step = format!(
         "raise `LimitNOFILE` with `systemctl edit {}`",
         attempt.startup.service()
@@ -279,7 +279,7 @@ fn name_taken(attempt: Attempt<'_>) -> Diagnosis {
                 "an Erlang VM with its name runs outside its service, probably process {}",
                 other.process
             ),
-            "run `rabbitmqctl shutdown`, which stops that VM in order",
+            "run `rabbitmqctl shutdown`, which stops that VM cleanly",
         ),
         None => general.gone(),
     }

@@ -52,7 +52,7 @@ impl Looked {
 
 /// Says that this many messages were replaced.
 pub fn copies(replaced: usize) -> String {
-    format!("{replaced} had no delivery left: now copies, at the end of the queue")
+    format!("{replaced} at the delivery limit: republished to the end of the queue")
 }
 
 /// A message.

@@ -129,7 +129,7 @@ fn temporary(queue: &Queue) -> Option<&'static str> {
         (queue.row.exclusive == Some(true), "it is exclusive"),
         (queue.auto_delete == Some(true), "it is auto-delete"),
         (queue.row.durable == Some(false), "it is not durable"),
-        (name.starts_with("amq."), "the broker named it"),
+        (name.starts_with("amq."), "it is server-named"),
         (
             matches!(name, "." | ".."),
             "the management API has no URL for its name",

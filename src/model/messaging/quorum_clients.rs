@@ -59,9 +59,9 @@ impl Clients<'_> {
         {
             remedies.push(match (self.can_relax, self.is_relaxed) {
                 (false, _) => format!("upgrade to 3.13, which has {RELAXED}"),
-                (true, None) => format!(
-                    "make sure of {RELAXED} = true, which not every member reported over SSH"
-                ),
+                (true, None) => {
+                    format!("check that {RELAXED} = true; not every member reported it over SSH")
+                }
                 (true, Some(_)) => format!("set {RELAXED} = true on every member and restart it"),
             });
         }
@@ -122,7 +122,7 @@ impl Clients<'_> {
             ),
             (
                 has(Habit::NoPrefetchLimit) && figures.unacknowledged > Some(most),
-                "a consumer without a prefetch limit holds more than the 2000 messages that it would get",
+                "a consumer without a prefetch limit holds more than the 2000 messages that a quorum queue allows",
             ),
         ];
         self.declaration(queue)
@@ -250,7 +250,7 @@ impl Model {
                 (None, _) => Some("its consumers could not be listed, so they were not checked"),
                 (_, Some(Ok(_))) => None,
                 _ if is_before_4 && self.channels.last().is_some() => None,
-                _ => Some("global QoS was not checked, which takes SSH"),
+                _ => Some("global QoS was not checked: that needs SSH"),
             },
             habits,
         }

@@ -189,7 +189,7 @@ impl Model {
     /// The current report of the member `by`, or why there is none.
     pub(crate) fn replicas_by(&self, by: &NodeName, now: Moment) -> Result<&ReplicaReport, String> {
         let host = self.inventory.host_of(by);
-        let host = host.ok_or_else(|| format!("{by} has no host"))?;
+        let host = host.ok_or_else(|| format!("no host is configured for {by}"))?;
         Self::report(&self.replicas, &host.name, SourceKind::Replicas, now)
     }
 
@@ -228,7 +228,7 @@ impl Model {
         let version = self.capability(now).version;
         if version.is_some_and(|it| !it.has(Feature::ForcedQuorum)) {
             return format!(
-                "this release cannot let one replica go on alone: keep the data of {survivor}, and \
+                "this release cannot force-shrink to one replica: keep the data of {survivor}, and \
                  restore the data directory of {lost} from a backup"
             );
         }

@@ -51,7 +51,7 @@ impl Model {
         let host = self
             .inventory
             .host_of(by)
-            .ok_or_else(|| format!("{by} has no host"))?;
+            .ok_or_else(|| format!("no host is configured for {by}"))?;
         Self::report(&self.streams, &host.name, SourceKind::Streams, now)
     }
 }

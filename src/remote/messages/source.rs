@@ -412,7 +412,7 @@ impl Source {
         }
         if lost > 0 {
             return Err(Ended::Refused(format!(
-                "{lost} had no delivery left and could not be replaced: the broker drops or \
+                "{lost} at the delivery limit could not be replaced: the broker drops or \
                  dead-letters such messages"
             )));
         }

@@ -19,7 +19,7 @@ pub(crate) fn own_word<'a, T>(
     now: Moment,
 ) -> Result<&'a T, String> {
     let host = model.inventory.host_of(node);
-    let host = host.ok_or_else(|| format!("the host of {node} is not declared"))?;
+    let host = host.ok_or_else(|| format!("the host of {node} is not in your configuration"))?;
     if !map.contains_key(&host.name) {
         return Err(format!("{} was not asked", host.name));
     }

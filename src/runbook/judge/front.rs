@@ -115,7 +115,7 @@ pub(crate) fn with(model: &Model, host: Option<&HostName>, address: IpAddr, now:
 /// Whether keepalived and its checks let a host hold a VIP.
 pub(crate) fn ready(model: &Model, host: &HostName, address: IpAddr, now: Moment) -> Answer {
     let Some(entry) = model.inventory.host(host) else {
-        return unknown(format!("{host} is not declared"));
+        return unknown(format!("{host} is not in your configuration"));
     };
     match model.outlook(entry, address, now) {
         (Outlook::Ready, _) => yes(format!("{host} can hold {address}")),

@@ -56,10 +56,12 @@ pub(crate) fn holdings(target: Target<'_>) -> Answer {
     let via = target.via.and_then(|via| model.inventory.host_of(via));
     match via.and_then(|host| model.broker(&host.name, now)?.objects.queues) {
         Some(cluster) if cluster > held.queues as u64 => warning(format!(
-            "{words}; all of it is destroyed; the cluster holds {cluster} queues"
+            "{words}; all of it is destroyed; the cluster holds {}",
+            count(cluster, "queue")
         )),
         Some(cluster) => no(format!(
-            "{words}, the cluster only {cluster} queues: joining destroys the node's queues"
+            "{words}, the cluster only {}: joining destroys the node's queues",
+            count(cluster, "queue")
         ))
         .instead("join the other way round, or delete its queues first"),
         None => unknown(format!("{words}; the cluster's queue count is not known")),

@@ -79,7 +79,7 @@ pub(super) fn evidence(view: &NodeView<'_>) -> String {
 
 pub(crate) fn self_reports(model: &Model, node: &NodeName, now: Moment) -> Answer {
     let Some(host) = model.inventory.host_of(node) else {
-        return unknown(format!("the host of {node} is not declared"));
+        return unknown(format!("the host of {node} is not in your configuration"));
     };
     let report = model.broker(&host.name, now);
     match report.and_then(|report| report.node(node)?.running) {

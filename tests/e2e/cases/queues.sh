@@ -193,7 +193,7 @@ case_a_user_who_may_not_publish_takes_no_last_delivery() {
     if [[ $RELEASE != 4.3 ]]; then
         expect "what it lacks" says 'the write permission for amq.default'
         for _ in 1 2; do expect_done queue-look frail; done
-        expect "that copies replaced them" says '3 had no delivery left'
+        expect "that copies replaced them" says '3 at the delivery limit'
     fi
     expect "its messages" cmp <(seq 3) <(numbers_in frail)
 }

@@ -51,7 +51,7 @@ impl Model {
             }
             Daemon::Other(word) => {
                 let keeper = host.services.keeper_of(&host.services.keepalived);
-                let why = format!("{keeper} says `{word}` of keepalived on {name}");
+                let why = format!("{keeper} reports keepalived on {name} as `{word}`");
                 return (Outlook::Unknown, why);
             }
             Daemon::Active | Daemon::ByHand => {}
@@ -88,7 +88,7 @@ impl Model {
         let peers = node.and_then(|(_, node)| {
             let known = self.node(node, now).known;
             let denied = known.is_denied().then_some("do not see it either");
-            denied.or(known.peers_wait.then_some("wait for it too"))
+            denied.or(known.peers_wait.then_some("are waiting for it"))
         });
         if let Some(peers) = peers {
             let why = format!("{name} does not answer, and its peers {peers}: it cannot take over");

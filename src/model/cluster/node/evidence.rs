@@ -148,7 +148,7 @@ impl Evidence {
         });
         if !self.served_by.is_empty() {
             let who = joined(&self.served_by);
-            lines.push(format!("UP with a check that passed on {who}"));
+            lines.push(format!("its server is UP on {who} (HAProxy check passed)"));
         }
         if !self.shunned_by.is_empty() {
             lines.push(format!(
@@ -193,7 +193,7 @@ impl Evidence {
 
     fn host_lines(&self) -> Vec<String> {
         let Some(host) = &self.host else {
-            return vec!["its host is not declared".to_owned()];
+            return vec!["its host is not in your configuration".to_owned()];
         };
         let Some(service) = &self.service else {
             let why = self.no_service.as_ref().map(|failure| {

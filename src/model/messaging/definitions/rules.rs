@@ -57,7 +57,7 @@ impl std::fmt::Display for Rule {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Between(i64::MIN, _) => "a whole number",
-            Between(least, i64::MAX) => return write!(f, "a whole number from {least}"),
+            Between(least, i64::MAX) => return write!(f, "a whole number, {least} or more"),
             Between(least, most) if least == most => return write!(f, "{least}"),
             Between(least, most) => return write!(f, "a whole number from {least} to {most}"),
             OneOf(words) => return write!(f, "one of {}", words.join(", ")),

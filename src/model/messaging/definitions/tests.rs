@@ -111,7 +111,7 @@ fn an_argument_is_judged_by_queue_type_and_release() {
         (
             json!({ "x-max-length": "5000" }),
             "3.10.8",
-            Some("x-max-length must be a whole number from 0"),
+            Some("x-max-length must be a whole number, 0 or more"),
         ),
         (json!({ "x-consumer-timeout": 1 }), "4.2.5", None),
         (

@@ -150,13 +150,13 @@ impl MessageFilter {
 impl fmt::Display for MessageFilter {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let part = match &self.part {
-            Part::All => "body, address, headers or properties".to_owned(),
+            Part::All => "body, exchange, routing key, headers or properties".to_owned(),
             Part::Body => "body".to_owned(),
             Part::Key => "routing key".to_owned(),
             Part::Exchange => "exchange".to_owned(),
             Part::Size => "size".to_owned(),
             Part::Died => "first death".to_owned(),
-            Part::Reason => "reason of death".to_owned(),
+            Part::Reason => "dead-letter reason".to_owned(),
             Part::Headers => "headers".to_owned(),
             Part::Header(name) => format!("header {}", Shown::new(name)),
             Part::Property(name) => (*name).to_owned(),

@@ -349,7 +349,7 @@ fn slow_feeders(feeders: &[&Queue]) -> Vec<String> {
         .filter(|it| it.settings.ttl > Some(FEEDER_WAIT) && it.row.figures().messages != Some(0));
     slow.map(|it| {
         format!(
-            "{0} dead-letters into it by name, and a letter could be lost while it is \
+            "{0} dead-letters into it by name, and a message could be lost while it is \
                  replaced: wait until {0} is empty",
             it.name()
         )

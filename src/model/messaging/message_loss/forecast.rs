@@ -132,7 +132,7 @@ impl<'a> Forecast<'a> {
         } else if settings.overflow == Overflow::RejectAndDeadLetter {
             self.overflow(queue, excess, flow.clone());
         } else {
-            excess.cause += ", and nobody sends a rejected dead letter again";
+            excess.cause += ", and a rejected dead letter is not retried";
             self.record(queue, Fate::Dropped, excess);
         }
     }
@@ -283,7 +283,7 @@ pub(super) fn excess(settings: &Settings, load: Load) -> Option<Excess> {
             let over = u128::from(messages) - fit;
             let all = bytes(all);
             format!(
-                "{limit}, and would have {all}: about {over} of them, if they are of equal size"
+                "{limit}, and would have {all}: about {over} too many, if they are of equal size"
             )
         });
         return Some(Excess {

@@ -31,7 +31,7 @@ impl Topology {
                 let excess = Excess {
                     load,
                     key: "auto-delete",
-                    cause: "it is deleted when its clients go".to_owned(),
+                    cause: "it is deleted when its clients disconnect".to_owned(),
                     is_certain: load.messages.is_some(),
                 };
                 forecast.record(queue, Fate::Dropped, excess);
@@ -106,7 +106,7 @@ impl Topology {
             .iter()
             .filter_map(|it| Some((it.settings.expires?, it.name())));
         let ttls = ttls_of(true)
-            .map(|(time, names)| format!(", and those in {names} (shortest TTL: {time})"))
+            .map(|(time, names)| format!(", as can those in {names} (shortest TTL: {time})"))
             .unwrap_or_default();
         let mut lines = vec![format!(
             "nobody consumes meanwhile, so messages with a TTL of their own can expire{ttls}"
@@ -123,7 +123,7 @@ impl Topology {
         if !temporary.is_empty() {
             let names = some(temporary.iter().map(|it| it.name()));
             lines.push(format!(
-                "temporary queues go with their clients, as does what is sent to them: {names}"
+                "temporary queues are deleted on disconnect, and messages sent to them are lost: {names}"
             ));
         }
         lines

@@ -232,7 +232,7 @@ fn apply<'a>(forecast: &mut Forecast<'a>, was: &Queue, is: &'a Queue) {
         limit.map(|it| {
             (
                 "delivery-limit",
-                format!("is returned more than {it} times is given up"),
+                format!("exceeds delivery-limit {it} is dropped or dead-lettered"),
             )
         })
     };

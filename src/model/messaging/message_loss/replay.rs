@@ -104,7 +104,10 @@ impl Topology {
         }
         let (name, mut outcome) = (origin.name(), forecast.outcome);
         if !others.is_empty() {
-            let cause = format!("{} may get a copy of each letter of {name}", some(&others));
+            let cause = format!(
+                "{} may get a copy of each dead letter from {name}",
+                some(&others)
+            );
             outcome.note(name, Fate::Duplicated, load.messages, cause);
         }
         if let Some(ttl) = origin.settings.ttl {

@@ -36,9 +36,9 @@ impl Queue {
         }
         if let Some(limit) = settings.requeue_limit() {
             note(format!(
-                "each look counts as a delivery, and after {limit} a message is dropped or \
-                 dead-lettered: a message with no delivery left is replaced by a copy at the end \
-                 of {name}, with that routing key and without user_id, CC and AMQP 1.0 fields"
+                "each look counts as a delivery, and past the limit of {limit} a message is dropped or \
+                 dead-lettered: a message at the limit is replaced by a copy at the end \
+                 of {name}, with that name as routing key and without user_id, CC and AMQP 1.0 fields"
             ));
             outcome.0.extend(self.lacks_room_for_copies(taken));
         }

@@ -56,7 +56,7 @@ impl Risk {
                 "an unsynchronised mirror can take over, and the messages that it lacks are lost"
             }
             Self::DeliveryLimit => {
-                "unacknowledged messages use up a delivery, and are dropped at the delivery limit"
+                "unacknowledged messages are redelivered, or dropped if they are at the delivery limit"
             }
             Self::AutoAck => "messages on their way to consumers that do not acknowledge are lost",
             Self::Unroutable => {
@@ -72,7 +72,7 @@ impl Risk {
                 "a link that stops deletes its own queue, so its backlog and what is published until it returns are lost"
             }
             Self::LinkInFlight => {
-                "a link that stops can deliver messages twice; with another `ack-mode` than the default, some can be lost"
+                "a link that stops can deliver messages twice; with a non-default `ack-mode`, some can be lost"
             }
         }
     }

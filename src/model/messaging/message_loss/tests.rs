@@ -313,7 +313,7 @@ fn the_room_of_a_queue_shrinks_with_our_messages_and_with_those_of_others() {
 #[case::a_long_ttl(json!({"x-message-ttl": 7_200_000}), &[], "those in work")]
 #[case::dead_lettered(json!({"x-message-ttl": 50, "x-dead-letter-exchange": "fanout"}), &[], "those in work")]
 #[case::filled_by_retries(json!({"x-max-length": 12}), &[("work", Dropped, 3)], "of their own")]
-#[case::expires_soon(json!({"x-expires": 600_000}), &[("work", Dropped, 5)], "sent to them: work")]
+#[case::expires_soon(json!({"x-expires": 600_000}), &[("work", Dropped, 5)], "are lost: work")]
 #[case::expires_late(json!({"x-expires": 7_200_000}), &[], "deletes work")]
 fn a_pause_of_the_clients(
     #[case] arguments: Value,

@@ -212,7 +212,11 @@ pub fn doubts(
             return Some(format!("{release} has no {name}"));
         }
         if !key.is_for(apply_to) {
-            let of: Vec<String> = key.of.iter().map(ToString::to_string).collect();
+            let plural = |kind: &Kind| match kind {
+                Kind::Classic | Kind::Quorum => format!("{kind} queues"),
+                Kind::Exchanges | Kind::Streams => kind.to_string(),
+            };
+            let of: Vec<String> = key.of.iter().map(plural).collect();
             return Some(format!("{name} is only for {}", of.join(" and ")));
         }
         key.refuses(&value)
@@ -356,7 +360,7 @@ mod tests {
         );
         assert_eq!(
             doubts_of(r#"{"delivery-limit":5}"#, ApplyTo::ClassicQueues),
-            "delivery-limit is only for quorum"
+            "delivery-limit is only for quorum queues"
         );
         let gone = doubts_of(r#"{"ha-mode":"all"}"#, all);
         assert_eq!(gone, "RabbitMQ 4.0.5 has no ha-mode");

@@ -60,7 +60,7 @@ impl Standing {
             Self::NoEffect(keys) => format!("no effect in 4.x: {}", keys.join(", ")),
             Self::Beaten(names) => {
                 let names: Vec<String> = names.iter().map(ToString::to_string).collect();
-                format!("below {}", names.join(", "))
+                format!("overridden by {}", names.join(", "))
             }
         }
     }

@@ -17,7 +17,7 @@ pub(in crate::runbook) const FILE: Arg = Arg {
 
 pub(super) const SAVE: Arg = Arg {
     key: "save",
-    label: "save first in",
+    label: "save to file",
     help: "a new file for queue-import; only what it has is removed",
     ..FILE
 };

@@ -54,7 +54,7 @@ pub(in crate::runbook) const LIMIT: Arg = Arg {
         None => Prompt::Text(ALL.to_owned()),
     }),
     hints: |typing| {
-        let all = Hint::Effect("all that are ready now".to_owned());
+        let all = Hint::Effect("0 means all that are ready now".to_owned());
         Vec::from_iter((typing.answers.text("limit") == ALL).then_some(all))
     },
     ..OPTION

@@ -300,8 +300,7 @@ impl Analysis<'_> {
         if let Some(held) =
             returned.filter(|_| settings.delivery_limit == Some(0) && !self.is_flowing(queue))
         {
-            let cause =
-                "they are unacknowledged, and have no delivery left (delivery-limit)".to_owned();
+            let cause = "they are unacknowledged, and at their delivery-limit".to_owned();
             let spent = Excess {
                 load: all.part(held),
                 key: "delivery-limit",

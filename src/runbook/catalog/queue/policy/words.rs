@@ -156,13 +156,13 @@ fn shifts(preview: &Preview) -> Vec<String> {
 
 fn shifted(shift: &Shift, queues: usize) -> String {
     let now = match &shift.from {
-        Some(from) => format!("{} currently under {from}", count(queues, "queue")),
-        None => format!("{} currently without a policy", count(queues, "queue")),
+        Some(from) => format!("{} under the policy {from}", count(queues, "queue")),
+        None => format!("{} without a policy", count(queues, "queue")),
     };
     let s = if queues == 1 { "s" } else { "" };
     let mut words = match shift.to.as_slice() {
         [] => format!("{now} will have no policy"),
-        [to] if shift.from.as_ref() == Some(to) => format!("{now} stay{s} under it"),
+        [to] if shift.from.as_ref() == Some(to) => format!("{now} keep{s} it"),
         [to] => format!("{now} come{s} under {to}"),
         several => {
             return format!(
