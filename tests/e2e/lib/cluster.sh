@@ -102,6 +102,8 @@ mend_host() { # host
     forget_recorder "$host"
     allow_all "$host"
     allow_starts "$host"
+    # Data that an earlier run set aside would pass for that of the next one.
+    inside "$host" sh -c 'cd /var/lib/rabbitmq && rm -rf mnesia.bak-* mnesia/*/quorum/*.bak-*' || true
     # Sessions of an operator who was cut off would stay for hours.
     inside "$host" pkill -f 'root@notty' || true
     for unit in rabbitmq-server $(is_balancer "$host" && echo haproxy keepalived); do
