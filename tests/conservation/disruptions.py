@@ -128,8 +128,14 @@ def audit(population: Population, named: list[str]) -> dict[str, int]:
         held = [consumers.held[it.name] for consumers in population.stalled if it.shape == "last-delivery"]
         return len(it.persistent.difference(auditor.found[it.name], auditor.found[DEAD], *held))
 
+    def is_complete() -> bool:
+        return all(missing(it) <= allowance(it, named) for it in population.situations)
+
     auditor.collect(1)
-    auditor.collect(15, lambda: all(missing(it) <= allowance(it, named) for it in population.situations))
+    auditor.collect(15, is_complete)
+    if not is_complete():
+        print(f"closing {population.close_orphans()} connections that have lost their client", flush=True)
+        auditor.collect(15, is_complete)
     auditor.connection.close()
     return {it.name: missing(it) for it in population.situations} | {
         it.queue: len(it.confirmed - it.received - auditor.found[it.queue]) for it in population.busy}

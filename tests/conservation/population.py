@@ -1,12 +1,14 @@
 """Generated queues on three members, with their consumers, and links that have a backlog."""
 
 import random
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
+from urllib.parse import quote
 
 import pika
 from applications import PERSISTENT, USER, BusyClient, Endpoint, StalledConsumers, knows
-from broker import CLIENT, Broker, wait_until
+from broker import CLIENT, Broker, SetupError, wait_until
 from product import OPERATOR
 
 # No disruption may cost these a persistent message, or be refused because of them.
@@ -139,3 +141,11 @@ class Population:
             application.stopping.set()
         for application in self.stalled + self.busy:
             application.stop()
+
+    def close_orphans(self) -> int:
+        """A client that was cut off with the VIP holds its unacknowledged messages until its heartbeats time out."""
+        names = [it["name"] for it in self.api("GET", f"vhosts/{self.vhost}/connections") if it["user"] == USER]
+        for name in names:
+            with suppress(SetupError):
+                self.api("DELETE", f"connections/{quote(name, safe='')}")
+        return len(names)
