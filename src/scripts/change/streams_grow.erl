@@ -36,11 +36,16 @@ erlang:function_exported(ra_server_proc, force_shrink_members_to_current_member,
     end
 end,
 Coordinating =:= [] orelse begin
-    {ok, Servers, Leader} = Group(),
-    lists:member(Server, Servers) andalso HasNoLog() andalso ra:remove_member(Leader, Server),
-    IsBack = fun() -> case Group() of {ok, All, _} -> lists:member(Server, All); _ -> false end andalso is_pid(Coordinates(Node)) end,
-    % By itself, it looks for new members once a minute.
-    Await(coordinator, 180, IsBack, fun() -> ra:cast_aux_command(Leader, maybe_resize_coordinator_cluster) end)
+    Others = fun() -> ra:members({Coordinator, hd((Coordinating -- [Node]) ++ Coordinating)}, 3000) end,
+    {ok, Servers, Leader} = Others(),
+    % On 4.3 a former member keeps its old server, and the coordinator cannot start a new one beside it.
+    lists:member(Server, Servers) orelse (catch ra:force_delete_server(coordination, Server)),
+    IsListed = fun() -> case Others() of {ok, All, _} -> lists:member(Server, All); _ -> false end end,
+    Await(coordinator, 180, fun() -> IsListed() andalso is_pid(Coordinates(Node)) end, fun() ->
+        IsListed() andalso HasNoLog() andalso ra:remove_member(Leader, Server),
+        % By itself, it looks for new members once a minute.
+        ra:cast_aux_command(Leader, maybe_resize_coordinator_cluster)
+    end)
 end,
 [Await(amqqueue:get_name(Q), 120, fun() -> lists:member(Node, ReplicasOf(Q)) end,
         fun() -> {resource, V, queue, Name} = amqqueue:get_name(Q), rabbit_stream_queue:add_replica(V, Name, Node) end)
