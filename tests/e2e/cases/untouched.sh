@@ -37,7 +37,7 @@ install_on() { # host package...
 
 # Each host gets another firewall, which lets in only SSH.
 close_firewalls() {
-    install_on rabbit-node1 firewalld
+    install_on rabbit-node1 firewalld netbase
     inside rabbit-node1 systemctl start firewalld
     install_on rabbit-node2 ufw
     inside rabbit-node2 sh -c 'ufw allow 22/tcp && ufw --force enable' > /dev/null
@@ -93,12 +93,14 @@ twelve_clients() { status_shows '.broker.totals.connections == 12'; }
 
 # The broker's account owns this file, and every tool of the broker runs it.
 plant_marker() { # host
+    mkdir -p "$(host_root "$1")/etc/rabbitmq"
     # shellcheck disable=SC2016
     echo ': > "/var/tmp/ran-as-$(id -un)"' >> "$(host_root "$1")/etc/rabbitmq/rabbitmq-env.conf"
 }
 
 case_hosts_with_nothing_but_packages_become_a_cluster() {
-    local id host
+    local id host default=quorum
+    [[ $RELEASE != 3.10 ]] || default=mirrored
     new_lab --blank
     for host in "${LAB_HOSTS[@]}"; do eventually 90 "the broker of $host runs" app_runs "$host"; done
     # Its hosts file does not have the addresses of the others.
@@ -111,7 +113,7 @@ case_hosts_with_nothing_but_packages_become_a_cluster() {
     purge rabbit-node1 socat
     purge rabbit-node2 haproxy keepalived
     purge rabbit-node3 rabbitmq-server
-    printf '\n[clusters.lab.blueprint]\nqueue_default = "quorum"\n' >> "$(config_file)"
+    printf '\n[clusters.lab.blueprint]\nqueue_default = "%s"\n' "$default" >> "$(config_file)"
     each plant_marker -- rabbit-node1 rabbit-node2
     rmqtop run bootstrap
     expect_code 2
@@ -139,8 +141,12 @@ case_hosts_with_nothing_but_packages_become_a_cluster() {
         -e "$(< "$CASE_DIR/canary")" -e "$(< "$CASE_DIR/monitor")" "$CASE_DIR/state" "$CASE_DIR/resumed"
     expect_same "the users" "canary [] $LAB_USER [administrator] rmqtop-monitor [monitoring]" \
         "$(inside rabbit-node2 rabbitmqctl --silent list_users | grep -v '^user' | LC_ALL=C sort | xargs)"
-    expect_same "the type of a new queue" quorum "$(inside rabbit-node1 rabbitmqctl -q list_vhosts --no-table-headers name default_queue_type |
-        awk '$1 == "/" { print $2 }')"
+    if [[ $default == mirrored ]]; then
+        expect "a policy mirrors new queues" grep ha-mode <<< "$(inside rabbit-node1 rabbitmqctl -q list_policies)"
+    else
+        expect_same "the type of a new queue" quorum "$(inside rabbit-node1 rabbitmqctl -q list_vhosts --no-table-headers name default_queue_type |
+            awk '$1 == "/" { print $2 }')"
+    fi
     expect "the broker starts with its host" inside rabbit-node1 systemctl is-enabled rabbitmq-server
     expect "socat, for the socket of HAProxy" inside rabbit-node1 socat -V
     eventually 20 "check ends with 0" check_ends_with 0
