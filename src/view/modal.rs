@@ -71,8 +71,8 @@ pub fn indented(row: Rect) -> Rect {
 
 /// What a search without a match says: `usual`, unless a runbook was typed with its arguments.
 fn unmatched(typed: &str, usual: &str) -> String {
-    let mut names = Runbook::iter().map(|it| it.spec().name);
-    let named = names.find(|name| typed.split_whitespace().any(|word| word == *name));
+    let mut runbooks = Runbook::iter().map(|it| it.spec().name);
+    let named = runbooks.find(|name| typed.split_whitespace().any(|word| word == *name));
     named.map_or_else(
         || usual.to_owned(),
         |name| format!("select the row, and type only {name}; a form asks for the rest"),
