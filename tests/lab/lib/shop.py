@@ -1,6 +1,7 @@
 """An application with classic queues, which knows every message that was confirmed to it."""
 
 import itertools
+import signal
 import sys
 import time
 from pathlib import Path
@@ -16,6 +17,15 @@ QUEUES = {
     "dead": {},
 }
 TTL = "36000000"
+CONFIRM_SECONDS = 15
+
+
+class Unconfirmed(Exception):
+    """The broker has not answered a publish. pika would wait for ever; an application connects again."""
+
+
+def give_up(*_: object) -> None:
+    raise Unconfirmed
 
 
 def connect() -> BlockingChannel:
@@ -46,16 +56,21 @@ def fill(backlog: str) -> None:
 def publish(stop: str) -> None:
     """Until that file exists. Prints each confirmed number with its time."""
     numbers = itertools.count(1)
+    signal.signal(signal.SIGALRM, give_up)
     while not Path(stop).exists():
         try:
             channel = connect()
             channel.confirm_delivery()
             while not Path(stop).exists():
                 number = next(numbers)
-                send(channel, *(("shop", "order.new") if number % 2 else ("", "orders")), number)
+                signal.alarm(CONFIRM_SECONDS)
+                try:
+                    send(channel, *(("shop", "order.new") if number % 2 else ("", "orders")), number)
+                finally:
+                    signal.alarm(0)
                 print(number, time.monotonic(), flush=True)
                 channel.connection.sleep(0.05)
-        except (pika.exceptions.AMQPError, pika.adapters.utils.connection_workflow.AMQPConnectorException):
+        except (Unconfirmed, pika.exceptions.AMQPError, pika.adapters.utils.connection_workflow.AMQPConnectorException):
             time.sleep(0.05)
 
 
