@@ -50,8 +50,7 @@ fn step(model: &Model, finding: &Finding, all: &[Finding], now: Moment) -> Optio
         // The restart of a side would wait for a member that hangs.
         let hung = all.iter().find(|it| kills(it) && !it.expected);
         let hung = hung.filter(|_| remedy.runbook == Runbook::RecoverPartition);
-        let first = hung.and_then(Finding::command);
-        let first = first.map(|it| format!("`rmqtop run {it}`"));
+        let first = hung.and_then(Finding::run_step);
         return first.or_else(|| is_out_of_reach.then(|| RESTART_SIDE.to_owned()));
     }
     if finding.manual_step().is_some() {
@@ -115,9 +114,8 @@ fn borrowed(all: &[Finding], ids: &[&str]) -> Option<String> {
         .filter(|it| kills(it))
         .chain(lenders().filter(starts))
         .chain(lenders())
-        .filter_map(Finding::command);
-    let command = commands.next().map(|it| format!("`rmqtop run {it}`"));
-    command.or_else(|| {
+        .filter_map(Finding::run_step);
+    commands.next().or_else(|| {
         let steps = lenders().filter_map(Finding::manual_step);
         let step = steps.min_by_key(|it| it.starts_with("wait"));
         step.map(str::to_owned)
@@ -143,9 +141,13 @@ impl Finding {
             return Some(self);
         }
         let step = self.manual_step()?;
-        let command = step.strip_prefix("`rmqtop run ")?.strip_suffix('`')?;
         all.iter()
-            .find(|it| it.command().is_some_and(|own| own == command))
+            .find(|it| it.run_step().is_some_and(|own| own == step))
+    }
+
+    /// Its runbook, as the step that other findings borrow.
+    fn run_step(&self) -> Option<String> {
+        Some(format!("`rmqtop run {}`", self.command()?))
     }
 
     /// What its causes tell the operator to do by hand.
