@@ -23,9 +23,10 @@ use crate::executor::record::{Review, RunRecord};
 use crate::executor::state::{StateDir, StatePlace};
 use crate::executor::{expected, resume};
 use crate::model::Model;
-use crate::model::name::RunId;
+use crate::model::name::{RunId, VhostName};
 use crate::model::observation::{Observation, SourceId, SourceKind};
 use crate::model::subject::Subject;
+use crate::model::text::Shown;
 use crate::remote::knock::{Knock, OverNetwork};
 use crate::runbook;
 use crate::runbook::fence::Attestation;
@@ -42,6 +43,15 @@ use tokio::time::{Instant, sleep};
 /// By default a queue reports its figures every five seconds.
 const STATISTICS: Duration = Duration::from_millis(5500);
 const PAUSE: Duration = Duration::from_millis(500);
+
+/// A model that knows only the configuration.
+pub(crate) fn empty_model(cluster: &Cluster) -> Model {
+    let mut model = Model::new(cluster.inventory.clone());
+    model.restrictions = cluster.restrictions();
+    let sender = cluster.canary.as_ref().filter(|it| it.round_trip);
+    model.canary_login = sender.map(|it| (Shown::new(&it.username), VhostName::new(&it.vhost)));
+    model
+}
 
 /// One cluster, with the links to its hosts and everything else that its runs need.
 #[derive(Debug, Clone)]
@@ -81,17 +91,10 @@ impl Engine {
 
     /// Polls these sources once, and returns a model with only their answers.
     pub async fn survey(&self, wanted: impl Fn(SourceKind) -> bool) -> Model {
-        let mut model = self.empty_model();
+        let mut model = empty_model(&self.cluster);
         for observation in self.observe(wanted).await {
             model.apply(observation);
         }
-        model
-    }
-
-    /// A model that knows only the configuration.
-    fn empty_model(&self) -> Model {
-        let mut model = Model::new(self.cluster.inventory.clone());
-        model.restrictions = self.cluster.restrictions();
         model
     }
 
@@ -134,7 +137,7 @@ impl Engine {
                 }
                 Err(refusal) => {
                     let refusal = refusal.with_next_step();
-                    return Err(refusal.or_by_hand(action, &self.empty_model()));
+                    return Err(refusal.or_by_hand(action, &empty_model(&self.cluster)));
                 }
                 Ok(plan) => return Ok(plan),
             }

@@ -153,6 +153,8 @@ pub struct Model {
     pub(crate) message_file: Option<Result<message::export::ExportSummary, String>>,
     /// What the configuration forbids beyond its inventory.
     pub(crate) restrictions: mode::Restrictions,
+    /// The canary's user and virtual host, if it is configured to send messages.
+    pub(crate) canary_login: Option<(text::Shown, name::VhostName)>,
 }
 
 impl Deref for Model {

@@ -14,8 +14,8 @@ use crate::app::views::Views;
 use crate::app::{App, Setup};
 use crate::executor::record::{Review, RunNews, RunRecord};
 use crate::guard::Confirmation;
+use crate::model::Model;
 use crate::model::inventory::Inventory;
-use crate::model::mode::Restrictions;
 use crate::model::name::RunId;
 use crate::model::observation::{Observation, SourceKind};
 use crate::model::source::Pace;
@@ -110,19 +110,17 @@ pub trait Backend: Send {
 /// # Errors
 /// Standard input or output is not a terminal, or the terminal failed meanwhile.
 pub async fn run(session: Session) -> anyhow::Result<Leaving> {
-    Box::pin(run_within(session, Restrictions::default())).await
+    let model = Model::new(session.inventory.clone());
+    Box::pin(run_within(session, model)).await
 }
 
-/// Like `run`, for a configuration whose probes rule runbooks out.
-pub(crate) async fn run_within(
-    session: Session,
-    restrictions: Restrictions,
-) -> anyhow::Result<Leaving> {
+/// Like `run`, with a model that knows more of the configuration than its inventory.
+pub(crate) async fn run_within(session: Session, model: Model) -> anyhow::Result<Leaving> {
     let signals = runtime::Signals::new()?;
     let guard = Guard::enter(&title(&session.setup))?;
     let terminal = Terminal::new(CrosstermBackend::new(std::io::stdout()))?;
     let mut app = App::new(session.setup, session.inventory, pane::panes());
-    app.model.restrictions = restrictions;
+    app.model = model;
     let mut runtime = Runtime::new(terminal, app, session.theme, session.backend);
     // Before anything is sent over the network: the screen must appear at once.
     runtime.draw()?;

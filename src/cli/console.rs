@@ -12,7 +12,7 @@ use crate::app::views::Views;
 use crate::app::{App, Setup};
 use crate::config::Cluster;
 use crate::engine::run::RunHandle;
-use crate::engine::{Engine, prepare};
+use crate::engine::{Engine, empty_model, prepare};
 use crate::executor::journal;
 use crate::executor::record::{Review, RunNews, RunRecord};
 use crate::executor::state::StateDir;
@@ -119,7 +119,7 @@ pub async fn show(
             observations,
             backend: Box::new(client),
         },
-        engine.cluster.restrictions(),
+        empty_model(&engine.cluster),
     ))
     .await;
     if matches!(ended, Ok(Leaving::Terminated) | Err(_)) {

@@ -12,7 +12,7 @@ use crate::app::msg::Msg;
 use crate::app::views::sorting;
 use crate::app::{App, Setup};
 use crate::config::Cluster;
-use crate::engine::Engine;
+use crate::engine::{Engine, empty_model};
 use crate::guard::{Mode, ReadOnly};
 use crate::model::Model;
 use crate::model::broker::QueuePage;
@@ -225,7 +225,7 @@ fn of_page(
     list: Printed<'_>,
     args: &ListArgs,
 ) -> anyhow::Result<App> {
-    let mut model = Model::new(cluster.inventory.clone());
+    let mut model = empty_model(cluster);
     model.queues.succeed(page, crate::clock::now());
     shown(cluster, model, list, args)
 }
@@ -242,7 +242,7 @@ struct Need {
 impl Need {
     /// Also checks the arguments, before anything is asked.
     fn of(cluster: &Cluster, list: Printed<'_>, args: &ListArgs) -> anyhow::Result<Self> {
-        let mut app = shown(cluster, Model::new(cluster.inventory.clone()), list, args)?;
+        let mut app = shown(cluster, empty_model(cluster), list, args)?;
         app.model.counts_apart = true;
         Ok(Self {
             is_swept: needs_only(&SWEPT, &app, args),

@@ -3,7 +3,7 @@
 use super::alarm;
 use super::output::Out;
 use crate::config::Cluster;
-use crate::engine::Engine;
+use crate::engine::{Engine, empty_model};
 use crate::executor::record::RunRecord;
 use crate::findings::criticals::Criticals;
 use crate::findings::{self, Finding};
@@ -99,7 +99,7 @@ pub async fn run(cluster: &Cluster, args: &WatchArgs, out: &Out) -> anyhow::Resu
     let mut watch = engine.fleet.watch(&seen);
     // Only the sources should keep the channel open.
     drop(seen);
-    let mut watcher = Watcher::new(Model::new(cluster.inventory.clone()));
+    let mut watcher = Watcher::new(empty_model(cluster));
     let mut stop = [
         signal(SignalKind::interrupt())?,
         signal(SignalKind::terminate())?,

@@ -1,6 +1,6 @@
 //! Fetches the facts that a plan lacks until it lacks none. `runbook::facts` says which those are.
 
-use super::{Engine, STATISTICS, local_files};
+use super::{Engine, STATISTICS, empty_model, local_files};
 use crate::action::Action;
 use crate::clock;
 use crate::executor::remembered::{drained, last_stop, replaced, taken_out};
@@ -21,7 +21,7 @@ const VHOSTS_AT_ONCE: usize = 4;
 impl Engine {
     /// Everything that a plan of `action` depends on. The operator asked at `begun`.
     pub(super) async fn gather(&self, action: &Action, begun: Instant) -> Model {
-        let mut model = self.empty_model();
+        let mut model = empty_model(&self.cluster);
         let mut fetched: BTreeMap<Fact, Instant> = BTreeMap::new();
         loop {
             let asked = Asked {
@@ -35,7 +35,7 @@ impl Engine {
             }
             if missing.contains(&Fact::NewStatistics) && begun.elapsed() < STATISTICS {
                 sleep_until(begun + STATISTICS).await;
-                (model, missing) = (self.empty_model(), vec![Fact::NewStatistics]);
+                (model, missing) = (empty_model(&self.cluster), vec![Fact::NewStatistics]);
                 fetched.clear();
             }
             self.fetch(&missing, &mut model).await;

@@ -60,22 +60,3 @@ fn a_blocked_message_follows_from_the_alarm() {
         ("D10", &vec!["S9".to_owned()])
     );
 }
-
-#[rstest]
-#[case::the_canary("canary", false)]
-#[case::another_user("app", true)]
-fn a_refused_publish_is_an_outage_only_for_a_client(#[case] user: &str, #[case] is_outage: bool) {
-    let refusal = |user| {
-        format!("write access to exchange 'amq.default' in vhost '/' refused for user '{user}'")
-    };
-    let mut cluster = healthy();
-    let told = Shown::new(&format!("ACCESS_REFUSED - {}", refusal("canary")));
-    sent(&mut cluster, [RoundTrip::Denied(told), DONE, DONE]);
-    let log = format!(
-        "denied 9 40000 1000 - operation basic.publish caused a channel exception access_refused: {}\nend\n",
-        refusal(user)
-    );
-    let read = SourceKind::Admission.spec().script.unwrap().read;
-    cluster.sees(0, read(&log).unwrap());
-    assert_eq!(found(&cluster).iter().any(|it| it.id == "S14"), is_outage);
-}

@@ -125,21 +125,24 @@ case_the_canary_sends_a_message() {
         api rabbit-node1 users/canary -X PUT -H 'content-type: application/json' -d @-
     canary_may '' '' ''
     canary_sends_messages canary
-    eventually 15 "the missing permission is the canary's own fault" is_first warning 'may not send' set_permissions
-    for _ in 1 2 3 4 5 6 7 8; do rmqtop status --format json; done
-    expect "its repeated refusals are no client's" shows '.findings | all(.id != "S14")'
     rmqtop status --read-only --format json
     expect "nothing is sent in read-only mode" shows \
         'faults == [] and (vip.canary | .result == "served" and .round_trip_ms == null)'
+    local queues
+    for queues in '' '^rmqtop\.canary\.'; do
+        canary_may "$queues" '' "$queues"
+        eventually 15 "the missing permission is the canary's own fault" is_first warning 'may not send' set_permissions
+        for _ in 1 2 3 4 5 6 7 8; do rmqtop status --format json; done
+        expect "its repeated refusals are no client's" shows '.findings | all(.id != "S14")'
+        rmqtop status --read-only --format json
+        expect "a read-only session finds the same in the logs" shows \
+            '.findings | all(.id != "S14") and any(.id == "S6" and (.title | contains("may not send")))'
+    done
     canary_may '^rmqtop\.canary\.' '^amq\.default$' '^rmqtop\.canary\.'
     eventually 20 "a message is back on every path, and each broker is named" status_shows \
         'faults == [] and all(.vips[], .load_balancers[]; .canary | .round_trip_ms > 0 and .node != null)
         and all(.nodes[]; .canary.node == .name)'
     eventually 10 "its queues are gone" no_queue_is_left
-    canary_may '^rmqtop\.canary\.' '' '^rmqtop\.canary\.'
-    eventually 15 "it may not publish" is_first warning 'may not send' set_permissions
-    for _ in 1 2 3 4 5 6 7 8; do rmqtop status --format json; done
-    expect "nor are its refused publishes a client's" shows '.findings | all(.id != "S14")'
     api rabbit-node1 users/canary -X DELETE
 }
 

@@ -3,7 +3,7 @@
 
 use super::descriptors::holder;
 use crate::action::Runbook;
-use crate::findings::front::canary::trip::is_own_refusal;
+use crate::findings::front::canary::trip::is_canary_refusal;
 use crate::findings::{Cause, Check, Explanation, Finding, Root, Severity};
 use crate::invocation::quoted;
 use crate::model::Model;
@@ -52,7 +52,7 @@ const ACCEPTORS: u64 = 10;
 fn check(model: &Model, now: Moment) -> Vec<Finding> {
     let mut found: Vec<Finding> = Vec::new();
     let mut denials = model.ongoing_denials(now);
-    denials.retain(|it| !is_own_refusal(model, &it.denial.line, now));
+    denials.retain(|it| !is_canary_refusal(model, &it.denial));
     for ongoing in denials {
         let host = ongoing.hosts.first();
         let host = host.and_then(|it| model.inventory.host(it));

@@ -6,8 +6,8 @@ use crate::model::Model;
 use crate::model::canary::{Greeting, RoundTrip};
 use crate::model::inventory::CANARY_PERMISSIONS;
 use crate::model::moment::Moment;
+use crate::model::source::admission::denial::{Denial, Reason};
 use crate::model::subject::Subject;
-use crate::model::text::Shown;
 use crate::model::words::and;
 use std::collections::BTreeMap;
 
@@ -21,6 +21,10 @@ pub(super) const STUCK: Explanation = Explanation {
             publishing needs a cluster without alarms, and no policy that rejects the message.",
     origin: "RabbitMQ documentation, Consumer Acknowledgements and Publisher Confirms.",
 };
+
+/// How a broker's log names a canary's queue, and the exchange that it publishes to.
+const QUEUE: &str = "queue 'rmqtop.canary.";
+const EXCHANGE: &str = "exchange 'amq.default'";
 
 /// The current round trips, each with its path in words.
 fn all(model: &Model, now: Moment) -> Vec<(String, &RoundTrip)> {
@@ -71,31 +75,81 @@ pub(super) fn stuck(model: &Model, now: Moment) -> Option<Finding> {
     )
 }
 
-/// S6: the canary logs in, but may not use its queue.
+/// S6: the canary logs in, but may not use its queue. Where it sends nothing from here, the brokers' logs
+/// show what it was refused elsewhere.
 pub(super) fn denied(model: &Model, now: Moment) -> Option<Finding> {
     let trips = all(model, now);
-    let (_, trip) = trips
+    let mut denied = trips
         .iter()
-        .find(|(_, it)| matches!(it, RoundTrip::Denied(_)))?;
+        .filter(|(_, it)| matches!(it, RoundTrip::Denied(_)));
+    let refusal = if trips.is_empty() {
+        let denials = model.ongoing_denials(now);
+        let own = denials.iter().find(|it| is_own(model, &it.denial))?;
+        format!("a broker's log: {}", own.denial.line)
+    } else {
+        denied.next()?.1.failure()?
+    };
     let title = "the canary's user may not send its message";
     let patterns = CANARY_PERMISSIONS.join("' '");
     let cause = format!(
         "it lacks a permission; next: `rabbitmqctl set_permissions -p VHOST USER '{patterns}'`"
     );
     let finding = Finding::new("S6", Severity::Warning, model.subject(), title);
-    Some(finding.evidence(trip.failure()).causes([cause]))
+    Some(finding.evidence([refusal]).causes([cause]))
 }
 
-/// Whether this line of a broker's log is about a canary's message, which S6 reports. A refused publish
-/// names no queue, but the canary was told the same words.
-pub(in crate::findings) fn is_own_refusal(model: &Model, line: &Shown, now: Moment) -> bool {
-    let line = line.as_str();
-    let is_told = |trip: &RoundTrip| match trip {
-        RoundTrip::Denied(words) => {
-            let reason = words.as_str().strip_prefix("ACCESS_REFUSED - ");
-            reason.is_some_and(|it| line.ends_with(it))
-        }
-        RoundTrip::Done { .. } | RoundTrip::Blocked(_) | RoundTrip::Failed(_) => false,
+/// Whether a canary was refused, and no client: that of this configuration, or of another.
+pub(in crate::findings) fn is_canary_refusal(model: &Model, denial: &Denial) -> bool {
+    denial.line.as_str().contains(QUEUE) || is_own(model, denial)
+}
+
+/// Whether the configured canary was refused its queue or the exchange that it publishes to.
+fn is_own(model: &Model, denial: &Denial) -> bool {
+    let (Reason::Resource(user, vhost), Some((own_user, own_vhost))) =
+        (&denial.reason, &model.canary_login)
+    else {
+        return false;
     };
-    line.contains("queue 'rmqtop.canary.") || all(model, now).iter().any(|(_, it)| is_told(it))
+    let line = denial.line.as_str();
+    (user, vhost) == (own_user, own_vhost) && (line.contains(QUEUE) || line.contains(EXCHANGE))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Model, Moment, denied, is_canary_refusal};
+    use crate::model::name::{HostName, VhostName};
+    use crate::model::observation::{Observation, SourceId, SourceKind};
+    use rstest::rstest;
+
+    #[rstest]
+    #[case::its_publish("exchange 'amq.default'", "/", "canary", true, true)]
+    #[case::its_queue("queue 'rmqtop.canary.1'", "/", "canary", true, true)]
+    #[case::another_canary("queue 'rmqtop.canary.1'", "/", "other", true, false)]
+    #[case::another_user("exchange 'amq.default'", "/", "app", false, false)]
+    #[case::another_vhost("exchange 'amq.default'", "shop", "canary", false, false)]
+    #[case::a_client_with_its_login("exchange 'orders'", "/", "canary", false, false)]
+    fn a_session_that_sends_nothing_tells_refusals_apart(
+        #[case] resource: &str,
+        #[case] vhost: &str,
+        #[case] user: &str,
+        #[case] is_of_a_canary: bool,
+        #[case] is_reported: bool,
+    ) {
+        let log = format!(
+            "denied 9 40000 1000 - operation basic.publish caused a channel exception access_refused: \
+             write access to {resource} in vhost '{vhost}' refused for user '{user}'\nend\n"
+        );
+        let read = SourceKind::Admission.spec().script.unwrap().read;
+        let mut model = Model::default();
+        model.canary_login = Some(("canary".into(), VhostName::new("/")));
+        model.apply(Observation {
+            source: SourceId::new(SourceKind::Admission, HostName::parse("node1").unwrap()),
+            at: Moment::ORIGIN,
+            took: std::time::Duration::ZERO,
+            outcome: Ok(read(&log).unwrap()),
+        });
+        let denial = &model.ongoing_denials(Moment::ORIGIN)[0].denial;
+        assert_eq!(is_canary_refusal(&model, denial), is_of_a_canary);
+        assert_eq!(denied(&model, Moment::ORIGIN).is_some(), is_reported);
+    }
 }
