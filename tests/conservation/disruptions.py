@@ -158,6 +158,14 @@ def faults_of(population: Population, lost: dict[str, int], named: list[str], ou
     return faults
 
 
+def remove(population: Population) -> None:
+    # On 3.10 a shovel can declare its queue again while the virtual host is deleted.
+    for link in population.api("GET", "parameters"):
+        if link["vhost"] == population.vhost:
+            population.api("DELETE", "parameters/{component}/{vhost}/{name}".format(**link))
+    population.api("DELETE", f"vhosts/{population.vhost}")
+
+
 def play(name: str, options: argparse.Namespace, members: list[Broker]) -> list[str]:
     round_, operator, begun = ROUNDS[name], Operator(options.binary, options.config), time.monotonic()
     population = Population(members, (options.vip, 5671), f"round-{name}", random.Random(f"{options.seed} {name}"))
@@ -171,13 +179,10 @@ def play(name: str, options: argparse.Namespace, members: list[Broker]) -> list[
             for row in population.api("GET", f"queues/{population.vhost}?disable_stats=true")))
         lost = audit(population, named)
     except Failure as failure:
+        # Removed here, so that an error of the removal shows this failure too.
+        remove(population)
         return [str(failure)]
-    finally:
-        # On 3.10 a shovel can declare its queue again while the virtual host is deleted.
-        for link in population.api("GET", "parameters"):
-            if link["vhost"] == population.vhost:
-                population.api("DELETE", "parameters/{component}/{vhost}/{name}".format(**link))
-        population.api("DELETE", f"vhosts/{population.vhost}")
+    remove(population)
     spared = [it.name for it in population.situations if allowance(it, named) and not lost[it.name]]
     print(f"{name}, {time.monotonic() - begun:.0f} s: {len(named)} queues named, "
           f"{sum(map(bool, lost.values()))} lost messages; named but whole: {spared}", flush=True)

@@ -75,10 +75,20 @@ evidence() {
         [[ ! -s $file ]] || { printf '%s, its end:\n' "${file##*/}" && tail -n 8 "$file" | cut -c 1-300 | cat -v; }
     done
     print_file 'left behind' "$CASE_DIR/left"
+    print_crashes
     [[ -n $last ]] || return 0
     printf '%s (exit %s)\n' "$last" "$code"
     print_file stdout "$out"
     print_file stderr "$err"
+}
+
+# A broker that gave up by itself fails a case for no fault of rmqtop.
+print_crashes() {
+    local host
+    for host in "${LAB_HOSTS[@]}"; do
+        { grep -ahs -B 12 'reached_max_restart_intensity' "$(host_root "$host")"/var/log/rabbitmq/*.log || true; } |
+            tail -n 30 | cut -c 1-300 | cat -v | sed "s/^/$host: /"
+    done
 }
 
 print_file() { # title file
