@@ -133,6 +133,15 @@ use_all_servers() { # host
     for node in node1 node2 node3; do tell_haproxy "$1" "mq-$node" ready || return 1; done
 }
 
+# HAProxy keeps the sessions of clients that a move of the VIP has cut off until they time out.
+end_sessions() { # host
+    local node
+    for node in node1 node2 node3; do
+        inside "$1" sh -c "echo 'shutdown sessions server rabbitmq_cluster/mq-$node' | socat - UNIX-CONNECT:/run/haproxy/admin.sock" ||
+            return 1
+    done
+}
+
 mend_vip() {
     local host
     for host in "${LAB_BALANCERS[@]}"; do
@@ -187,6 +196,7 @@ make_whole() {
     wait_until 30 "only rabbit-node1 holds $LAB_VIP" holder_is node1 || return 1
     for host in "${LAB_BALANCERS[@]}"; do
         use_all_servers "$host" || return 1
+        end_sessions "$host" || return 1
         wait_until 60 "haproxy on $host sees three servers up" servers_up "$host" || return 1
     done
 }
