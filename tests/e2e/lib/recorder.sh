@@ -10,7 +10,8 @@ record_commands() {
         root=$(host_root "$host")
         cat > "$root/root/record" << 'RECORD'
 #!/bin/sh
-printf '%s\n' "$SSH_ORIGINAL_COMMAND" >> /root/recorded
+# A long line takes several writes, which another session must not come between.
+flock /root/recorded printf '%s\n' "$SSH_ORIGINAL_COMMAND" >> /root/recorded
 exec /bin/sh -c "$SSH_ORIGINAL_COMMAND"
 RECORD
         chmod 755 "$root/root/record"
