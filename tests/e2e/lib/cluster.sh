@@ -73,6 +73,13 @@ delete_queues() {
         while read -r path; do api rabbit-node1 "$path" -X DELETE; done
 }
 
+delete_exchanges() {
+    local path
+    api rabbit-node1 'exchanges?columns=vhost,name' |
+        jq -r '.[] | select(.name | test("^(amq\\.|$)") | not) | "exchanges/\(.vhost | @uri)/\(.name | @uri)"' |
+        while read -r path; do api rabbit-node1 "$path" -X DELETE; done
+}
+
 delete_policies() {
     local path
     api rabbit-node1 policies |
@@ -189,6 +196,7 @@ make_whole() {
     routed_everything || return 1
     delete_policies || return 1
     delete_queues || return 1
+    delete_exchanges || return 1
     for host in "${LAB_HOSTS[@]}"; do
         wait_until 30 "no quorum depends on $host alone" no_quorum_at_stake "$host" || return 1
     done
