@@ -429,3 +429,17 @@ async fn the_journal_records_the_stop_order() {
     assert_eq!(started(&plan), [host(0), host(1), host(2)]);
     assert_eq!(started(&otherwise), started(&plan));
 }
+
+#[rstest]
+#[tokio::test(start_paused = true)]
+async fn members_that_were_starting_may_come_up_at_any_time(#[values(1, 2, 4, 8)] look: usize) {
+    let mut starting = down();
+    starting.lives = vec![Life::Starting; 3];
+    let mut world = World::new(starting, []);
+    world
+        .meanwhile
+        .insert(look, |cluster| cluster.lives = vec![Life::Running; 3]);
+    let ran = act(world, &Action::StartCluster).await;
+    assert_eq!(ran.outcome, RunOutcome::Done, "{}", ran.story());
+    assert!(ran.sent.is_empty());
+}

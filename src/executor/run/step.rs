@@ -134,12 +134,15 @@ impl Run<'_> {
             let now = (self.setting.clock)();
             // The run itself changes the cluster; after its first command only the preconditions
             // decide.
-            let is_so = |step: &Step| {
-                !step.already.is_empty()
-                    && matches!(ask(&step.already, &model, now), Answer::Holds(_))
+            let would_send = |step: &Step| {
+                step.change.is_some()
+                    && (step.already.is_empty()
+                        || !matches!(ask(&step.already, &model, now), Answer::Holds(_)))
             };
-            // A plan with nothing left to do does no harm, whatever has changed.
-            if self.sent == Sent::Nothing && !self.plan.steps.iter().all(is_so) {
+            let mut remaining = self.plan.steps.iter().skip(index + 1).chain([step]);
+            // A plan with nothing left to send does no harm, whatever has changed: the change may be
+            // the one that it waits for.
+            if self.sent == Sent::Nothing && remaining.any(would_send) {
                 let moved = fingerprint::moved(self.plan, &model, now);
                 if !moved.is_empty() {
                     return not_run(format!(
