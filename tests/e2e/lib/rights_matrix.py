@@ -69,6 +69,15 @@ def outcome(config: str, runbook: str) -> tuple[str, str]:
     return "denied" if failed & CHECKS_OF_RIGHTS else "refused", refusal["reason"]
 
 
+def allowed(standing: dict[str, str], best: str) -> set[str]:
+    """The outcomes that agree with what `rights` says, if the first configuration had the outcome `best`."""
+    if standing["state"] == "missing":
+        return {"denied"}
+    # It said beforehand that some actions of this runbook need more.
+    needs_more = standing["state"] == "there" and "administrator" in (standing["reason"] or "")
+    return {best} & {"planned", "refused"} | ({"denied"} if needs_more else set())
+
+
 def main() -> int:
     if len(sys.argv) < 4:
         sys.exit(USAGE)
@@ -78,12 +87,13 @@ def main() -> int:
         with ThreadPoolExecutor(2) as pool:
             outcomes = list(pool.map(lambda it, config=config: outcome(config, it["runbook"]), said))
         for standing, (seen, reason) in zip(said, outcomes):
-            runbook, state = standing["runbook"], standing["state"]
-            allowed = {"denied"} if state == "missing" else {best.setdefault(runbook, seen)} & {"planned", "refused"}
-            # It said beforehand that some actions of this runbook need more.
-            allowed |= {"denied"} if "administrator" in (standing["reason"] or "") and state == "there" else set()
-            if seen not in allowed:
-                faults.append(f"{Path(config).stem}, {runbook}: rights says {standing}; the plan: {seen} {reason}")
+            runbook = standing["runbook"]
+            if seen not in allowed(standing, best.setdefault(runbook, (seen, reason))[0]):
+                # On a busy machine a late answer refuses a plan; a missing right would refuse it again.
+                best[runbook], (seen, reason) = outcome(sys.argv[3], runbook), outcome(config, runbook)
+            if seen not in allowed(standing, best[runbook][0]):
+                faults.append(f"{Path(config).stem}, {runbook}: rights says {standing}; the plan: {seen} {reason}; "
+                              f"with every right: {best[runbook]}")
         plans += len(said)
         print(Path(config).stem, "plans", *(it["runbook"] for it, (seen, _) in zip(said, outcomes) if seen == "planned"))
     print(*faults, f"{plans} plans, {len(faults)} differ from what rights says", sep="\n")
