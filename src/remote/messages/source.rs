@@ -312,6 +312,15 @@ impl Source {
 
     /// Waits until the queue has applied all acknowledgements, while we still have `held` holds.
     pub(super) async fn settled(&self, held: usize) -> Result<Settled, lapin::Error> {
+        self.await_applied(held, self.ready == 0 && held == 0).await
+    }
+
+    /// Unless the queue `may_be_empty`, a count of zero is taken for a leader that is still busy.
+    async fn await_applied(
+        &self,
+        held: usize,
+        may_be_empty: bool,
+    ) -> Result<Settled, lapin::Error> {
         // The channel replies after it has handled them, which is enough for a classic queue.
         self.channel
             .basic_qos(0, BasicQosOptions::default())
@@ -327,7 +336,7 @@ impl Source {
             if !may_be_mute(&found) && others <= counter.others {
                 return Ok(Settled::Yes);
             }
-            if may_be_mute(&found) && self.ready == 0 && held == 0 {
+            if may_be_mute(&found) && may_be_empty {
                 return Ok(Settled::Seemingly);
             }
             sleep(begun.elapsed() / 4).await;
@@ -369,7 +378,7 @@ impl Source {
                 }
             }
             held -= some.len();
-            keeps_up = keeps_up && self.settled(held).await? != Settled::Unproved;
+            keeps_up = keeps_up && self.await_applied(held, false).await? != Settled::Unproved;
         }
         if !others.is_empty() {
             self.await_requeue().await;

@@ -53,7 +53,7 @@ case_three_among_50000_are_mended_despite_kills() {
     for type in classic quorum; do
         fill_orders "$type" 50000
         on_queue "$type" queue-look "$type" --match body:poison
-        expect_same "the messages that are back when the look ends" 50000 "$(queue_client node1 ready_count "$type")"
+        expect_same "the messages that are back when the look ends" 50000 "$(queue_client node1 ready_count "$type" "$type")"
         expect "all three" says '3 found; looked at 50000 of 50000'
         digest=$(grep -o 'digest [0-9a-f]*' "$out" | sed -n '2s/digest //p')
         await_ready "$type" 50000

@@ -99,8 +99,13 @@ def orders(channel: BlockingChannel, queue: str, count: str) -> None:
         channel.connection.sleep(0.1)
 
 
-def ready_count(channel: BlockingChannel, queue: str) -> None:
-    print(channel.queue_declare(queue, passive=True).method.message_count)
+def ready_count(channel: BlockingChannel, queue: str, queue_type: str) -> None:
+    """Prints the queue's first answer. For a quorum leader that takes over 250 ms, the broker answers with zeros."""
+    for _ in range(20 if queue_type == "quorum" else 1):
+        found = channel.queue_declare(queue, passive=True).method
+        if found.message_count or found.consumer_count:
+            break
+    print(found.message_count)
 
 
 def mended(channel: BlockingChannel, queue: str, count: str) -> None:
