@@ -20,6 +20,20 @@ case_messages_are_conserved_by_changes() { compare_changes 12; }
 
 case_messages_are_conserved_by_changes_of_300_topologies() { compare_changes 300; }
 
+delete_behind_a_hash() { # option...
+    as_operator /usr/bin/python3 -B "$E2E_DIR/../conservation/hash_exchange.py" "$RMQTOP" "${LAB_ADDRESS[rabbit-node1]}" "$@"
+}
+
+case_messages_are_conserved_by_deletions_behind_a_hash_exchange() {
+    local result
+    single_broker
+    inside rabbit-node1 rabbitmq-plugins -q enable rabbitmq_consistent_hash_exchange
+    figure "by hand: $(delete_behind_a_hash --by-hand || true)"
+    mark_expectation
+    result=$(delete_behind_a_hash) || fail "no message is lost: $result"
+    figure "rmqtop: $result"
+}
+
 is_queue_down() { api rabbit-node1 queues/%2F | jq -e --arg name "$1" 'any(.name == $name and (.state | IN("down", "stopped")))'; }
 
 # Leaves the queue orders, which is bound to shop, on a stopped member.
