@@ -90,6 +90,13 @@ fn blank_nodes_join_the_first_one() {
 }
 
 #[test]
+fn an_old_release_is_made_to_count_unroutable_messages() {
+    let plan = plan(&blank("3.10.8"), PackageManner::Present).unwrap();
+    let last = plan.steps.last().unwrap();
+    assert!(last.title.starts_with("enable drop_unroutable_metric"));
+}
+
+#[test]
 fn missing_packages_are_refused_or_installed_first() {
     let model = without_broker(Some("4.3.6-1"));
     let refusal = plan(&model, PackageManner::Present).unwrap_err();

@@ -49,6 +49,8 @@ features! {
     DrainInApi (3, 12, 1)..LATER;
     /// The same, in late releases of 3.11.
     DrainInApiBackport (3, 11, 19)..(3, 12, 0);
+    /// Dropped messages are counted only with the feature flag `drop_unroutable_metric`.
+    OptionalUnroutableMetric FIRST..(3, 12, 0);
     /// A policy can apply to one type of queue.
     TypedPolicies (3, 12, 0)..LATER;
     /// `update_vhost_metadata` sets the default queue type.

@@ -53,7 +53,6 @@ case_reading_a_bootstrapped_cluster_causes_no_finding() {
     rmqtop run bootstrap --execute --confirm lab
     expect_code 0
     printf 'user = "%s:%s"\n' "$LAB_USER" "$password" > "$LAB_STATE/guest.curl"
-    ctl node1 enable_feature_flag drop_unroutable_metric
     add_canary
     only_watch
     read_in_a_loop "$LAB_USER" "amqp://$LAB_USER:$password@$LAB_VIP:5671/%2F"

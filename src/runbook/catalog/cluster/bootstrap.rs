@@ -6,6 +6,7 @@ mod boot;
 pub(in crate::runbook) mod broker;
 mod entry;
 pub(in crate::runbook) mod firewall;
+mod flags;
 mod fronts;
 mod names;
 mod packages;
@@ -103,6 +104,7 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>, manner: PackageManner) -> Resul
     let others = brokers.iter().filter(|it| it.node != first.node);
     steps.extend(others.map(Broker::api));
     steps.extend(first.cluster_name(asked));
+    steps.extend(flags::step(asked, first));
     steps.extend(settings.proofs);
     let all: Vec<&NodeName> = brokers.iter().map(|it| it.node).collect();
     let mut effects = Vec::new();
