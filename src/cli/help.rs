@@ -62,18 +62,29 @@ const FIRST: [Group; 5] = [
 
 type Section = (&'static str, Vec<&'static str>);
 
+/// A runbook's group says with which rows the console offers it. In the help, similar names stand together.
+fn section(runbook: Runbook) -> Group {
+    if matches!(runbook, Runbook::QueueDeclare | Runbook::QueueRedeclare) {
+        Group::Queues
+    } else if runbook == Runbook::UpgradeAdvice {
+        Group::Upgrades
+    } else {
+        runbook.spec().group
+    }
+}
+
 /// `command` for printing its help. Its subcommands are hidden from clap, so it is not fit for manual pages.
 pub(super) fn grouped(command: Command) -> Command {
     let others = Runbook::iter()
-        .map(|it| it.spec().group)
+        .map(section)
         .filter(|it| !FIRST.contains(it));
     let groups = FIRST
         .into_iter()
         .chain(others.collect::<std::collections::BTreeSet<_>>());
     let members = |group| {
         Runbook::iter()
+            .filter(move |it| section(*it) == group)
             .map(Runbook::spec)
-            .filter(move |it| it.group == group)
     };
     let runbooks: Vec<Section> = groups
         .map(|it| (it.title(), members(it).map(|it| it.name).collect()))

@@ -144,7 +144,7 @@ pub async fn run(cluster: &Cluster, list: &ListCommand, out: &Out) -> anyhow::Re
     let (list, args) = list.parts();
     let engine = out.engine(cluster);
     let is_of_queues = list.from == Some(SourceKind::Queues);
-    let need = Need::of(cluster, list, args)?;
+    let need = Need::of(cluster, list, args, out.vhost())?;
     if list.from == Some(SourceKind::Logs)
         && (out.window().is_some() || args.faults || !args.filter.is_empty())
     {
@@ -269,8 +269,17 @@ struct Need {
 
 impl Need {
     /// Also checks the arguments, before anything is asked.
-    fn of(cluster: &Cluster, list: Printed<'_>, args: &ListArgs) -> anyhow::Result<Self> {
+    fn of(
+        cluster: &Cluster,
+        list: Printed<'_>,
+        args: &ListArgs,
+        vhost: Option<&str>,
+    ) -> anyhow::Result<Self> {
         let mut app = shown(cluster, empty_model(cluster), list, args)?;
+        let headings = app.list().headings();
+        if vhost.is_some() && headings.iter().all(|heading| heading.column != "vhost") {
+            bail!("{} has no column `vhost`; use --filter instead", list.pane);
+        }
         app.model.counts_apart = true;
         Ok(Self {
             is_swept: needs_only(&SWEPT, &app, args),

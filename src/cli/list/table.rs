@@ -44,11 +44,6 @@ impl Table<'_> {
         let rows = app.list().open(app, app.shown_at(now));
         let mut index = Cow::Borrowed(app.list_state().index());
         if let Some(vhost) = vhost {
-            let has_vhosts = headings.iter().any(|heading| heading.column == "vhost");
-            anyhow::ensure!(
-                has_vhosts,
-                "this list has no column `vhost`; use --filter instead"
-            );
             let vhosts = rows.values("vhost");
             index
                 .to_mut()
