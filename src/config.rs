@@ -6,6 +6,7 @@ pub mod secret;
 
 pub use crate::model::mode::AccessRule;
 
+use crate::model::collections::IntoTree;
 use crate::model::inventory::{ApiEntry, Inventory};
 use crate::model::mode::{MayProbe, Restrictions};
 use crate::model::name::HostName;
@@ -83,7 +84,7 @@ impl Cluster {
         let probed = self.probes.keys();
         let probed = probed.filter(|it| !self.sudo.contains(*it) && !is_root(*it));
         Restrictions {
-            probed: probed.cloned().collect(),
+            probed: probed.cloned().into_set(),
             needs_host_lock: !self.probes.is_empty() && self.access != AccessRule::ApiChanges,
             ..Restrictions::default()
         }

@@ -27,6 +27,7 @@ pub use redaction::shown;
 
 use crate::findings::Severity;
 use crate::model::broker::MetadataStore;
+use crate::model::collections::Ordered;
 use document::Document;
 use rules::Rule;
 use setup::Setup;
@@ -234,7 +235,7 @@ fn judged(sources: &[Document], known: &Known) -> Vec<Defect> {
         let file = sources.iter().position(|source| source.name == defect.file);
         (file, defect.line, defect.columns.start, defect.rule.id)
     };
-    found.sort_by_cached_key(place);
+    found.order_by_cached_key(place);
     found.dedup_by_key(|it| place(it));
     found
 }

@@ -8,6 +8,7 @@ pub(crate) mod causality;
 pub(crate) mod client_errors;
 mod client_path;
 mod cluster;
+pub(crate) mod collections;
 pub(crate) mod diagnosis;
 pub(crate) mod escape;
 pub mod expected;

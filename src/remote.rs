@@ -39,6 +39,7 @@ use crate::invocation::journals::JournalPart;
 use crate::invocation::keep::{HostLock, Rights, UnitName};
 use crate::invocation::probe::HostProbe;
 use crate::invocation::{Argv, Change, Read};
+use crate::model::collections::IntoTree;
 use crate::model::fate::topology::Topology;
 use crate::model::inventory::{Access, HostEntry};
 use crate::model::name::{HostName, QueueName};
@@ -224,7 +225,7 @@ pub(crate) fn with_other_nodes(
         let link: Arc<dyn Operate> = Arc::new(no_shell::NoShell(host.clone()));
         (host.clone(), link)
     });
-    let mut all = managed(cluster, others.collect(), Some(messages::Login::of));
+    let mut all = managed(cluster, others.into_map(), Some(messages::Login::of));
     all.extend(links.clone());
     all
 }
@@ -312,5 +313,5 @@ pub fn observers(
     links
         .iter()
         .map(|(host, link)| (host.clone(), Arc::clone(link) as Arc<dyn Observe>))
-        .collect()
+        .into_map()
 }

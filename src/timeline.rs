@@ -10,6 +10,7 @@ use crate::findings::draft::Rule;
 use crate::findings::{Finding, Severity};
 use crate::model::Model;
 use crate::model::balancer::ServerStatus;
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName, VhostName};
 use crate::model::node::NodeState;
@@ -329,7 +330,7 @@ impl Differences {
             (id, finding.subject.clone(), finding.severity)
         };
         let open: BTreeMap<FindingKey, Finding> =
-            findings.iter().map(|it| (key(it), it.clone())).collect();
+            findings.iter().map(|it| (key(it), it.clone())).into_map();
         for (key, finding) in &self.findings {
             if !open.contains_key(key) {
                 let (id, subject, _) = key;
@@ -348,7 +349,7 @@ impl Differences {
             }
         }
         // Keep the findings' order, which puts a cause before its consequences.
-        let mut seen: BTreeSet<FindingKey> = self.findings.keys().cloned().collect();
+        let mut seen: BTreeSet<FindingKey> = self.findings.keys().cloned().into_set();
         let opened = findings.iter().filter(|finding| seen.insert(key(finding)));
         found.extend(opened.map(|finding| Change::FindingOpened {
             finding: finding.clone(),

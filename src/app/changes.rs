@@ -12,6 +12,7 @@ use crate::executor::event::RunOutcome;
 use crate::findings::draft::Draft;
 use crate::findings::{self, Finding};
 use crate::model::Model;
+use crate::model::collections::IntoTree;
 use crate::model::format::short_age;
 use crate::model::history::History;
 use crate::model::moment::Moment;
@@ -427,7 +428,9 @@ impl Changes {
             folded: BTreeSet::new(),
             entries: entries.cloned().collect(),
             count: self.count,
-            states: states.map(|(node, since)| (node.clone(), *since)).collect(),
+            states: states
+                .map(|(node, since)| (node.clone(), *since))
+                .into_map(),
             known: self.known.clone(),
             announced: self.announced.clone(),
             answered: self.answered,

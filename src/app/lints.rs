@@ -5,6 +5,7 @@ use super::App;
 use super::modal::Modal;
 use crate::lint::cluster::{ASKS, Linted};
 use crate::lint::{Defect, haproxy};
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::observation::SourceKind;
@@ -71,7 +72,7 @@ impl App {
             self.lints = Lints {
                 basis,
                 linted,
-                detection: detection.collect(),
+                detection: detection.into_map(),
             };
         }
     }

@@ -5,6 +5,7 @@ use super::effect::Effect;
 use super::notice::Tone;
 use crate::findings::Severity;
 use crate::findings::draft::Draft;
+use crate::model::collections::Ordered;
 use crate::model::moment::Moment;
 use crate::model::subject::Subject;
 use jiff::Timestamp;
@@ -68,7 +69,7 @@ impl App {
                 finding.is_muted = true;
             }
         }
-        findings.sort_by_key(|finding| finding.accepted.is_some());
+        findings.order_by_key(|finding| finding.accepted.is_some());
     }
 
     /// The selected finding or the first about the selected row, with its cause and its consequences.

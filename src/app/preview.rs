@@ -4,6 +4,7 @@
 use super::App;
 use crate::model::Model;
 use crate::model::broker::QueueRow;
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::observation::SourceKind;
@@ -63,7 +64,7 @@ impl PerNode {
         self.counts = counts
             .into_iter()
             .map(|(node, count)| (node.clone(), count))
-            .collect();
+            .into_map();
     }
 
     fn get(&self, node: &NodeName, generation: u64) -> Option<u64> {

@@ -6,6 +6,7 @@ use super::flags::Flag;
 use crate::findings::Severity;
 use crate::model::activity::BEHIND;
 use crate::model::broker::{QueueFacts, QueueFigures, QueueRow, fingerprint};
+use crate::model::collections::Ordered;
 use crate::model::family::{self, Membership, QueueGroup};
 use crate::model::moment::Moment;
 use crate::model::name::QueueName;
@@ -171,7 +172,7 @@ fn fold(queues: Vec<Candidate<'_>>) -> Vec<Line> {
         ),
         None => Line::single(group.first),
     }));
-    lines.sort_by_key(|line| rank(line.state, line.weight));
+    lines.order_by_key(|line| rank(line.state, line.weight));
     lines
         .into_iter()
         .enumerate()
@@ -291,7 +292,7 @@ impl App {
         }
         let mut rates = HashMap::new();
         let mut queues = self.candidates(&mut rates, at);
-        queues.sort_by_key(|queue| rank(queue.state, queue.weight));
+        queues.order_by_key(|queue| rank(queue.state, queue.weight));
         // Finding the families of very many queues would hold up the screen.
         let lines = if model.counts_apart || queues.len() as u64 > crate::model::queue::depths::FEW
         {

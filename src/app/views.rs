@@ -8,6 +8,7 @@ use super::keymap::chord_words;
 use super::list::{Columns, Heading, ListState, Sorting};
 use super::mutes::Mute;
 use super::notice::Tone;
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -104,7 +105,7 @@ impl App {
             let view = View::of(self.lists.get(list.id())?, &list.headings());
             (view != View::default()).then(|| (list.id().to_owned(), view))
         });
-        let mut views: BTreeMap<String, View> = views.collect();
+        let mut views: BTreeMap<String, View> = views.into_map();
         if !self.mutes.is_empty() {
             views
                 .entry(FINDINGS.to_owned())

@@ -10,6 +10,7 @@ use crate::engine::Engine;
 use crate::executor::event::RunOutcome;
 use crate::executor::journal;
 use crate::executor::state::{StateDir, StatePlace};
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::name::RunId;
 use crate::remote;
 use crate::sim::scenario::Scenario;
@@ -97,7 +98,7 @@ async fn play(args: &DemoArgs, common: &Common) -> anyhow::Result<Leaving> {
         ..demo.setup(common)
     };
     let mut scenarios: Vec<Scenario> = Scenario::iter().collect();
-    scenarios.sort_by_key(|scenario| *scenario != Scenario::Tutorial);
+    scenarios.order_by_key(|scenario| *scenario != Scenario::Tutorial);
     let scenarios = scenarios.into_iter().map(|scenario| DemoScenario {
         name: scenario.to_string(),
         about: scenario.about(),
@@ -115,7 +116,7 @@ async fn play(args: &DemoArgs, common: &Common) -> anyhow::Result<Leaving> {
 }
 
 fn row(scenario: Scenario, release: Release) -> String {
-    let beside: BTreeSet<&str> = scenario.beside(release).iter().copied().collect();
+    let beside: BTreeSet<&str> = scenario.beside(release).iter().copied().into_set();
     let beside = beside.into_iter().collect::<Vec<_>>().join(" ");
     let (mark, about) = (scenario.mark().unwrap_or("-"), scenario.about());
     format!(

@@ -1,6 +1,7 @@
 //! The help of `rmqtop`, `plan` and `run`: examples first, and then the commands in groups, which clap cannot make.
 
 use crate::action::Runbook;
+use crate::model::collections::IntoTree;
 use crate::runbook::spec::Group;
 use clap::Command;
 use clap::builder::styling::Style;
@@ -78,9 +79,7 @@ pub(super) fn grouped(command: Command) -> Command {
     let others = Runbook::iter()
         .map(section)
         .filter(|it| !FIRST.contains(it));
-    let groups = FIRST
-        .into_iter()
-        .chain(others.collect::<std::collections::BTreeSet<_>>());
+    let groups = FIRST.into_iter().chain(others.into_set());
     let members = |group| {
         Runbook::iter()
             .filter(move |it| section(*it) == group)

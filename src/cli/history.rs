@@ -7,6 +7,7 @@ use super::report::whole_seconds;
 use super::{broker_log, outcome};
 use crate::engine::Engine;
 use crate::findings::Severity;
+use crate::model::collections::IntoTree;
 use crate::model::incidents::record::HostLogs;
 use crate::model::incidents::window::Window;
 use crate::model::incidents::{Chronicle, Incident};
@@ -103,12 +104,7 @@ async fn read(options: &Options, out: &Out) -> anyhow::Result<(String, Chronicle
             )),
         }
     }
-    let name = some(
-        hosts
-            .iter()
-            .map(|logs| &logs.host)
-            .collect::<std::collections::BTreeSet<_>>(),
-    );
+    let name = some(hosts.iter().map(|logs| &logs.host).into_set());
     let evidence = Evidence {
         hosts,
         missing,

@@ -12,6 +12,7 @@ use crate::lint::cluster::{self, Linted};
 use crate::lint::{Defect, Place, rules, shown};
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::escape;
 use crate::model::inventory::Access;
 use crate::model::observation::SourceKind;
@@ -77,7 +78,7 @@ impl Linted {
                 None => groups.push((defect, Vec::new())),
             }
         }
-        groups.sort_by_key(|(it, _)| (it.accepted.is_some(), std::cmp::Reverse(it.rule.severity)));
+        groups.order_by_key(|(it, _)| (it.accepted.is_some(), std::cmp::Reverse(it.rule.severity)));
         groups
     }
 
@@ -254,7 +255,7 @@ fn text(linted: &Linted, out: &Out) -> anyhow::Result<()> {
         .sources
         .iter()
         .map(|it| (&it.name, it.text.lines().collect()))
-        .collect();
+        .into_map();
     for (defect, others) in linted.grouped() {
         out.line(&headline(defect, out))?;
         if !others.is_empty() {

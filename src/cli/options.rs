@@ -6,6 +6,7 @@ use crate::action::Runbook;
 use crate::discover::url::{BrokerUrl, Protocol, masked};
 use crate::invocation::quoted;
 use crate::model::aim::Aim;
+use crate::model::collections::Ordered;
 use crate::model::incidents::window::Window;
 use anyhow::Context;
 use clap::builder::StyledStr;
@@ -375,7 +376,7 @@ fn runbooks_like(typed: &str) -> Vec<&'static str> {
     let mut ranked: Vec<(u8, &str)> = specs
         .filter_map(|spec| Some((spec.rank(typed).or(spec.typo_rank(typed))?, spec.name)))
         .collect();
-    ranked.sort_by_key(|(rank, _)| *rank);
+    ranked.order_by_key(|(rank, _)| *rank);
     // The first two ranks are matches of a name.
     let worst = ranked.first().map_or(0, |(best, _)| *best.max(&1));
     let good = ranked.into_iter().filter(|(rank, _)| *rank <= worst);

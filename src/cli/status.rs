@@ -16,6 +16,7 @@ use crate::model::Model;
 use crate::model::aim::Rmqtop;
 use crate::model::balancer::{Backend, ServerRow};
 use crate::model::client_errors::GivenLog;
+use crate::model::collections::IntoTree;
 use crate::model::format::{age, bytes};
 use crate::model::haproxy_counters::Counters;
 use crate::model::moment::Moment;
@@ -242,7 +243,7 @@ fn silent(model: &Model) -> BTreeSet<SourceKey> {
         let kind = failure.map(|failure| failure.kind);
         kind.is_some_and(|kind| kind.is_silence() || kind.suggests_host_dead())
     });
-    failed.map(|(source, _)| source.clone()).collect()
+    failed.map(|(source, _)| source.clone()).into_set()
 }
 
 fn table(model: &Model, found: &[Draft], now: Moment, out: &Out) -> Vec<String> {

@@ -13,6 +13,7 @@ mod words;
 use super::secret::SecretSource;
 use super::{AccessRule, Cluster, Config, Management, Scheme};
 use crate::input::{self, Text};
+use crate::model::collections::IntoTree;
 use crate::model::inventory::{Inventory, Thresholds};
 use crate::model::mode::ConfirmRule;
 use amqp::RawAmqp;
@@ -118,7 +119,7 @@ pub fn parse(path: &Path, text: &str) -> Result<Config, ConfigError> {
             .keys
             .into_iter()
             .map(|(name, keys)| (name, keys.0))
-            .collect(),
+            .into_map(),
     })
 }
 

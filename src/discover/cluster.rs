@@ -11,6 +11,7 @@ use super::found::{Discovered, FoundBalancer, FoundHost, LeadsTo};
 use super::host::{self, BrokerFacts, HostFacts};
 use super::target::{ApiTarget, Destination, Target, short};
 use super::{certified, forwarded};
+use crate::model::collections::IntoTree;
 use crate::model::name::NodeName;
 use crate::remote::outcome::RemoteError;
 use futures_util::future::join_all;
@@ -249,7 +250,7 @@ async fn ask_peers(
         .flat_map(|it| &it.vrrp)
         .flat_map(|it| &it.instances);
     let peers = instances.flat_map(|it| it.peers.iter().flatten());
-    let peers: BTreeSet<IpAddr> = peers.copied().filter(|peer| !known(peer)).collect();
+    let peers: BTreeSet<IpAddr> = peers.copied().filter(|peer| !known(peer)).into_set();
     let asked = peers
         .iter()
         .map(|peer| host::ask(template.at(&peer.to_string()), None, ssh_config));
@@ -298,7 +299,7 @@ fn join(
         .flat_map(|it| &it.instances);
     let vips: BTreeSet<IpAddr> = instances
         .flat_map(|it| it.addresses.iter().copied())
-        .collect();
+        .into_set();
     let fronts = hosts.iter().filter_map(|it| in_front(it, broker));
     let fronts = fronts.flat_map(|backend| backend.ports.clone());
     let found = Discovered {

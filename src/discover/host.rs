@@ -7,6 +7,7 @@ use super::target::Destination;
 use crate::config::path_prefix;
 use crate::invocation::Read;
 use crate::invocation::keep::Rights;
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::inventory::Containers;
 use crate::model::name::{HostName, NodeName, ServiceName};
 use crate::model::observation::FailureKind;
@@ -253,7 +254,7 @@ async fn facts_of(link: &dyn Observe, node: NodeName) -> Result<BrokerFacts, Str
     let mut members: Vec<NodeName> = members
         .filter_map(|name| NodeName::parse(name).ok())
         .collect();
-    members.sort();
+    members.order();
     let read_users = Read::Users { node: node.clone() };
     let read_names = Read::Names {
         of: members.clone(),
@@ -343,7 +344,7 @@ fn addresses(output: &Output) -> BTreeMap<String, IpAddr> {
         .filter(|(_, address)| !matches!(address, IpAddr::V6(v6) if v6.is_unicast_link_local()));
     found
         .map(|(name, address)| (name.raw().to_owned(), *address))
-        .collect()
+        .into_map()
 }
 
 /// The files printed by `Read::HaproxyFiles`, joined, and those it could not read.

@@ -1,6 +1,7 @@
 //! Owns the first facts discovered about a host: our user, its names, and which programs run in
 //! which units or containers.
 
+use crate::model::collections::IntoTree;
 use crate::model::installation::Installation;
 use crate::model::inventory::Containers;
 use crate::model::name::ServiceName;
@@ -178,7 +179,7 @@ impl Surroundings {
                 [one] if !one.is_empty() => Some((key.clone(), one.clone())),
                 _ => None,
             });
-        keys.collect::<BTreeMap<_, _>>().try_into().ok()
+        keys.into_map().try_into().ok()
     }
 
     /// The units with non-default names, by configuration key.

@@ -8,6 +8,7 @@ use crate::executor::journal::{self, JournalError};
 use crate::executor::lock::ClusterLock;
 use crate::executor::record::{Kept, Look, RunNews, RunRecord, Writer};
 use crate::executor::state::{StateDir, StatePlace};
+use crate::model::collections::Ordered;
 use crate::model::name::RunId;
 use crate::model::source::Pace;
 use crate::sources::Beat;
@@ -211,7 +212,7 @@ impl Follower {
     /// If the directory cannot be read. An unreadable journal is reported as an entry.
     pub fn look(&mut self) -> Result<Option<Look>, JournalError> {
         let mut ids = journal::ids(&self.state)?;
-        ids.sort_unstable_by(|a, b| b.cmp(a));
+        ids.order_by(|a, b| b.cmp(a));
         let older = ids.len().saturating_sub(FOLLOWED);
         ids.truncate(FOLLOWED);
         // Checked after the journals were listed, so that every listed run of this process is

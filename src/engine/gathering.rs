@@ -6,6 +6,7 @@ use crate::clock;
 use crate::executor::remembered::{drained, last_stop, left_by, replaced, taken_out};
 use crate::invocation::haproxy::ServerState;
 use crate::model::Model;
+use crate::model::collections::IntoTree;
 use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;
 use crate::runbook::facts::{self, Fact, Recollection, is_regular};
@@ -31,7 +32,7 @@ impl Engine {
         let mut fetched: Fetched = background
             .iter()
             .map(|kind| (Fact::Source(*kind), Instant::now()))
-            .collect();
+            .into_map();
         let ((seen, seen_at), ()) = tokio::join!(
             async {
                 (

@@ -8,6 +8,7 @@ use crate::executor::journal;
 use crate::executor::record::RunRecord;
 use crate::invocation::Read;
 use crate::invocation::history::{SearchLogs, Selection};
+use crate::model::collections::IntoTree;
 use crate::model::incidents::record::HostLogs;
 use crate::model::incidents::traffic::{ChartSeries, SampleQuery};
 use crate::model::incidents::window::Window;
@@ -137,7 +138,7 @@ impl Engine {
             .chain(evidence.traffic.starts.keys().map(Shown::raw));
         let members: BTreeMap<String, Shown> = nodes
             .map(|node| (node.to_owned(), host_of(inventory, node)))
-            .collect();
+            .into_map();
         for mut logs in given {
             logs.attribute(&members);
             evidence.hosts.push(logs);
@@ -199,11 +200,7 @@ impl Engine {
                 )?,
             ))
         });
-        copies
-            .chain(own)
-            .collect::<BTreeMap<_, _>>()
-            .into_values()
-            .collect()
+        copies.chain(own).into_map().into_values().collect()
     }
 
     pub(crate) async fn chart_samples(

@@ -8,6 +8,7 @@ use crate::executor::lock::ClusterLock;
 use crate::executor::record::{Kept, RunRecord, Writer};
 use crate::invocation::Read;
 use crate::model::Model;
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::inventory::Access;
 use crate::model::name::{HostName, RunId};
 use crate::runbook::fingerprint::Basis;
@@ -161,7 +162,7 @@ impl Engine {
         let Ok(state) = self.state.open() else {
             return Vec::new();
         };
-        let ids = BTreeSet::from_iter(journal::ids(&state).unwrap_or_default());
+        let ids = journal::ids(&state).unwrap_or_default().into_set();
         let holder = ClusterLock::holder(&state, &self.cluster.name).map(|holder| holder.run);
         let records = ids
             .iter()
@@ -192,9 +193,7 @@ impl Engine {
             runs.retain(|(own, _)| own.run != kept.run);
             runs.extend(kept.record.ok().map(|record| (*record, kept.writer)));
         }
-        runs.sort_unstable_by_key(|(record, _)| {
-            record.steps.iter().filter_map(|step| step.sent).max()
-        });
+        runs.order_by_key(|(record, _)| record.steps.iter().filter_map(|step| step.sent).max());
         runs
     }
 

@@ -6,6 +6,7 @@ use super::Engine;
 use crate::action::Action;
 use crate::invocation::haproxy::{AdminChannel, SetServer, ShutSessions};
 use crate::invocation::{Change, Read};
+use crate::model::collections::IntoTree;
 use crate::model::name::HostName;
 use crate::model::text::Shown;
 use crate::model::vip::takeover::Failing;
@@ -201,7 +202,7 @@ impl Engine {
             ) => Some((step.host.clone(), socket.clone())),
             _ => None,
         });
-        let used: BTreeSet<(HostName, _)> = used.collect();
+        let used: BTreeSet<(HostName, _)> = used.into_set();
         let mut sockets = Sockets::default();
         for (host, socket) in used {
             let Some(link) = self.links.get(&host) else {

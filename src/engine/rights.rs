@@ -14,6 +14,7 @@ use crate::config::Cluster;
 use crate::invocation::Read;
 use crate::invocation::api::ADMINISTRATORS;
 use crate::model::Model;
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::inventory::{Access, HostEntry};
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
@@ -141,7 +142,7 @@ impl Engine {
             doors: &doors,
         };
         let mut groups: Vec<Group> = Runbook::iter().map(|it| it.spec().group).collect();
-        groups.sort();
+        groups.order();
         groups.dedup();
         let families = groups.into_iter().map(|group| known.family(group));
         let parts = std::iter::once(known.watching()).chain(families).collect();
@@ -162,7 +163,7 @@ impl Engine {
                 link.read(&Read::Nothing, HOST_LIMIT).await.map(drop),
             )
         });
-        join_all(asked).await.into_iter().collect()
+        join_all(asked).await.into_iter().into_map()
     }
 
     /// What the login on each host may run.
@@ -177,7 +178,7 @@ impl Engine {
                 answer.map(|output| Sudoer::read(&output.stdout)),
             )
         });
-        join_all(asked).await.into_iter().collect()
+        join_all(asked).await.into_iter().into_map()
     }
 }
 
@@ -219,7 +220,7 @@ impl Known<'_> {
             let mut programs: Programs = runbooks
                 .iter()
                 .flat_map(|it| for_runbook(*it, host))
-                .collect();
+                .into_set();
             if !programs.is_empty() {
                 // Plans read more than a probe has.
                 programs.extend(sudo::for_watching(host));

@@ -6,6 +6,7 @@ use super::Links;
 use super::lock::Holder;
 use crate::guard::Permit;
 use crate::invocation::keep::HostLock;
+use crate::model::collections::IntoTree;
 use crate::model::name::HostName;
 use crate::model::text::Shown;
 use crate::remote::Operate;
@@ -258,7 +259,7 @@ fn targets(plan: &Plan) -> BTreeSet<&HostName> {
                 .is_some_and(|change| change.is_command() || !is_optional)
         })
         .map(|step| &step.host)
-        .collect()
+        .into_set()
 }
 
 fn named(host: &HostName, error: HoldError) -> HostLockError {

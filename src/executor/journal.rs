@@ -13,6 +13,7 @@ pub use audit::Audit;
 use super::event::{RunEvent, RunEventKind};
 use super::record::{RunNews, RunRecord};
 use super::state::StateDir;
+use crate::model::collections::Ordered;
 use crate::model::message::{Looked, Tapped};
 use crate::model::name::RunId;
 use crate::model::text::Shown;
@@ -357,7 +358,7 @@ pub fn list(state: &StateDir) -> Result<Vec<Listed>, JournalError> {
         (id, record)
     });
     let mut runs: Vec<Listed> = records.collect();
-    runs.sort_by_cached_key(|(id, record)| {
+    runs.order_by_cached_key(|(id, record)| {
         // An id has the second of the start; its tail is random.
         let second = id.0.rsplit_once('-').map_or(&*id.0, |(second, _)| second);
         let started = record.as_ref().ok().map(|record| record.started);

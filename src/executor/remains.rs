@@ -5,6 +5,7 @@ use crate::invocation::migration::Migration;
 use crate::invocation::quoted;
 use crate::invocation::release::{ReleaseChange, ReleaseVerb};
 use crate::model::aim::{Aim, Rmqtop};
+use crate::model::collections::IntoTree;
 use crate::model::fate::migration::{Pause, QueueMigration};
 use crate::model::name::RunId;
 use crate::model::text::Shown;
@@ -51,7 +52,7 @@ impl Migration {
 
     /// Where the messages are after this output, and how to go on without resuming.
     pub(crate) fn remains(&self, aim: &Aim, run: &RunId, output: &[Shown]) -> Vec<String> {
-        let said: BTreeSet<&str> = output.iter().map(Shown::raw).collect();
+        let said: BTreeSet<&str> = output.iter().map(Shown::raw).into_set();
         let is_done = |it: &&QueueMigration| said.contains(self.finished(&it.name).as_str());
         let open: Vec<&QueueMigration> = self.queues.iter().filter(|it| !is_done(it)).collect();
         let fullest = open.iter().rev().max_by_key(|it| it.messages);

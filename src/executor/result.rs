@@ -7,6 +7,7 @@ use crate::executor::record::RunRecord;
 use crate::invocation::Change;
 use crate::invocation::haproxy::ServerState;
 use crate::model::broker::NodeType;
+use crate::model::collections::IntoTree;
 use crate::model::words::{and, count};
 use crate::runbook::plan::Step;
 use std::collections::BTreeSet;
@@ -46,7 +47,7 @@ impl RunRecord {
         let steps = self
             .changing_steps()
             .filter(|(step, _)| step.change.as_ref().is_some_and(is_meant));
-        let hosts: BTreeSet<_> = steps.map(|(step, _)| &step.host).collect();
+        let hosts: BTreeSet<_> = steps.map(|(step, _)| &step.host).into_set();
         match hosts.len() {
             0 => None,
             1 | 2 => Some(and(hosts)),

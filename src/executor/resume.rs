@@ -9,6 +9,7 @@ use crate::invocation::messages::{MessageCall, MessageMove};
 use crate::model::Model;
 use crate::model::aim::Aim;
 use crate::model::broker::ViewScope;
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::observation::SourceKind;
@@ -64,7 +65,7 @@ fn strangers(plan: &Plan, was: &Basis<'_>, model: &Model, now: Moment) -> Vec<St
         // Beside a peer that has just died, a node can only answer for itself.
         .filter(|(_, report)| report.scope == ViewScope::Cluster)
         .flat_map(|(_, report)| report.nodes.iter().map(|row| &row.name))
-        .collect();
+        .into_set();
     if members.is_empty() {
         return Vec::new();
     }

@@ -32,6 +32,7 @@ use super::record::RunRecord;
 use crate::guard::Permit;
 use crate::invocation::migration::Migration;
 use crate::model::Model;
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use crate::model::name::RunId;
 use crate::model::text::Shown;
@@ -144,7 +145,7 @@ pub async fn resume<'a>(
             };
             Some((index, earlier))
         })
-        .collect();
+        .into_map();
     let wall = since(record.started, now.wall);
     let run = Run {
         started: now,
@@ -157,7 +158,7 @@ pub async fn resume<'a>(
         },
         earlier,
         acted: BTreeSet::new(),
-        migrated: record.migration_output().cloned().collect(),
+        migrated: record.migration_output().cloned().into_set(),
         printed: 0,
         diagnosed: None,
         searched: None,
@@ -317,7 +318,7 @@ impl Run<'_> {
         let outcomes = if batch.len() > 1 {
             Box::pin(self.run_batch(batch.clone())).await
         } else {
-            BTreeMap::from([(batch.start, self.step(batch.start, first).await)])
+            [(batch.start, self.step(batch.start, first).await)].into_map()
         };
         for (step, outcome) in outcomes.clone() {
             self.emit(RunEventKind::StepEnded { step, outcome });

@@ -3,6 +3,7 @@
 
 use super::draft::{Draft, Severity};
 use crate::model::Model;
+use crate::model::collections::Ordered;
 use crate::model::inventory::Accepted;
 use crate::model::moment::Moment;
 use jiff::civil::Date;
@@ -29,7 +30,7 @@ pub(super) fn mark(model: &Model, findings: &mut [Draft], now: Moment) {
         }
         finding.accepted.clone_from(&reason);
     }
-    findings.sort_by_key(|finding| finding.accepted.is_some());
+    findings.order_by_key(|finding| finding.accepted.is_some());
 }
 
 /// Why a finding or a lint is accepted; `None` if it is not.
@@ -70,7 +71,7 @@ pub(super) fn capped(model: &Model, found: Vec<Draft>) -> Vec<Draft> {
         })
     };
     let (mut all, mut counting): (Vec<_>, Vec<_>) = found.into_iter().partition(is_accepted);
-    counting.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
+    counting.order_by_key(|finding| std::cmp::Reverse(finding.severity));
     let unlisted = Some(counting.len().saturating_sub(LISTED));
     let listed = counting.into_iter().take(LISTED);
     all.extend(listed.map(|finding| Draft {

@@ -5,6 +5,7 @@ use super::symptoms::{log_hints, repeats};
 use crate::model::Model;
 use crate::model::client::{Ends, FEW, Route};
 use crate::model::client_errors::{ClientError, Object, Reason, between};
+use crate::model::collections::Ordered;
 use crate::model::family::{self, Group};
 use crate::model::format::age;
 use crate::model::moment::Moment;
@@ -164,7 +165,7 @@ fn by_severity<'a>(
         })
         .map(|error| (severity(model, error, now), error))
         .collect();
-    graded.sort_by_key(|(severity, _)| std::cmp::Reverse(*severity));
+    graded.order_by_key(|(severity, _)| std::cmp::Reverse(*severity));
     graded
 }
 

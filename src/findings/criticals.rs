@@ -2,6 +2,7 @@
 //! it clears.
 
 use super::{Finding, Severity};
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -55,7 +56,7 @@ impl Criticals {
         let critical = findings.iter().filter(|it| {
             it.severity == Severity::Critical && (it.counts() || (it.expected && stands(it)))
         });
-        let mut current: BTreeMap<_, _> = critical.map(|it| (key(it), it)).collect();
+        let mut current: BTreeMap<_, _> = critical.map(|it| (key(it), it)).into_map();
         let mut alerts = Vec::new();
         self.0.retain(|key, standing| {
             let found = current.remove(key);

@@ -8,6 +8,7 @@ use super::next::on_member;
 use crate::action::Runbook;
 use crate::model::Model;
 use crate::model::broker::{QueueRow, QueueType};
+use crate::model::collections::IntoTree;
 use crate::model::fate::side_effects::qualified;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
@@ -74,7 +75,7 @@ fn stuck(model: &Model, now: Moment) -> Vec<Draft> {
         .flat_map(|it| &it.groups);
     let nodes = groups.clone().flat_map(|it| &it.replicas);
     let nodes = nodes.filter_map(|(node, state)| (*state == ReplicaState::Stuck).then_some(node));
-    let nodes: BTreeSet<&NodeName> = nodes.collect();
+    let nodes: BTreeSet<&NodeName> = nodes.into_set();
     let finding = |node: &NodeName| {
         let own = groups
             .clone()

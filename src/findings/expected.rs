@@ -4,6 +4,7 @@
 
 use super::draft::{Draft, Rule, Severity, Trait};
 use crate::model::Model;
+use crate::model::collections::Ordered;
 use crate::model::moment::Moment;
 use crate::model::subject::Subject;
 
@@ -42,7 +43,7 @@ pub(super) fn mark(model: &Model, findings: &mut [Draft], now: Moment) {
         }
         finding.expected = is_expected && !is_outage;
     }
-    findings.sort_by_key(|finding| finding.expected);
+    findings.order_by_key(|finding| finding.expected);
 }
 
 fn is_caused(model: &Model, finding: &Draft, now: Moment) -> bool {

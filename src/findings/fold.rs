@@ -4,6 +4,7 @@ use super::draft::{Draft, Root, Rule, Severity, Trait};
 use crate::findings::broker::{admission, partition};
 use crate::findings::flow::drain;
 use crate::model::Model;
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::family::{self, Membership, QueueGroup};
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
@@ -22,7 +23,7 @@ pub(super) fn fold(model: &Model, mut findings: Vec<Draft>, now: Moment) -> Vec<
     let torn = partition::torn(model, now);
     let apart = partition::root(model, now);
     let with_severity = |finding: &Draft| (finding.as_root(), finding.severity);
-    let roots: BTreeMap<Root, Severity> = findings.iter().map(with_severity).collect();
+    let roots: BTreeMap<Root, Severity> = findings.iter().map(with_severity).into_map();
     for finding in &mut findings {
         let own = finding.as_root();
         let about = model.node_of(&finding.subject);
@@ -78,7 +79,7 @@ pub(super) fn fold(model: &Model, mut findings: Vec<Draft>, now: Moment) -> Vec<
 fn group(model: &Model, findings: &mut Vec<Draft>) {
     let is_loose = |it: &Draft| it.unlisted.is_some() && it.consequence_of.is_none();
     let loose = findings.iter().filter(|it| is_loose(it));
-    for rule in loose.map(|it| it.rule).collect::<BTreeSet<Rule>>() {
+    for rule in loose.map(|it| it.rule).into_set() {
         let members = findings
             .iter_mut()
             .filter(|it| it.rule == rule && is_loose(it));
@@ -100,7 +101,7 @@ fn group(model: &Model, findings: &mut Vec<Draft>) {
             member.consequence_of = Some(common.as_root());
             member.is_in_family = families.contains_key(&member.subject);
         }
-        let families: BTreeSet<QueueGroup> = families.into_values().collect();
+        let families: BTreeSet<QueueGroup> = families.into_values().into_set();
         let names = families
             .iter()
             .take(APART)
@@ -182,7 +183,7 @@ fn settle(findings: &mut [Draft], apart: Option<&Root>) {
     let causes: BTreeMap<Root, Root> = findings
         .iter()
         .filter_map(|finding| Some((finding.as_root(), finding.consequence_of.clone()?)))
-        .collect();
+        .into_map();
     for finding in &mut *findings {
         for _level in 0..LEVELS {
             let root = finding.consequence_of.as_ref();
@@ -195,7 +196,7 @@ fn settle(findings: &mut [Draft], apart: Option<&Root>) {
         .iter()
         .filter(|finding| finding.consequence_of.is_some())
         .map(Draft::as_root)
-        .collect();
+        .into_set();
     let mut below: BTreeMap<Root, (BTreeSet<Rule>, Severity)> = BTreeMap::new();
     for finding in &mut *findings {
         let root = finding.consequence_of.as_ref();
@@ -246,10 +247,10 @@ fn in_order(findings: Vec<Draft>, apart: Option<&Root>, outdated: Option<Severit
             .then_with(|| rank(a, apart).cmp(&rank(b, apart)))
             .then_with(|| a.as_root().cmp(&b.as_root()))
     };
-    roots.sort_by(by_weight);
+    roots.order_by(by_weight);
     // While no host answers, that matters more than the last warnings.
-    roots.sort_by_key(|root| Some(root.severity) == outdated || root.severity == Severity::Info);
-    below.sort_by(by_weight);
+    roots.order_by_key(|root| Some(root.severity) == outdated || root.severity == Severity::Info);
+    below.order_by(by_weight);
     let mut all = Vec::new();
     for root in roots {
         let own = root.as_root();

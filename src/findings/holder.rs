@@ -9,6 +9,7 @@ use crate::model::Model;
 use crate::model::applications::ApplicationName;
 use crate::model::client::ConnectionRow;
 use crate::model::client_errors::{ClientError, Reason};
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::family;
 use crate::model::format::age;
 use crate::model::identity::addresses;
@@ -86,7 +87,7 @@ pub(super) fn among(
     counts: impl Fn(&ConnectionRow) -> bool,
 ) -> Option<Holder<'_>> {
     let mut rows: Vec<_> = connections(model, now).filter(|row| counts(row)).collect();
-    rows.sort_by_key(|row| std::cmp::Reverse(row.connected_at));
+    rows.order_by_key(|row| std::cmp::Reverse(row.connected_at));
     let mut all = by_application(model, rows.iter().copied());
     // What has used up the last of a resource matters more than a large application that was always there.
     let newest = by_application(model, rows.iter().copied().take(MANY * 2))
@@ -107,7 +108,7 @@ pub(super) fn among(
     let origins: BTreeSet<_> = connections
         .iter()
         .map(|row| model.identity_of(row).origin)
-        .collect();
+        .into_set();
     // Devices are idle too, but each is a client of its own.
     let is_spare = |row: &&&ConnectionRow| {
         row.received < Some(5.0)
@@ -171,7 +172,7 @@ impl Holder<'_> {
                 self.user
             )));
         }
-        let vhosts: BTreeSet<_> = self.connections.iter().map(|row| &row.vhost).collect();
+        let vhosts: BTreeSet<_> = self.connections.iter().map(|row| &row.vhost).into_set();
         let cap = self.connections.len() / 2
             + elsewhere
                 .iter()
@@ -316,7 +317,7 @@ pub(super) fn of_queues(
         .iter()
         .filter(|row| row.figures().consumers == Some(0))
         .map(|row| row.name.0.raw())
-        .collect();
+        .into_set();
     let unused = idle.len();
     let pattern = family
         .pattern

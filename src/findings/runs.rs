@@ -8,6 +8,7 @@ use crate::model::Model;
 use crate::model::aim::Rmqtop;
 use crate::model::alarm::AlarmLimit;
 use crate::model::broker::NodeStats;
+use crate::model::collections::IntoTree;
 use crate::model::front::Front;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName, RunId};
@@ -424,7 +425,7 @@ impl RunClues {
             hosts: model.answering_hosts(),
             findings: suspects
                 .map(|finding| (finding.as_root(), finding.case.clone()))
-                .collect(),
+                .into_set(),
         };
         (std::mem::replace(self, clues) != *self).then(|| self.hosts.clone())
     }

@@ -3,6 +3,7 @@
 
 use super::draft::Draft;
 use super::{Finding, Severity};
+use crate::model::collections::Ordered;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -125,7 +126,7 @@ impl Seen {
         let all = self.0.values();
         let over = all.filter(|it| it.counted && !it.is_open && it.last_seen >= since);
         let mut over: Vec<&Known> = over.collect();
-        over.sort_by_key(|known| std::cmp::Reverse(known.last_seen));
+        over.order_by_key(|known| std::cmp::Reverse(known.last_seen));
         over
     }
 }

@@ -6,6 +6,7 @@ use super::draft::{Check, Draft, Root, Rule, Severity, define_check};
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
 use crate::model::certificate::TlsFault;
+use crate::model::collections::IntoTree;
 use crate::model::inventory::Access;
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
@@ -113,7 +114,10 @@ struct Cause<'a> {
 }
 
 fn finding(model: &Model, cause: &Cause<'_>, met: &[(SourceKind, &SourceFailure)]) -> Draft {
-    let lines: BTreeSet<String> = met.iter().map(|(_, failure)| failure.to_string()).collect();
+    let lines: BTreeSet<String> = met
+        .iter()
+        .map(|(_, failure)| failure.to_string())
+        .into_set();
     let said = met
         .first()
         .map_or("", |(_, failure)| failure.message.as_str());
@@ -214,7 +218,7 @@ fn probe_title(met: &[(SourceKind, &SourceFailure)]) -> String {
 
 /// Lists the sources that cannot be read.
 fn names(met: &[(SourceKind, &SourceFailure)]) -> String {
-    let names: BTreeSet<String> = met.iter().map(|(kind, _)| kind.words()).collect();
+    let names: BTreeSet<String> = met.iter().map(|(kind, _)| kind.words()).into_set();
     names.into_iter().collect::<Vec<_>>().join(", ")
 }
 

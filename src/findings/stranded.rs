@@ -6,6 +6,7 @@ use super::next::on_cluster;
 use crate::action::Runbook;
 use crate::model::Model;
 use crate::model::broker::QueueRow;
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::observation::SourceKind;
@@ -50,7 +51,7 @@ fn check(model: &Model, now: Moment) -> Vec<Draft> {
     let finding = |kind: Stranded| {
         let is_so = |row: &&QueueRow| left.strand(row) == Some(kind);
         let rows: Vec<&QueueRow> = page.rows.iter().filter(is_so).collect();
-        let gone: BTreeSet<&NodeName> = rows.iter().flat_map(|row| left.missed_by(row)).collect();
+        let gone: BTreeSet<&NodeName> = rows.iter().flat_map(|row| left.missed_by(row)).into_set();
         let first = rows.first()?;
         let (queues, nodes) = (count(rows.len(), "queue"), and(&gone));
         let (rule, what, next) = match kind {

@@ -13,6 +13,7 @@ pub(super) mod vanishing;
 
 use super::draft::{Draft, Rule, Severity, Trait};
 use crate::model::Model;
+use crate::model::collections::Ordered;
 use crate::model::format::age;
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
@@ -85,7 +86,7 @@ fn merge(model: &Model, found: &mut Vec<Draft>, rule: Rule) {
                 .is_none_or(|root| !roots.contains(root))
     };
     let mut loose: Vec<Draft> = found.extract_if(.., is_loose).collect();
-    loose.sort_by_key(|finding| {
+    loose.order_by_key(|finding| {
         (
             Reverse(finding.severity),
             finding

@@ -5,6 +5,7 @@ mod named;
 use super::draft::{Check, Draft, Rule, Severity, Step, define_check};
 use crate::model::Model;
 use crate::model::broker::QueueRow;
+use crate::model::collections::Ordered;
 use crate::model::format::{age, share};
 use crate::model::moment::Moment;
 use crate::model::node::NodeView;
@@ -80,7 +81,7 @@ fn queues(model: &Model, most: u64, now: Moment) -> Option<Draft> {
     if deep.is_empty() {
         return None;
     }
-    deep.sort_by_key(|row| std::cmp::Reverse(messages(row)));
+    deep.order_by_key(|row| std::cmp::Reverse(messages(row)));
     let have = if deep.len() == 1 { "has" } else { "have" };
     let title = format!(
         "{} {have} more than {}",

@@ -4,6 +4,7 @@
 use super::Severity;
 use crate::model::Model;
 use crate::model::broker::{MetadataStore, QueueRow};
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::front::BalancerState;
 use crate::model::impact::{QuorumMember, Ranking, StopImpact, is_temporary};
 use crate::model::moment::Moment;
@@ -80,7 +81,7 @@ pub fn what_if(model: &Model, thing: &Subject, now: Moment) -> Vec<Effect> {
     if matches!(thing, Subject::Server { .. }) {
         effects.extend(of_server(model, thing));
     }
-    effects.sort_by_key(|effect| std::cmp::Reverse(effect.severity));
+    effects.order_by_key(|effect| std::cmp::Reverse(effect.severity));
     effects
 }
 
@@ -125,7 +126,7 @@ fn of_side_proxies(model: &Model, without: &Without, now: Moment) -> Vec<Effect>
             effects.push(Effect::new(severity, words));
         }
     }
-    let mut open: BTreeSet<_> = left.iter().map(|proxy| &proxy.backend.name).collect();
+    let mut open: BTreeSet<_> = left.iter().map(|proxy| &proxy.backend.name).into_set();
     for proxy in &left {
         let severity = match proxy.reach {
             Reach::Open(_) => continue,

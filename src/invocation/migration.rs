@@ -1,6 +1,7 @@
 //! The request to turn classic queues into quorum queues, or back.
 
 use super::{Argv, bounded};
+use crate::model::collections::IntoTree;
 use crate::model::fate::migration::{Goal, Pause, QueueMigration};
 use crate::model::name::{NodeName, QueueName, RunId, VhostName};
 use crate::model::queue::settings::Keys;
@@ -127,7 +128,7 @@ impl Migration {
         &self,
         output: impl IntoIterator<Item = &'a Shown>,
     ) -> Vec<QueueMigration> {
-        let said: BTreeSet<&str> = output.into_iter().map(Shown::raw).collect();
+        let said: BTreeSet<&str> = output.into_iter().map(Shown::raw).into_set();
         let mut queues = self.queues.clone();
         for queue in &mut queues {
             let is_done = said.contains(self.finished(&queue.name).as_str());

@@ -12,6 +12,7 @@ use super::history::SearchLogs;
 use super::keep::Rights;
 use super::peers::Peer;
 use super::{Argv, Read, quoted, script};
+use crate::model::collections::IntoTree;
 use crate::model::inventory::{HostEntry, Inventory, Keepalived};
 use crate::model::name::{Digest, HostName};
 use crate::model::source::SourceKind;
@@ -73,7 +74,7 @@ impl HostProbe {
         let names = commands
             .iter()
             .map(|command| command.name.clone())
-            .collect();
+            .into_set();
         let whole = code(&commands);
         let mut earlier_versions = Vec::new();
         for name in OPTIONAL.iter().rev() {

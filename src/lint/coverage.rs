@@ -2,6 +2,7 @@
 
 use super::setup::Setup;
 use super::{Defect, Document, Kind, of};
+use crate::model::collections::Ordered;
 use crate::syntax::haproxy::live::within_limits;
 use crate::syntax::{limits, rabbitmq};
 
@@ -99,7 +100,7 @@ fn of_file(document: &Document, kind: Kind) -> Option<String> {
 /// Keeps the worst defects of too many, and says so.
 pub(super) fn cap(defects: &mut Vec<Defect>) -> Option<String> {
     let more = defects.len().checked_sub(DEFECTS).filter(|it| *it > 0)?;
-    defects.sort_by_key(|it| std::cmp::Reverse(it.rule.severity));
+    defects.order_by_key(|it| std::cmp::Reverse(it.rule.severity));
     defects.truncate(DEFECTS);
     Some(format!("{more} more defects exceed the limit of {DEFECTS}"))
 }

@@ -13,11 +13,11 @@ use super::rules::{
 use super::{Defect, Document};
 use crate::findings::Severity;
 use crate::lint::haproxy::proxy::Proxy;
+use crate::model::collections::IntoTree;
 use crate::syntax::haproxy::live::certain;
 use crate::syntax::haproxy::proxy::duration;
 use crate::syntax::haproxy::{Line, Section, Word};
 use std::collections::BTreeMap;
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 const AMQP: [u16; 2] = [5671, 5672];
@@ -40,7 +40,7 @@ const KNOWN: [&str; 8] = [
 /// For each server with a health check, by backend and name: how long it may refuse clients before
 /// HAProxy marks it DOWN.
 pub fn detection(text: &str) -> BTreeMap<(String, String), Duration> {
-    certain(text, detection_in).into_iter().collect()
+    certain(text, detection_in).into_iter().into_map()
 }
 
 fn detection_in(all: &[Section]) -> Vec<((String, String), Duration)> {
@@ -134,10 +134,7 @@ fn senders<'p, 'a>(proxies: &'p [Proxy<'a>]) -> BTreeMap<&'a str, Vec<&'p Proxy<
             .own
             .all("use_backend")
             .chain(front.own.all("default_backend"));
-        for name in lines
-            .filter_map(|line| line.word(1))
-            .collect::<BTreeSet<_>>()
-        {
+        for name in lines.filter_map(|line| line.word(1)).into_set() {
             senders.entry(name).or_default().push(front);
         }
     }

@@ -2,6 +2,7 @@
 //! lines counts, and which checks an instance really tracks.
 
 use super::setup::Setup;
+use crate::model::collections::IntoTree;
 use crate::syntax::keepalived::Statement;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -90,13 +91,13 @@ impl<'a> Instance<'a> {
     /// The first word of each line in a block of the instance.
     pub(super) fn listed(&self, block: &str) -> BTreeSet<&'a str> {
         let lines = self.says(block).into_iter().flat_map(Statement::inner);
-        lines.map(Statement::keyword).collect()
+        lines.map(Statement::keyword).into_set()
     }
 
     pub(super) fn addresses(&self) -> BTreeSet<&'a str> {
         let all = self.listed("virtual_ipaddress").into_iter();
         all.map(|address| address.split('/').next().unwrap_or_default())
-            .collect()
+            .into_set()
     }
 
     pub(super) fn is_v6(&self) -> bool {

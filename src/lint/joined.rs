@@ -2,6 +2,7 @@
 //! proxy inherits the `defaults` of an earlier file; each defect then goes back to its own file.
 
 use super::{Defect, Kind, Source};
+use crate::model::collections::IntoTree;
 use crate::syntax::haproxy::sections;
 use std::collections::BTreeSet;
 
@@ -24,7 +25,7 @@ impl Joined {
             let is_proxy = |kind| matches!(kind, "listen" | "frontend" | "backend");
             let own = all.iter().filter(|it| is_proxy(it.kind()));
             let own = own.map(|it| (it.kind().to_owned(), it.name().map(str::to_owned)));
-            let own: BTreeSet<_> = own.collect();
+            let own: BTreeSet<_> = own.into_set();
             if !proxies.is_disjoint(&own) {
                 return None;
             }

@@ -10,6 +10,7 @@ use super::rules::{
 use crate::findings::Severity;
 use crate::model::Model;
 use crate::model::broker::{MetadataStore, NodeStats};
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::node::{NodeState, NodeView};
@@ -166,13 +167,13 @@ fn policies(model: &Model, now: Moment) -> Vec<(&'static Rule, String)> {
 /// than the one requested, so a name counts as missing only if too few addresses were found.
 fn names(model: &Model) -> Vec<Defect> {
     let hosts = model.inventory.nodes().map(|(_, node)| node.host_part());
-    let hosts: BTreeSet<&str> = hosts.collect();
+    let hosts: BTreeSet<&str> = hosts.into_set();
     let mut found = Vec::new();
     for (host, own) in model.inventory.nodes() {
         let names = model.names.get(&host.name).and_then(|it| it.last());
         let Some(names) = names else { continue };
         let others = hosts.iter().filter(|other| **other != own.host_part());
-        let addresses: BTreeSet<&IpAddr> = names.found.iter().map(|(_, at)| at).collect();
+        let addresses: BTreeSet<&IpAddr> = names.found.iter().map(|(_, at)| at).into_set();
         let is_it = |name: &Shown, other: &str| {
             let rest = name.raw().strip_prefix(other);
             rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))

@@ -2,6 +2,7 @@
 //! given files that it includes.
 
 use super::Document;
+use crate::model::collections::{IntoTree, Ordered};
 use crate::syntax::keepalived::Place;
 use crate::syntax::keepalived::{Config, Files, Statement, read};
 use crate::syntax::limits::{BEYOND, DEPTH};
@@ -38,7 +39,7 @@ impl<'a> Setup<'a> {
     pub(super) fn of(main: &'a Document, given: &[&'a Document]) -> Self {
         let mut files = Files {
             main: main.name.clone(),
-            texts: [(main.name.clone(), main.text.clone())].into(),
+            texts: [(main.name.clone(), main.text.clone())].into_map(),
             ..Files::default()
         };
         let (mut config, mut included) = (read(&files), Vec::new());
@@ -162,7 +163,7 @@ fn matching<'a>(pattern: &str, main: &Document, given: &[&'a Document]) -> Vec<&
         found.collect::<Vec<_>>()
     });
     let mut found = found.find(|it| !it.is_empty()).unwrap_or_default();
-    found.sort_by(|a, b| a.name.cmp(&b.name));
+    found.order_by(|a, b| a.name.cmp(&b.name));
     found.dedup();
     found
 }

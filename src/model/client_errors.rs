@@ -17,6 +17,7 @@ use super::moment::Moment;
 use super::name::{HostName, QueueName, VhostName};
 use super::observation::SourceKind;
 use super::text::Shown;
+use crate::model::collections::{IntoTree, Ordered};
 use jiff::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -244,7 +245,7 @@ impl Group {
                 .keys()
                 .map(|age| (age - self.last()) / 10)
                 .filter(|span| *span <= 6)
-                .collect::<BTreeSet<_>>()
+                .into_set()
                 .len(),
             latest: self.latest,
             applications: self.applications,
@@ -285,7 +286,7 @@ fn groups_of(logs: &[ReadLog<'_>]) -> Vec<(Group, Vec<HostName>, u64)> {
                 .iter()
                 .map(|(age, count)| (age + delay, *count));
             let aged = Group {
-                counts: later.collect(),
+                counts: later.into_map(),
                 ..group.clone()
             };
             (aged, Vec::from_iter(log.host.cloned()), group.last())
@@ -316,7 +317,7 @@ pub(crate) fn repeating(logs: &[ReadLog<'_>], now: Moment) -> Vec<ClientError> {
         .into_iter()
         .map(|(group, hosts, _)| group.into_error(hosts, now));
     let mut errors: Vec<ClientError> = errors.collect();
-    errors.sort_by_key(|error| error.first);
+    errors.order_by_key(|error| error.first);
     errors
 }
 

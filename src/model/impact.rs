@@ -14,6 +14,7 @@ use super::name::{HostName, NodeName, QueueName, VhostName};
 use super::node::{NodeState, NodeView};
 use super::observation::SourceKind;
 use super::path::Placed;
+use crate::model::collections::IntoTree;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -112,7 +113,7 @@ impl Model {
 
     /// What stopping `node`'s app would do.
     pub fn stop_impact(&self, node: &NodeName, now: Moment) -> StopImpact {
-        self.loss_of(&BTreeSet::from([node.clone()]), now)
+        self.loss_of(&[node.clone()].into_set(), now)
     }
 
     /// What stopping these nodes together would do.
@@ -157,7 +158,7 @@ impl Model {
 
     /// The queues and streams that the removal of `node` deletes.
     pub(crate) fn deleted_with(&self, node: &NodeName, now: Moment) -> Vec<&QueueRow> {
-        let gone = BTreeSet::from([node.clone()]);
+        let gone = [node.clone()].into_set();
         let rows = self.queue_rows(now).0.iter();
         rows.filter(|row| is_deleted_with(row, &gone)).collect()
     }
@@ -167,7 +168,7 @@ impl Model {
         let mut nodes = self.nodes(now);
         // A node that left, or has yet to join, does not count for any majority.
         nodes.retain(|view| view.name == *node || self.is_member(&view.name, now) != Some(false));
-        let gone = BTreeSet::from([node.clone()]);
+        let gone = [node.clone()].into_set();
         (self.together(&nodes, &gone, now), nodes.len())
     }
 
@@ -265,7 +266,7 @@ impl Model {
     /// What removing `node` for good would do.
     pub fn removal_impact(&self, node: &NodeName, now: Moment) -> RemovalImpact {
         let mut impact = RemovalImpact::default();
-        let gone = BTreeSet::from([node.clone()]);
+        let gone = [node.clone()].into_set();
         let page = match self.listed_queues(now) {
             Ok((page, gap)) => {
                 impact.gap = gap;

@@ -35,6 +35,7 @@ use super::format::age;
 use super::inventory::Inventory;
 use super::name::NodeName;
 use super::text::Shown;
+use crate::model::collections::Ordered;
 use episode::Ledger;
 use event::Event;
 use jiff::Timestamp;
@@ -159,7 +160,7 @@ impl<'a> Context<'a> {
             .filter_map(|record| Some((record, Event::recognise(record)?)))
             .collect();
         events.retain(|(record, event)| !matches!(event, Event::Master(name) | Event::NotMaster(name) if evidence.foreign_instances.contains(&(record.host.clone(), Shown::new(name)))));
-        events.sort_by_key(|(record, _)| record.at);
+        events.order_by_key(|(record, _)| record.at);
         Self {
             inventory,
             evidence,
@@ -228,7 +229,7 @@ impl Chronicle {
             changes::follow(&context, &mut ledger, record, *event);
         }
         let mut episodes = ledger.into_episodes();
-        episodes.sort_by_key(|episode| episode.start);
+        episodes.order_by_key(|episode| episode.start);
         boots::merge_attempts(&mut episodes);
         boots::explain(&context, &mut episodes);
         episodes.extend(bursts::find(&context));
@@ -237,7 +238,7 @@ impl Chronicle {
         episodes.extend(unroutable::episodes(&context));
         episodes.extend(traffic::unlogged_starts(&context));
         episodes.extend(evidence.runs.iter().map(PastRun::episode));
-        episodes.sort_by_key(|episode| episode.start);
+        episodes.order_by_key(|episode| episode.start);
         changes::group(&mut episodes);
         let mut coverage = Coverage::from_evidence(evidence);
         if let excess @ 1.. = episodes.len().saturating_sub(MOST_EPISODES) {

@@ -88,7 +88,7 @@ pub(super) fn without(targets: &[Target<'_>], until: &str) -> Vec<Effect> {
     let only_copies = targets.iter().flat_map(|target| {
         target
             .model
-            .only_copies(&[target.node.clone()].into(), target.now)
+            .only_copies(&[target.node.clone()].into_set(), target.now)
     });
     let (temporary, durable): (Vec<_>, Vec<_>) = only_copies.partition(|row| is_temporary(row));
     let mut effects = Vec::from_iter(of_temporary(temporary, first));
@@ -349,8 +349,8 @@ fn as_last_server(target: Target<'_>) -> Option<Effect> {
     } = target;
     let without = Without::thing(model, &Subject::Node(node.clone()));
     let emptied = model.emptied_side_proxies(&without, now);
-    let proxies: BTreeSet<_> = emptied.iter().map(|proxy| &proxy.backend.name).collect();
-    let hosts: BTreeSet<_> = emptied.iter().map(|proxy| proxy.on).collect();
+    let proxies: BTreeSet<_> = emptied.iter().map(|proxy| &proxy.backend.name).into_set();
+    let hosts: BTreeSet<_> = emptied.iter().map(|proxy| proxy.on).into_set();
     (!emptied.is_empty()).then(|| {
         Effect::interruption(format!(
             "without {node}, HAProxy on {} has no server for {}: those clients cannot connect",

@@ -416,7 +416,7 @@ fn on_exchange<'p>(policies: &'p Policies, exchange: &Shown) -> BTreeSet<&'p Pol
     });
     let rules = matching.map(|it| &it.rule);
     let highest = rules.clone().map(|it| it.priority).max();
-    rules.filter(|it| Some(it.priority) == highest).collect()
+    rules.filter(|it| Some(it.priority) == highest).into_set()
 }
 
 fn of_messages(call: &MessageCall) -> Vec<Disruption> {

@@ -7,6 +7,7 @@ use super::summary::Summary;
 use crate::action::Action;
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
+use crate::model::collections::Ordered;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::run_facts::{Trace, describe};
@@ -98,7 +99,7 @@ impl Draft {
     /// Ranks the effects, and words them.
     pub(crate) fn finish(mut self) -> Proposal {
         self.effects
-            .sort_by_key(|effect| (!effect.leads, effect.weight));
+            .order_by_key(|effect| (!effect.leads, effect.weight));
         self.plan.blast_radius = self.effects.iter().map(ToString::to_string).collect();
         Proposal {
             summary: Summary::from_draft(&self),

@@ -7,6 +7,7 @@ use super::spec::{Ask, Group};
 use super::target::Asked;
 use crate::action::{Action, Tier};
 use crate::model::Model;
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use crate::model::name::{RunId, VhostName};
 use crate::model::node::NodeState;
@@ -170,7 +171,7 @@ fn asks(action: &Action, ask: Ask) -> bool {
 
 /// The virtual host of the action, or else each one that has queues.
 pub(super) fn whole_vhosts(asked: Asked<'_>) -> Vec<Fact> {
-    let named = asked.action.vhost().map(|it| [it].into());
+    let named = asked.action.vhost().map(|it| [it].into_set());
     let vhosts = named.or_else(|| asked.model.vhosts_with_queues());
     let vhosts = vhosts.into_iter().flatten().cloned();
     vhosts.map(Subject::Vhost).map(Fact::Details).collect()

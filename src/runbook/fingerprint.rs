@@ -5,6 +5,7 @@
 use super::plan::Plan;
 use crate::action::Action;
 use crate::model::Model;
+use crate::model::collections::Ordered;
 use crate::model::inventory::Inventory;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
@@ -34,7 +35,7 @@ pub fn basis(model: &Model, now: Moment) -> Vec<String> {
         .map_or_else(|| UNKNOWN.to_owned(), |store| store.to_string());
     let mut lines = vec![format!("{STORE}{IS}{store}")];
     let mut members = model.nodes(now);
-    members.sort_by(|a, b| a.name.cmp(&b.name));
+    members.order_by(|a, b| a.name.cmp(&b.name));
     lines.extend(members.iter().map(member));
     for vip in model.vips(now) {
         // An unknown holder is not part of the basis; P10 warns about it.

@@ -132,7 +132,7 @@ pub(super) fn effects(outcome: &Outcome) -> Vec<Effect> {
 fn of_many(first: &Share, alike: &[&Share], several: usize) -> Effect {
     let messages: Tally = alike.iter().map(|it| it.count).collect();
     let mut largest_first = alike.to_vec();
-    largest_first.sort_by_key(|share| std::cmp::Reverse(share.count));
+    largest_first.order_by_key(|share| std::cmp::Reverse(share.count));
     let mut seen = BTreeSet::new();
     largest_first.retain(|share| seen.insert(&share.queue));
     let mut names: Vec<QueueName> = largest_first
@@ -162,14 +162,14 @@ pub(super) fn uncounted(gap: &str) -> Effect {
 
 /// The queues in which messages may be lost or pushed out.
 pub(super) fn queues<'s>(shares: impl IntoIterator<Item = &'s Share>) -> Vec<QueueName> {
-    let names: BTreeSet<&QueueName> = shares.into_iter().map(|it| &it.queue).collect();
+    let names: BTreeSet<&QueueName> = shares.into_iter().map(|it| &it.queue).into_set();
     names.into_iter().cloned().collect()
 }
 
 /// An effect for each of the largest shares, and one that adds up the rest.
 fn of_shares(mut shares: Vec<&Share>) -> Vec<Effect> {
     if shares.len() > NAMED {
-        shares.sort_by_key(|it| std::cmp::Reverse(it.count.unwrap_or(u64::MAX)));
+        shares.order_by_key(|it| std::cmp::Reverse(it.count.unwrap_or(u64::MAX)));
     }
     let rest = shares.split_off(shares.len().min(NAMED));
     let mut lines: Vec<Effect> = shares.into_iter().map(Effect::from).collect();

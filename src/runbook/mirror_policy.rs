@@ -29,6 +29,6 @@ pub(in crate::runbook) fn majority_rule(
         pattern: pattern.clone(),
         apply_to: ApplyTo::Queues,
         priority: 0,
-        definition: Definition::of(&keys.map(|(key, value)| (key.to_owned(), value)).into()),
+        definition: Definition::of(&keys.map(|(key, value)| (key.to_owned(), value)).into_map()),
     }
 }

@@ -27,6 +27,7 @@ pub(super) use crate::action::{Action, Tier};
 pub(super) use crate::invocation::{Change, CtlVerb, ServiceVerb};
 pub(super) use crate::model::aim::Rmqtop;
 pub(super) use crate::model::broker::{MetadataStore, NodeType, QueueRow, QueueType};
+pub(super) use crate::model::collections::{IntoTree, Ordered};
 pub(super) use crate::model::front::Front;
 pub(super) use crate::model::inventory::{Access, HostEntry};
 pub(super) use crate::model::log::Program;

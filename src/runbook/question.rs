@@ -29,6 +29,7 @@ use crate::model::Model;
 use crate::model::alarm::Resource;
 use crate::model::broker::NodeType;
 use crate::model::census::Census;
+use crate::model::collections::IntoTree;
 use crate::model::definitions::Defined;
 use crate::model::fate::migration::Goal;
 use crate::model::firewall::Opening;
@@ -175,7 +176,7 @@ questions! { model, now;
         ("HAProxy on {} sends no new clients to {row}", row.on)
         about [], needs HAPROXY, balancers::is_idle(model, row, now);
     SessionsOver as sessions_over { rows: Vec<BalancerServer> }
-        ("it has no session left on {}", and(rows.iter().map(|row| &row.on).collect::<std::collections::BTreeSet<_>>()))
+        ("it has no session left on {}", and(rows.iter().map(|row| &row.on).into_set()))
         about [], needs HAPROXY, balancers::sessions_over(model, rows, now);
     SessionsBack as sessions_back { on: Vec<HostName>, at_least: u64 }
         ("HAProxy on {} has at least {}", and(on), count(*at_least, "session"))

@@ -93,7 +93,7 @@ pub(super) fn fields(object: Value) -> BTreeMap<String, Value> {
     object
         .into_iter()
         .map(|(name, value)| (format!("/{name}"), value))
-        .collect()
+        .into_map()
 }
 
 /// An object or a list that a planner reads, with the fields that it needs.

@@ -178,7 +178,7 @@ pub fn tags(group: Group) -> &'static [(&'static [Runbook], &'static [&'static s
 /// The programs that these runbooks run as root on this host.
 pub fn for_family(group: Group, host: &HostEntry) -> Programs {
     let programs = family(group).flat_map(|it| for_runbook(it, host));
-    programs.chain(for_every_run()).collect()
+    programs.chain(for_every_run()).into_set()
 }
 
 /// The programs without which the runbook cannot work on this host.
@@ -188,7 +188,7 @@ pub(crate) fn for_runbook(runbook: Runbook, host: &HostEntry) -> Programs {
     };
     let changes = tools.iter().filter_map(|it| sample(*it, host));
     let programs = changes.flat_map(|change| for_change(&change, host));
-    programs.chain(for_every_run()).collect()
+    programs.chain(for_every_run()).into_set()
 }
 
 /// The programs that a plan needs on a host itself, up to a step that installs packages there.
@@ -211,7 +211,7 @@ pub(crate) fn programs_of(plan: &Plan, host: &HostEntry) -> Programs {
             || matches!(change, Change::Service { name, .. } if containers.has(name));
         (change.is_command() && program != "sh" && !is_contained).then_some(program)
     };
-    before.filter_map(program).collect()
+    before.filter_map(program).into_set()
 }
 
 /// Every run locks every host, and keeps a copy of its journal there.
@@ -222,7 +222,7 @@ fn for_every_run() -> Programs {
         opens: true,
         text: String::new(),
     };
-    Programs::from([HostLock::new("").argv().program, part.argv().program])
+    [HostLock::new("").argv().program, part.argv().program].into_set()
 }
 
 fn for_change(change: &Change, host: &HostEntry) -> Programs {

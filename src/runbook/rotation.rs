@@ -84,7 +84,7 @@ fn seen_on<'a>(target: Target<'a>, host: &'a HostEntry, entry: &BalancerEntry) -
     };
     let mut servers = model.all_servers_of(node, on);
     // A server that tracks another one shows its own state only once that one is back.
-    servers.sort_by_key(|known| known.server.tracks.is_some());
+    servers.order_by_key(|known| known.server.tracks.is_some());
     for known in servers {
         seen.push(Seen::Server(
             known,

@@ -109,7 +109,7 @@ fn answer(effects: &SideEffects, gaps: &[String]) -> Answer {
             gaps => warning(format!("not fully checked: {}", gaps.join("; "))),
         };
     }
-    losses.sort_by_key(|it| std::cmp::Reverse(it.count));
+    losses.order_by_key(|it| std::cmp::Reverse(it.count));
     let mut lines: Vec<String> = losses
         .iter()
         .take(LISTED_QUEUES)
@@ -187,7 +187,7 @@ impl Refusal {
 }
 
 fn of_temporary(held: &mut [(u64, QueueName)]) -> Option<Effect> {
-    held.sort_by_key(|(messages, _)| std::cmp::Reverse(*messages));
+    held.order_by_key(|(messages, _)| std::cmp::Reverse(*messages));
     let total: u64 = held.iter().map(|(messages, _)| messages).sum();
     let names = held
         .iter()

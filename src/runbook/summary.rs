@@ -13,6 +13,7 @@ use super::written::Written;
 use crate::action::{Runbook, Tier};
 use crate::invocation::Change;
 use crate::invocation::messages::MessageCall;
+use crate::model::collections::Ordered;
 use crate::model::list::Tally;
 use crate::model::name::NodeName;
 use crate::model::words::count;
@@ -132,7 +133,7 @@ impl Summary {
             .map(Entry::from)
             .chain(warnings(plan, effects))
             .collect();
-        entries.sort_by_key(|entry| entry.topic);
+        entries.order_by_key(|entry| entry.topic);
         let (tier, is_doubted) = (tier(plan, effects), plan.is_doubted());
         let is_look = |step: &Step| matches!(step.message_call(), Some(MessageCall::Look(_)));
         Self {

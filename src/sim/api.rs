@@ -14,6 +14,7 @@ pub(super) mod queues;
 mod samples;
 
 use super::world::{Refused, World};
+use crate::model::collections::IntoTree;
 use crate::model::name::VhostName;
 use crate::model::policy::{ApplyTo, Definition, PolicyName, PolicyRule};
 use crate::model::queue::Condition;
@@ -315,7 +316,7 @@ impl Query {
                 ("columns", names) => {
                     // Return the whole object, even if only a nested field is requested.
                     let outer = |name: &str| decoded(name.split('.').next().unwrap_or(name));
-                    query.columns = Some(names.split(',').map(outer).collect());
+                    query.columns = Some(names.split(',').map(outer).into_set());
                 }
                 ("page_size", size) => query.page_size = size.parse().ok(),
                 ("disable_stats", "true") => query.stats = Stats::Off,

@@ -8,6 +8,7 @@ use super::knock::AtVip;
 use super::world::{BACKEND, Host, VIP, World};
 use crate::config::secret::SecretSource;
 use crate::config::{AccessRule, Amqp, Cluster, Management, Page, Scheme};
+use crate::model::collections::IntoTree;
 use crate::model::inventory::{
     Access, AmqpEntry, BalancerEntry, BlueprintEntry, HostEntry, Inventory, Keepalived, Thresholds,
 };
@@ -134,7 +135,7 @@ impl Simulation {
             (name, door)
         };
         Ok(Self {
-            links: names.into_iter().enumerate().map(door).collect(),
+            links: names.into_iter().enumerate().map(door).into_map(),
             cluster: cluster(hosts, pages, ssh),
             keeper: tokio::spawn(http::keep(gates, stage.clone(), count)),
             rounds,

@@ -4,6 +4,7 @@
 
 use super::world::{AGE, BACKEND, Balancer, FALL, Met, RISE, Release, Server, World};
 use crate::invocation::haproxy::ServerState;
+use crate::model::collections::IntoTree;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -65,7 +66,7 @@ fn monitor() -> Cells {
 type Cells = Vec<(&'static str, String)>;
 
 fn line(release: Release, cells: Cells) -> String {
-    let cells: BTreeMap<&str, String> = cells.into_iter().collect();
+    let cells: BTreeMap<&str, String> = cells.into_iter().into_map();
     let row: Vec<&str> = columns(release)
         .map(|column| match column {
             "-" => "-",

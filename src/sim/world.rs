@@ -38,6 +38,7 @@ pub use removal::Refused;
 pub use seats::Seats;
 pub use vrrp::{Air, Keepalived, Script, State};
 
+use crate::model::collections::Ordered;
 use crate::model::inventory::ServiceNames;
 use crate::model::name::{HostName, NodeName};
 use crate::model::policy::PolicyRule;
@@ -241,7 +242,7 @@ impl World {
     /// Schedules events.
     pub fn schedule(&mut self, story: impl IntoIterator<Item = (Duration, Event)>) {
         self.story.extend(story);
-        self.story.sort_by(|(a, _), (b, _)| b.cmp(a));
+        self.story.order_by(|(a, _), (b, _)| b.cmp(a));
     }
 
     /// Advances the time to `now`.

@@ -8,6 +8,7 @@ mod forwarded;
 mod proof;
 mod url;
 
+use crate::model::collections::IntoTree;
 use crate::remote::trace;
 pub(crate) use arriving::{Body, arriving};
 
@@ -155,7 +156,7 @@ impl Client {
     /// Sets the route to the server of each URL.
     pub(crate) fn by(mut self, ways: impl IntoIterator<Item = (String, Way)>) -> Self {
         let by_origin = |(url, way): (String, Way)| (origin(&url).to_owned(), way);
-        self.ways = ways.into_iter().map(by_origin).collect();
+        self.ways = ways.into_iter().map(by_origin).into_map();
         self
     }
 

@@ -15,6 +15,7 @@ use super::{AskOne, HostAccess};
 use crate::config::Page;
 use crate::invocation::Read;
 use crate::model::balancer::{BalancerReport, ServerRow, StatsVia};
+use crate::model::collections::IntoTree;
 use crate::model::inventory::BalancerEntry;
 use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceId, SourceKind};
 use crate::model::text::Shown;
@@ -365,7 +366,7 @@ impl Haproxy {
         if let Some(given) = given {
             learnt.addresses = servers(given)
                 .map(|(id, server)| (id, server.address.clone()))
-                .collect();
+                .into_map();
         }
         // Also cache the servers for which the socket gave no address.
         for (id, _) in servers(report) {

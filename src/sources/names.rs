@@ -5,6 +5,7 @@
 use super::{AskOne, HostAccess};
 use crate::invocation::Read;
 use crate::invocation::peers::Peer;
+use crate::model::collections::Ordered;
 use crate::model::host::{NameReport, PortTried};
 use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceId, SourceKind};
 use crate::model::text::Shown;
@@ -59,8 +60,8 @@ pub(crate) fn report(text: &str) -> NameReport {
     // The lines arrive in the order in which the probes finished.
     report
         .ports
-        .sort_by(|a, b| (a.of.raw(), a.door).cmp(&(b.of.raw(), b.door)));
-    report.found.sort_by(|a, b| a.0.raw().cmp(b.0.raw()));
+        .order_by(|a, b| (a.of.raw(), a.door).cmp(&(b.of.raw(), b.door)));
+    report.found.order_by(|a, b| a.0.raw().cmp(b.0.raw()));
     report
 }
 

@@ -3,6 +3,7 @@
 
 use super::Change;
 use crate::model::broker::Policy;
+use crate::model::collections::IntoTree;
 use crate::model::name::VhostName;
 use crate::model::reading::Reading;
 use crate::model::text::Shown;
@@ -36,7 +37,7 @@ impl Policies {
             return Vec::new();
         };
         let entry = |it: &Policy| ((it.vhost.clone(), it.name.clone()), it.clone());
-        let by_name = policies.iter().map(entry).collect();
+        let by_name = policies.iter().map(entry).into_map();
         let before = std::mem::replace(
             self,
             Self {

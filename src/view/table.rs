@@ -15,6 +15,7 @@ use super::theme::Role;
 use crate::app::App;
 use crate::app::list::growth::Growth;
 use crate::app::list::{Choice, Heading, Order, Sorting, Value};
+use crate::model::collections::IntoTree;
 use fit::{fitting, is_uniform, wanted, widths};
 use margins::Margins;
 use ratatui::buffer::{Buffer, Cell};
@@ -289,7 +290,7 @@ fn telling_apart<'a, L: Listing>(
     let scopes: BTreeMap<_, _> = shown
         .iter()
         .map(|row| ((name.value)(row), (scope.value)(row)))
-        .collect();
+        .into_map();
     let mut compared = shown
         .iter()
         .copied()

@@ -8,6 +8,7 @@ use super::{Changes, Event};
 use crate::model::Model;
 use crate::model::broker::QueueRow;
 use crate::model::catalog::Catalog;
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
 use crate::model::node::NodeState;
@@ -172,7 +173,7 @@ fn queues(rows: &[QueueRow]) -> Items {
     let rows = rows
         .iter()
         .filter(|row| !row.name.0.raw().starts_with("rmqtop."));
-    rows.map(item).collect()
+    rows.map(item).into_map()
 }
 
 /// The bindings of temporary queues are left out.

@@ -10,6 +10,7 @@ use crate::app::modal::form::Form;
 use crate::app::notice::Tone;
 use crate::model::balancer::ServerStatus;
 use crate::model::broker::{NodeType, QueueType};
+use crate::model::collections::Ordered;
 use crate::model::moment::Moment;
 use crate::model::node::{NodeState, NodeView};
 use crate::model::resource::Resource;
@@ -234,7 +235,7 @@ impl App {
             .filter(|spec| !spec.chords.is_empty())
             .filter_map(|spec| Some((RowAction::of(spec.command, row.kind)?, *spec)))
             .collect();
-        keys.sort_unstable_by_key(|(action, _)| *action);
+        keys.order_by_key(|(action, _)| *action);
         let usable = keys.into_iter().filter_map(|(action, spec)| {
             let shortcut = self.shortcut(action, &row, now);
             self.applies(action, shortcut.runbook, &row, now)

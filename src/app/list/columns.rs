@@ -1,5 +1,7 @@
 //! Owns the operator's choice of the columns of one list: their order, and which are hidden or wide.
 
+use crate::model::collections::Ordered;
+
 /// Which columns are shown, and in which order.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Columns {
@@ -42,7 +44,7 @@ impl Columns {
             let known = self.order.iter().position(|known| *known == id(column));
             known.unwrap_or(usize::MAX)
         };
-        columns.sort_by_key(place);
+        columns.order_by_key(place);
         columns
     }
 

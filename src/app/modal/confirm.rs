@@ -10,6 +10,7 @@ use crate::executor::offer::{Origin, PlanOffer};
 use crate::executor::record::{Review, RunRecord};
 use crate::guard::{self, Confirmation, Need};
 use crate::model::Model;
+use crate::model::collections::Ordered;
 use crate::model::mode::ConfirmRule;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
@@ -305,6 +306,6 @@ fn host_names(model: &Model, node: &NodeName) -> Vec<String> {
     for other in model.members().iter().filter(|other| *other != node) {
         names.retain(|name| !names_of(other).contains(name));
     }
-    names.sort_by_key(String::len);
+    names.order_by_key(String::len);
     names
 }

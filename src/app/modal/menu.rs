@@ -13,6 +13,7 @@ use crate::action::{Runbook, Tier};
 use crate::app::input::row_actions::Shortcut;
 use crate::findings::Finding;
 use crate::findings::draft::Draft;
+use crate::model::collections::Ordered;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::resource::Resource;
@@ -107,7 +108,7 @@ impl ActionMenu {
                 Some((own.or_else(|| Some(1 + offer.spec.rank(&wanted)?))?, offer))
             })
             .collect();
-        found.sort_by_key(|(rank, offer)| (*rank, offer.spec.name != wanted));
+        found.order_by_key(|(rank, offer)| (*rank, offer.spec.name != wanted));
         found.into_iter().map(|(_, offer)| offer).collect()
     }
 
@@ -158,7 +159,7 @@ impl ActionMenu {
                 offer.availability != Availability::Enabled,
             )
         };
-        self.offers.sort_by_key(rank);
+        self.offers.order_by_key(rank);
         self.possible = self.offers.partition_point(|it| rank(it) == (false, false));
         self.relevant = self.offers.partition_point(|it| !rank(it).0);
         self.select(selected.unwrap_or_default());

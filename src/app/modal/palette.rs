@@ -8,6 +8,7 @@ use super::menu::{NOTHING, Picked, is_named};
 use super::{edits, is_deliberate};
 use crate::action::Runbook;
 use crate::app::App;
+use crate::model::collections::Ordered;
 use crate::model::filter::has_letters;
 use crate::model::text::Shown;
 use crate::runbook::spec::RunbookSpec;
@@ -149,7 +150,7 @@ impl Palette {
             let is_its_key = matches!(entry, Entry::Command(spec) if spec.command == Command::Quit && wanted == "q");
             is_its_key || entry.name() == wanted
         };
-        found.sort_by_cached_key(|(rank, entry)| (*rank, !is_exact(entry), used(entry)));
+        found.order_by_cached_key(|(rank, entry)| (*rank, !is_exact(entry), used(entry)));
         found.into_iter().map(|(_, entry)| entry).collect()
     }
 

@@ -6,6 +6,7 @@ use crate::app::changes::News;
 use crate::app::modal::Modal;
 use crate::findings::Finding;
 use crate::findings::Severity;
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
 use crate::model::observation::{Observation, Payload};
@@ -57,7 +58,7 @@ impl App {
             .filter(|kind| {
                 matches!(kind.spec().demand, Demand::Always | Demand::Watchers) && !is_rare(kind)
             })
-            .collect()
+            .into_set()
     }
 
     /// When the screen must be drawn again even if nothing happens: at the next second of the

@@ -7,6 +7,7 @@ use crate::app::availability::{Availability, PAUSED};
 use crate::app::looked::MESSAGES;
 use crate::app::modal::form::Form;
 use crate::guard::Mode;
+use crate::model::collections::Ordered;
 use crate::model::message::Looked;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
@@ -35,11 +36,11 @@ impl App {
         let mut offers: Vec<Offer> = Runbook::iter()
             .map(|runbook| self.offer(runbook.spec(), &asking))
             .collect();
-        offers.sort_by_key(|offer| offer.spec.group);
+        offers.order_by_key(|offer| offer.spec.group);
         if node.is_none() {
             let is_off_queue =
                 |spec: &RunbookSpec| !asking.queues.is_empty() && spec.group != Group::Queues;
-            offers.sort_by_key(|offer| (is_off_queue(offer.spec), offer.spec.is_on_node()));
+            offers.order_by_key(|offer| (is_off_queue(offer.spec), offer.spec.is_on_node()));
         }
         offers
     }

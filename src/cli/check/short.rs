@@ -5,6 +5,7 @@ use crate::cli::output::Out;
 use crate::findings::Severity;
 use crate::findings::draft::{Draft, Rule};
 use crate::model::aim::Rmqtop;
+use crate::model::collections::IntoTree;
 use crate::model::words::and;
 use crate::view::text::cut_end;
 use std::collections::BTreeSet;
@@ -90,7 +91,7 @@ fn consequences(
     let hosts: BTreeSet<String> = unread
         .iter()
         .map(|finding| finding.subject.name())
-        .collect();
+        .into_set();
     let also =
         (!effects.is_empty()).then(|| ("also", cut_end(&effects.join("; "), width - LABEL, "…")));
     also.into_iter()

@@ -9,6 +9,7 @@ use crate::engine::copies::{Abroad, HostCopies};
 use crate::executor::journal;
 use crate::executor::record::RunRecord;
 use crate::executor::state::StateDir;
+use crate::model::collections::IntoTree;
 use crate::model::name::{HostName, RunId};
 use crate::model::words::and;
 use anyhow::bail;
@@ -59,7 +60,7 @@ pub(super) async fn run(
 fn list(found: &HostCopies, args: &RunsArgs, out: &Out) -> anyhow::Result<()> {
     let here: BTreeSet<RunId> = journal::ids(&StateDir::of_user().map_err(failed)?)?
         .into_iter()
-        .collect();
+        .into_set();
     let records = found.runs.iter().rev();
     let records: Vec<(&RunId, &Abroad, Result<RunRecord, String>)> = records
         .map(|(run, abroad)| (run, abroad, abroad.record()))

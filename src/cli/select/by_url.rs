@@ -11,6 +11,7 @@ use crate::discover::locate::{confirm, locate};
 use crate::discover::target::{ApiTarget, short};
 use crate::discover::url::BrokerUrl;
 use crate::discover::{ApiAccess, Discovered, addresses_of};
+use crate::model::collections::IntoTree;
 use crate::model::name::NodeName;
 use anyhow::Context;
 use futures_util::future::join_all;
@@ -96,7 +97,7 @@ async fn places(found: &Discovered, target: &ApiTarget) -> Places {
         (host.address.clone(), port)
     });
     let named = (target.host.trim_matches(['[', ']']).to_owned(), target.port);
-    resolved(hosts.chain([named]).collect()).await
+    resolved(hosts.chain([named]).into_set()).await
 }
 
 /// Whether a configured cluster has its API at one of these places.
@@ -107,7 +108,7 @@ async fn is_at(cluster: &Cluster, places: &Places) -> bool {
     let hosts = hosts.filter(|host| !cluster.via_ssh.contains(&host.name));
     let hosts = hosts.map(|host| (host.address.clone(), host.port.unwrap_or(usual)));
     let vips = inventory.vips.iter().map(|vip| (vip.to_string(), usual));
-    !resolved(hosts.chain(vips).collect())
+    !resolved(hosts.chain(vips).into_set())
         .await
         .is_disjoint(places)
 }
@@ -115,7 +116,7 @@ async fn is_at(cluster: &Cluster, places: &Places) -> bool {
 async fn resolved(mut places: Places) -> Places {
     let asked = places.iter().map(|(host, port)| async move {
         let addresses = addresses_of(host).await.into_iter();
-        addresses.map(|ip| (ip.to_string(), *port)).collect()
+        addresses.map(|ip| (ip.to_string(), *port)).into_set()
     });
     let found: Vec<Places> = join_all(asked).await;
     places.extend(found.into_iter().flatten());

@@ -4,6 +4,7 @@ use super::{Away, own_address, stranger, with_programs};
 use crate::discover::found::FoundHost;
 use crate::discover::host::{self, BrokerFacts, HostFacts};
 use crate::discover::target::{Destination, short};
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::name::{HostName, NodeName};
 use futures_util::future::join_all;
 use std::collections::BTreeSet;
@@ -18,7 +19,7 @@ pub(super) async fn ask_members(
 ) -> Away {
     let members = broker.members.iter();
     let missing: Vec<&NodeName> = members.filter(|it| host_of(it, hosts).is_none()).collect();
-    let names: BTreeSet<&str> = missing.iter().map(|node| node.host_part()).collect();
+    let names: BTreeSet<&str> = missing.iter().map(|node| node.host_part()).into_set();
     let ways = |name: &str| template.siblings(name, broker.addresses.get(name).copied());
     let asked = names
         .iter()
@@ -59,7 +60,7 @@ pub(super) fn machines(
     let unit = |node: &NodeName| host_of(node, hosts)?.unit_of(node);
     let mut members: Vec<&NodeName> = broker.members.iter().collect();
     // An entry that names no unit stands for the default one, which may be another node's.
-    members.sort_by_key(|node| {
+    members.order_by_key(|node| {
         let mut twins = broker.members.iter();
         unit(node).is_none()
             && twins.any(|it| it.host_part() == node.host_part() && unit(it).is_some())

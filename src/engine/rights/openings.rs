@@ -6,6 +6,7 @@ use super::{Kind, Known, Need, State};
 use crate::config::Cluster;
 use crate::model::Model;
 use crate::model::balancer::{ServerRow, ServerStatus};
+use crate::model::collections::IntoTree;
 use crate::model::inventory::{Access, HostEntry};
 use crate::model::name::{HostName, NodeName};
 use crate::model::observation::FailureKind;
@@ -286,10 +287,7 @@ impl Known<'_> {
         let inventory = &self.cluster.inventory;
         let names = |hosts: &mut dyn Iterator<Item = &HostEntry>| {
             let machines = hosts.map(|host| inventory.speaker(&host.name).to_string());
-            machines
-                .collect::<BTreeSet<String>>()
-                .into_iter()
-                .collect::<Vec<_>>()
+            machines.into_set().into_iter().collect::<Vec<_>>()
         };
         let members = names(&mut inventory.nodes().map(|(host, _)| host));
         let balancers = names(&mut inventory.balancers().map(|(host, _)| host));
@@ -413,7 +411,7 @@ impl Known<'_> {
 
 /// These ports, or else the default port.
 fn listed(ports: impl Iterator<Item = u16>, usual: u16) -> String {
-    let ports: BTreeSet<u16> = ports.collect();
+    let ports: BTreeSet<u16> = ports.into_set();
     if ports.is_empty() {
         usual.to_string()
     } else {

@@ -5,6 +5,7 @@ use super::{Kind, Known, Need, State};
 use crate::invocation::Read;
 use crate::invocation::call::{Place, ScriptCall};
 use crate::invocation::cookie::Salt;
+use crate::model::collections::IntoTree;
 use crate::model::inventory::{HostEntry, Keepalived};
 use crate::model::observation::SourceKind;
 use crate::model::sudo::Sudoer;
@@ -39,14 +40,14 @@ pub fn for_watching(host: &HostEntry) -> Programs {
     let containers = &host.services.containers;
     let asks_root = |read: &&Read| read.wants_root() || containers.asks_engine(read);
     let reads = reads.iter().filter(asks_root);
-    reads.map(|read| containers.read(read).program).collect()
+    reads.map(|read| containers.read(read).program).into_set()
 }
 
 /// Every program that rmqtop runs as root on this host.
 pub(super) fn all_programs(host: &HostEntry) -> Programs {
     let groups = crate::action::Runbook::iter().map(|it| it.spec().group);
     let programs = groups.flat_map(|group| for_family(group, host));
-    programs.chain(for_watching(host)).collect()
+    programs.chain(for_watching(host)).into_set()
 }
 
 impl Known<'_> {

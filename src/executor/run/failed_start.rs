@@ -4,6 +4,7 @@
 use super::Run;
 use crate::executor::event::StepOutcome;
 use crate::model::Model;
+use crate::model::collections::IntoTree;
 use crate::model::diagnosis::{Diagnosis, Repair};
 use crate::model::front::Front;
 use crate::model::host::UnitState;
@@ -122,7 +123,7 @@ impl Run<'_> {
         };
         let mut needs = Needs::default();
         needs.kinds.extend(own);
-        let only = own.map(|kind| (kind, [Subject::Host(host.clone())].into()));
+        let only = own.map(|kind| (kind, [Subject::Host(host.clone())].into_set()));
         needs.only.extend(only);
         let mut model = self.look_at(&needs).await?.model;
         // The states come last, because they age soonest.

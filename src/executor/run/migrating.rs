@@ -11,6 +11,7 @@ use crate::invocation::api::ApiAddress;
 use crate::invocation::messages::MessageCall;
 use crate::invocation::migration::{Attempt, Migration};
 use crate::model::Model;
+use crate::model::collections::IntoTree;
 use crate::model::fate::topology::Topology;
 use crate::model::inventory::HostEntry;
 use crate::model::name::NodeName;
@@ -52,7 +53,7 @@ impl Run<'_> {
         if !self.plan.is_portable(step) {
             return None;
         }
-        let members = BTreeSet::from([SourceKind::Management]);
+        let members = [SourceKind::Management].into_set();
         let model = self.look([].iter(), &members).await?.model;
         let now = (self.setting.clock)();
         let hosts = &self.setting.hosts;

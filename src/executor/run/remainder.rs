@@ -3,6 +3,7 @@
 use super::{Run, Sent};
 use crate::executor::control::Stop;
 use crate::invocation::Change;
+use crate::model::collections::IntoTree;
 use crate::runbook;
 use crate::runbook::plan::Step;
 use std::collections::BTreeSet;
@@ -63,7 +64,7 @@ impl Run<'_> {
         }
         // In a batch, steps after the one that failed were sent too.
         let begun = self.acted.last().map_or(begun, |last| begun.max(last + 1));
-        let sent: BTreeSet<usize> = (0..begun).filter(|step| self.was_sent(*step)).collect();
+        let sent: BTreeSet<usize> = (0..begun).filter(|step| self.was_sent(*step)).into_set();
         let back = runbook::way_back::by_hand(self.plan, begun, &sent).unwrap_or_default();
         if left.len() > LEFT_NAMED {
             // Nobody types so many by hand, and they would bury the way back.

@@ -4,6 +4,7 @@
 use super::Run;
 use super::words::LEFT_BEFORE;
 use crate::executor::event::{RunEventKind, StepOutcome};
+use crate::model::collections::IntoTree;
 use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;
 use crate::runbook::question::Needs;
@@ -35,7 +36,7 @@ impl Run<'_> {
         for kind in stopped.sources() {
             files.kinds.insert(*kind);
             let host = Subject::Host(stopped.host.clone());
-            files.only.insert(*kind, [host].into());
+            files.only.insert(*kind, [host].into_set());
         }
         states.kinds.extend(STATES);
         let mut tries = 0;

@@ -13,6 +13,7 @@ use crate::findings::front::canary::certificate;
 use crate::invocation::quoted;
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::path::KnownServer;
@@ -59,7 +60,7 @@ fn can_set_servers(model: &Model) -> bool {
 
 /// The servers as an argument of `lb-server`.
 pub(super) fn names(servers: &[KnownServer<'_>]) -> String {
-    let names: BTreeSet<&str> = servers.iter().map(|it| it.server.name.as_str()).collect();
+    let names: BTreeSet<&str> = servers.iter().map(|it| it.server.name.as_str()).into_set();
     quoted(&Vec::from_iter(names).join(","))
 }
 

@@ -9,6 +9,7 @@ use crate::model::Model;
 use crate::model::aim::Rmqtop;
 use crate::model::alarm::{Alarm, AlarmLimit, Resource};
 use crate::model::broker::{QueueRow, QueueType};
+use crate::model::collections::Ordered;
 use crate::model::format::bytes;
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
@@ -307,7 +308,7 @@ fn pinned_segments(model: &Model, alarm: &Alarm, now: Moment) -> Option<Cause> {
             && row.figures().unacknowledged > Some(0)
     };
     let mut holding: Vec<&QueueRow> = rows.filter(holds).collect();
-    holding.sort_by_key(|row| std::cmp::Reverse(row.figures().deliveries));
+    holding.order_by_key(|row| std::cmp::Reverse(row.figures().deliveries));
     let words = format!(
         "unacknowledged messages keep the segment files of quorum queues on disk: {}",
         some(holding.iter().map(|row| &row.name))

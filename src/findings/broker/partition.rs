@@ -5,6 +5,7 @@
 use crate::action::Runbook;
 use crate::findings::draft::{Cause, Check, Draft, Root, Rule, Severity, define_check};
 use crate::model::Model;
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::observation::SourceKind;
@@ -50,7 +51,7 @@ fn check(model: &Model, now: Moment) -> Vec<Draft> {
             .partitions(now)
             .into_iter()
             .map(|(it, _)| it)
-            .collect();
+            .into_set();
         pairs.retain(|(one, other)| !met.contains(one) || !met.contains(other));
         let is_other =
             !pairs.is_empty() && sides(model, &pairs) != sides(model, &model.partitions(now));
@@ -82,7 +83,7 @@ pub(in crate::findings) fn root(model: &Model, now: Moment) -> Option<Root> {
 pub(in crate::findings) fn torn(model: &Model, now: Moment) -> BTreeSet<NodeName> {
     let mut pairs = model.partitions(now);
     pairs.extend(model.denials(now));
-    pairs.into_iter().flat_map(|(a, b)| [a, b]).collect()
+    pairs.into_iter().flat_map(|(a, b)| [a, b]).into_set()
 }
 
 /// One finding for the whole cluster, because all sides of a partition report it.
@@ -131,7 +132,7 @@ fn apart(what: &str, model: &Model, pairs: &BTreeSet<(NodeName, NodeName)>, now:
     let age = since.map_or(0, |since| now.since(since).as_secs());
     let mut finding = found(Rule::D16, severity, what, model, pairs);
     if !lasting {
-        let doubted: BTreeSet<&NodeName> = pairs.iter().map(|(_, name)| name).collect();
+        let doubted: BTreeSet<&NodeName> = pairs.iter().map(|(_, name)| name).into_set();
         finding.title = match Vec::from_iter(doubted).as_slice() {
             [one] => format!("the members do not agree yet on whether {one} runs"),
             several => format!(
@@ -170,7 +171,7 @@ fn found(
 /// `a and b on one side, c on the other`; if there are no clear sides, the members that do not see
 /// each other.
 fn sides(model: &Model, pairs: &BTreeSet<(NodeName, NodeName)>) -> String {
-    let torn: BTreeSet<&NodeName> = pairs.iter().flat_map(|(a, b)| [a, b]).collect();
+    let torn: BTreeSet<&NodeName> = pairs.iter().flat_map(|(a, b)| [a, b]).into_set();
     let meets = |a: &NodeName, b: &NodeName| {
         let apart = |x: &NodeName, y: &NodeName| pairs.contains(&(x.clone(), y.clone()));
         !apart(a, b) && !apart(b, a)
@@ -195,7 +196,7 @@ fn sides(model: &Model, pairs: &BTreeSet<(NodeName, NodeName)>) -> String {
             let cut: BTreeSet<(&NodeName, &NodeName)> = pairs
                 .iter()
                 .map(|(a, b)| if a < b { (a, b) } else { (b, a) })
-                .collect();
+                .into_set();
             let cut = cut.iter().map(|(a, b)| format!("{a} and {b}"));
             format!("{} do not see each other", and(cut))
         }

@@ -6,6 +6,7 @@ use crate::findings::draft::{Cause, Check, Draft, Rule, Severity, define_check};
 use crate::findings::symptoms::{queue_label, seconds};
 use crate::invocation::quoted;
 use crate::model::Model;
+use crate::model::collections::IntoTree;
 use crate::model::flow::{ConsumingClient, QueueFlow};
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
@@ -54,7 +55,7 @@ fn finding(model: &Model, queue: &QueueFlow) -> Option<Draft> {
     let connections: BTreeSet<String> = clients
         .iter()
         .map(|client| quoted(client.connection.raw()))
-        .collect();
+        .into_set();
     Some(
         Draft::new(Rule::Q22, Severity::Warning, queue.subject(), title)
             .evidence(whereabouts(model, &clients))

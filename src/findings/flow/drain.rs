@@ -10,6 +10,7 @@ use crate::findings::applications;
 use crate::findings::draft::{Check, Draft, Root, Rule, Severity, define_check};
 use crate::model::Model;
 use crate::model::applications::ApplicationName;
+use crate::model::collections::IntoTree;
 use crate::model::fate::settings::Overflow;
 
 use crate::model::format::{age, rate};
@@ -180,7 +181,7 @@ fn culprits(model: &Model, found: &Undrained<'_>) -> BTreeSet<ApplicationName> {
     let clients = found.queue.clients().iter();
     clients
         .map(|client| client.identity(model).application)
-        .collect()
+        .into_set()
 }
 
 /// What has and has not happened.

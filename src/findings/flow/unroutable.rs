@@ -7,6 +7,7 @@ use crate::model::Model;
 use crate::model::activity::Target;
 use crate::model::broker::Policy;
 use crate::model::catalog::exchange_name;
+use crate::model::collections::IntoTree;
 use crate::model::flow::ConsumingClient;
 use crate::model::flow::FlowReport;
 use crate::model::flow::{ExchangeFlow, UNROUTABLE_SPAN, Unrouted};
@@ -352,7 +353,7 @@ fn bound_keys(exchange: &ExchangeFlow) -> Option<String> {
         .as_ref()
         .filter(|keys| keys.is_empty() || exchange.kind != "headers")
         .map(|keys| {
-            let keys: BTreeSet<String> = keys.iter().map(|key| format!("`{key}`")).collect();
+            let keys: BTreeSet<String> = keys.iter().map(|key| format!("`{key}`")).into_set();
             if keys.is_empty() {
                 "it has no binding".to_owned()
             } else {

@@ -5,6 +5,7 @@ use crate::action::Runbook;
 use crate::findings::draft::{Check, Draft, Rule, Severity, define_check};
 use crate::model::Model;
 use crate::model::client::{ConnectionRow, Route};
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;
@@ -105,7 +106,7 @@ fn past_the_balancers(model: &Model, now: Moment) -> Vec<Draft> {
 /// stays with a broker that has stopped.
 fn at_vip(model: &Model, vip: IpAddr, clients: &str, rows: &[&ConnectionRow]) -> Draft {
     let ports = rows.iter().filter_map(|row| Some(row.ends?.broker.port()));
-    let ports: BTreeSet<u16> = ports.collect();
+    let ports: BTreeSet<u16> = ports.into_set();
     let word = if ports.len() == 1 { "port" } else { "ports" };
     let ports = format!("{word} {}", and(ports));
     let title = format!("{clients} bypassing HAProxy on {ports} of the VIP {vip}");

@@ -5,6 +5,7 @@ use super::canary;
 use crate::findings::draft::{Cause, Check, Draft, Root, Rule, Severity, define_check};
 use crate::findings::next;
 use crate::model::Model;
+use crate::model::collections::IntoTree;
 use crate::model::file_facts::HeaderMismatch;
 use crate::model::front::Front;
 use crate::model::moment::Moment;
@@ -85,7 +86,7 @@ fn dropped(model: &Model, vip: &VipView, now: Moment) -> Option<Draft> {
 fn mismatch(model: &Model, now: Moment) -> Option<Draft> {
     let all = model.header_mismatches(now);
     let (.., mismatch) = all.first()?;
-    let hosts: BTreeSet<&HostName> = all.iter().map(|(on, ..)| *on).collect();
+    let hosts: BTreeSet<&HostName> = all.iter().map(|(on, ..)| *on).into_set();
     let is_reserve = hosts
         .iter()
         .all(|host| model.carries_clients(host, now) == Some(false));

@@ -9,6 +9,7 @@ use crate::findings::draft::{Check, Draft, Remedy, Rule, Severity, define_check}
 use crate::invocation::quoted;
 use crate::model::Model;
 use crate::model::balancer::{ServerRow, ServerStatus, Usage};
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::node::{NodeState, NodeView};
@@ -207,7 +208,7 @@ fn with_repair(finding: Draft, mut servers: Vec<SideServer<'_>>) -> Draft {
 }
 
 fn setting(servers: &[SideServer<'_>], state: &str) -> Remedy {
-    let names: BTreeSet<String> = servers.iter().map(|side| side.known.full_name()).collect();
+    let names: BTreeSet<String> = servers.iter().map(|side| side.known.full_name()).into_set();
     let by_hand = format!(
         "`set server NAME state {state}` on the runtime socket of each HAProxy, for {}",
         and(&names)
@@ -222,7 +223,7 @@ fn proxies(servers: &[SideServer<'_>]) -> String {
     let names: BTreeSet<_> = servers
         .iter()
         .map(|side| &side.known.backend.name)
-        .collect();
+        .into_set();
     and(names)
 }
 

@@ -5,6 +5,7 @@ use crate::findings::broker::restart::recent_start;
 use crate::findings::draft::{Check, Draft, Rule, Severity, define_check};
 use crate::model::Model;
 use crate::model::balancer::{Backend, BalancerReport, ServerRow, ServerStatus};
+use crate::model::collections::Ordered;
 use crate::model::format::{age, rate};
 use crate::model::haproxy_counters::{Counted, Counter, SPAN};
 use crate::model::moment::Moment;
@@ -68,7 +69,7 @@ fn check(model: &Model, now: Moment) -> Vec<Draft> {
         found.extend(errors(model, on, report, &backends, now));
     }
     // Both load balancers see the same server flap.
-    found.sort_by_key(|it| (it.as_root(), std::cmp::Reverse(it.severity)));
+    found.order_by_key(|it| (it.as_root(), std::cmp::Reverse(it.severity)));
     found.dedup_by(|later, first| {
         let is_same = later.as_root() == first.as_root();
         if is_same {

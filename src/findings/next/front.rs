@@ -6,6 +6,7 @@ use crate::findings::draft::{Draft, Evidence, Remedy, Rule, Step};
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
 use crate::model::balancer::Entrance;
+use crate::model::collections::IntoTree;
 use crate::model::file_facts::HeaderMismatch;
 use crate::model::front::{BalancerState, Front};
 use crate::model::inventory::HostEntry;
@@ -168,7 +169,7 @@ fn several_holders(model: &Model, vip: &Subject, now: Moment) -> Option<Step> {
 fn proxy_header(model: &Model, now: Moment) -> Option<Step> {
     let all = model.header_mismatches(now);
     let (first, _, mismatch) = all.first()?;
-    let hosts: BTreeSet<_> = all.iter().map(|(on, ..)| *on).collect();
+    let hosts: BTreeSet<_> = all.iter().map(|(on, ..)| *on).into_set();
     let edit = match mismatch {
         HeaderMismatch::Missing => "add `send-proxy` to",
         HeaderMismatch::Unexpected => "remove `send-proxy` from",

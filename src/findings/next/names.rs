@@ -4,6 +4,7 @@
 use crate::findings::draft::{Cause, Draft, Rule, Step};
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
+use crate::model::collections::IntoTree;
 use crate::model::host::{Found, Met, NameReport, PortKind};
 use crate::model::inventory::HostEntry;
 use crate::model::moment::Moment;
@@ -92,13 +93,13 @@ pub(super) fn blame(all: &[StaleName<'_>], first: &HostName) -> Option<(Cause, S
         format!("{first} resolves {}", some(wrong)),
         "those hosts have both addresses",
     );
-    let hosts: BTreeSet<&HostName> = all.iter().map(|it| it.on).collect();
+    let hosts: BTreeSet<&HostName> = all.iter().map(|it| it.on).into_set();
     let entries = all.iter();
     let entries = entries.map(|it| format!("`{} {}`", it.right, it.node.host_part()));
     let repair = format!(
         "correct /etc/hosts, or DNS, on {}: {}",
         and(hosts),
-        and(entries.collect::<BTreeSet<String>>())
+        and(entries.into_set())
     );
     Some((cause, repair))
 }

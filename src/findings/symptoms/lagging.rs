@@ -6,6 +6,7 @@ use crate::findings::accepted::capped;
 use crate::findings::draft::{Cause, Check, Draft, Rule, Severity, define_check};
 use crate::findings::flow::clients::{describe, whereabouts};
 use crate::model::Model;
+use crate::model::collections::IntoTree;
 use crate::model::flow::{QueueFlow, StalledReader};
 use crate::model::moment::Moment;
 use crate::model::observation::SourceKind;
@@ -97,7 +98,7 @@ fn consumers(model: &Model, queue: &QueueFlow) -> String {
                 row.user.as_ref()?
             ))
         })
-        .collect();
+        .into_set();
     if names.is_empty() {
         "its consumer".to_owned()
     } else {

@@ -8,6 +8,7 @@ use crate::findings::draft::{Cause, Check, Draft, Root, Rule, Severity, define_c
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
 use crate::model::client_errors::{ClientError, Reason};
+use crate::model::collections::Ordered;
 use crate::model::moment::Moment;
 use crate::model::node::NodeState;
 use crate::model::observation::SourceKind;
@@ -77,7 +78,7 @@ fn check(model: &Model, now: Moment) -> Vec<Draft> {
         error.reason != Reason::Remark || error.recent_spans >= 2 || error.count >= 20
     });
     // A crash comes as several reports, of which the plain ones say most.
-    errors.sort_by_cached_key(|error| {
+    errors.order_by_cached_key(|error| {
         (
             log_hints::for_entry(error.latest.words.raw()).is_none(),
             error.latest.words.raw().starts_with(['*', 'c', 's']),

@@ -8,6 +8,7 @@ use crate::findings::footprints::{self, SAMPLE_LAG};
 use crate::model::Model;
 use crate::model::causality::{Footprint, Thing};
 use crate::model::client_errors::{ClientError, Reason};
+use crate::model::collections::Ordered;
 use crate::model::moment::Moment;
 use crate::model::name::VhostName;
 use crate::model::source::logs::entries::cut;
@@ -43,7 +44,7 @@ pub(super) fn add(mut finding: Draft, model: &Model, episode: &Episode<'_>, now:
             && !super::repeats::is_refused_login(error)
             && footprint(error).link_to(&effect).is_some()
     });
-    errors.sort_by_key(|error| (error.vhost.is_none(), !error.is_harmful));
+    errors.order_by_key(|error| (error.vhost.is_none(), !error.is_harmful));
     let cause = channels
         .iter()
         .find_map(|channel| of_channel(model, channel))

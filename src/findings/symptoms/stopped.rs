@@ -6,6 +6,7 @@ use crate::findings::draft::{Cause, Check, Draft, Rule, Severity, define_check};
 use crate::findings::flow::clients::describe;
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::family;
 use crate::model::format::{byte_rate, rate};
 use crate::model::moment::Moment;
@@ -47,7 +48,7 @@ impl Episode<'_> {
             .iter()
             .filter(|_| !is_general)
             .filter_map(|stop| stop.vhost.as_ref())
-            .collect()
+            .into_set()
     }
 
     /// A few virtual hosts may well stop at once by chance.
@@ -74,7 +75,7 @@ impl Episode<'_> {
             .stops
             .iter()
             .filter_map(|stop| stop.vhost.as_ref())
-            .collect();
+            .into_set();
         hit.into_iter().eq(vhost)
     }
 
@@ -162,7 +163,7 @@ pub(super) fn episodes(model: &Model, now: Moment) -> Vec<Episode<'_>> {
     {
         return Vec::new();
     }
-    stops.sort_by_key(|stop| stop.silence.seconds);
+    stops.order_by_key(|stop| stop.silence.seconds);
     let delay = model.flow.age(now).unwrap_or_default().as_secs();
     let mut all: Vec<Episode<'_>> = Vec::new();
     for stop in stops {
@@ -259,7 +260,7 @@ fn with_desertion(mut finding: Draft, episode: &Episode<'_>, all: &[Episode<'_>]
     let vhosts: BTreeSet<_> = served()
         .filter(|stop| left_then(stop))
         .map(|stop| &stop.vhost)
-        .collect();
+        .into_set();
     let is_wide = vhosts.len() > 1 || general.consumers <= Some(deserted as u64 * 4);
     let gone = if is_wide && deserted >= 2 && deserted * 2 > served().count() {
         format!("{deserted} queues have lost their consumers")
@@ -374,7 +375,7 @@ fn finding(model: &Model, episode: &Episode<'_>, now: Moment) -> Option<Draft> {
         .stops
         .iter()
         .filter_map(|stop| stop.vhost.as_ref())
-        .collect();
+        .into_set();
     let queue = flow
         .queues
         .iter()

@@ -7,6 +7,7 @@ use crate::lint::rules::{
     CLEAR_SECRET, IGNORED, NO_LOG, OVERRIDDEN, PLACEHOLDER, REFUSED, WRONG_QUOTES,
 };
 use crate::lint::{CURLY, Defect, Document};
+use crate::model::collections::IntoTree;
 use crate::syntax::haproxy::live::HIDDEN;
 use crate::syntax::haproxy::{Line, Section, Word, lex};
 use crate::syntax::keywords::{GLOBAL, PROXY, SECTIONS, has, near_miss};
@@ -173,7 +174,7 @@ fn overridden(source: &Document, section: &Section) -> Vec<Defect> {
         .lines
         .iter()
         .filter_map(|it| Some((single(it)?, it)))
-        .collect();
+        .into_map();
     let defect = |line: &Line| {
         let last = lasts.get(&single(line)?)?;
         let is_same = (1..3).all(|at| line.word(at) == last.word(at));

@@ -2,6 +2,7 @@
 //! object and user. Used for the entries that a host selects, and for those of `check --broker-log`.
 
 use super::fault::{Client, Fault, Object, Reason, split};
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::name::VhostName;
 use crate::model::source::admission::denial::{self, Denial, Grant};
 use crate::model::source::logs::entries::{Entry, cut};
@@ -131,10 +132,10 @@ impl Tally {
         }
         let mut groups: Vec<Group> = counter.groups.into_values().collect();
         groups.retain(|group| group.last() <= group.latest.kept_for());
-        groups.sort_by_key(|group| (Reverse(group.counts.len().min(5)), group.last()));
+        groups.order_by_key(|group| (Reverse(group.counts.len().min(5)), group.last()));
         groups.truncate(MOST);
         let mut denials: Vec<Denial> = counter.denials.into_values().collect();
-        denials.sort_by_key(|denial| Reverse(denial.count));
+        denials.order_by_key(|denial| Reverse(denial.count));
         denials.truncate(MOST);
         let grants = counter.grants.into_iter().take(MOST);
         Self {
@@ -269,8 +270,8 @@ impl Counter {
             fault.object = self.timed_out.remove(&entry.process);
         }
         let group = Group {
-            counts: BTreeMap::from([(age.as_secs(), entry.count)]),
-            applications: fault.client.application.iter().cloned().collect(),
+            counts: [(age.as_secs(), entry.count)].into_map(),
+            applications: fault.client.application.iter().cloned().into_set(),
             lifetimes: Vec::from_iter(lifetime),
             latest: fault,
         };
@@ -293,7 +294,7 @@ impl Fault {
         );
         let group = Group {
             latest: self.clone(),
-            counts: BTreeMap::from([(0, 1)]),
+            counts: [(0, 1)].into_map(),
             applications: BTreeSet::new(),
             lifetimes: Vec::new(),
         };

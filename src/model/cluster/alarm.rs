@@ -4,6 +4,7 @@
 //! never show if their collection is disabled.
 
 use crate::model::Model;
+use crate::model::collections::Ordered;
 use crate::model::freshness_limit;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
@@ -216,7 +217,7 @@ impl Model {
                     }),
             );
         }
-        found.sort();
+        found.order();
         found.dedup();
         found
     }

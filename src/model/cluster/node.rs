@@ -10,6 +10,7 @@ mod unbuilt;
 use crate::model::Model;
 use crate::model::broker::ViewScope;
 use crate::model::broker::{BrokerReport, NodeRow, NodeStats, NodeStatus, NodeType, Version};
+use crate::model::collections::IntoTree;
 use crate::model::inventory::HostEntry;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
@@ -190,7 +191,7 @@ impl Model {
             .values()
             .filter_map(crate::model::reading::Reading::last)
             .flat_map(|report| report.nodes.iter().map(|row| &row.name))
-            .collect();
+            .into_set();
         for name in seen {
             if !members.contains(name) {
                 members.push(name.clone());

@@ -2,6 +2,7 @@
 //! which members would have to restart to end it.
 
 use crate::model::Model;
+use crate::model::collections::IntoTree;
 use crate::model::inventory::Access;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
@@ -21,7 +22,7 @@ impl Model {
             .flat_map(|(_, report)| &report.nodes)
             .flat_map(|row| row.partitions.iter().map(|other| (&row.name, other)));
         rows.map(|(one, other)| (one.clone(), other.clone()))
-            .collect()
+            .into_set()
     }
 
     /// Pairs in which the first member reports the second as not running, while the second answers and
@@ -62,7 +63,7 @@ impl Model {
         let denials = self.denials(now).into_iter();
         let lasting = denials.filter(|(_, name)| self.is_settled(name, now));
         let pairs = lasting.chain(self.partitions(now));
-        pairs.flat_map(|(one, other)| [one, other]).collect()
+        pairs.flat_map(|(one, other)| [one, other]).into_set()
     }
 
     /// The members that keep their data if `trusted` keeps its own, and those that must then
@@ -90,7 +91,7 @@ impl Model {
             .partitions(now)
             .into_iter()
             .map(|(one, _)| one)
-            .collect();
+            .into_set();
         torn.into_iter().min_by_key(|member| {
             let (kept, others) = self.sides(member, now);
             let clients = kept.iter().filter_map(|it| self.connections_of(it, now));

@@ -1,6 +1,7 @@
 //! Owns how many logins a node refused lately. The node only counts them since its start.
 
 use crate::model::Model;
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use crate::model::name::HostName;
 use crate::model::text::Shown;
@@ -34,7 +35,7 @@ impl Refusals {
             let more = count.checked_sub(first.get(protocol).copied().unwrap_or(0))?;
             (more > 0).then(|| (protocol.clone(), more))
         });
-        Some((grown.collect(), *since))
+        Some((grown.into_map(), *since))
     }
 }
 

@@ -1,6 +1,7 @@
 //! Owns what the programs of all hosts logged: one list, ordered by time, and never longer than its
 //! limit. Log lines may hold secrets, so they are shown and never written anywhere.
 
+use crate::model::collections::Ordered;
 use crate::model::name::HostName;
 use crate::model::observation::{Observation, Payload};
 use crate::model::reading::ByHost;
@@ -171,7 +172,7 @@ impl Logs {
             if !new.is_empty() {
                 let rows = Arc::make_mut(&mut self.rows);
                 rows.extend(new);
-                rows.sort_by_key(|row| row.entry.at);
+                rows.order_by_key(|row| row.entry.at);
                 let excess = rows.len().saturating_sub(KEPT);
                 rows.drain(..excess);
             }

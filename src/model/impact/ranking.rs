@@ -2,6 +2,7 @@
 //! ones as a count.
 
 use crate::model::broker::QueueRow;
+use crate::model::collections::Ordered;
 use crate::model::fate::side_effects::qualified;
 use crate::model::list::Tally;
 use crate::model::name::QueueName;
@@ -47,7 +48,7 @@ fn content(row: &QueueRow) -> Content {
 pub(crate) fn fullest_first(rows: &[QueueRow]) -> Vec<&QueueRow> {
     let mut rows: Vec<&QueueRow> = rows.iter().collect();
     if rows.len() > NAMED {
-        rows.sort_by_cached_key(|row| content(row));
+        rows.order_by_cached_key(|row| content(row));
     }
     rows
 }
@@ -63,7 +64,7 @@ impl Ranking {
             messages += held;
             queues.push((content, qualified(&(row.vhost.clone(), row.name.clone()))));
         }
-        queues.sort();
+        queues.order();
         (!queues.is_empty()).then_some(Self { queues, messages })
     }
 

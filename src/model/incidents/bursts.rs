@@ -5,6 +5,7 @@ use super::episode::{Episode, Kind};
 use super::record::{Count, Origin, Record};
 use super::{Context, known_errors, seconds};
 use crate::model::client_errors::{Fault, Reason};
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::log::Level;
 use crate::model::source::logs::entries::{Entry, cut};
 use crate::model::words::{and, count};
@@ -119,7 +120,7 @@ pub(super) fn find(context: &Context<'_>) -> Vec<Episode> {
         if kind != Kind::ClientErrors {
             drop_habit(&mut sightings);
         }
-        sightings.sort_by_key(|sighting| sighting.count.first);
+        sightings.order_by_key(|sighting| sighting.count.first);
         episodes.extend(series(context, kind, &sightings));
     }
     complete(context, &mut episodes);
@@ -209,7 +210,7 @@ fn episode(kind: Kind, burst: &[Sighting<'_>]) -> Option<Episode> {
     let users: BTreeSet<_> = burst
         .iter()
         .filter_map(|sighting| sighting.fault.client.user.clone())
-        .collect();
+        .into_set();
     let whose = users
         .first()
         .filter(|_| users.len() == 1)
@@ -235,7 +236,7 @@ fn episode(kind: Kind, burst: &[Sighting<'_>]) -> Option<Episode> {
         .into_iter()
         .chain(vhosts)
         .chain(first.fault.quoted_names())
-        .collect();
+        .into_set();
 
     Some(Episode {
         end: burst.iter().map(|sighting| sighting.count.last).max(),
@@ -339,7 +340,7 @@ fn evidence(burst: &[Sighting<'_>]) -> Vec<Record> {
         .iter()
         .rev()
         .map(|sighting| (&sighting.record.host, sighting))
-        .collect();
+        .into_map();
     let number = |host: crate::model::text::Shown| -> u64 {
         burst
             .iter()

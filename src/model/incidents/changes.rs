@@ -5,6 +5,7 @@ use super::event::{Event, Intent};
 use super::record::{Origin, Record};
 use super::{Context, seconds, services};
 use crate::model::client_errors::between;
+use crate::model::collections::Ordered;
 use crate::model::log::Program;
 use crate::model::source::logs::entries::cut;
 use crate::model::text::Shown;
@@ -220,5 +221,5 @@ pub(super) fn group(episodes: &mut Vec<Episode>) {
             ..first.clone()
         });
     }
-    episodes.sort_by_key(|episode| episode.start);
+    episodes.order_by_key(|episode| episode.start);
 }

@@ -3,6 +3,7 @@
 use super::episode::{Episode, Kind};
 use super::event::Event;
 use super::{Context, LogSource, causes, front, seconds};
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::log::Program;
 use crate::model::text::Shown;
 use crate::model::words::and;
@@ -58,7 +59,7 @@ pub(super) fn infer(context: &Context<'_>, episodes: &mut Vec<Episode>) {
             episode.effect = effect;
         }
     }
-    episodes.sort_by_key(|episode| (episode.start, episode.kind));
+    episodes.order_by_key(|episode| (episode.start, episode.kind));
 }
 
 /// A partition lasts for as long as the databases stay split.
@@ -165,7 +166,7 @@ fn minorities(context: &Context<'_>, episodes: &[Episode]) -> Vec<Episode> {
             .iter()
             .filter(|outage| outage.start <= at && outage.end.is_none_or(|end| end > at))
             .map(|outage| &outage.host)
-            .collect();
+            .into_set();
         members > 1 && down.len() * 2 >= members
     };
     let mut found: Vec<Episode> = Vec::new();
@@ -241,7 +242,7 @@ fn diagnose(
     let hosts = losses
         .iter()
         .flat_map(|loss| loss.host.iter().chain(&loss.peer));
-    let others: BTreeSet<&Shown> = hosts.filter(|other| *other != host).collect();
+    let others: BTreeSet<&Shown> = hosts.filter(|other| *other != host).into_set();
     let was_awake = losses
         .iter()
         .any(|loss| loss.peer.as_ref() == Some(host) && has_timed_out(loss))
@@ -297,7 +298,7 @@ fn one_sided(witness: &Shown, losses: &[&Episode]) -> (Kind, String, String) {
     let missed: BTreeSet<&Shown> = losses
         .iter()
         .filter_map(|loss| loss.host.as_ref())
-        .collect();
+        .into_set();
     (
         Kind::Unreachable,
         format!("{witness} lost contact with {}", and(missed)),

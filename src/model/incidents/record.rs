@@ -5,6 +5,7 @@ use super::event::Event;
 use super::window::Window;
 use super::{LogSource, seconds};
 use crate::model::client_errors::between;
+use crate::model::collections::Ordered;
 use crate::model::log::Program;
 use crate::model::source::logs::entries::{Entry, EntryReader, cut, without_secrets};
 use crate::model::text::Shown;
@@ -120,7 +121,7 @@ impl HostLogs {
         }
         logs.read_complaints(output, reader);
         logs.read_boots(output);
-        logs.records.sort_by_key(|record| record.at);
+        logs.records.order_by_key(|record| record.at);
         // The journal, syslog's files and HAProxy's own output repeat each other.
         let mut last: BTreeMap<Shown, Timestamp> = BTreeMap::new();
         logs.records.retain(|record| {

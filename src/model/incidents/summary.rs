@@ -4,6 +4,7 @@ use super::episode::{Episode, Kind};
 use super::record::Record;
 use super::{Incident, length, seconds, services};
 use crate::model::client_errors::Reason;
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::log::Program;
 use crate::model::words::{and, count};
 use std::cmp::Reverse;
@@ -112,7 +113,7 @@ fn merged(root: &Episode, effects: &[&Episode]) -> Vec<Episode> {
                 && !is_view_of_root(effect)
         })
         .collect();
-    told.sort_by_key(|effect| {
+    told.order_by_key(|effect| {
         (
             effect.kind,
             effect.kind == Kind::TrafficGap && !effect.names.is_empty(),
@@ -208,7 +209,7 @@ fn describe(episode: &Episode) -> String {
 /// If there are too many entries, those of the symptoms are left out.
 fn evidence(root: &Episode, effects: &[&Episode]) -> Vec<Record> {
     let mut by_weight = effects.to_vec();
-    by_weight.sort_by_key(|effect| effect.kind);
+    by_weight.order_by_key(|effect| effect.kind);
     let mut evidence: Vec<_> = root
         .evidence
         .iter()
@@ -216,7 +217,7 @@ fn evidence(root: &Episode, effects: &[&Episode]) -> Vec<Record> {
         .take(MOST_EVIDENCE)
         .cloned()
         .collect();
-    evidence.sort_by_key(|record| record.at);
+    evidence.order_by_key(|record| record.at);
     evidence.dedup();
     evidence
 }
@@ -225,7 +226,7 @@ fn title(root: &Episode, effects: &[&Episode]) -> String {
     let twins = effects
         .iter()
         .filter(|effect| effect.kind == root.kind && effect.host != root.host);
-    let others: BTreeSet<_> = twins.filter_map(|twin| twin.host.as_ref()).collect();
+    let others: BTreeSet<_> = twins.filter_map(|twin| twin.host.as_ref()).into_set();
     if root.kind == Kind::Elections {
         describe(root)
     } else if others.is_empty() {

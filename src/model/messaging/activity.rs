@@ -2,6 +2,7 @@
 //! own counters over SSH, the API of the stream plugin, and the API where rates are detailed.
 
 use crate::model::Model;
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
 use crate::model::observation::{FailureKind, Observation, Payload, SourceKind};
@@ -118,7 +119,7 @@ impl Activity {
         ) = &mut seen.outcome
         {
             new.publications
-                .sort_by(|one, other| one.key().cmp(&other.key()));
+                .order_by(|one, other| one.key().cmp(&other.key()));
             new.publications.dedup_by(|next, kept| {
                 let is_same = next.key() == kept.key();
                 if is_same {
@@ -139,7 +140,7 @@ impl Activity {
             .publications
             .iter()
             .map(|row| (row.key(), row.messages))
-            .collect();
+            .into_map();
         for row in &mut self.publications {
             let more = before
                 .get(&row.key())
@@ -161,7 +162,7 @@ fn merged<'a, T, K: Ord>(
     key: impl Fn(&'a T) -> K,
 ) -> Vec<&'a T> {
     let mut rows: Vec<&T> = exact.collect();
-    let known: BTreeSet<K> = rows.iter().map(|row| key(row)).collect();
+    let known: BTreeSet<K> = rows.iter().map(|row| key(row)).into_set();
     rows.extend(rest.filter(|row| !known.contains(&key(row))));
     rows
 }
@@ -206,7 +207,7 @@ impl Model {
             .activity_by_api(now)
             .flat_map(|activity| &activity.publications);
         let mut rows = merged(counted, listed, |row| &row.connection);
-        rows.sort_by_key(|row| row.rank());
+        rows.order_by_key(|row| row.rank());
         rows
     }
 
@@ -219,7 +220,7 @@ impl Model {
             .activity_by_ssh(now)
             .flat_map(|activity| &activity.readers);
         let mut rows = merged(listed, counted, |row| &row.connection);
-        rows.sort_by_key(|row| Reverse(row.lag));
+        rows.order_by_key(|row| Reverse(row.lag));
         rows
     }
 

@@ -8,6 +8,7 @@ use crate::model::activity::{BEHIND, Reader};
 use crate::model::broker::{QueueFigures, QueuePage, QueueRow};
 use crate::model::client::{ChannelRow, ConnectionRow};
 use crate::model::client_errors::ClientError;
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
 use crate::model::subject::Subject;
@@ -113,7 +114,7 @@ impl ClientError {
         let given = self.applications.iter().chain(&self.application);
         let mut names: BTreeSet<_> = given
             .map(|name| ApplicationName::new(Some(name), self.user.as_ref(), ""))
-            .collect();
+            .into_set();
         if names.is_empty() && self.user.is_some() {
             let connection = self
                 .latest
@@ -258,7 +259,7 @@ impl Application {
 
     fn name_queues(&self) -> Option<String> {
         let queues = self.queues.as_ref()?.keys();
-        let names: BTreeSet<_> = queues.map(|(_, queue)| (None, queue.0.raw())).collect();
+        let names: BTreeSet<_> = queues.map(|(_, queue)| (None, queue.0.raw())).into_set();
         Some(super::family::summary(&Vec::from_iter(names)).join(", "))
     }
 
@@ -299,7 +300,7 @@ impl Model {
         &self,
         queues: &[QueueRow],
     ) -> Option<BTreeMap<ApplicationName, usize>> {
-        let keys: BTreeSet<_> = queues.iter().map(|row| (&row.name, &row.vhost)).collect();
+        let keys: BTreeSet<_> = queues.iter().map(|row| (&row.name, &row.vhost)).into_set();
         self.consumers_where(|consumer| keys.contains(&(&consumer.queue, &consumer.vhost)))
     }
 
@@ -376,7 +377,7 @@ impl Model {
             application.queue_families = application.name_queues();
             application.lag = application.measure_lag(&readers);
         }
-        all.sort_by_key(|row| {
+        all.order_by_key(|row| {
             (
                 !row.is_failing() && row.blocked == 0,
                 row.growth.is_none(),

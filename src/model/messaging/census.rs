@@ -2,6 +2,7 @@
 //! a resumed run compares with the same one, on any machine.
 
 use crate::model::broker::QueueRow;
+use crate::model::collections::IntoTree;
 use crate::model::exposure::QueueId;
 use crate::model::name::{QueueName, VhostName};
 use crate::model::queue::is_unavailable;
@@ -60,7 +61,7 @@ impl Census {
         let present: BTreeMap<_, _> = rows
             .iter()
             .map(|row| ((&row.vhost, &row.name), row))
-            .collect();
+            .into_map();
         let mut casualties = Casualties::default();
         for (vhost, names) in &self.vhosts {
             for name in names {

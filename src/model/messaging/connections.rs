@@ -2,6 +2,7 @@
 //! broker, through a load balancer or directly.
 
 use crate::model::Model;
+use crate::model::collections::IntoTree;
 use crate::model::identity::Login;
 use crate::model::list::Page;
 use crate::model::moment::Moment;
@@ -264,7 +265,7 @@ impl Model {
         let rows = last.iter().flat_map(|page| &page.rows);
         let held = rows.filter(|row| row.is_held());
         let held: BTreeMap<&Shown, Option<Moment>> =
-            held.map(|row| (&row.name, row.held_since)).collect();
+            held.map(|row| (&row.name, row.held_since)).into_map();
         // Connections may not have been listed when the alarm was raised, but alarms are always
         // polled.
         let begun = match last {

@@ -4,6 +4,7 @@
 use super::family;
 use crate::model::Model;
 use crate::model::client::{ConnectionRow, Ends};
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use crate::model::resource::{Cell, Resource, ResourcePage};
 use crate::model::text::Shown;
@@ -454,6 +455,6 @@ impl Model {
 
 /// `10.0.0.5, 10.0.0.6`; `None` if no address is known.
 pub(crate) fn addresses(origins: impl IntoIterator<Item = Option<Origin>>) -> Option<String> {
-    let known: BTreeSet<Origin> = origins.into_iter().flatten().collect();
+    let known: BTreeSet<Origin> = origins.into_iter().flatten().into_set();
     (!known.is_empty()).then(|| some(known))
 }

@@ -12,6 +12,7 @@ pub mod usage;
 pub use support::Support;
 
 use crate::model::broker::{Policy, QueueType, Version};
+use crate::model::collections::IntoTree;
 use crate::model::name::VhostName;
 use crate::model::pairs;
 use crate::model::releases::Feature;
@@ -187,7 +188,7 @@ impl Definition {
             serde_json::from_str(text).map_err(|error| PolicyFault::Json(error.to_string()))?;
         match value {
             Value::Object(keys) => {
-                let sorted: BTreeMap<String, Value> = keys.into_iter().collect();
+                let sorted: BTreeMap<String, Value> = keys.into_iter().into_map();
                 Ok(Self::of(&sorted))
             }
             Value::Null => Err(PolicyFault::NoObject("null")),
@@ -205,7 +206,7 @@ impl Definition {
             // A comma between two pairs would become part of a value.
             let keys = pairs::parse(words.iter().map(String::as_str)).ok();
             let keys = keys.filter(|_| !text.contains(',')).ok_or(fault)?;
-            Ok(Self::of(&keys.into_iter().collect()))
+            Ok(Self::of(&keys.into_iter().into_map()))
         })
     }
 

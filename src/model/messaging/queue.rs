@@ -11,6 +11,7 @@ pub mod stalled;
 
 use crate::model::Model;
 use crate::model::broker::{QueueRow, QueueType};
+use crate::model::collections::Ordered;
 use crate::model::moment::Moment;
 use crate::model::name::{NodeName, QueueName, VhostName};
 use crate::model::observation::{FailureKind, SourceKind};
@@ -231,7 +232,7 @@ pub fn absent(row: &QueueRow) -> Vec<&NodeName> {
         .iter()
         .filter(|member| !row.online.contains(member))
         .collect();
-    absent.sort();
+    absent.order();
     absent
 }
 

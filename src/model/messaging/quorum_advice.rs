@@ -1,6 +1,7 @@
 //! Whether each classic queue of a virtual host can become a quorum queue, and what its clients would notice.
 
 use crate::model::Model;
+use crate::model::collections::IntoTree;
 use crate::model::declarations::Encoded;
 use crate::model::fate::conversion::{Conversion, Rules};
 use crate::model::fate::migration::{
@@ -351,7 +352,7 @@ impl Model {
                 .rows
                 .iter()
                 .map(|it| &it.vhost)
-                .collect(),
+                .into_set(),
         )
     }
 }

@@ -3,6 +3,7 @@
 //! `rabbit_fifo`).
 
 use crate::model::Model;
+use crate::model::collections::IntoTree;
 use crate::model::fate::topology::Queue;
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
@@ -193,7 +194,7 @@ impl Model {
         let sharing: BTreeSet<&str> = channels
             .filter(|it| it.shared_prefetch > Some(0))
             .map(|it| it.name.raw())
-            .collect();
+            .into_set();
         let mut found = Vec::new();
         for it in report.consumers.iter().flatten() {
             let habits = [

@@ -2,6 +2,7 @@
 
 use crate::model::Model;
 use crate::model::broker::{QueueRow, QueueType, ViewScope};
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
 use crate::model::node::Liveness;
@@ -31,7 +32,7 @@ impl<'a> Survivors<'a> {
     pub(crate) fn missed_by<'r>(&self, row: &'r QueueRow) -> Vec<&'r NodeName> {
         let holders = holders(row).iter();
         let mut missed: Vec<_> = holders.filter(|it| !self.0.contains(it)).collect();
-        missed.sort();
+        missed.order();
         missed
     }
 
@@ -54,7 +55,7 @@ impl<'a> Survivors<'a> {
     }
 
     fn of(names: impl Iterator<Item = &'a NodeName>) -> Option<Self> {
-        let names: BTreeSet<_> = names.collect();
+        let names: BTreeSet<_> = names.into_set();
         (!names.is_empty()).then_some(Self(names))
     }
 }

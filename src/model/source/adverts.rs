@@ -1,6 +1,7 @@
 //! Owns the capture of VRRP adverts on a host, and the parser of tcpdump's lines.
 
 use super::{Payload, Script};
+use crate::model::collections::Ordered;
 use crate::scripts::read::ADVERTS;
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
@@ -47,7 +48,7 @@ fn read(text: &str) -> Option<Vec<Advert>> {
         latest.retain(|it| (it.from, it.router_id) != (advert.from, advert.router_id));
         latest.push(advert);
     }
-    latest.sort_by_key(|it| (it.from, it.router_id));
+    latest.order_by_key(|it| (it.from, it.router_id));
     Some(latest)
 }
 

@@ -1,6 +1,7 @@
 //! Owns the parser of a host's firewall rules.
 
 use super::{Payload, Script};
+use crate::model::collections::IntoTree;
 use crate::model::firewall::{Firewall, FirewallReport, Opening, Traffic, Zone};
 use crate::scripts::read::FIREWALL;
 use std::collections::BTreeSet;
@@ -161,7 +162,7 @@ fn of_ufw(line: &str) -> BTreeSet<Opening> {
     let openings = traffic
         .into_iter()
         .filter_map(|it| format!("{it}@{from}").parse().ok());
-    openings.collect()
+    openings.into_set()
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use super::usual::{SSH, secs};
 use super::{Cost, Demand, Payload, Scope, SourceKind, SourceSpec};
 use crate::model::Model;
 use crate::model::client::{Ends, parse_address};
+use crate::model::collections::Ordered;
 use crate::model::moment::Moment;
 use crate::model::observation::Observation;
 use serde::{Deserialize, Serialize};
@@ -137,7 +138,7 @@ impl Model {
             *rates.entry(*address).or_default() += f64::from(*count) / LOGGED;
         }
         let mut rates = Vec::from_iter(rates);
-        rates.sort_by(|one, other| other.1.total_cmp(&one.1));
+        rates.order_by(|one, other| other.1.total_cmp(&one.1));
         rates
     }
 }

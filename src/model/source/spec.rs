@@ -1,6 +1,7 @@
 //! Owns the columns of the table of sources, and how an answer reaches its place in the model.
 
 use super::{Payload, Readings, SOURCES, SourceKind};
+use crate::model::collections::Ordered;
 use crate::model::inventory::{Access, HostEntry, Inventory, Keepalived};
 use crate::model::observation::{FailureKind, Observation, SourceFailure, SourceId};
 use crate::model::reading::{ByHost, OfFew, Reading, grace};
@@ -168,7 +169,7 @@ impl SourceKind {
         // The model asks hundreds of times for each frame.
         static BY_KIND: LazyLock<[&SourceSpec; SourceKind::COUNT]> = LazyLock::new(|| {
             let mut rows = SOURCES.each_ref();
-            rows.sort_unstable_by_key(|row| row.kind);
+            rows.order_by_key(|row| row.kind);
             rows
         });
         let row = BY_KIND.get(self as usize).filter(|row| row.kind == self);

@@ -13,6 +13,7 @@ use super::source::{Held, Settled, Source, holds};
 use super::{CLOSE, Ended};
 use crate::invocation::messages::{self, HELD, MessageMove};
 use crate::invocation::scan::Outlet;
+use crate::model::collections::Ordered;
 use crate::model::format::{age, rate};
 use crate::model::message::{Looked, copies};
 use crate::model::name::MessageDigest;
@@ -307,7 +308,7 @@ impl<'a> Transfer<'a> {
         self.others.extend(self.source.unsubscribe().await?);
         let stay = self.stay.drain(..).map(|(held, _)| held);
         let mut held: Vec<Held> = stay.chain(self.others.drain(..)).collect();
-        held.sort_by_key(|held| held.delivery_tag);
+        held.order_by_key(|held| held.delivery_tag);
         let earlier = self.scan.as_ref().map_or(0, |it| it.replaced);
         let replaced = earlier + self.source.restore(&held).await?;
         if replaced > 0 {

@@ -11,6 +11,7 @@ use super::large_headers::unpack;
 use super::publisher::try_publish;
 use super::{Ended, count, is_locked, may_be_mute};
 use crate::invocation::messages::Taking;
+use crate::model::collections::IntoTree;
 use crate::model::name::QueueName;
 use futures_util::StreamExt;
 use futures_util::future::{join, try_join_all};
@@ -87,7 +88,7 @@ impl Deref for Held {
 
 /// As how many consumers a quorum queue counts us while we hold these messages.
 pub(super) fn holds<'h>(held: impl IntoIterator<Item = &'h Held>) -> usize {
-    let each: BTreeSet<u64> = held.into_iter().map(|it| it.hold).collect();
+    let each: BTreeSet<u64> = held.into_iter().map(|it| it.hold).into_set();
     each.len()
 }
 

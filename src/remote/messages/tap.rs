@@ -9,6 +9,7 @@ use super::large_headers::unpack;
 use super::migration::declarations::typed;
 use super::{Ended, count};
 use crate::invocation::live::{Copies, Feed, StreamStart, TAP_BYTES, TAP_MESSAGES, Tap};
+use crate::model::collections::IntoTree;
 use crate::model::queue::settings::Keys;
 use crate::remote::api::Session;
 use futures_util::StreamExt;
@@ -132,7 +133,7 @@ async fn declare(channel: &Channel, copies: &Copies) -> Result<(), Ended> {
         &arguments
             .into_iter()
             .map(|(name, value)| (name.to_owned(), value))
-            .collect(),
+            .into_map(),
     );
     let options = QueueDeclareOptions {
         exclusive: true,

@@ -5,6 +5,7 @@ use super::{Choice, Prompt};
 use crate::model::Model;
 use crate::model::broker::QueueRow;
 use crate::model::client::ConnectionRow;
+use crate::model::collections::IntoTree;
 use crate::model::message::Looked;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
@@ -46,7 +47,7 @@ impl Asking<'_> {
         thing: &str,
         of: impl Fn(&Subject) -> Option<T>,
     ) -> Option<Prompt> {
-        let marked: BTreeSet<T> = self.marks.iter().filter_map(of).collect();
+        let marked: BTreeSet<T> = self.marks.iter().filter_map(of).into_set();
         (marked.len() > 1).then(|| Prompt::Unanswerable(one_at_a_time(thing, marked.len())))
     }
 

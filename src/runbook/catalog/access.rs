@@ -111,7 +111,7 @@ fn clients(model: &Model, is_meant: impl Fn(&ConnectionRow) -> bool) -> Option<S
     let names: BTreeSet<ApplicationName> = rows
         .iter()
         .map(|row| model.identity_of(row).application.clone())
-        .collect();
+        .into_set();
     (!rows.is_empty()).then(|| format!("{} of {}", count(rows.len(), "connection"), some(names)))
 }
 

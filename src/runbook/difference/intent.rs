@@ -6,6 +6,7 @@ use crate::invocation::firewall::RuleSet;
 use crate::invocation::messages::MessageCall;
 use crate::invocation::migration::Migration;
 use crate::invocation::{Change, CtlVerb};
+use crate::model::collections::Ordered;
 use crate::model::name::{HostName, QueueName, Stamp};
 use crate::runbook::plan::{Plan, Step};
 use jiff::Timestamp;
@@ -93,7 +94,7 @@ impl Intent {
                 }
                 migration
                     .queues
-                    .sort_by(|one, other| one.name.cmp(&other.name));
+                    .order_by(|one, other| one.name.cmp(&other.name));
                 Self::Migrate(Box::new(migration))
             }
             MessageCall::Look(_) | MessageCall::Publish(_) | MessageCall::Tap(_) => return None,

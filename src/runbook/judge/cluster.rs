@@ -294,7 +294,7 @@ fn streams_lost(model: &Model, node: &NodeName, now: Moment) -> Vec<QuorumMember
     let streams: BTreeSet<_> = rows
         .filter(|row| row.queue_type == Some(QueueType::Stream))
         .map(|row| (&row.vhost, &row.name))
-        .collect();
+        .into_set();
     let mut lost = model.stop_impact(node, now).quorum_lost;
     lost.retain(|it| streams.contains(&(&it.vhost, &it.name)));
     lost

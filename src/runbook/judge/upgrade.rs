@@ -19,7 +19,7 @@ pub(crate) fn releases(model: &Model, now: Moment) -> Vec<(Version, NodeName)> {
     let mut releases: Vec<_> = running
         .filter_map(|it| Some((it.version?.clone(), it.name)))
         .collect();
-    releases.sort();
+    releases.order();
     releases
 }
 
@@ -116,7 +116,7 @@ pub(crate) fn migrated(
     let declared: BTreeMap<QueueName, bool> = all
         .filter(|it| it.text("vhost") == vhost.0.raw())
         .map(|it| (QueueName::new(it.text("name")), is_quorum(&it.fields)))
-        .collect();
+        .into_map();
     let left: Vec<_> = queues
         .iter()
         .filter(|it| {

@@ -2,6 +2,7 @@
 //! an Erlang VM on a host.
 
 use super::Question;
+use crate::model::collections::IntoTree;
 use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,7 +36,7 @@ impl Needs {
         let is_new = self.kinds.insert(kind);
         match one {
             Some(one) if is_new => {
-                self.only.insert(kind, [one].into());
+                self.only.insert(kind, [one].into_set());
             }
             Some(one) => {
                 if let Some(ones) = self.only.get_mut(&kind) {

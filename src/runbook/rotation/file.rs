@@ -64,7 +64,7 @@ fn names(asked: Asked<'_>, on: &HostEntry, node: &NodeName) -> Result<Vec<Names>
         });
         return Ok(names.collect());
     }
-    let mut names = BTreeSet::from_iter(amqp_names(asked, on, node)?);
+    let mut names = amqp_names(asked, on, node)?.into_set();
     names.extend(model.configured_servers_of(node, on));
     Ok(Vec::from_iter(names))
 }
@@ -137,8 +137,8 @@ pub(in crate::runbook) fn rewrite(
     if lines.is_empty() {
         return Ok(None);
     }
-    lines.sort();
-    let names: BTreeSet<_> = servers.iter().map(|(_, name)| name).collect();
+    lines.order();
+    let names: BTreeSet<_> = servers.iter().map(|(_, name)| name).into_set();
     let which = and(names.into_iter().map(|name| Shown::new(name)));
     let does = match setting {
         Setting::Left | Setting::Disabled => format!("disable {which}"),

@@ -88,7 +88,7 @@ impl Servers {
     pub(in crate::runbook) fn words(&self, node: &NodeName) -> Vec<Effect> {
         let mut names: Vec<_> = self.used.iter().map(|(on, _)| on).collect();
         names.dedup();
-        let proxies: BTreeSet<_> = self.used.iter().map(|(_, set)| &set.backend).collect();
+        let proxies: BTreeSet<_> = self.used.iter().map(|(_, set)| &set.backend).into_set();
         let servers = if proxies.len() > 1 {
             format!("its servers in {} stay", and(proxies))
         } else {

@@ -1,6 +1,7 @@
 //! Owns the rows of connections and channels. Together they carry the cluster's traffic: half of the
 //! clients publish, the others consume.
 
+use crate::model::collections::Ordered;
 use crate::sim::world::{AGE, Client, World};
 use serde_json::{Value, json};
 
@@ -297,7 +298,7 @@ pub(in crate::sim) fn activity(world: &World, at: usize) -> Value {
     let mut publishers: Vec<Row<'_>> = rows(world)
         .filter(|row| row.task == Task::Publishes)
         .collect();
-    publishers.sort_by_key(|row| row.number % APPS.len());
+    publishers.order_by_key(|row| row.number % APPS.len());
     let mut publications = Vec::new();
     for row in publishers {
         let mut left = row.share(Task::Publishes, 1.0);

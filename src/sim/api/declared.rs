@@ -3,6 +3,7 @@
 
 use super::{Answer, USER, listed};
 use crate::invocation::api::encoded;
+use crate::model::collections::IntoTree;
 use crate::model::definitions::digest;
 use crate::sim::world::World;
 use serde_json::{Value, json};
@@ -61,7 +62,7 @@ pub(super) fn rows(world: &World, at: usize, list: &str) -> Option<Vec<Value>> {
         .iter()
         .filter(|_| list == "bindings")
         .map(|it| it.name.0.raw())
-        .collect();
+        .into_set();
     all.retain(|row| {
         text(row, "destination_type") != "queue" || queues.contains(text(row, "destination"))
     });

@@ -2,6 +2,7 @@
 //! without its files while its queues still list it has amnesia: those replicas are damaged.
 
 use super::{Awaited, Data, Kind, Progress, Queue, Reply, StartTrouble, World};
+use crate::model::collections::IntoTree;
 use crate::model::name::{DataPath, NodeName, Stamp, VhostName};
 use crate::model::replicas::{ReplicaChoice, ReplicaGroup, ReplicaReport, ReplicaState};
 
@@ -36,7 +37,7 @@ impl World {
             let new = ReplicaGroup {
                 replicas: replicas
                     .filter_map(|at| Some((node(at)?, state(at))))
-                    .collect(),
+                    .into_map(),
                 owed: queue.owed.iter().filter_map(node).collect(),
                 queues: vec![(VhostName::new("/"), queue.name.clone())],
             };

@@ -5,6 +5,7 @@ use super::{Kind, Progress, Reply, Seats, World, look};
 use crate::invocation::migration::Migration;
 use crate::invocation::release::{ReleaseChange, ReleaseVerb};
 use crate::invocation::{Change, ServiceVerb};
+use crate::model::collections::IntoTree;
 use crate::model::declarations::Encoded;
 use crate::model::name::QueueName;
 use serde_json::json;
@@ -78,7 +79,7 @@ impl World {
         if call.pause.is_some() {
             self.limits.insert(("vhost".to_owned(), "/".to_owned()), 0);
         }
-        let names: BTreeSet<&QueueName> = call.queues.iter().map(|it| &it.name).collect();
+        let names: BTreeSet<&QueueName> = call.queues.iter().map(|it| &it.name).into_set();
         let kind = if call.goal.is_quorum() {
             Kind::Quorum
         } else {

@@ -3,6 +3,7 @@
 
 use super::ConfigFile;
 use super::front::Unit;
+use crate::model::collections::Ordered;
 use std::cmp::Reverse;
 use std::time::Duration;
 
@@ -199,7 +200,7 @@ pub(super) fn elect(all: &mut [(&mut Keepalived, Unit)], air: Air, now: Duration
         .filter(|(_, (each, _))| !each.is_in_fault())
         .map(|(at, (each, _))| (each.priority(), at))
         .collect();
-    able.sort_by_key(|(priority, at)| (Reverse(*priority), *at));
+    able.order_by_key(|(priority, at)| (Reverse(*priority), *at));
     let best = able.first().map(|(_, at)| *at);
     let held = able.iter().find(|(_, at)| {
         let holder = all.get(*at);

@@ -5,6 +5,7 @@
 use crate::config::Cluster;
 use crate::invocation::cookie::Salt;
 use crate::invocation::files::FilePassword;
+use crate::model::collections::IntoTree;
 use crate::model::name::{Digest, HostName};
 use crate::model::observation::{Observation, Payload};
 use crate::model::source::config_files::ConfigKind;
@@ -37,7 +38,7 @@ impl Secrets {
         let of = hosts.map(|host| (host.name.clone(), FilePasswords::of(cluster, &host.name)));
         Self {
             salt,
-            of: of.collect(),
+            of: of.into_map(),
             known: Mutex::default(),
         }
     }

@@ -4,6 +4,7 @@ use super::wire::{self, count_at, text_at};
 use super::{Api, expect_ok};
 use crate::invocation::api::encoded;
 use crate::model::activity::{Activity, Publication, Reader, Target};
+use crate::model::collections::Ordered;
 use crate::model::name::{HostName, QueueName, VhostName};
 use crate::model::observation::{FailureKind, SourceFailure};
 use crate::model::text::Shown;
@@ -137,7 +138,7 @@ pub(super) async fn of_exchanges(api: &Api, host: &HostName) -> Result<Activity,
         .iter()
         .flat_map(of_channel)
         .collect();
-    rows.sort_by_key(Publication::rank);
+    rows.order_by_key(Publication::rank);
     let mut seen = BTreeSet::new();
     let mut paths: Vec<String> = rows
         .iter()
@@ -182,6 +183,6 @@ async fn busiest_channels(api: &Api, host: &HostName) -> Result<Vec<(f64, Shown)
         .await?
         .unwrap_or_default()
         .rows;
-    channels.sort_by(|one, other| other.0.total_cmp(&one.0));
+    channels.order_by(|one, other| other.0.total_cmp(&one.0));
     Ok(channels)
 }

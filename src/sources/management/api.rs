@@ -6,6 +6,7 @@ use super::scheduler::{Request, Scheduler, WHOAMI};
 use crate::config::Cluster;
 use crate::invocation::api::WATCHERS;
 use crate::model::broker::{ApiUser, BrokerReport};
+use crate::model::collections::IntoTree;
 use crate::model::list::Page;
 use crate::model::name::{HostName, NodeName};
 use crate::model::observation::{FailureKind, SourceFailure, SourceKind};
@@ -93,11 +94,11 @@ impl Api {
         let ways = ways.map(|(host, base)| (base.clone(), Way::to(host, cluster, links)));
         let client = Client::for_management(management.clone(), limits).by(ways);
         let mut api = Self::with_client(bases, &management.username, client, super::PATIENCE);
-        api.nodes = inventory.nodes().map(|(_, node)| node.clone()).collect();
+        api.nodes = inventory.nodes().map(|(_, node)| node.clone()).into_set();
         let homes = inventory
             .nodes()
             .map(|(host, node)| (node.clone(), inventory.api.url(host)));
-        api.homes = homes.collect();
+        api.homes = homes.into_map();
         api.tools = HealthTool::all(inventory, links);
         api
     }

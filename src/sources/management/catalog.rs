@@ -5,6 +5,7 @@ use super::wire::{count_at, text_at};
 use super::{Api, clients, lists};
 use crate::model::applications::{Subscription, Subscriptions};
 use crate::model::catalog::{Catalog, Grant};
+use crate::model::collections::IntoTree;
 use crate::model::identity::Login;
 use crate::model::name::{HostName, QueueName, VhostName};
 use crate::model::observation::{FailureKind, SourceFailure};
@@ -173,7 +174,7 @@ pub(super) async fn applications(
     refuse_many(clients::count(api, host).await?, client::FEW, "connections")?;
     let named = |row: &Value| Some((text_at(row, "/name")?, login(row)));
     let page = api.optional_rows(host, CONNECTIONS, named).await?;
-    Ok(page.into_iter().flat_map(|page| page.rows).collect())
+    Ok(page.into_iter().flat_map(|page| page.rows).into_map())
 }
 
 pub(super) async fn subscriptions(

@@ -2,6 +2,7 @@
 //! accepts an import.
 
 use super::{Api, expect_ok, parse_aside, wire};
+use crate::model::collections::IntoTree;
 use crate::model::definitions::{Definitions, Export, Extensions};
 use crate::model::name::HostName;
 use crate::model::observation::{FailureKind, SourceFailure, SourceKind};
@@ -83,5 +84,5 @@ async fn extensions(api: &Api, host: &HostName) -> Extensions {
 fn names<'a>(rows: impl Iterator<Item = &'a Value>) -> BTreeSet<String> {
     rows.filter_map(|it| it["name"].as_str())
         .map(str::to_owned)
-        .collect()
+        .into_set()
 }

@@ -4,6 +4,7 @@
 use super::definitions::internal_exchanges;
 use super::{Api, expect_ok, tags};
 use crate::invocation::api::ADMINISTRATORS;
+use crate::model::collections::IntoTree;
 use crate::model::definitions::Export;
 use crate::model::name::HostName;
 use crate::model::observation::{FailureKind, SourceFailure};
@@ -63,7 +64,7 @@ pub(crate) async fn readable_export(
     // Like the broker's own export, it leaves out what belongs to a connection or is always there.
     let id = |row: &Value, name: &str| (row["vhost"].to_string(), row[name].to_string());
     let exclusive = queues.extract_if(.., |it| it["exclusive"] == true);
-    let exclusive: BTreeSet<_> = exclusive.map(|it| id(&it, "name")).collect();
+    let exclusive: BTreeSet<_> = exclusive.map(|it| id(&it, "name")).into_set();
     for queue in queues.iter_mut().filter_map(Value::as_object_mut) {
         queue.remove("exclusive");
     }

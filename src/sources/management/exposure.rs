@@ -5,6 +5,7 @@ use super::lists::{MIRRORS, PLAIN, count};
 use super::wire::text_at;
 use super::{Api, CLUSTER_NAME, ClusterView, expect_ok, parse_aside, rows, tags, wire};
 use crate::model::broker::QueueFigures;
+use crate::model::collections::IntoTree;
 use crate::model::exposure::{
     Client, ExposedQueue, Exposure, QueueId, Subscription, USUAL_DELIVERY_LIMIT,
 };
@@ -138,7 +139,7 @@ impl ExposureReader {
             );
             Some(is_rare.then_some(id))
         });
-        exposure.rarely_redelivering = rows.await.into_iter().flatten().flatten().collect();
+        exposure.rarely_redelivering = rows.await.into_iter().flatten().flatten().into_set();
     }
 
     /// The kinds of messages that plugins keep on one node, outside any queue.

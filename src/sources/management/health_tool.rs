@@ -1,6 +1,7 @@
 //! Asks `rabbitmqctl` for a health check whose endpoint the management API lacks, as it does before 3.8.10.
 
 use crate::invocation::Read;
+use crate::model::collections::IntoTree;
 use crate::model::inventory::{HostEntry, Inventory};
 use crate::model::name::{HostName, NodeName};
 use crate::model::observation::{FailureKind, SourceFailure, SourceKind};
@@ -59,7 +60,7 @@ impl HealthTool {
             .nodes()
             .filter(|(host, _)| links.contains_key(&host.name))
             .map(tool)
-            .collect()
+            .into_map()
     }
 
     /// Whether this kind of source has had to use the tool, which takes seconds on a busy host.

@@ -5,6 +5,7 @@ use super::cluster::OneThing;
 use super::{Api, expect_ok, wire};
 use crate::invocation::api::encoded;
 use crate::model::broker::InsideReport;
+use crate::model::collections::Ordered;
 use crate::model::name::{HostName, NodeName};
 use crate::model::observation::{Payload, SourceFailure, SourceKind};
 use crate::model::subject::Subject;
@@ -37,7 +38,7 @@ pub(super) fn read(node: &Value) -> InsideReport {
     let parts = parts.into_iter().flatten();
     let used = parts.filter_map(|(name, bytes)| Some((Shown::new(name), bytes.as_u64()?)));
     let mut memory: Vec<(Shown, u64)> = used.filter(|(_, bytes)| *bytes > 0).collect();
-    memory.sort_by_key(|(_, bytes)| std::cmp::Reverse(*bytes));
+    memory.order_by_key(|(_, bytes)| std::cmp::Reverse(*bytes));
     let plugins = node.get("enabled_plugins").and_then(Value::as_array);
     let plugins = plugins.into_iter().flatten().filter_map(Value::as_str);
     InsideReport {

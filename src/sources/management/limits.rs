@@ -2,6 +2,7 @@
 
 use super::Api;
 use super::wire::{count_at, text_at};
+use crate::model::collections::IntoTree;
 use crate::model::limits::{LimitOwner, LimitReport};
 use crate::model::name::{HostName, VhostName};
 use crate::model::observation::SourceFailure;
@@ -30,7 +31,7 @@ pub(super) async fn all(api: &Api, host: &HostName) -> Result<LimitReport, Sourc
         (users.zip(of_users), LimitOwner::User),
     ] {
         let (names, limits) = lists.unwrap_or_default();
-        let all: BTreeMap<Shown, Option<u64>> = names.into_iter().chain(limits).collect();
+        let all: BTreeMap<Shown, Option<u64>> = names.into_iter().chain(limits).into_map();
         report
             .connections
             .extend(all.into_iter().map(|(name, limit)| (owner(name), limit)));

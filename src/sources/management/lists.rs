@@ -7,6 +7,7 @@
 use super::{Api, expect_ok, gaps, prometheus, rows, wire};
 use crate::invocation::api::encoded;
 use crate::model::broker::{QueueFigures, QueuePage, QueueRow};
+use crate::model::collections::IntoTree;
 use crate::model::name::{HostName, VhostName};
 use crate::model::observation::{FailureKind, SourceFailure, SourceKind};
 use crate::model::queue::depths::{FEW, Sweep, SweptBy};
@@ -225,7 +226,7 @@ fn uncounted_routes(page: &QueuePage, whole: &str) -> Vec<String> {
         .rows
         .iter()
         .filter(|row| row.figures().messages.is_none() && !is_stopped(row));
-    let vhosts: BTreeSet<&VhostName> = uncounted.map(|row| &row.vhost).collect();
+    let vhosts: BTreeSet<&VhostName> = uncounted.map(|row| &row.vhost).into_set();
     let covered = page.rows.iter().filter(|row| vhosts.contains(&row.vhost));
     if vhosts.len() > VHOSTS_APART || covered.count() * 2 > page.rows.len() {
         return vec![whole.to_owned()];
@@ -282,7 +283,7 @@ fn fill_in(page: &mut QueuePage, depths: &QueuePage) {
         .rows
         .iter()
         .map(|row| ((&row.vhost, &row.name), row))
-        .collect();
+        .into_map();
     for row in &mut page.rows {
         if let Some(&depth) = depths.get(&(&row.vhost, &row.name)) {
             let has_policy = |row: &QueueRow| row.policy.is_some() || row.operator_policy.is_some();
@@ -319,7 +320,9 @@ pub(super) async fn refresh_policies(
         .rows
         .iter()
         .filter(|row| row.figures().messages.is_some());
-    let answered: BTreeMap<_, _> = answered.map(|row| ((&row.vhost, &row.name), row)).collect();
+    let answered: BTreeMap<_, _> = answered
+        .map(|row| ((&row.vhost, &row.name), row))
+        .into_map();
     for row in &mut page.rows {
         if let Some(&current) = answered.get(&(&row.vhost, &row.name)) {
             let facts = row.facts_mut();

@@ -2,6 +2,7 @@
 
 use super::{OneNode, expect_ok, wire};
 use crate::invocation::api::encoded;
+use crate::model::collections::IntoTree;
 use crate::model::observation::{Payload, SourceFailure, SourceId, SourceKind};
 use crate::model::text::Shown;
 use crate::sources::AskOne;
@@ -29,6 +30,6 @@ impl AskOne for Logins {
             let row: Attempts = wire::exactly(row)?;
             Some((Shown::new(&row.protocol), row.auth_attempts_failed))
         })?;
-        Ok(Payload::Logins(page.rows.into_iter().collect()))
+        Ok(Payload::Logins(page.rows.into_iter().into_map()))
     }
 }

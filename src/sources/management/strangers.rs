@@ -1,6 +1,7 @@
 //! Finds the configured addresses that lead to another cluster than the rest, so that no plan or run uses them.
 
 use super::{Api, expect_ok, tags};
+use crate::model::collections::IntoTree;
 use crate::model::name::HostName;
 use crate::model::observation::{FailureKind, SourceFailure};
 use crate::remote::identity::{self, Identity};
@@ -69,7 +70,7 @@ impl Api {
         };
         let is_stranger =
             |host: &&HostName| tally(host, Identity::Different) > tally(host, Identity::Same);
-        let hosts: BTreeSet<HostName> = self.hosts().filter(is_stranger).cloned().collect();
+        let hosts: BTreeSet<HostName> = self.hosts().filter(is_stranger).cloned().into_set();
         *self.strangers() = Strangers { hosts, proved_at };
     }
 

@@ -3,6 +3,7 @@
 //! so that list is requested only for a member whose start is new.
 
 use crate::model::broker::{NodeRow, Version};
+use crate::model::collections::IntoTree;
 use crate::model::name::NodeName;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -44,7 +45,7 @@ impl Versions {
             };
             Some((row.name.clone(), life))
         });
-        *self.known() = Some(lives.collect());
+        *self.known() = Some(lives.into_map());
     }
 
     /// Adds the versions that rows lack. Returns `false` if one is unknown, or its member may have restarted.

@@ -6,6 +6,7 @@ use super::wire::{count_at, text_at};
 use super::{Api, expect_ok, parse_aside, rows};
 use crate::invocation::api::encoded;
 use crate::model::broker::QueueFigures;
+use crate::model::collections::IntoTree;
 use crate::model::fate::topology::Contents;
 use crate::model::name::{HostName, QueueName, VhostName};
 use crate::model::observation::{FailureKind, Payload, SourceFailure, SourceKind};
@@ -56,7 +57,7 @@ impl OneThing for WholeVhost {
         let counts: BTreeMap<_, _> = parse_aside(counts?, rows::vhost_queues)
             .await?
             .into_iter()
-            .collect();
+            .into_map();
         update(&mut queues, &counts);
         let mut consumers = Some(Vec::new());
         let is_outdated = api.long_interval(host).await.is_some();
@@ -116,9 +117,7 @@ async fn delayed(
                 text_at(row, "/name").zip(count_at(row, "/messages_delayed"))
             })
             .await;
-        counts.push(BTreeMap::from_iter(
-            page.ok().flatten().unwrap_or_default().rows,
-        ));
+        counts.push(page.ok().flatten().unwrap_or_default().rows.into_map());
     }
     let total = |name: &str| {
         counts
@@ -130,7 +129,7 @@ async fn delayed(
     delaying
         .iter()
         .map(|exchange| (exchange.name.clone(), total(&exchange.name)))
-        .collect()
+        .into_map()
 }
 
 /// The list of consumers is current, however rarely the queues report.

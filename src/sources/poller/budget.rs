@@ -2,6 +2,7 @@
 //! share the rest equally.
 
 use super::Cadence;
+use crate::model::collections::Ordered;
 use crate::model::observation::{SourceId, SourceKey};
 use crate::model::source::Demand;
 use std::collections::BTreeMap;
@@ -97,7 +98,7 @@ impl Budget {
 
 /// The most that one of these claims may get, so that all add up to `total` at most.
 fn fair_share(mut claims: Vec<f64>, total: f64) -> f64 {
-    claims.sort_unstable_by(f64::total_cmp);
+    claims.order_by(f64::total_cmp);
     let mut left = total;
     for (served, claim) in claims.iter().enumerate() {
         let equal = left / (claims.len() - served) as f64;

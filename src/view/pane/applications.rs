@@ -8,6 +8,7 @@ use crate::app::links::APPLICATIONS;
 use crate::app::list::{Health, Value};
 use crate::model::applications::{Application, Traffic};
 use crate::model::client::Route;
+use crate::model::collections::Ordered;
 use crate::model::family;
 use crate::model::format;
 use crate::model::identity::Origin;
@@ -357,7 +358,7 @@ fn machines(page: &mut Page<'_>, application: &Application) {
         .machines
         .iter()
         .partition(|(origin, _)| matches!(origin, Origin::Own(_)));
-    own.sort_by_key(|(_, number)| std::cmp::Reverse(**number));
+    own.order_by_key(|(_, number)| std::cmp::Reverse(**number));
     if !application.machines.is_empty() {
         page.heading("Machines");
     }

@@ -2,6 +2,7 @@
 
 use super::{queues, unasked};
 use crate::model::catalog::{Routing, exchange_name};
+use crate::model::collections::IntoTree;
 use crate::model::format;
 use crate::model::name::VhostName;
 use crate::model::resource::{Cell, Resource};
@@ -42,7 +43,7 @@ pub(super) fn detail(page: &mut Page<'_>, thing: &Subject) {
             if exchange.name.is_empty() {
                 page.say(Role::Text, "every queue, by its name");
             } else {
-                let seen = BTreeSet::from([exchange.name.clone()]);
+                let seen = [exchange.name.clone()].into_set();
                 Tree {
                     vhost,
                     routing,

@@ -10,6 +10,7 @@ use crate::model::activity::{self, Gap, Publication, Target};
 use crate::model::applications::ApplicationName;
 use crate::model::broker::QueueRow;
 use crate::model::catalog::exchange_name;
+use crate::model::collections::Ordered;
 use crate::model::family;
 use crate::model::identity::Identity;
 use crate::model::moment::Moment;
@@ -125,7 +126,7 @@ fn totals<'a, K: Ord>(
         }
     }
     let mut sums = Vec::from_iter(sums);
-    sums.sort_by_key(|(_, sum)| sum.rank());
+    sums.order_by_key(|(_, sum)| sum.rank());
     sums
 }
 
@@ -269,7 +270,7 @@ pub(super) fn uncounted(page: &mut Page<'_>, vhost: &VhostName, exchanges: &[&st
         }
     }
     let mut senders = Vec::from_iter(senders);
-    senders.sort_by(|one, other| other.1.total_cmp(&one.1));
+    senders.order_by(|one, other| other.1.total_cmp(&one.1));
     if !senders.is_empty() {
         page.say(
             Role::Dim,

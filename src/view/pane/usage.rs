@@ -6,6 +6,7 @@ use crate::app::App;
 use crate::app::command::CommandSpec;
 use crate::app::focus::Pane;
 use crate::app::list::{Health, Value};
+use crate::model::collections::Ordered;
 use crate::model::format;
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
@@ -172,7 +173,7 @@ fn summary(report: &UsageReport, scene: &Scene<'_>) -> Vec<(Role, String)> {
         .filter_map(|(node, member)| Some((node, member.cpu?)))
         .collect();
     if members.len() > MEMBERS {
-        members.sort_unstable_by(|one, other| other.1.broker.total_cmp(&one.1.broker));
+        members.order_by(|one, other| other.1.broker.total_cmp(&one.1.broker));
     }
     let mut lines = Vec::new();
     let upkeep: Vec<String> = report

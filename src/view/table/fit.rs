@@ -2,6 +2,7 @@
 
 use super::{Align, Column, GAP, MARGIN};
 use crate::app::list::{Heading, ListState};
+use crate::model::collections::Ordered;
 use crate::view::list::Listing;
 use crate::view::paint;
 use crate::view::scene::Scene;
@@ -144,13 +145,13 @@ pub(super) fn fitting<L: Listing>(
         .iter()
         .filter(|(it, _)| uniform.contains(&it.id))
         .collect();
-    spare.sort_by_key(|(it, _)| it.priority);
+    spare.order_by_key(|(it, _)| it.priority);
     for (column, wanted) in spare {
         if kept.iter().all(|(it, _)| it.id != column.id) && needs(&kept) + GAP + wanted <= width {
             kept.push((*column, *wanted));
         }
     }
-    kept.sort_by_key(|(it, _)| place(it.id));
+    kept.order_by_key(|(it, _)| place(it.id));
     // The longest name gives way, because cutting the column that tells rows apart would defeat it.
     if needed.is_some() {
         let excess = needs(&kept).saturating_sub(width);

@@ -4,6 +4,7 @@
 use crate::app::field::{Edit, Field};
 use crate::app::msg::KeyPress;
 use crate::model::broker::Version;
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::policy::guide::{self, GUIDES, Guide, ValueFault};
 use crate::model::policy::{ApplyTo, Definition, keys};
 use crate::model::queue::settings::Keys;
@@ -137,7 +138,7 @@ impl KeyRows {
 
     fn end_search(&mut self) {
         self.search = Field::default();
-        self.rows.sort_by_key(|row| !row.is_pinned);
+        self.rows.order_by_key(|row| !row.is_pinned);
     }
 
     /// Lists only the keys for these objects and this release. A release stays known while the brokers are silent.
@@ -173,7 +174,7 @@ impl KeyRows {
                         .is_some_and(|guide| guide.meaning.contains(&sought))
             })
             .collect();
-        found.sort_by_key(|row| (row.name.raw() != sought, !row.name.raw().contains(&sought)));
+        found.order_by_key(|row| (row.name.raw() != sought, !row.name.raw().contains(&sought)));
         found.into_iter()
     }
 
@@ -203,7 +204,7 @@ impl KeyRows {
                 .unwrap_or_else(|_| Some(row.field.text().into()))?;
             Some((row.name.raw().to_owned(), value))
         });
-        Definition::of(&pairs.collect())
+        Definition::of(&pairs.into_map())
     }
 
     /// Why the broker would refuse this row.

@@ -9,6 +9,7 @@ use crate::app::field::Field;
 use crate::app::msg::KeyPress;
 use crate::app::policies::KEEP;
 use crate::model::Model;
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use crate::model::policy::effect::previewed;
 use crate::model::policy::safeguard::{Exposure, Safeguards};
@@ -194,7 +195,7 @@ impl Form {
         ) {
             (Ok(object), _) => {
                 if let Some(Value::Object(definition)) = object.get(DEFINITION) {
-                    keys.replace(definition.clone().into_iter().collect());
+                    keys.replace(definition.clone().into_iter().into_map());
                     self.fill_in(&object);
                 } else {
                     keys.replace(object);

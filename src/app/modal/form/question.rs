@@ -4,6 +4,7 @@
 use super::super::super::field::{Edit, Field};
 use super::super::super::msg::KeyPress;
 use super::KeyRows;
+use crate::model::collections::IntoTree;
 use crate::model::pairs;
 use crate::runbook::arg::{Answers, Arg, Choice, Fault, Marked, Prompt};
 use crate::runbook::hint::{Completion, Hint, Typing};
@@ -64,10 +65,10 @@ impl FormField {
                 marked: match first {
                     _ if choices.iter().any(|it| it.is_marked) => {
                         let marked = choices.iter().enumerate().filter(|(_, it)| it.is_marked);
-                        marked.map(|(at, _)| at).collect()
+                        marked.map(|(at, _)| at).into_set()
                     }
                     Marked::None => BTreeSet::new(),
-                    Marked::All | Marked::Each => (0..choices.len()).collect(),
+                    Marked::All | Marked::Each => (0..choices.len()).into_set(),
                 },
                 choices,
                 first,
@@ -164,7 +165,7 @@ impl FormField {
                     choices, marked, ..
                 },
                 Input::Marks { .. },
-            ) => *marked = earlier.chosen().filter_map(place(choices)).collect(),
+            ) => *marked = earlier.chosen().filter_map(place(choices)).into_set(),
             _ => {}
         }
     }

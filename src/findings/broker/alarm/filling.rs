@@ -9,6 +9,7 @@ use crate::model::Model;
 use crate::model::aim::{Advice, Rmqtop};
 use crate::model::alarm::{Alarm, Resource};
 use crate::model::broker::QueueType;
+use crate::model::collections::Ordered;
 use crate::model::flow::QueueFlow;
 use crate::model::format::bytes;
 use crate::model::moment::Moment;
@@ -89,7 +90,7 @@ impl<'a> Sizes<'a> {
         let queues = model.sampled_queues(now).iter();
         let here = queues.filter(|queue| queue.nodes.contains(node));
         let mut sizes: Vec<_> = here.map(|queue| (queue, size(queue))).collect();
-        sizes.sort_by_key(|(_, size)| Reverse(*size));
+        sizes.order_by_key(|(_, size)| Reverse(*size));
         Self(sizes)
     }
 

@@ -7,6 +7,7 @@ use crate::invocation::quoted;
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
 use crate::model::client_errors::Reason;
+use crate::model::collections::IntoTree;
 use crate::model::flow::{ConsumingClient, QueueFlow};
 use crate::model::format::{age, rate};
 use crate::model::moment::Moment;
@@ -58,7 +59,7 @@ fn consumers(model: &Model, queue: &QueueFlow) -> String {
         let user = client.application.as_ref().and(client.user.as_ref());
         user.map_or_else(|| name.to_string(), |user| format!("{name} (user {user})"))
     };
-    let names: BTreeSet<String> = queue.clients().iter().map(name).collect();
+    let names: BTreeSet<String> = queue.clients().iter().map(name).into_set();
     if names.is_empty() {
         return "its consumer".to_owned();
     }

@@ -5,6 +5,7 @@ use crate::model::Model;
 use crate::model::balancer::{
     Backend, BalancerReport, Entrance, Frontend, ServerRow, ServerStatus,
 };
+use crate::model::collections::IntoTree;
 use crate::model::inventory::HostEntry;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
@@ -127,7 +128,7 @@ fn cut_off(model: &Model, on: &HostEntry, backend: &Backend, now: Moment) -> Opt
         .iter()
         .filter_map(|server| Some(model.member_behind(&on.name, server)?.0))
         .filter(|node| model.node(node, now).state == NodeState::Running)
-        .collect();
+        .into_set();
     let reaches = |host: &&HostName| {
         let entry = model.inventory.host(host);
         let report = model.balancer(host, now);

@@ -7,6 +7,7 @@ use super::{NodeView, Sight};
 use crate::findings::draft::{Cause, Draft, Evidence};
 use crate::model::Model;
 use crate::model::balancer::ServerStatus;
+use crate::model::collections::IntoTree;
 use crate::model::node::{NodeState, Response};
 use crate::model::path::port_of;
 use crate::model::text::Shown;
@@ -24,8 +25,8 @@ pub(super) fn explained(finding: Draft, causes: Vec<impl Into<Cause>>, next: &st
 
 /// What to check if no cause is known.
 pub(super) fn next(sights: &[Sight<'_>]) -> String {
-    let hosts: BTreeSet<_> = sights.iter().map(|sight| sight.on).collect();
-    let places: BTreeSet<String> = sights.iter().map(place).collect();
+    let hosts: BTreeSet<_> = sights.iter().map(|sight| sight.on).into_set();
+    let places: BTreeSet<String> = sights.iter().map(place).into_set();
     format!(
         "connect from {} to {}, and compare the `server` line in haproxy.cfg",
         and(hosts),
@@ -55,7 +56,7 @@ fn checked_place(model: &Model, sight: &Sight<'_>) -> String {
 pub(super) fn of_still_up(up: &[Sight<'_>]) -> Vec<String> {
     let on = |is: &dyn Fn(&Sight<'_>) -> bool| {
         let hosts = up.iter().filter(|sight| is(sight)).map(|sight| sight.on);
-        let hosts: BTreeSet<_> = hosts.collect();
+        let hosts: BTreeSet<_> = hosts.into_set();
         (!hosts.is_empty()).then(|| and(hosts))
     };
     let unchecked = on(&|sight| sight.server.status == ServerStatus::NoCheck);
@@ -217,7 +218,7 @@ fn refused(
     };
     let has_others = model.listeners.contains_key(&node.name);
     let passed = up.iter().filter(|sight| code(sight) == Some("L4OK"));
-    let passed: BTreeSet<_> = passed.map(|sight| sight.on).collect();
+    let passed: BTreeSet<_> = passed.map(|sight| sight.on).into_set();
     let is_shut = node.known.door == Response::Refused;
     match (model.amqp_ports(&node.name), port_of(sight.server)) {
         (None, _) if has_others => format!("{} has no listener for AMQP", node.name),

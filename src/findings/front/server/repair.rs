@@ -7,6 +7,7 @@ use crate::findings::draft::Step;
 use crate::findings::next::order;
 use crate::model::Model;
 use crate::model::balancer::ServerStatus;
+use crate::model::collections::IntoTree;
 use crate::model::front::Front;
 use crate::model::path::port_of;
 use crate::model::words::and;
@@ -38,7 +39,7 @@ pub(super) fn http_answer(sight: &Sight<'_>) -> Option<HttpAnswer> {
 pub(super) fn step(model: &Model, node: &NodeView<'_>, down: &[Sight<'_>]) -> Option<Step> {
     let first = down.first()?;
     let alike = down.iter().filter(|it| code(it) == code(first));
-    let hosts: BTreeSet<_> = alike.map(|it| it.on).collect();
+    let hosts: BTreeSet<_> = alike.map(|it| it.on).into_set();
     let file = format!("haproxy.cfg on {}", and(&hosts));
     let host = model.inventory.host(first.on)?;
     let reload = order(model, host, Front::Haproxy, "reload");

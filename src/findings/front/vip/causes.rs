@@ -3,6 +3,7 @@
 
 use crate::findings::draft::Cause;
 use crate::model::Model;
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::file_facts::CheckScript;
 use crate::model::host::UnitState;
 use crate::model::inventory::HostEntry;
@@ -184,7 +185,7 @@ pub(super) fn of_split(model: &Model, vip: &VipView, now: Moment) -> Vec<Cause> 
         .iter()
         .filter_map(|host| model.instance(host, address, now))
         .collect();
-    let ids: BTreeSet<u8> = instances.iter().filter_map(|i| i.router_id).collect();
+    let ids: BTreeSet<u8> = instances.iter().filter_map(|i| i.router_id).into_set();
     if ids.len() > 1 {
         causes.push(format!("virtual_router_id differs: {}", and(&ids)).into());
     }
@@ -205,7 +206,7 @@ pub(super) fn of_split(model: &Model, vip: &VipView, now: Moment) -> Vec<Cause> 
 fn unheard(model: &Model, vip: &VipView, now: Moment) -> Cause {
     let address = vip.address;
     let mut ranked: Vec<&HostName> = vip.holders.iter().collect();
-    ranked.sort_by_key(|host| model.advertised(host, address, now));
+    ranked.order_by_key(|host| model.advertised(host, address, now));
     let pair = ranked.first().zip(ranked.last());
     let heard =
         pair.and_then(|(low, high)| Some((low, high, model.hears(low, high, address, now)?)));

@@ -8,6 +8,7 @@ use super::service::Service;
 use crate::model::Model;
 use crate::model::balancer::{ServerRow, ServerStatus, Usage};
 use crate::model::broker::ViewScope;
+use crate::model::collections::IntoTree;
 use crate::model::front::BalancerState;
 use crate::model::host::ServiceReport;
 use crate::model::inventory::HostEntry;
@@ -358,7 +359,7 @@ impl Model {
     /// the default ones.
     pub(in crate::model) fn broker_ports(&self, name: &NodeName) -> BTreeSet<u16> {
         if let Some(ports) = self.amqp_ports(name) {
-            return ports.into_iter().collect();
+            return ports.into_iter().into_set();
         }
         let mut ports = BTreeSet::new();
         for (host, _) in self.inventory.balancers() {
@@ -385,7 +386,7 @@ impl Model {
             neighbours.filter(|(host, other)| *other != name && Some(&host.machine) == machine);
         let usual = || AMQP_PORTS.to_vec();
         let ports = neighbours.map(|(_, other)| self.amqp_ports(other).unwrap_or_else(usual));
-        ports.flatten().collect()
+        ports.flatten().into_set()
     }
 
     /// The load balancers that use `name` and whose last check passed; and those on which it is

@@ -2,6 +2,7 @@
 //! and the one form in which it is compared and sent.
 
 use super::{Defined, Definitions, Object, Part};
+use crate::model::collections::IntoTree;
 use crate::model::text::Shown;
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -72,7 +73,7 @@ impl Export {
         let metadata: BTreeMap<_, _> = listed
             .iter()
             .filter_map(|row| row["name"].as_str().zip(row["metadata"].as_object()))
-            .collect();
+            .into_map();
         let vhosts = self.0.get_mut("vhosts").and_then(Value::as_array_mut);
         for vhost in vhosts
             .into_iter()
@@ -153,7 +154,7 @@ impl Export {
                     .as_str()
                     .zip(it.pointer("/metadata/default_queue_type"))
             })
-            .collect()
+            .into_map()
     }
 
     /// The entries of a list, by key. Of two with one key the last counts.

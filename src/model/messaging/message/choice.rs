@@ -15,6 +15,7 @@ pub(crate) use syntax::FilterError;
 pub(crate) use value::{Doubt, Value, Verdict};
 
 use super::{Looked, Message};
+use crate::model::collections::Ordered;
 use crate::model::text::Shown;
 use body::Content;
 use condition::{Condition, Limit};
@@ -315,7 +316,7 @@ impl Looked {
             count,
         };
         let mut groups: Vec<DeadLetters> = counts.into_iter().map(group).collect();
-        groups.sort_by_key(|it| std::cmp::Reverse(it.count));
+        groups.order_by_key(|it| std::cmp::Reverse(it.count));
         groups
     }
 }

@@ -6,6 +6,7 @@ use super::migration::{
 use super::settings::{Overflow, Series, Settings, merged};
 use super::topology::{Queue, Topology};
 use crate::model::broker::{QueueFacts, QueueFigures, QueueRow, QueueType};
+use crate::model::collections::IntoTree;
 use crate::model::name::{QueueName, VhostName};
 use crate::model::policy::effect::{InForce, Policies};
 use crate::model::policy::keys::{self, KEYS};
@@ -93,7 +94,7 @@ fn is_current((key, value): (&String, &Value), series: Series) -> bool {
 fn filtered(keys: &Keys, is_kept: impl Fn((&String, &Value)) -> bool) -> Keys {
     let kept = keys.iter().filter(|it| is_kept(*it));
     kept.map(|(key, value)| (key.clone(), value.clone()))
-        .collect()
+        .into_map()
 }
 
 /// The keys in force; `None` if the broker could choose among several policies.
@@ -256,7 +257,7 @@ impl Topology {
             (name.clone(), queue)
         });
         Self {
-            queues: queues.into(),
+            queues: queues.into_map(),
             routes: None,
             series: self.series,
         }

@@ -4,6 +4,7 @@
 use super::settings::Series;
 use crate::model::Model;
 use crate::model::client::Route;
+use crate::model::collections::IntoTree;
 use crate::model::exposure::{Client, Exposure};
 use crate::model::links::{Link, LinkKind};
 use crate::model::name::{HostName, NodeName, VhostName};
@@ -138,7 +139,7 @@ impl<'a> Extent<'a> {
         let mut shovels: BTreeSet<&Shown> = connections()
             .filter(|(_, client)| disruptions.iter().any(|it| it.closes(client, model)))
             .map(|(shovel, _)| shovel)
-            .collect();
+            .into_set();
         let presumed = disruptions.iter().filter_map(|it| {
             let Disruption::StopLink(link) = it else {
                 return None;
@@ -171,14 +172,17 @@ impl<'a> Extent<'a> {
         Self {
             disruptions,
             model,
-            stopped: disruptions.iter().filter_map(Disruption::stopped).collect(),
+            stopped: disruptions
+                .iter()
+                .filter_map(Disruption::stopped)
+                .into_set(),
             left_out,
             links,
             vhosts: vhosts_of(disruptions, model, exposure).filter(|_| shovels.is_empty()),
             shovel_connections: connections()
                 .filter(|(shovel, _)| shovels.contains(shovel))
                 .filter_map(|(_, client)| client.name.as_ref())
-                .collect(),
+                .into_set(),
         }
     }
 

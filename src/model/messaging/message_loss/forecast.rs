@@ -6,6 +6,7 @@ use super::routes::{Chance, Key};
 use super::settings::{Kind, Overflow, Settings};
 use super::topology::{Load, Queue, Topology};
 use super::{Fate, Outcome, Share};
+use crate::model::collections::IntoTree;
 use crate::model::format::{age, bytes};
 use crate::model::name::QueueName;
 use crate::model::vhost::is_tap;
@@ -223,7 +224,7 @@ impl<'a> Forecast<'a> {
         let certain = reach
             .iter()
             .filter(|(_, chance)| **chance == Chance::Always);
-        let certain: BTreeSet<&QueueName> = certain.map(|(name, _)| name).collect();
+        let certain: BTreeSet<&QueueName> = certain.map(|(name, _)| name).into_set();
         let exchange = exchange_label(&dead_letter.exchange);
         let (fate, words) = if !certain.is_empty() {
             (

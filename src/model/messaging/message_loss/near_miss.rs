@@ -1,6 +1,7 @@
 //! Says why the bindings of an exchange miss a message, the nearest first. Used by `route_trace`.
 
 use super::routes::{Chance, Exchange, Key, has_headers, overlap};
+use crate::model::collections::Ordered;
 use crate::model::queue::settings::Keys;
 use crate::model::vhost::BindingRow;
 use crate::model::words::count;
@@ -22,7 +23,7 @@ pub(super) fn nearest<'e>(
         (distance, binding, why)
     });
     let mut all: Vec<_> = judged.collect();
-    all.sort_by_key(|(distance, ..)| *distance);
+    all.order_by_key(|(distance, ..)| *distance);
     let nearest = all.into_iter().take(NEAREST);
     nearest.map(|(_, binding, why)| (binding, why)).collect()
 }

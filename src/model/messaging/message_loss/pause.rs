@@ -5,6 +5,7 @@ use super::migration::SHORT_EXPIRY;
 use super::routes::{Key, Reach};
 use super::topology::{Queue, Topology};
 use super::{Fate, Outcome};
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::words::some;
 use std::collections::BTreeSet;
 
@@ -58,7 +59,7 @@ impl Topology {
                     it.key.as_deref().map_or(Key::Any, Key::Exact),
                 )
             })
-            .collect();
+            .into_set();
         let mut targets = Reach::new();
         for (exchange, key) in addresses {
             if exchange.is_empty() && key == Key::Any {
@@ -90,7 +91,7 @@ impl Topology {
         let (temporary, lasting): (Vec<&Queue>, Vec<&Queue>) =
             self.all_queues().partition(|it| it.goes_with_its_clients());
         let shortest = |mut times: Vec<_>| {
-            times.sort();
+            times.order();
             let (time, _) = times.first()?;
             Some((span(*time), some(times.iter().map(|(_, name)| *name))))
         };

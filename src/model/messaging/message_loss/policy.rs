@@ -6,6 +6,7 @@ use super::routes::Key;
 use super::settings::{Kind, Overflow, RISKY_KEYS, Settings};
 use super::topology::{Queue, Topology};
 use super::{Fate, Outcome, Share};
+use crate::model::collections::IntoTree;
 use crate::model::policy::PolicyName;
 use crate::model::policy::PolicyRule;
 use crate::model::policy::effect::Policies;
@@ -134,7 +135,7 @@ fn written(rule: Option<&PolicyRule>, queue: &Queue) -> BTreeSet<&'static str> {
     ];
     same.into_iter()
         .filter_map(|(key, is_same)| is_same.then_some(key))
-        .collect()
+        .into_set()
 }
 
 /// How many messages one queue loses, taken by itself.

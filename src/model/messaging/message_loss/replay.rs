@@ -7,6 +7,7 @@ use super::forecast::{Flow, Forecast, LONG_ENOUGH};
 use super::routes::{Chance, Key, Routes};
 use super::topology::{Load, Queue, Topology};
 use super::{Fate, Outcome};
+use crate::model::collections::IntoTree;
 use crate::model::message::Death;
 use crate::model::message::Message;
 use crate::model::message::origin::{Origin, Place};
@@ -73,7 +74,7 @@ impl Topology {
             return Vec::new();
         };
         let mut found: Vec<&Queue> = Vec::new();
-        let mut known: BTreeSet<QueueName> = sources.iter().cloned().collect();
+        let mut known: BTreeSet<QueueName> = sources.iter().cloned().into_set();
         let mut ends = known.clone();
         while !ends.is_empty() {
             let towards = routes.towards(&ends);
@@ -89,7 +90,7 @@ impl Topology {
             };
             let others = self.queues.values().filter(|it| !known.contains(it.name()));
             let next: Vec<&Queue> = others.filter(leads_there).collect();
-            ends = next.iter().map(|it| it.name().clone()).collect();
+            ends = next.iter().map(|it| it.name().clone()).into_set();
             known.extend(ends.iter().cloned());
             found.extend(next);
         }
@@ -110,7 +111,7 @@ impl Topology {
             let addresses = routes.addresses_of(origin.name()).into_iter();
             addresses.flat_map(|(exchange, key)| routes.route(exchange, &[key], None).into_keys())
         });
-        let others: BTreeSet<QueueName> = reach.filter(|name| name != origin.name()).collect();
+        let others: BTreeSet<QueueName> = reach.filter(|name| name != origin.name()).into_set();
         for other in others.iter().filter_map(|name| self.queue(name)) {
             forecast.fill(other, &flow);
         }

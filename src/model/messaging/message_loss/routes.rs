@@ -2,6 +2,7 @@
 //! or possibly (`rabbit_exchange:route`). What a plugin's exchange does is never taken as certain.
 
 use super::detour::Edge;
+use crate::model::collections::IntoTree;
 use crate::model::name::QueueName;
 use crate::model::queue::settings::Keys;
 use crate::model::vhost::{BindingRow, Bound, ExchangeRow};
@@ -244,7 +245,7 @@ impl Routes {
     /// host. An alternate exchange then seems to get more than it does.
     pub(super) fn towards(&self, queues: &BTreeSet<QueueName>) -> Self {
         let upstream = queues.iter().flat_map(|queue| self.addresses_of(queue));
-        let upstream: BTreeSet<&str> = upstream.map(|(exchange, _)| exchange).collect();
+        let upstream: BTreeSet<&str> = upstream.map(|(exchange, _)| exchange).into_set();
         let is_kept = |binding: &&BindingRow| match &binding.to {
             Bound::Queue(queue) => queues.contains(queue),
             Bound::Exchange(exchange) => upstream.contains(exchange.as_str()),
@@ -260,7 +261,7 @@ impl Routes {
             Some(((*name).to_owned(), part))
         });
         Self {
-            exchanges: exchanges.collect(),
+            exchanges: exchanges.into_map(),
             inbound: BTreeMap::new(),
         }
     }

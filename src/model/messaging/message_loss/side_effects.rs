@@ -13,6 +13,7 @@ use super::settings::Series;
 use super::topology::Topology;
 use crate::model::Model;
 use crate::model::census::Census;
+use crate::model::collections::IntoTree;
 use crate::model::exposure::{Exposure, QueueId};
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
@@ -202,7 +203,7 @@ impl Model {
         let mut effects = SideEffects {
             busy: busy
                 .map(|it| qualified(&(it.vhost.clone(), it.name.clone())).to_string())
-                .collect(),
+                .into_set(),
             ..SideEffects::default()
         };
         let of_links = analysis.judge_links(&mut effects);

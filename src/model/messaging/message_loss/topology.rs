@@ -7,6 +7,7 @@
 use super::routes::{self, Chance, Key, Routes};
 use super::settings::{DeadLetter, Series, Settings, merged};
 use crate::model::broker::{Policy, QueueFigures, QueueRow, QueueType, Version};
+use crate::model::collections::IntoTree;
 use crate::model::exposure::Exposure;
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
@@ -186,7 +187,7 @@ impl Model {
         // A list is counted by the queues themselves, so it has the last word.
         let queues = single.chain(listed).map(|it| (it.name().clone(), it));
         Topology {
-            queues: queues.collect(),
+            queues: queues.into_map(),
             routes: whole
                 .map(|it| Routes::new(&it.exchanges, &it.bindings, |row| layers.exchange(row))),
             series: layers.series,
@@ -253,7 +254,7 @@ impl Model {
         }
         all.into_iter()
             .map(|(vhost, (_, topology))| (vhost.clone(), topology))
-            .collect()
+            .into_map()
     }
 
     pub(super) fn current_vhost(&self, vhost: &VhostName, now: Moment) -> Option<&VhostReport> {
@@ -324,7 +325,7 @@ impl Model {
                 .all(|it| it.get(name) == Some(&Chance::Always))
         };
         let reached: std::collections::BTreeSet<&QueueName> =
-            each.iter().flat_map(BTreeMap::keys).collect();
+            each.iter().flat_map(BTreeMap::keys).into_set();
         let existing = reached
             .into_iter()
             .filter(|name| self.queue_row(&Subject::queue(vhost, name)).is_some());
@@ -363,7 +364,7 @@ impl Layers {
                 .queues
                 .iter()
                 .map(|(name, queue)| (name.clone(), self.queue(name, queue)))
-                .collect(),
+                .into_map(),
             routes: Some(Routes::new(&report.exchanges, &report.bindings, |row| {
                 self.exchange(row)
             })),

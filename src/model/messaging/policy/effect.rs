@@ -6,6 +6,7 @@ use super::pattern::Pattern;
 use super::{Definition, PolicyName, PolicyRule, Support};
 use crate::model::Model;
 use crate::model::broker::{Policy, QueueRow, QueueType};
+use crate::model::collections::Ordered;
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
 use crate::model::queue::is_unavailable;
@@ -160,7 +161,7 @@ impl Policies {
             .into_iter()
             .filter(|rule| rule.priority == highest)
             .collect();
-        first.sort();
+        first.order();
         match first.as_slice() {
             [one] => InForce::One(one),
             _ => InForce::Chance(first),
@@ -182,7 +183,7 @@ impl Policies {
             .filter(|(rule, _)| Some(rule.priority) >= floor);
         let mut rules: Vec<_> = rules.map(|(rule, _)| Some(*rule)).collect();
         rules.extend(floor.is_none().then_some(None));
-        rules.sort();
+        rules.order();
         rules
     }
 

@@ -6,6 +6,7 @@ use super::effect::Policies;
 use super::{Definition, MIRRORING, PolicyName, PolicyRule, Support};
 use crate::model::Model;
 use crate::model::broker::{QueueRow, QueueType};
+use crate::model::collections::IntoTree;
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
 use crate::model::pairs;
@@ -55,7 +56,7 @@ impl Safeguard {
         let rules = policies.ready.iter().map(|ready| &ready.rule);
         rules
             .filter_map(|rule| Some((&rule.name, self.keys_in(rule)?)))
-            .collect()
+            .into_map()
     }
 }
 
@@ -170,7 +171,7 @@ impl<'a> Safeguards<'a> {
                         report.arguments.contains_key("x-dead-letter-exchange"),
                     )
                 })
-                .collect(),
+                .into_map(),
         }
     }
 

@@ -5,6 +5,7 @@ use super::effect::{Conflict, Policies, Ready, conflict};
 use super::{PolicyName, PolicyRule, Support};
 use crate::model::Model;
 use crate::model::broker::{Policy, QueueRow};
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
 use crate::model::text::Shown;
@@ -85,7 +86,7 @@ pub fn of(model: &Model, now: Moment) -> Vec<PolicyUse> {
         .map_or(&[][..], |page| page.rows.as_slice());
     let mirrors = model.capability(now).has_mirroring();
     let support = Support::of(model, now);
-    let vhosts: BTreeSet<&VhostName> = policies.iter().map(|policy| &policy.vhost).collect();
+    let vhosts: BTreeSet<&VhostName> = policies.iter().map(|policy| &policy.vhost).into_set();
     let mut uses: Vec<PolicyUse> = vhosts
         .into_iter()
         .flat_map(|vhost| {
@@ -104,7 +105,7 @@ pub fn of(model: &Model, now: Moment) -> Vec<PolicyUse> {
             }
         }
     }
-    uses.sort_by(|a, b| place(a).cmp(&place(b)));
+    uses.order_by(|a, b| place(a).cmp(&place(b)));
     uses
 }
 

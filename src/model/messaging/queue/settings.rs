@@ -4,6 +4,7 @@
 use super::report::QueueReport;
 use crate::model::Model;
 use crate::model::broker::QueueType;
+use crate::model::collections::Ordered;
 use crate::model::name::VhostName;
 use crate::model::policy::Definition;
 use crate::model::text::Shown;
@@ -89,7 +90,7 @@ impl Model {
             setting(key, value, Origin::Argument, counts)
         });
         let mut settings: Vec<Setting> = set.chain(declared).collect();
-        settings.sort_by(|one, other| one.key.cmp(&other.key));
+        settings.order_by(|one, other| one.key.cmp(&other.key));
         settings
     }
 }

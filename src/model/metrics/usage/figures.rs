@@ -1,5 +1,6 @@
 //! What an application or a queue is doing, as figures and in words.
 
+use crate::model::collections::Ordered;
 use crate::model::format::{self, byte_rate, bytes};
 use serde::{Deserialize, Serialize};
 
@@ -141,7 +142,7 @@ impl Figures {
         all.retain(|(figure, value)| {
             *figure != Figure::Channels || *value > self.get(Figure::Connections)
         });
-        all.sort_unstable_by(|one, other| {
+        all.order_by(|one, other| {
             (other.1 * other.0.weight()).total_cmp(&(one.1 * one.0.weight()))
         });
         let phrases: Vec<String> = all

@@ -2,6 +2,7 @@
 
 use super::{Figures, Load, MemberUsage, Owner, Part, UsageReport};
 use crate::model::Model;
+use crate::model::collections::Ordered;
 use crate::model::family::{self, Membership, QueueGroup};
 use crate::model::name::NodeName;
 use crate::model::subject::Subject;
@@ -198,7 +199,7 @@ fn rank(
     let mut sizes: Vec<u64> = rows.iter().filter_map(|row| row.memory).collect();
     sizes.sort_unstable();
     let small = sizes.iter().rev().nth(KEPT).copied();
-    rows.sort_by_key(|row| {
+    rows.order_by_key(|row| {
         (
             row.is_upkeep(),
             std::cmp::Reverse((row.work.map(super::figures::rounded), row.memory)),
@@ -232,7 +233,7 @@ impl Model {
             .keys()
             .flat_map(|node| rank(&loads, &labels, &report.members, Some(node)))
             .collect();
-        report.rows_by_node.sort_by_key(|row| {
+        report.rows_by_node.order_by_key(|row| {
             (
                 row.is_upkeep(),
                 std::cmp::Reverse(row.work.map(super::figures::rounded)),

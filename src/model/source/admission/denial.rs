@@ -2,6 +2,7 @@
 
 use crate::model::Model;
 use crate::model::client_errors::{ReadLog, between};
+use crate::model::collections::Ordered;
 use crate::model::limits::LimitOwner;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, VhostName};
@@ -237,7 +238,7 @@ impl Model {
             !it.denial.goes_on() || later.any(|(grant, _)| it.denial.reason.is_ended_by(grant))
         };
         let mut all: Vec<_> = all.into_values().filter(|it| !is_over(it)).collect();
-        all.sort_by_key(|it| Reverse(it.denial.count));
+        all.order_by_key(|it| Reverse(it.denial.count));
         all
     }
 }

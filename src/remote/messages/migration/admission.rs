@@ -5,6 +5,7 @@
 use super::super::ConnectError;
 use super::{Ended, Migrator};
 use crate::invocation::{Change, CtlVerb};
+use crate::model::collections::IntoTree;
 use crate::model::declarations::{Declaration, Declarations, Usage};
 use crate::model::name::QueueName;
 use crate::remote::outcome::CommandOutcome;
@@ -133,7 +134,7 @@ impl Migrator<'_> {
         };
         let mut queues = self.described(&change).await?;
         // A queue takes a moment to notice that its consumers have gone.
-        let own: BTreeSet<&QueueName> = self.call.queues.iter().map(|it| &it.name).collect();
+        let own: BTreeSet<&QueueName> = self.call.queues.iter().map(|it| &it.name).into_set();
         if queues
             .iter()
             .any(|it| it.state == Some(Usage::Busy) && own.contains(&it.name()))

@@ -7,6 +7,7 @@ use super::super::looking::plain_table;
 use super::super::short_strings::StandIns;
 use super::Ended;
 use crate::invocation::messages::CheckedDelete;
+use crate::model::collections::IntoTree;
 use crate::model::declarations::{Encoded, TypedBinding};
 use crate::model::name::{QueueName, VhostName};
 use crate::model::queue::Condition;
@@ -56,7 +57,7 @@ pub(in crate::remote::messages) fn typed(arguments: &Keys, types: &FieldTable) -
 /// The arguments of a queue as the management API shows them.
 pub(super) fn plain(arguments: Option<&Encoded>) -> Keys {
     table(arguments)
-        .map(|it| plain_table(&it).into_iter().collect())
+        .map(|it| plain_table(&it).into_iter().into_map())
         .unwrap_or_default()
 }
 
@@ -73,7 +74,7 @@ fn from_json(value: &Value) -> AMQPValue {
             AMQPValue::FieldArray(all.iter().map(from_json).collect::<Vec<_>>().into())
         }
         Value::Object(all) => {
-            let keys: Keys = all.clone().into_iter().collect();
+            let keys: Keys = all.clone().into_iter().into_map();
             AMQPValue::FieldTable(typed(&keys, &FieldTable::default()))
         }
     }

@@ -2,6 +2,7 @@
 //! it lists them, and keeps the marker that shows every machine an unfinished migration.
 
 use super::{Ended, Migrator};
+use crate::model::collections::IntoTree;
 use crate::model::fate::migration::{Marker, Pause};
 use crate::model::name::QueueName;
 use crate::model::queue::settings::Keys;
@@ -39,7 +40,7 @@ impl Migrator<'_> {
                 ),
             )
         };
-        Ok(all.into_iter().map(entry).collect())
+        Ok(all.into_iter().map(entry).into_map())
     }
 
     pub(super) async fn survey(&self) -> Result<BTreeMap<QueueName, (bool, Keys)>, Ended> {

@@ -8,6 +8,7 @@ use super::counting::Counted;
 use super::declarations::{Declarer, plain, table, typed};
 use super::ledger::{Entry, Ledger};
 use super::{Ended, Migrator, ROUNDS};
+use crate::model::collections::IntoTree;
 use crate::model::declarations::{Declaration, TypedBinding, Usage};
 use crate::model::fate::detour::{DETOUR, Edge};
 use crate::model::fate::migration::{LARGE, QueueMigration};
@@ -55,11 +56,11 @@ impl<'a> Replacer<'a> {
         topology: Topology,
         live: Vec<Declaration>,
     ) -> Self {
-        let live: BTreeMap<_, _> = live.into_iter().map(|it| (it.name(), it)).collect();
+        let live: BTreeMap<_, _> = live.into_iter().map(|it| (it.name(), it)).into_map();
         let types = live
             .iter()
             .map(|(name, it)| (name.clone(), (it.is_classic, plain(it.arguments.as_ref()))));
-        migrator.ledger.survey(&types.collect());
+        migrator.ledger.survey(&types.into_map());
         let mut replacer = Self {
             migrator,
             connection,
@@ -79,7 +80,7 @@ impl<'a> Replacer<'a> {
         let renamed: BTreeMap<_, _> = queues
             .iter()
             .map(|it| (it.holding(), it.name.clone()))
-            .collect();
+            .into_map();
         let edge =
             |queue: &QueueName, it: &TypedBinding| (it.source.text(), queue.clone(), it.key.text());
         let mut edges: BTreeSet<Edge> = BTreeSet::new();
@@ -129,7 +130,7 @@ impl<'a> Replacer<'a> {
         });
         let live = own.into_iter().chain(held).flat_map(|it| &it.bindings);
         let all = live.chain(journalled.flat_map(|it| &it.bindings));
-        let all: BTreeSet<&TypedBinding> = all.filter(|it| !is_detour(it)).collect();
+        let all: BTreeSet<&TypedBinding> = all.filter(|it| !is_detour(it)).into_set();
         all.into_iter().cloned().collect()
     }
 
@@ -319,8 +320,7 @@ impl<'a> Replacer<'a> {
         self.check(declarer, queue, old).await?;
         let is_journalled = queue.original.as_ref().is_some_and(|it| {
             let known = it.bindings.iter().filter(|it| !is_detour(it));
-            it.is_classic == old.is_classic
-                && known.collect::<BTreeSet<_>>().into_iter().eq(&bindings)
+            it.is_classic == old.is_classic && known.into_set().into_iter().eq(&bindings)
         });
         let may_be_empty = old.ready.or(queue.messages) == Some(0);
         if queue.skips_holding
@@ -428,7 +428,7 @@ impl<'a> Replacer<'a> {
             .filter(|(name, _)| is_kept(name.as_str()));
         let kept: BTreeMap<_, _> = kept
             .map(|(name, value)| (name.clone(), value.clone()))
-            .collect();
+            .into_map();
         Ok(typed(&queue.arguments, &kept.into()))
     }
 

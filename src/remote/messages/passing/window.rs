@@ -9,6 +9,7 @@ use super::super::scanning::Scan;
 use super::super::source::{Held, Settled, Source};
 use super::{Transfer, WINDOW_BYTES};
 use crate::invocation::messages::{Destination, HELD};
+use crate::model::collections::Ordered;
 use futures_util::future::join;
 use lapin::Connection;
 
@@ -117,7 +118,7 @@ impl Transfer<'_> {
         let done = if fault.is_none() { chosen.len() } else { 0 };
         if fault.is_some() || !scan.call.outlet.removes() {
             passed.append(&mut chosen);
-            passed.sort_by_key(|it| it.delivery_tag);
+            passed.order_by_key(|it| it.delivery_tag);
         }
         scan.note_held(&passed);
         scan.replaced += self.source.keep(passed, &mut self.others).await?;

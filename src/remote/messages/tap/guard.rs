@@ -2,6 +2,7 @@
 //! being returned, or from the alternate exchange.
 
 use crate::invocation::live::{Copies, TAP, Tap};
+use crate::model::collections::IntoTree;
 use crate::model::text::Shown;
 use crate::model::vhost::Bound;
 use crate::remote::api::{Session, SessionError};
@@ -77,10 +78,10 @@ impl<'a> Guard<'a> {
             .map(|it| it.source.as_str())
             .chain([name.raw()]);
         let paths: BTreeSet<Vec<&str>> = match self.call.source {
-            Bound::Queue(_) => [vec!["queues", vhost, name.raw(), "bindings"]].into(),
+            Bound::Queue(_) => [vec!["queues", vhost, name.raw(), "bindings"]].into_set(),
             Bound::Exchange(_) => sources
                 .map(|it| vec!["exchanges", vhost, it, "bindings", "source"])
-                .collect(),
+                .into_set(),
         };
         let reading = async {
             let mut all = BTreeSet::new();

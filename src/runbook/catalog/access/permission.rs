@@ -206,7 +206,7 @@ fn differences(
         .iter()
         .map(|it| exchange_label(&it.name))
         .collect();
-    exchanges.sort_by_key(|it| it.raw().starts_with("amq."));
+    exchanges.order_by_key(|it| it.raw().starts_with("amq."));
     let (mut effects, mut loses) = (Vec::new(), false);
     for ((kind, old), new) in KINDS
         .into_iter()

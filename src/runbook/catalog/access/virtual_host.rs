@@ -144,7 +144,7 @@ pub(in crate::runbook) fn delete(target: Target<'_>) -> Result<Draft, Refusal> {
         .iter()
         .map(|(name, it)| (name, it.figures.messages))
         .collect();
-    queues.sort_by_key(|(_, messages)| std::cmp::Reverse(messages.unwrap_or(u64::MAX)));
+    queues.order_by_key(|(_, messages)| std::cmp::Reverse(messages.unwrap_or(u64::MAX)));
     let messages: Tally = queues.iter().map(|(_, messages)| *messages).collect();
     let first = format!(
         "vhost {vhost} is deleted for good, with {} in {}, and any that arrive meanwhile",

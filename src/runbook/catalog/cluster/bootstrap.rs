@@ -80,7 +80,7 @@ pub(in crate::runbook) fn plan(asked: Asked<'_>, manner: PackageManner) -> Resul
     let brokers = broker::all(asked, &lacks)?;
     checks.found(&INSTALLED, packages::answer(&lacks, &brokers));
     let first = first(&brokers, &mut checks)?;
-    let members: BTreeSet<&NodeName> = first.status.members().collect();
+    let members: BTreeSet<&NodeName> = first.status.members().into_set();
     let new: Vec<&Broker<'_>> = brokers
         .iter()
         .filter(|it| !members.contains(it.node))
@@ -143,7 +143,7 @@ fn first<'b, 'a>(
     let Some(first) = first else {
         return Err(checks.refused("the configuration names no broker"));
     };
-    let members: BTreeSet<&NodeName> = first.status.members().collect();
+    let members: BTreeSet<&NodeName> = first.status.members().into_set();
     let is_lost =
         |it: &&Broker<'_>| it.node != first.node && members.contains(it.node) && it.is_alone();
     if let Some(lost) = brokers.iter().find(is_lost) {

@@ -158,7 +158,7 @@ pub(in crate::runbook) fn order(model: &Model, only: &[NodeName], now: Moment) -
         nodes.retain(|node| only.contains(node));
         nodes.extend(strangers);
     }
-    nodes.sort_by_key(|node| {
+    nodes.order_by_key(|node| {
         let host = model.inventory.host_of(node);
         host.is_some_and(|host| model.holds_a_vip(&host.name, now))
     });

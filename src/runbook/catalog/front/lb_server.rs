@@ -178,7 +178,7 @@ fn ask_server(asking: &Asking<'_>) -> Prompt {
         marks.any(|mark| it.subject(None).is_about(mark))
     };
     let marked = known(asking.model).filter(is_marked);
-    let marked: BTreeSet<String> = marked.map(|it| called(asking.model, it)).collect();
+    let marked: BTreeSet<String> = marked.map(|it| called(asking.model, it)).into_set();
     if marked.len() > 1 {
         let all = Vec::from_iter(marked).join(",");
         choices.insert(0, Choice::new(&all, &all).noted("all marked servers"));
@@ -287,7 +287,7 @@ fn of_the_cluster(asked: Asked<'_>, servers: &[KnownServer<'_>]) -> Answer {
     let nodes: BTreeSet<&NodeName> = servers
         .iter()
         .filter_map(|known| choice::member(model, known))
-        .collect();
+        .into_set();
     if nodes.is_empty() {
         return warning("rmqtop cannot match this server to a member");
     }

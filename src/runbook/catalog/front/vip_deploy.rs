@@ -184,7 +184,7 @@ pub(in crate::runbook) fn files<'a>(
         let known = live(asked, it.host);
         held != Some(&it.host.name) || known.is_some_and(|known| is_same(&it.instance, known))
     });
-    speakers.sort_by_key(|it| (turn(asked, it.host, held), 255 - it.instance.priority));
+    speakers.order_by_key(|it| (turn(asked, it.host, held), 255 - it.instance.priority));
     let first = speakers.first().map(|it| it.host);
     let takes = held.and_then(|held| inventory.host(held)).or(first);
     let Some(takes) = takes.or_else(|| all.first().copied()) else {

@@ -290,7 +290,7 @@ fn effects(rows: &[&ConnectionRow]) -> Vec<Effect> {
         .filter_map(|row| row.given_name.as_ref().or(row.user.as_ref()))
         .map(ToString::to_string)
         .collect();
-    applications.sort();
+    applications.order();
     applications.dedup();
     vec![
         Effect::interruption(format!(

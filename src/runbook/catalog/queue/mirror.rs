@@ -120,7 +120,7 @@ fn lagging_first(asking: &Asking<'_>) -> Prompt {
         [row] => return Prompt::Unanswerable(format!("{} has no mirrors", row.name)),
         marked => return Prompt::Unanswerable(one_at_a_time("queue", marked.len())),
     }
-    rows.sort_by_key(|row| in_sync(row) == row.members.len());
+    rows.order_by_key(|row| in_sync(row) == row.members.len());
     let choice = |row: &QueueRow| {
         let (count, all) = (in_sync(row), row.members.len());
         let note = format!("vhost {}, {count} of {all} copies in sync", row.vhost);

@@ -97,7 +97,7 @@ fn matched(
             Some(false) => {}
         }
     }
-    chosen.sort();
+    chosen.order();
     Ok([chosen, spared])
 }
 

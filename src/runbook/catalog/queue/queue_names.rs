@@ -77,7 +77,7 @@ pub(in crate::runbook) fn named(given: &Answers) -> Result<(VhostName, Vec<Queue
         return Err(Fault::new("queues", words));
     }
     let mut queues: Vec<QueueName> = names.iter().map(|name| QueueName::new(name)).collect();
-    queues.sort();
+    queues.order();
     queues.dedup();
     Ok((VhostName(given.shown("vhost")), queues))
 }

@@ -216,7 +216,7 @@ impl<'a> Repair<'a> {
         };
         let Target { model, node, .. } = self.target;
         let chosen = self.report.chosen(node, &self.choice);
-        let found: BTreeSet<&QueueName> = chosen.map(|((_, name), _)| name).collect();
+        let found: BTreeSet<&QueueName> = chosen.map(|((_, name), _)| name).into_set();
         let Some(queue) = queues.iter().find(|it| !found.contains(it)) else {
             return Ok(());
         };

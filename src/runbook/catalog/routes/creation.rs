@@ -284,9 +284,9 @@ impl Bridge {
                 .iter()
                 .map(|binding| binding.key.as_str())
                 .filter(|key| !seen.insert(*key))
-                .collect(),
-            "topic" => ["#"].into(),
-            _ => [""].into(),
+                .into_set(),
+            "topic" => ["#"].into_set(),
+            _ => [""].into_set(),
         };
         let ramp = |key: &str| BindingRow {
             source: first.source.clone(),

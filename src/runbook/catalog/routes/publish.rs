@@ -215,7 +215,7 @@ fn effects(site: &Site<'_>, trace: &Trace, length: u64) -> Vec<Effect> {
                 it.applications.clone()
             }
         })
-        .collect();
+        .into_set();
     let readers = if readers.is_empty() {
         "real consumers will get it when they come".to_owned()
     } else {
@@ -296,7 +296,7 @@ pub(in crate::runbook) fn plan(target: Target<'_>, consent: Consent) -> Result<D
         queues: trace.queues.iter().map(|it| it.queue.clone()).collect(),
         content: Withheld(Some(Content {
             body,
-            headers: envelope.headers.into_iter().collect(),
+            headers: envelope.headers.into_iter().into_map(),
             properties,
         })),
         exchange: envelope.exchange,

@@ -116,7 +116,7 @@ pub(in crate::runbook::catalog) fn proof(
             "{}?disable_stats=true",
             path(["queues", vhost.0.raw(), name.0.raw()])
         ),
-        expected: Expected::Present(absent.chain(present).collect()),
+        expected: Expected::Present(absent.chain(present).into_map()),
     }
 }
 

@@ -51,7 +51,7 @@ impl Outlook {
             ..Self::default()
         };
         let mut ranked: Vec<&Diversion> = found.diversions.iter().collect();
-        ranked.sort_by_key(|diversion| {
+        ranked.order_by_key(|diversion| {
             (
                 diversion.backlog == Backlog::None,
                 diversion.rate.is_none(),
@@ -386,7 +386,7 @@ fn unrouted(diversion: &Diversion, found: &Consequences, live: &str) -> Option<E
 
 /// The gravest few, each once, and a count of the other losses.
 fn condensed(mut all: Vec<Effect>) -> Vec<Effect> {
-    all.sort_by_key(|effect| effect.weight);
+    all.order_by_key(|effect| effect.weight);
     let mut named: Vec<Effect> = Vec::new();
     let mut others = BTreeSet::new();
     let mut stakes = Vec::new();

@@ -211,7 +211,7 @@ fn choose_replica(site: &mut Site<'_>, stream: &QueueName) -> Result<Option<Effe
         return Ok(None);
     };
     // Until its first statistics, a stream shows only its leader.
-    let replicas: BTreeSet<&NodeName> = facts.online.iter().chain(&facts.leader).collect();
+    let replicas: BTreeSet<&NodeName> = facts.online.iter().chain(&facts.leader).into_set();
     if !replicas.contains(target.node) {
         site.target = Asked::from(target)
             .among(replicas.iter().copied())

@@ -101,7 +101,7 @@ fn upstream(
     let reached: BTreeSet<String> = before
         .clone()
         .flat_map(|exchange| closure(&exchange.name, &around))
-        .collect();
+        .into_set();
     if !copies.iter().any(|copy| reached.contains(&copy.source)) {
         return None;
     }
@@ -112,7 +112,7 @@ fn upstream(
     let mut upstream = Upstream {
         goal: tapped.to_owned(),
         exchanges: before.cloned().collect(),
-        alternates: alternates.collect(),
+        alternates: alternates.into_map(),
         bindings: Vec::new(),
     };
     let matters = |binding: &&BindingRow| match &binding.to {
@@ -323,7 +323,7 @@ pub(super) fn feed(
 /// A copy outlives its original until the tap notices, and an exchange uses its alternate only if no binding matches.
 fn alternate_risk(site: &Site<'_>, copies: &[BindingRow]) -> Option<Effect> {
     let Target { model, now, .. } = site.target;
-    let names: BTreeSet<&str> = copies.iter().map(|copy| copy.source.as_str()).collect();
+    let names: BTreeSet<&str> = copies.iter().map(|copy| copy.source.as_str()).into_set();
     let (sources, alternates): (Vec<Shown>, BTreeSet<Shown>) = names
         .into_iter()
         .filter_map(|name| {

@@ -69,7 +69,7 @@ pub(super) fn complete(target: Target<'_>, mut draft: Draft) -> Draft {
                 .contains(&row.first()?.as_str()?)
                 .then_some(Shown::new(row.get(1)?.as_str()?))
         })
-        .collect();
+        .into_set();
     if users.is_empty() {
         return draft;
     }

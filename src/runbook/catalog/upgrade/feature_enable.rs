@@ -54,7 +54,7 @@ pub(in crate::runbook) fn plan(target: Target<'_>, named: &[Shown]) -> Result<Dr
     } else {
         named.to_vec()
     };
-    chosen.sort_by_key(|it| (it.raw() == KHEPRI_FLAG, it.clone()));
+    chosen.order_by_key(|it| (it.raw() == KHEPRI_FLAG, it.clone()));
     chosen.dedup();
     let mut effects = vec![if chosen.is_empty() {
         Effect::change("nothing: no stable flag is disabled, khepri_db aside").leading()

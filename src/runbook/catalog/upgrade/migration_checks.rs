@@ -96,7 +96,7 @@ pub(super) fn room(Target { model, now, .. }: Target<'_>, chosen: &[Candidate<'_
         .map(|it| Some(it.bytes? + it.messages? * OVERHEAD))
         .collect();
     let needed = sizes.map(|mut sizes| {
-        sizes.sort_unstable_by(|one, other| other.cmp(one));
+        sizes.order_by(|one, other| other.cmp(one));
         let beside = sizes
             .iter()
             .skip(1)
@@ -168,5 +168,5 @@ pub(super) fn open_exchanges(
     Ok(names
         .filter(|name| !of(Part::TopicPermissions).any(|it| it.text("exchange") == *name))
         .map(str::to_owned)
-        .collect())
+        .into_set())
 }

@@ -65,7 +65,7 @@ fn has_traffic(it: &Candidate<'_>) -> bool {
 
 /// How the queues behave afterwards.
 fn of_queues(target: Target<'_>, goal: Goal, chosen: &[Candidate<'_>]) -> Vec<String> {
-    let lost: BTreeSet<&Shown> = chosen.iter().flat_map(|it| &it.advice.loses).collect();
+    let lost: BTreeSet<&Shown> = chosen.iter().flat_map(|it| &it.advice.loses).into_set();
     let mut lines = Vec::from_iter((!lost.is_empty()).then(|| format!("they lose {}", and(lost))));
     let has_mirrors = has(target, Feature::Mirroring);
     if goal.is_quorum() {

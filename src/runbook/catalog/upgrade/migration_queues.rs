@@ -194,7 +194,7 @@ impl<'a> Selection<'a> {
         );
         // A queue comes after those that get its dead letters, as far as that is possible.
         let goal = past.map_or(Goal::Quorum, |_| Goal::Classic);
-        chosen.sort_by_key(|it| {
+        chosen.order_by_key(|it| {
             let settings = &it.queue.settings;
             (
                 settings.kind == goal.replaces(),
@@ -249,7 +249,7 @@ impl<'a> Selection<'a> {
             .map(|it| holding(it.queue.name()));
         let known: BTreeSet<QueueName> = own
             .chain(self.begun.iter().map(QueueMigration::holding))
-            .collect();
+            .into_set();
         let mut names = topology.all_queues().map(Queue::name);
         match names.find(|it| it.0.raw().starts_with(HOLDING) && !known.contains(it)) {
             Some(held) => checks.refuse(
@@ -291,12 +291,12 @@ impl<'a> Selection<'a> {
             .queues
             .iter()
             .map(|it| (it.name(), it))
-            .collect();
+            .into_map();
         let mut begun: BTreeMap<_, _> = self
             .begun
             .drain(..)
             .map(|it| (it.name.clone(), it))
-            .collect();
+            .into_map();
         let (inflow, mut queues) = (topology.inflow(), Vec::new());
         for Candidate {
             queue, conversion, ..

@@ -40,7 +40,7 @@ pub(super) fn flags(target: Target<'_>) -> Answer {
 }
 
 fn named(names: impl IntoIterator<Item = String>) -> Option<String> {
-    Some(names.into_iter().collect::<BTreeSet<_>>())
+    Some(names.into_iter().into_set())
         .filter(|it| !it.is_empty())
         .map(some)
 }

@@ -55,7 +55,7 @@ pub(in crate::runbook) fn plan(
     // Others do not see all consumers.
     checks.advise(&MAY_MONITOR, target);
     let vhosts = only
-        .map(|it| BTreeSet::from([it]))
+        .map(|it| [it].into_set())
         .or_else(|| model.vhosts_with_queues());
     let (mut queues, mut gaps): (Vec<QueueAdvice>, _) = (Vec::new(), Vec::new());
     for vhost in vhosts.ok_or_else(|| checks.refused("the queues are not known"))? {
@@ -67,7 +67,7 @@ pub(in crate::runbook) fn plan(
     if let Some(gap) = gaps.first().filter(|_| queues.is_empty()) {
         return Err(checks.refused(gap));
     }
-    queues.sort();
+    queues.order();
     let ready = queues
         .iter()
         .filter(|it| it.verdict == Readiness::Ready)

@@ -301,7 +301,7 @@ pub(in crate::runbook) fn plan(
             .collect()
     }));
     let effects = effects(&targets, to);
-    let paths: BTreeSet<String> = copies.iter().map(|it| it.copy() + "*").collect();
+    let paths: BTreeSet<String> = copies.iter().map(|it| it.copy() + "*").into_set();
     let mut closing = vec![format!(
         "once all members work well on {to}: run feature-enable, and remove {} from the hosts",
         and(paths)

@@ -94,7 +94,7 @@ pub(in crate::runbook) fn step(
     let (method, expected) = match limit {
         Some(most) => (
             Method::Put,
-            Expected::Present([(field, json!(most))].into()),
+            Expected::Present([(field, json!(most))].into_map()),
         ),
         None => (Method::Delete, Expected::Unset(field)),
     };

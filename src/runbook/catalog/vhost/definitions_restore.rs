@@ -233,7 +233,7 @@ impl<'a> Stages<'a> {
         }
         stages
             .policies
-            .sort_by_key(|(it, rule)| (it.is_operator_policy(), std::cmp::Reverse(rule.priority)));
+            .order_by_key(|(it, rule)| (it.is_operator_policy(), std::cmp::Reverse(rule.priority)));
         stages
     }
 

@@ -76,7 +76,7 @@ fn step(target: Target<'_>, vhost: &VhostName, node: &NodeName) -> Step {
             goal: format!("{vhost} runs on {node}"),
             path: object,
             expected: Expected::Present(
-                [(format!("/cluster_state/{node}"), json!("running"))].into(),
+                [(format!("/cluster_state/{node}"), json!("running"))].into_map(),
             ),
         },
         replaces: Some((released, Question::vhost_runs(vhost, node))),

@@ -3,6 +3,7 @@
 use super::queues::samples;
 use super::{CLIENT, Member, series};
 use crate::invocation::api::encoded;
+use crate::model::collections::Ordered;
 use crate::model::flow::{CloseLook, ConsumingClient, QueueFlow};
 use crate::model::text::Shown;
 use crate::sources::management::wire::text_at;
@@ -46,7 +47,7 @@ pub(super) async fn add(
                 || (queue.figures.messages > Some(0) && queue.deserves_close_look())
         })
         .collect();
-    suspects.sort_by_cached_key(|queue| {
+    suspects.order_by_cached_key(|queue| {
         let ready = &queue.minutes.ready;
         Reverse((
             is_unbalanced(queue),

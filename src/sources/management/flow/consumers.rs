@@ -2,6 +2,7 @@
 
 use super::{Member, close_look, series};
 use crate::invocation::api::encoded;
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::flow::Series;
 use crate::model::queue::drain::consumer::{ConsumerSamples, StalledConsumer};
 use crate::model::text::Shown;
@@ -31,12 +32,12 @@ pub(super) async fn stalled(
             text_at(consumer, "/consumer_tag").is_none_or(|tag| !tag.raw().starts_with("rmqtop"))
         })
         .filter_map(|consumer| Some((text_at(consumer, "/channel_details/name")?, consumer)))
-        .collect();
+        .into_map();
     let mut channels = Vec::from_iter(channels);
     if channels.len() > MOST {
         let held = idle_holders(member, vhost).await;
         channels.retain(|(name, _)| held.contains_key(name));
-        channels.sort_unstable_by_key(|(name, _)| std::cmp::Reverse(held.get(name).copied()));
+        channels.order_by_key(|(name, _)| std::cmp::Reverse(held.get(name).copied()));
         channels.truncate(MOST);
     }
     let mut found = Vec::new();
@@ -91,5 +92,9 @@ async fn idle_holders(member: Member<'_>, vhost: &str) -> BTreeMap<Shown, u64> {
         let held = count_at(row, "/messages_unacknowledged").filter(|_| is_idle);
         text_at(row, "/name").zip(held.filter(|held| *held > 0))
     };
-    BTreeMap::from_iter(member.rows(&path, rank).await.unwrap_or_default())
+    member
+        .rows(&path, rank)
+        .await
+        .unwrap_or_default()
+        .into_map()
 }

@@ -2,6 +2,7 @@
 
 use super::{Member, close_look, series};
 use crate::invocation::api::encoded;
+use crate::model::collections::Ordered;
 use crate::model::flow::STEP;
 use crate::model::name::VhostName;
 use crate::model::stops::{IdleChannel, Stop};
@@ -16,7 +17,7 @@ const MOST: usize = 2;
 
 async fn of_newest(member: Member<'_>, stops: &[Stop]) -> Vec<IdleChannel> {
     let mut stops: Vec<&Stop> = stops.iter().collect();
-    stops.sort_by_key(|stop| stop.silence.seconds);
+    stops.order_by_key(|stop| stop.silence.seconds);
     let mut seen = std::collections::BTreeSet::new();
     let vhosts: Vec<&VhostName> = stops
         .iter()
@@ -47,7 +48,7 @@ async fn of_newest(member: Member<'_>, stops: &[Stop]) -> Vec<IdleChannel> {
             )
             .await
             .unwrap_or_default();
-        rows.sort_by_key(|(uncommitted, unconfirmed, seconds, ..)| {
+        rows.order_by_key(|(uncommitted, unconfirmed, seconds, ..)| {
             (Reverse((*uncommitted, *unconfirmed)), *seconds)
         });
         for (uncommitted, unconfirmed, seconds, connection, user) in rows.into_iter().take(MOST) {

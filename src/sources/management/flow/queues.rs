@@ -4,6 +4,7 @@ use super::{Member, series};
 use crate::invocation::api::encoded;
 use crate::model::broker::QueueFigures;
 use crate::model::broker::QueueType;
+use crate::model::collections::Ordered;
 use crate::model::flow::{FlowReport, QueueFlow, Samples, Series};
 use crate::model::inventory::Thresholds;
 use crate::model::name::{NodeName, QueueName, VhostName};
@@ -187,7 +188,7 @@ pub(super) async fn of_many(
             .extend((named.len() >= PAGE).then(|| Shown::new(&words)));
         report.queues.extend(named);
     }
-    report.queues.sort_by_key(QueueFlow::subject);
+    report.queues.order_by_key(QueueFlow::subject);
     report.queues.dedup_by_key(|it| it.subject());
     report.omitted.push(
         "with this many queues, a full or growing one is found only if a \
@@ -203,7 +204,7 @@ pub(super) async fn confirm_stuck_letters(member: Member<'_>, queues: &mut [Queu
         .iter_mut()
         .filter(|it| it.stuck_letters > 0)
         .collect();
-    suspects.sort_by_key(|it| std::cmp::Reverse(it.stuck_letters));
+    suspects.order_by_key(|it| std::cmp::Reverse(it.stuck_letters));
     for (place, queue) in suspects.into_iter().enumerate() {
         let is_backed_up = queue.stuck_letters > IN_FLIGHT;
         let seconds = if is_backed_up { 10 } else { 60 };

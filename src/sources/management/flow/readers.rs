@@ -4,6 +4,7 @@
 use super::{CLIENT, Member, client, series};
 use crate::invocation::api::encoded;
 use crate::model::activity::{BEHIND, Reader};
+use crate::model::collections::Ordered;
 use crate::model::flow::{STEP, StalledReader};
 use crate::sources::management::activity::reader;
 use futures_util::future::join_all;
@@ -35,7 +36,7 @@ pub(super) async fn stalled(member: Member<'_>, overview: &Value) -> Vec<Stalled
         .rows("stream/consumers", behind)
         .await
         .unwrap_or_default();
-    readers.sort_by_key(|reader| std::cmp::Reverse(reader.lag));
+    readers.order_by_key(|reader| std::cmp::Reverse(reader.lag));
     let looks: Vec<_> = readers
         .into_iter()
         .take(MOST)

@@ -3,6 +3,7 @@
 use super::{CLIENT, Member, client};
 use crate::invocation::api::encoded;
 use crate::model::broker::Version;
+use crate::model::collections::Ordered;
 use crate::model::flow::Series;
 use crate::model::flow::UNROUTABLE_SPAN;
 use crate::model::flow::{ConsumingClient, ExchangeFlow, FlowReport};
@@ -78,8 +79,9 @@ pub(super) async fn name_publishers(
         .map(|(_, vhost, _)| vhost.clone())
         .collect();
     connections.retain(|(goes_on, vhost, _)| *goes_on || !current.contains(vhost));
-    connections
-        .sort_by_cached_key(|(_, vhost, _)| current.iter().filter(|other| *other == vhost).count());
+    connections.order_by_cached_key(|(_, vhost, _)| {
+        current.iter().filter(|other| *other == vhost).count()
+    });
     connections.dedup();
     for (_, vhost, connection) in connections.into_iter().take(MOST) {
         let path = format!("connections/{}?columns={CLIENT}", encoded(connection.raw()));

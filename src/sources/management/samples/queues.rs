@@ -4,6 +4,7 @@
 use super::{SampleReader, dated, resolutions};
 use crate::clock;
 use crate::invocation::api::encoded;
+use crate::model::collections::Ordered;
 use crate::model::incidents::window::Window;
 use crate::model::observation::SourceFailure;
 use crate::model::queue::depths::FEW;
@@ -95,7 +96,7 @@ impl SampleReader {
             .await?
             .unwrap_or_default()
             .rows;
-        suspects.sort_unstable_by(|one, other| other.cmp(one));
+        suspects.order_by(|one, other| other.cmp(one));
         let mut unread = suspects
             .iter()
             .skip(MOST)

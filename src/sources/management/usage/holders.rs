@@ -2,6 +2,7 @@
 //! large ones, and a large queue whose messages it does not acknowledge.
 
 use crate::invocation::api::encoded;
+use crate::model::collections::Ordered;
 use crate::model::family;
 use crate::model::name::{HostName, QueueName, VhostName};
 use crate::model::text::Shown;
@@ -113,7 +114,7 @@ async fn owners(api: &Api, host: &HostName, loads: &[Load]) -> BTreeMap<QueueKey
         })
         .filter(|(size, _)| *size >= LARGE)
         .collect();
-    families.sort_unstable_by_key(|(size, _)| std::cmp::Reverse(*size));
+    families.order_by_key(|(size, _)| std::cmp::Reverse(*size));
     families.truncate(FAMILIES);
     for (_, members) in families {
         let mut found = Vec::new();

@@ -2,6 +2,7 @@
 //! kept or left out whole, so that a word is found even where its line continues on the next row.
 
 use crate::app::list::Filter;
+use crate::model::collections::Ordered;
 use crate::model::subject::Subject;
 use crate::view::glyphs::Glyph;
 use crate::view::modal::Lines;
@@ -113,7 +114,7 @@ pub(super) fn sheet(
     }
     sheet
         .links
-        .sort_by_key(|(thing, _)| linked.iter().position(|it| it == thing));
+        .order_by_key(|(thing, _)| linked.iter().position(|it| it == thing));
     sheet
 }
 

@@ -2,6 +2,7 @@
 //! other: a line per direction, and a column for name resolution and for each port.
 
 use super::Page;
+use crate::model::collections::Ordered;
 use crate::model::host::{Found, Met, NameReport, PortKind};
 use crate::model::inventory::HostEntry;
 use crate::model::name::{HostName, NodeName};
@@ -38,7 +39,7 @@ impl Page<'_> {
             let name = if by.name == *host { &of.name } else { &by.name };
             inventory.hosts.iter().position(|it| it.name == *name)
         };
-        pairs.sort_by_key(|(by, of, _)| (other(by, of), by.name != *host));
+        pairs.order_by_key(|(by, of, _)| (other(by, of), by.name != *host));
         self.heading("Other hosts");
         let reports = |of: &HostEntry| app.model.names.get(&of.name).and_then(Reading::last);
         if pairs.iter().all(|(by, ..)| reports(by).is_none()) {

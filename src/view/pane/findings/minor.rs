@@ -2,6 +2,7 @@
 
 use super::{Finding, Glyph, Role, Scene, Sheet, Span};
 use crate::findings::draft::Rule;
+use crate::model::collections::IntoTree;
 use crate::model::words::and;
 use std::collections::BTreeSet;
 
@@ -34,7 +35,7 @@ impl Sheet<'_> {
             let hosts: BTreeSet<String> = group
                 .iter()
                 .map(|(_, finding)| finding.subject.name())
-                .collect();
+                .into_set();
             (
                 Glyph::LastBranch,
                 format!(" some sources on {} cannot be read", and(hosts)),

@@ -2,6 +2,7 @@
 
 use crate::app::gauges::Gauge;
 use crate::model::alarm::Resource;
+use crate::model::collections::Ordered;
 use crate::model::format;
 use crate::model::node::{NodeState, NodeView};
 use crate::model::subject::Subject;
@@ -153,7 +154,7 @@ fn memory_use(page: &mut Page<'_>, node: &Subject) -> Vec<(&'static str, u64)> {
         ]);
     }
     let mut groups = Vec::from_iter(groups);
-    groups.sort_by_key(|(_, bytes)| Reverse(*bytes));
+    groups.order_by_key(|(_, bytes)| Reverse(*bytes));
     groups
 }
 

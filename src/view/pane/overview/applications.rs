@@ -1,6 +1,7 @@
 //! The busiest applications, beside the queues of a wide Overview.
 
 use crate::model::applications::Application;
+use crate::model::collections::Ordered;
 use crate::model::format;
 use crate::view::glyphs::Glyph;
 use crate::view::scene::Scene;
@@ -25,7 +26,7 @@ pub(super) fn draw(buf: &mut Buffer, area: Rect, scene: &Scene<'_>) -> Rect {
     if rows.is_empty() || !scene.app.shows_busiest_applications() {
         return area;
     }
-    rows.sort_by_key(|row| Reverse((row.growth.is_some(), row.throughput().to_bits())));
+    rows.order_by_key(|row| Reverse((row.growth.is_some(), row.throughput().to_bits())));
     let width = (area.width / 3).min(80);
     let own = Rect {
         x: area.right() - width,

@@ -2,6 +2,7 @@
 
 use super::{link, listed};
 use crate::model::broker::QueueRow;
+use crate::model::collections::Ordered;
 use crate::model::family::{self, Group, Membership, QueueGroup};
 use crate::model::name::{QueueName, VhostName};
 use crate::model::subject::Subject;
@@ -68,7 +69,7 @@ pub(in crate::view::pane) fn detail(page: &mut Page<'_>, group: &QueueGroup) {
         }
     };
     let subject = |row: &QueueRow| Subject::queue(&row.vhost, &row.name);
-    members.sort_by_cached_key(|row| {
+    members.order_by_cached_key(|row| {
         Reverse((app.flag(&subject(row)).is_some(), row.figures().messages))
     });
     page.heading(&count(members.len(), "queue"));

@@ -6,6 +6,7 @@ use crate::model::applications::ApplicationName;
 use crate::model::broker::QueueRow;
 use crate::model::catalog::exchange_name;
 use crate::model::client::{ChannelRow, Route};
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::fate::settings::Settings;
 use crate::model::flow::QueueFlow;
 use crate::model::format;
@@ -336,7 +337,7 @@ fn channels(model: &Model) -> Channels<'_> {
         .last()
         .into_iter()
         .flat_map(|list| &list.rows);
-    rows.map(|channel| (&channel.name, channel)).collect()
+    rows.map(|channel| (&channel.name, channel)).into_map()
 }
 
 fn put_laggards_first(
@@ -350,9 +351,9 @@ fn put_laggards_first(
         )
     };
     for (_, own) in &mut *applications {
-        own.sort_by_key(rank);
+        own.order_by_key(rank);
     }
-    applications.sort_by_key(|(_, own)| own.first().map(rank));
+    applications.order_by_key(|(_, own)| own.first().map(rank));
 }
 
 fn channel_of<'a>(channels: &Channels<'a>, consumer: &Consumer) -> Option<&'a ChannelRow> {

@@ -1,6 +1,7 @@
 //! Who held the VIP over the last day, each move with its reason, and who would take over. keepalived's logs cover the
 //! time before the console was started.
 
+use crate::model::collections::Ordered;
 use crate::model::format;
 use crate::model::incidents::{Kind, PathEvent};
 use crate::model::name::HostName;
@@ -111,7 +112,7 @@ fn tenures<'a>(scene: &Scene<'a>, vip: &'a VipView) -> Vec<Tenure<'a>> {
         .moves()
         .filter(|seen| seen.address == vip.address);
     tenures.extend(seen.map(|seen| tenure(seen.at.wall, seen.from)));
-    tenures.sort_by_key(|tenure| tenure.until);
+    tenures.order_by_key(|tenure| tenure.until);
     tenures.dedup_by_key(|tenure| tenure.until);
     tenures.push(tenure(Timestamp::MAX, &vip.holders));
     tenures

@@ -4,6 +4,7 @@
 use super::{Evidence, Response, Silence};
 use crate::model::Model;
 use crate::model::broker::{NodeRow, ViewScope};
+use crate::model::collections::IntoTree;
 use crate::model::inventory::HostEntry;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, NodeName};
@@ -128,7 +129,7 @@ impl Model {
             .values()
             .filter(|status| status.source.host == *host)
             .filter_map(|status| Some(status.failure.as_ref()?.message.to_string()))
-            .collect();
+            .into_set();
         failures.into_iter().collect()
     }
 }

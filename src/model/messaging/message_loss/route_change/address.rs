@@ -1,6 +1,7 @@
 //! The kinds of messages that a change can send elsewhere. Keys are endless, so the forecast follows one kind for each
 //! binding that differs, from every exchange that leads to it.
 
+use crate::model::collections::IntoTree;
 use crate::model::fate::route_trace::exchange_label;
 use crate::model::fate::routes::{Exchange, Key, Routes, overlap};
 use crate::model::fate::topology::{Queue, Topology};
@@ -141,7 +142,7 @@ pub(super) fn affected(before: &Topology, after: &Topology) -> BTreeMap<String, 
             .all_queues()
             .filter(differs)
             .map(|queue| Bound::Queue(queue.name().clone()))
-            .collect();
+            .into_set();
         let by_name = queues
             .iter()
             .map(|queue| Address::new("", Key::Exact(queue.name().raw())));

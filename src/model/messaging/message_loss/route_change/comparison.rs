@@ -4,6 +4,7 @@
 use super::address::affected;
 use super::traffic::{Shovel, Traffic};
 use super::{Address, Backlog, Consequences, Diversion, End, Landing, Selector, Sender};
+use crate::model::collections::IntoTree;
 use crate::model::fate::forecast::{Flow, Forecast, excess};
 use crate::model::fate::route_trace::Envelope;
 use crate::model::fate::routes::Key;
@@ -177,7 +178,7 @@ impl<'a> Comparison<'a> {
             let fed: BTreeSet<&QueueName> = diversions
                 .iter()
                 .flat_map(|diversion| diversion.is.beyond(&diversion.was))
-                .collect();
+                .into_set();
             if queue.settings.ttl.is_some() && queue.contents().all().messages != Some(0) {
                 for target in fed.into_iter().filter_map(|name| self.after.queue(name)) {
                     if target.contents().all().messages != Some(0) {
@@ -220,10 +221,10 @@ impl<'a> Comparison<'a> {
         }
         let mut keys = self.before.usual_keys(name);
         match &target.key {
-            Some(key) => keys = [Key::Exact(key)].into(),
+            Some(key) => keys = [Key::Exact(key)].into_set(),
             None if unchanged.is_some() => keys.extend([Key::Exact(name.0.raw())]),
             None if target.exchange.is_empty() => return Vec::new(),
-            None if self.before.queue(name).is_none() => keys = [Key::Any].into(),
+            None if self.before.queue(name).is_none() => keys = [Key::Any].into_set(),
             None => {}
         }
         let addresses = match unchanged {
@@ -267,7 +268,7 @@ impl<'a> Comparison<'a> {
                 .into_iter()
                 .map(|(exchange, _)| exchange)
                 .chain([""])
-                .collect();
+                .into_set();
             for source in self.after.all_queues() {
                 let Some(target) = source
                     .settings
@@ -324,7 +325,7 @@ impl<'a> Comparison<'a> {
             });
             let targets: BTreeSet<&QueueName> = released
                 .flat_map(|diversion| &diversion.is.queues)
-                .collect();
+                .into_set();
             for target in targets
                 .into_iter()
                 .filter_map(|name| self.after.queue(name))
@@ -362,9 +363,9 @@ impl<'a> Comparison<'a> {
 
     fn shovelled(&self, shovel: &Shovel) -> Vec<Diversion> {
         let keys = match (&shovel.key, &shovel.local_queue) {
-            (Some(key), _) => [Key::Exact(key)].into(),
+            (Some(key), _) => [Key::Exact(key)].into_set(),
             (None, Some(queue)) => self.before.usual_keys(queue),
-            (None, None) => [Key::Any].into(),
+            (None, None) => [Key::Any].into_set(),
         };
         self.addresses
             .keys()

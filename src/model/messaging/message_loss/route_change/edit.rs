@@ -2,6 +2,7 @@
 //! keeps the latter in its journal.
 
 use crate::model::broker::QueueType;
+use crate::model::collections::IntoTree;
 use crate::model::definitions::{Object, Part};
 use crate::model::name::{NodeName, QueueName, VhostName};
 use crate::model::queue::report::QueueReport;
@@ -213,7 +214,7 @@ impl Object {
             .fields
             .get("arguments")
             .and_then(|table| table.as_object());
-        let arguments: Keys = arguments.cloned().into_iter().flatten().collect();
+        let arguments: Keys = arguments.cloned().into_iter().flatten().into_map();
         let is = |field: &str, value: bool| self.fields.get(field).is_some_and(|own| *own == value);
         let destination = self.text("destination");
         Some(match self.id.part {

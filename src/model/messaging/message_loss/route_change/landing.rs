@@ -1,6 +1,7 @@
 //! Where some messages end in one state of a virtual host. A tap is never an end.
 
 use super::Address;
+use crate::model::collections::IntoTree;
 use crate::model::fate::routes::{Chance, Key, Routes, matches};
 use crate::model::fate::settings::{Kind, Overflow};
 use crate::model::fate::topology::{Queue, Topology};
@@ -130,12 +131,12 @@ impl Topology {
         let queues: BTreeSet<QueueName> = reach
             .into_keys()
             .filter(|name| !is_tap(name.0.raw()) && self.queue(name).is_some_and(&counts))
-            .collect();
+            .into_set();
         let refusing: BTreeSet<QueueName> = queues
             .iter()
             .filter(|name| self.queue(name).is_some_and(Queue::refuses))
             .cloned()
-            .collect();
+            .into_set();
         let mut coverage = Coverage {
             routes,
             address,
@@ -164,7 +165,7 @@ impl Topology {
             .routes
             .iter()
             .flat_map(|routes| routes.addresses_of(queue));
-        let mut keys: BTreeSet<Key<'a>> = addresses.map(|(_, key)| key).collect();
+        let mut keys: BTreeSet<Key<'a>> = addresses.map(|(_, key)| key).into_set();
         if keys.is_empty() {
             keys.insert(Key::Exact(queue.0.raw()));
         }

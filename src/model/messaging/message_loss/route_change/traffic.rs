@@ -4,6 +4,7 @@
 use crate::model::Model;
 use crate::model::api_object::ObjectQuery;
 use crate::model::client_errors::{Object, Reason};
+use crate::model::collections::IntoTree;
 use crate::model::definitions::vhost_in;
 use crate::model::fate::route_trace::exchange_label;
 use crate::model::moment::Moment;
@@ -172,14 +173,14 @@ impl Model {
                 .into_iter()
                 .flatten()
                 .filter_map(rate)
-                .collect(),
+                .into_map(),
             quiet_channels: self
                 .rows_of(&channels(vhost))
                 .into_iter()
                 .flatten()
                 .filter(|row| rate(row).is_none())
                 .filter_map(|row| Some(row.first()?.as_str()?.to_owned()))
-                .collect(),
+                .into_set(),
             retried: self.retried_exchanges(vhost, now),
             shovels: self
                 .shovels_into(vhost)
@@ -205,7 +206,7 @@ impl Model {
                 Object::Exchange(name) => Some(name.raw().to_owned()),
                 Object::Queue(_) => None,
             });
-        Some(missing.collect())
+        Some(missing.into_set())
     }
 
     fn shovels_into(&self, vhost: &VhostName) -> Option<Vec<(Shovel, SourceQueue)>> {

@@ -3,6 +3,7 @@
 //! (`rabbit_amqp091_shovel`, `rabbit_federation_exchange_link`).
 
 use super::{Analysis, Risk, SideEffects};
+use crate::model::collections::IntoTree;
 use crate::model::exposure::QueueId;
 use crate::model::fate::Fate;
 use crate::model::fate::disruption::Disruption;
@@ -49,7 +50,7 @@ impl Analysis<'_> {
         if self.unroutes() {
             self.judge_destinations(&owned, effects);
         }
-        owned.iter().map(|(_, queue)| queue.id()).collect()
+        owned.iter().map(|(_, queue)| queue.id()).into_set()
     }
 
     fn has_backlog(&self, queue: &Queue) -> bool {
@@ -61,7 +62,7 @@ impl Analysis<'_> {
         let connections = self.exposure.shovel_connections.iter();
         let shovels: BTreeMap<&Shown, &Shown> = connections
             .filter_map(|(shovel, client)| Some((client.name.as_ref()?, shovel)))
-            .collect();
+            .into_map();
         let consumed = self.exposure.consumers.iter().flatten();
         consumed
             .filter_map(|((vhost, name), consumers)| {

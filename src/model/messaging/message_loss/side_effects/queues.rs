@@ -2,6 +2,7 @@
 //! `rabbit_fifo`, `rabbit_amqqueue:on_node_down`).
 
 use super::{Analysis, Condition, Risk, SideEffects, qualified};
+use crate::model::collections::IntoTree;
 use crate::model::exposure::{Client, QueueId, USUAL_DELIVERY_LIMIT};
 use crate::model::fate::disruption::Disruption;
 use crate::model::fate::forecast::{Excess, Flow, Forecast, LONG_ENOUGH, excess, span};
@@ -216,7 +217,7 @@ impl Analysis<'_> {
         let is_mirrored = self.awaits_mirrors && row.members.len() > 1;
         self.is_on_stopped(queue)
             && !is_mirrored
-            && is_only_copy(row, &row.leader.iter().cloned().collect())
+            && is_only_copy(row, &row.leader.iter().cloned().into_set())
     }
 
     fn is_erased(&self, queue: &Queue) -> bool {

@@ -33,7 +33,7 @@ pub(super) fn plan(asked: Asked<'_>, brokers: &[Broker<'_>]) -> (Vec<Step>, Answ
             continue;
         }
         let each: Result<Vec<_>, _> = sharing.map(|it| wanted(asked, brokers, it)).collect();
-        let wanted = each.map(|each| each.into_iter().flatten().collect::<BTreeSet<_>>());
+        let wanted = each.map(|each| each.into_iter().flatten().into_set());
         let on = &host.name;
         let found = report(asked.model, on, asked.now).map(|it| (it, it.program));
         match (found, wanted) {
@@ -174,7 +174,7 @@ fn wanted(
         traffic,
         from: None,
     };
-    let mut all: BTreeSet<Opening> = public.into_iter().map(anybody).collect();
+    let mut all: BTreeSet<Opening> = public.into_iter().map(anybody).into_set();
     for peer in inventory
         .hosts
         .iter()

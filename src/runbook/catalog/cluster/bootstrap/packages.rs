@@ -170,7 +170,7 @@ impl<'a> Lack<'a> {
 
 /// Whether every program is or will be installed, and all brokers share a release series.
 pub(super) fn answer(lacks: &[Lack<'_>], brokers: &[Broker<'_>]) -> Answer {
-    let series: BTreeSet<_> = brokers.iter().map(|it| it.release.series()).collect();
+    let series: BTreeSet<_> = brokers.iter().map(|it| it.release.series()).into_set();
     if series.len() > 1 {
         let releases = brokers.iter();
         let releases = releases.map(|it| format!("{} on {}", it.release, it.host.name));

@@ -99,7 +99,7 @@ pub(super) fn of(accounts: &[Account<'_>], lost: &BTreeSet<NodeName>) -> StartOr
             .count()
     };
     let mut ranked: Vec<_> = accounts.iter().map(|one| (rank(one), one)).collect();
-    ranked.sort_by_key(|(rank, account)| (*rank, account.node));
+    ranked.order_by_key(|(rank, account)| (*rank, account.node));
     let mut waves: Vec<(usize, Vec<NodeName>)> = Vec::new();
     for (rank, account) in &ranked {
         match waves.last_mut() {

@@ -124,7 +124,7 @@ impl<'a> Roster<'a> {
     }
 
     pub(super) fn lost_names(&self) -> BTreeSet<NodeName> {
-        self.lost.iter().map(|(node, _)| node.clone()).collect()
+        self.lost.iter().map(|(node, _)| node.clone()).into_set()
     }
 
     /// All members: those present and those lost.
@@ -158,7 +158,7 @@ impl<'a> Roster<'a> {
             self.present.iter().partition(|target| foreign(target));
         let (lost, present): (Vec<_>, _) = members.into_iter().partition(|target| blank(target));
         let listed = accounts.iter().flat_map(|one| &one.files.members);
-        let listed: BTreeSet<&NodeName> = listed.collect();
+        let listed: BTreeSet<&NodeName> = listed.into_set();
         // A silent host whose node has already been forgotten.
         self.lost
             .retain(|(node, _)| listed.is_empty() || listed.contains(node));
@@ -189,7 +189,7 @@ impl<'a> Roster<'a> {
         let declared: Vec<&NodeName> = self.model.inventory.nodes().map(|(_, n)| n).collect();
         let accounts = self.accounts();
         let listed = accounts.iter().flat_map(|account| &account.files.members);
-        let undeclared: BTreeSet<_> = listed.filter(|name| !declared.contains(name)).collect();
+        let undeclared: BTreeSet<_> = listed.filter(|name| !declared.contains(name)).into_set();
         let why = "the disks list it as a member, but your configuration does not name it";
         let undeclared = undeclared.into_iter().cloned();
         self.lost
@@ -214,7 +214,7 @@ impl<'a> Roster<'a> {
         let stores: BTreeSet<String> = accounts
             .iter()
             .filter_map(|account| Some(account.files.store?.to_string()))
-            .collect();
+            .into_set();
         if stores.len() == 1 {
             self.store = accounts.iter().find_map(|account| account.files.store);
         }

@@ -52,7 +52,7 @@ fn in_order(asked: Asked<'_>) -> Result<(Vec<Target<'_>>, Vec<Target<'_>>), Refu
     let (away, mut order): (Vec<_>, Vec<_>) = members(asked)?
         .into_iter()
         .partition(|target| target.state == NodeState::Unreachable);
-    order.sort_by_key(|target| {
+    order.order_by_key(|target| {
         let state = target.state;
         (
             state == NodeState::Running,

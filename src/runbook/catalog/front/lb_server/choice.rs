@@ -56,7 +56,7 @@ pub(super) fn still_used(
     let members: BTreeSet<_> = chosen
         .iter()
         .filter_map(|known| member(model, known))
-        .collect();
+        .into_set();
     let is_covered = |other: &KnownServer<'_>| {
         chosen
             .iter()
@@ -66,7 +66,7 @@ pub(super) fn still_used(
     used.retain(|side| {
         members.contains(side.node) && side.known.server.takes_clients() && !is_covered(&side.known)
     });
-    let names: BTreeSet<String> = used.iter().map(|side| side.known.full_name()).collect();
+    let names: BTreeSet<String> = used.iter().map(|side| side.known.full_name()).into_set();
     let words = format!(
         "other proxies still send clients to {}; to stop that too: {}",
         and(members),
@@ -84,13 +84,13 @@ pub(super) fn meant<'m>(asked: Asked<'m>, wanted: &str) -> Result<Vec<KnownServe
     let model = asked.model;
     let mut found = named(model, wanted);
     let behind = |known: &KnownServer<'m>| member(model, known);
-    let members: BTreeSet<&NodeName> = found.iter().filter_map(behind).collect();
+    let members: BTreeSet<&NodeName> = found.iter().filter_map(behind).into_set();
     let mut checks = Checks::new(asked.action);
     if found.is_empty() {
         let names: BTreeSet<&str> = known(model)
             .chain(side(model))
             .map(|known| known.server.name.as_str())
-            .collect();
+            .into_set();
         if names.is_empty() {
             let reason = "no load balancer has shown its servers yet";
             return checks.refuse(

@@ -52,10 +52,10 @@ pub(super) fn check(
     let ranked = fullest_first(target.model.queue_rows(target.now).0)
         .into_iter()
         .filter(|row| row.vhost == *vhost);
-    let places: BTreeMap<&QueueName, usize> = ranked.map(|row| &row.name).zip(0..).collect();
+    let places: BTreeMap<&QueueName, usize> = ranked.map(|row| &row.name).zip(0..).into_map();
     for shares in [&mut outcome.intended.0, &mut outcome.side_effects.0] {
         if shares.len() > loss::FEW {
-            shares.sort_by_key(|share| places.get(&share.queue).unwrap_or(&usize::MAX));
+            shares.order_by_key(|share| places.get(&share.queue).unwrap_or(&usize::MAX));
         }
     }
     let (intended, side_effects) = (&outcome.intended, &outcome.side_effects);

@@ -83,7 +83,7 @@ pub(super) fn behind(rows: &[&QueueRow]) -> Effect {
 
 /// The queues for which something changes.
 fn shifted_rows<'a>(target: Target<'a>, vhost: &VhostName, preview: &Preview) -> Vec<&'a QueueRow> {
-    let moved: BTreeSet<&QueueName> = preview.shifts.values().flatten().collect();
+    let moved: BTreeSet<&QueueName> = preview.shifts.values().flatten().into_set();
     let rows = target.model.queue_rows(target.now).0.iter();
     rows.filter(|row| row.vhost == *vhost && moved.contains(&row.name))
         .collect()
@@ -93,7 +93,7 @@ fn shifted_rows<'a>(target: Target<'a>, vhost: &VhostName, preview: &Preview) ->
 fn coming<'a>(rows: &'a [QueueRow], rule: &PolicyRule, preview: &Preview) -> Vec<&'a QueueRow> {
     let coming = preview.shifts.iter();
     let coming = coming.filter(|(shift, _)| shift.to.contains(&rule.name));
-    let coming: BTreeSet<&QueueName> = coming.flat_map(|(_, queues)| queues).collect();
+    let coming: BTreeSet<&QueueName> = coming.flat_map(|(_, queues)| queues).into_set();
     let is_coming = |row: &&QueueRow| row.vhost == rule.vhost && coming.contains(&row.name);
     rows.iter().filter(is_coming).collect()
 }

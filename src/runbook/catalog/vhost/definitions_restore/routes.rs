@@ -29,14 +29,14 @@ pub(super) fn extract(
         if edits.is_empty() {
             continue;
         }
-        let sources: BTreeSet<&str> = own.iter().map(|object| object.text("source")).collect();
+        let sources: BTreeSet<&str> = own.iter().map(|object| object.text("source")).into_set();
         let exchanges = own
             .iter()
             .filter(|object| object.id.part == Part::Exchanges);
         let exchanges: BTreeSet<&str> = exchanges
             .map(|exchange| exchange.text("name"))
             .filter(|name| sources.contains(name))
-            .collect();
+            .into_set();
         let is_taken = |object: &Object| {
             let names = |field| exchanges.contains(object.text(field));
             let feeds_one = object.text("destination_type") == "exchange" && names("destination");
