@@ -77,6 +77,27 @@ async fn a_route_is_made_used_and_removed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_exchange_is_unbound_first_from_a_source_that_reroutes() {
+    let demo = begin(Scenario::Healthy, Release::R43).await;
+    for line in [
+        "exchange-declare inner --type fanout",
+        "exchange-declare outer --type fanout --argument alternate-exchange=amq.fanout",
+        "bind outer --to-exchange inner",
+        "bind amq.direct --to-exchange inner",
+    ] {
+        done(&demo, typed(line)).await;
+    }
+    let delete = typed("exchange-delete inner");
+    let plan = demo.engine().plan(&delete).await.unwrap();
+    let titles: Vec<&str> = plan.steps.iter().map(|step| step.title.as_str()).collect();
+    assert_eq!(
+        titles,
+        ["unbind inner from outer", "delete the exchange inner"]
+    );
+    done(&demo, delete).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn names_and_keys_in_arguments_are_text() {
     let demo = begin(Scenario::Healthy, Release::R43).await;
     let declare = typed(

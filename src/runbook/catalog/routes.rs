@@ -3,6 +3,7 @@
 pub(super) mod binding;
 pub(super) mod creation;
 pub(super) mod exchange;
+mod inbound_bindings;
 pub(super) mod publish;
 pub(super) mod queue_declare;
 pub(super) mod rerouting;
@@ -71,7 +72,7 @@ pub(super) fn completions<'n>(
     let fitting: BTreeSet<&str> = names
         .into_iter()
         .filter(|it| it.starts_with(typed))
-        .collect();
+        .into_set();
     let is_open = !typed.is_empty() && !fitting.contains(typed);
     let offered = fitting.into_iter().filter(|_| is_open).take(COMPLETIONS);
     offered

@@ -1,7 +1,9 @@
 //! `exchange-declare` and `exchange-delete`.
 
 use super::binding::{doubt, messages};
-use super::{ARGUMENTS, DEADLINE, EXCHANGE, Site, WITH_ROUTES, known_exchanges, rerouting};
+use super::{
+    ARGUMENTS, DEADLINE, EXCHANGE, Site, WITH_ROUTES, inbound_bindings, known_exchanges, rerouting,
+};
 use crate::action::Runbook;
 use crate::model::definitions::{Part, check_declaration};
 use crate::model::fate::route_change::Edit;
@@ -84,7 +86,7 @@ pub(in crate::runbook) static DELETE: Entry = RunbookSpec {
     ..USUAL
 }
 .requires(Requirements {
-    follow_ups: rerouting::traffic,
+    follow_ups: |asked| [rerouting::traffic(asked), inbound_bindings::facts(asked)].concat(),
     permissions: &[Permission::Configure],
     ..WITH_ROUTES
 });
@@ -273,7 +275,7 @@ pub(in crate::runbook) fn delete(target: Target<'_>, consent: Consent) -> Result
     let served: BTreeSet<Shown> = all()
         .filter(|binding| binding.source == name)
         .map(|binding| binding.to.name())
-        .collect();
+        .into_set();
     let known = if site.topology.hidden_queues().is_empty() {
         ""
     } else {
@@ -290,7 +292,9 @@ pub(in crate::runbook) fn delete(target: Target<'_>, consent: Consent) -> Result
     effects.extend(
         (!served.is_empty()).then(|| Effect::change(format!("its routes to {} end", some(served)))),
     );
-    let steps = vec![delete_step(target, "delete", &site.vhost, &name)];
+    let (mut steps, gap) = inbound_bindings::removal(&mut site, &name, consent)?;
+    effects.extend(gap);
+    steps.push(delete_step(target, "delete", &site.vhost, &name));
     let edits = [Edit::DeleteExchange(name)];
     let undo = undo::from_edits(&site.vhost, site.report.reversal(&edits));
     let draft = site
@@ -311,7 +315,7 @@ fn validate(site: &mut Site<'_>, body: &Value) -> Result<(), Refusal> {
     let known: Option<BTreeSet<String>> = listed.map(|it| {
         it.iter()
             .filter_map(|it| Some(it.get("name")?.as_str()?.to_owned()))
-            .collect()
+            .into_set()
     });
     if let Err(rejection) = check_declaration(Part::Exchanges, body, None, known.clone()) {
         return site.checks.refuse(
