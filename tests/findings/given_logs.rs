@@ -61,6 +61,7 @@ fn every(seconds: i64, level: &str, text: &str) -> String {
 
 #[rstest]
 #[case::attempts([0, 20, 40].map(failed_boot).concat(), &["1 incident", "failed to start", "feature flag stream_queue", "3 starts failed", "enable_feature_flag all"])]
+#[case::unreadable_plugins_file(entry(0, "info", "RabbitMQ is asked to stop...") + &start(9) + &entry(10, "error", "\nBOOT FAILED\n===========\nError during startup: {error,{cannot_read_enabled_plugins_file,\"/etc/rabbitmq/enabled_plugins\",eacces}}"), &["stopped and did not start again", "access to /etc/rabbitmq/enabled_plugins"])]
 #[case::undated("BOOT FAILED\n===========\nERROR: epmd error for host mq-a: nxdomain (non-existing domain)\n".to_owned(), &["cannot resolve mq-a", "/etc/hosts", "have no dates"])]
 #[case::stuck(every(30, "warning", "Error while waiting for Mnesia tables: {timeout_waiting_for_tables,['rabbit@mq2','rabbit@mq1'],[rabbit_user]}"), &["1 incident", "its peers: mq2", "no end"])]
 #[case::slow_errors(every(200, "error", "closing AMQP connection <0.7.0> (10.0.0.7:4 -> 10.0.0.1:5672):\nmissed heartbeats from client, timeout: 60s"), &["1 incident", "120 connections broke"])]

@@ -29,7 +29,7 @@ const SIGNS: &[(&[&str], Answer)] = &[
     (&["plugin_built_with_incompatible_erlang,", "plugin_module_unloadable,"], Read(unloadable)),
     (&["app_file_missing,", "failed_to_unzip_plugin,"], Read(incomplete)),
     (&["missing_dependencies,"], Read(dependent)),
-    (&["malformed_enabled_plugins_file"], Read(malformed_list)),
+    (&["malformed_enabled_plugins_file", "cannot_read_enabled_plugins_file"], Read(malformed_list)),
     (&["backends require plugins to be enabled"], Read(backend)),
     (&["disabled_required_feature_flag,"], Read(required_flag)),
     (&["required feature flag not enabled"], Read(|attempt, _| required_flag(attempt, attempt.error.split_once('`')?.1))),

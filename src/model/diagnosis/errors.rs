@@ -34,7 +34,7 @@ const SIGNS: &[(&[&str], Judge)] = &[
     (&["eaddrinuse", "dist_port_already_used", "address already in use", "could not bind to distribution port"], port_taken),
     (&["eaddrnotavail", "cannot assign requested address"], foreign_address),
     (&["nxdomain", "epmd error for host"], unresolved),
-    (&["error preparing configuration", "failed_to_prepare_configuration", "_configuration_file", "failed to load advanced", "cannot_read_enabled_plugins_file"], broker_files),
+    (&["error preparing configuration", "failed_to_prepare_configuration", "_configuration_file", "failed to load advanced"], broker_files),
     (&["parsing [", "config : ", "doesn't exist"], front_files),
     (&["must be accessible by owner only", "too short cookie"], cookie_file),
     (&["eacces", "erofs", "permission denied", "read-only file system"], denied),
@@ -363,6 +363,9 @@ fn unresolved(attempt: Attempt<'_>) -> Diagnosis {
 
 /// If the broker's own parsers name the place, that is an obstacle, and outranks this.
 fn broker_files(attempt: Attempt<'_>) -> Diagnosis {
+    if attempt.error.contains("eacces") {
+        return denied(attempt);
+    }
     let is_reason = |it: &&Shown| it.raw().starts_with("- ") || it.raw().contains(" invalid, ");
     let reason = attempt.errors.iter().find(is_reason);
     let mut diagnosis = by_fault(attempt.startup, StartFault::Config, attempt.error);

@@ -200,12 +200,19 @@ fn explain_failure(context: &Context<'_>, episode: &mut Episode) -> Option<()> {
         episode.title = format!("{} failed to start", super::services::label(program, first));
         (episode.cause, episode.effect) = (Some(reason), None);
     } else if has_failed {
-        add_cause(episode, &format!("it failed to start: {reason}"));
+        add_failed_start(episode, &reason);
     } else if episode.kind == Kind::Crash && episode.remedy.is_some() {
         episode.cause = Some(reason);
     }
     episode.evidence.insert(0, first.clone());
     has_failed.then_some(())
+}
+
+fn add_failed_start(episode: &mut Episode, reason: &str) {
+    if episode.kind == Kind::Stop && episode.end.is_none() {
+        episode.title += " and did not start again";
+    }
+    add_cause(episode, &format!("it failed to start: {reason}"));
 }
 
 fn explain_wait(context: &Context<'_>, episode: &mut Episode) -> Option<()> {

@@ -9,7 +9,8 @@ start_has_failed() { # host unit
 
 # Stops the broker of node3, does the damage, and starts it.
 damage_stopped_broker() { # shell command
-    touches '(rabbit@)?rabbit-node3' mq-node3 replicated single
+    # rabbitmq is the account that the broker runs as.
+    touches '(rabbit@)?rabbit-node3' mq-node3 replicated single rabbitmq
     fill_both_queues
     inside rabbit-node3 systemctl stop rabbitmq-server
     inside rabbit-node3 sh -c "$1"
@@ -37,7 +38,7 @@ open_plugins_file() { inside rabbit-node3 chmod 644 /etc/rabbitmq/enabled_plugin
 # https://github.com/rabbitmq/chef-cookbook/issues/182
 case_advice_ends_the_outage_of_an_unreadable_plugins_file() {
     break_start 'chown root: /etc/rabbitmq/enabled_plugins && chmod 600 /etc/rabbitmq/enabled_plugins'
-    expect_boot_told enabled_plugins
+    expect_boot_told 'cannot use /etc/rabbitmq/enabled_plugins'
     follow_advice both_queues_are_served '/etc/rabbitmq/enabled_plugins' open_plugins_file
 }
 
