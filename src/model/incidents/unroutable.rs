@@ -67,9 +67,10 @@ pub(super) fn episodes(context: &Context<'_>) -> Vec<Episode> {
             .map(|vhost| format!(" in the vhost {vhost}"))
             .unwrap_or_default();
         for (start, end, lost) in all.iter().flat_map(losses) {
+            // Each resolution of the samples shows the same loss, with other edges.
             let is_known = found.iter().any(|known| {
                 known.names == names
-                    && known.start >= start
+                    && known.end.is_none_or(|known_end| known_end >= start)
                     && end.is_none_or(|end| known.start <= end)
             });
             if is_known || is_settling(start) {
