@@ -7,6 +7,7 @@ use super::damage;
 use super::draft::{Check, Draft, Remedy, Root, Rule, Severity, define_check};
 use crate::action::Runbook;
 use crate::findings::broker::vhost;
+use crate::invocation::api::ADMINISTRATORS;
 use crate::model::broker::QueueRow;
 use crate::model::format::age;
 use crate::model::moment::Moment;
@@ -205,5 +206,11 @@ fn unseen(model: &Model, gap: &str) -> Draft {
             && page.total.is_some_and(|total| total <= read)
     });
     let cause = "the user has no permissions on some virtual hosts (an administrator grants them with permission-set)";
-    Draft::new(Rule::Q3, Severity::Unknown, model.subject(), title).causes(hides.then_some(cause))
+    // The broker hides no virtual host from an administrator.
+    let sees_all = model
+        .user
+        .last()
+        .is_some_and(|user| user.has_any(ADMINISTRATORS));
+    Draft::new(Rule::Q3, Severity::Unknown, model.subject(), title)
+        .causes((hides && !sees_all).then_some(cause))
 }
