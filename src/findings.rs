@@ -38,6 +38,7 @@ mod unread;
 pub mod what_if;
 
 pub use age::Age;
+pub(crate) use applications::id_for_error;
 pub(crate) use flow::coverage::growing_backlog;
 pub(crate) use flow::coverage::traffic;
 pub(crate) use flow::coverage::unseen;

@@ -1,7 +1,7 @@
 //! Owns `rmqtop explain`: what a finding, a lint or a check means, what it needs, and what to do.
 
 use super::output::Out;
-use crate::findings::{explanation, explanations};
+use crate::findings::{explanation, explanations, id_for_error};
 use crate::lint::rules;
 use crate::model::words::and;
 use crate::runbook::checks::{self, Severity};
@@ -11,7 +11,7 @@ use clap::Args;
 /// Options of `explain`.
 #[derive(Debug, Args)]
 pub struct ExplainArgs {
-    /// A finding, a lint or a check, like N1, L7 or P5; or words to look for, like disk [default: the list of all]
+    /// A finding, a lint or a check, like N1, L7 or P5; or words to look for, like disk; or a client's error [default: the list of all]
     pub id: Option<String>,
 }
 
@@ -179,6 +179,9 @@ fn explain(id: &str, out: &Out) -> anyhow::Result<u8> {
 
 /// Lists the rules whose titles have all these words, and then those whose explanations do.
 fn search(typed: &str, out: &Out) -> anyhow::Result<u8> {
+    if let Some(id) = id_for_error(typed) {
+        return explain(id, out);
+    }
     let wanted = typed.to_lowercase();
     let has_all = |text: &str| {
         let text = text.to_lowercase();
@@ -209,7 +212,8 @@ fn search(typed: &str, out: &Out) -> anyhow::Result<u8> {
     );
     match found.as_slice() {
         [] => bail!(
-            "there is no finding, lint or check `{}`; `rmqtop explain` lists them",
+            "there is no finding, lint or check `{}`; `rmqtop explain` lists them, and `rmqtop check` says what is wrong \
+             with a queue or a node",
             typed.escape_debug()
         ),
         [(id, ..)] => explain(id, out),

@@ -42,7 +42,16 @@ const FOREIGN_FLAGS: [&str; 11] = [
     "--username",
     "--password",
 ];
+const URL_TIP: &str = "name a broker and its user with --url, as in --url http://USER@HOST:15672";
+const VHOST_TIP: &str = "name a virtual host with --vhost";
+const LIST_TIPS: [&str; 3] = [
+    "choose rows with --filter TEXT, or by a column, as in --filter consumers:0",
+    "choose columns with --columns A,B; for the largest, use --sort COLUMN and pipe it to head",
+    "for the past, use `rmqtop history`",
+];
 const MOST_SUGGESTIONS: usize = 4;
+/// Above every rank of a whole or a mistyped name.
+const BY_WORDS: u8 = 8;
 
 /// Options of every command.
 #[derive(Debug, Clone)]
@@ -348,10 +357,18 @@ fn with_tips(mut error: clap::Error, args: &[OsString]) -> clap::Error {
     let wrong = wrong.unwrap_or_default();
     let is_unexpected = subcommand.is_some() || error.kind() == ErrorKind::UnknownArgument;
     let is_in_url = wrong.contains("://") || FOREIGN_FLAGS.contains(&wrong.as_str());
-    if is_unexpected && is_in_url {
-        let tip = "name a broker and its user with --url, as in --url http://USER@HOST:15672";
-        let tips = ContextValue::StyledStrs(vec![StyledStr::from(tip)]);
-        error.insert(ContextKind::Suggested, tips);
+    let is_misspelt = error.get(ContextKind::SuggestedArg).is_some();
+    let tips: &[&str] = match wrong.as_str() {
+        _ if !is_unexpected => &[],
+        // It is a virtual host for rabbitmqctl, and a password for rabbitmqadmin.
+        "-p" => &[VHOST_TIP, URL_TIP],
+        _ if is_in_url => &[URL_TIP],
+        _ if !is_misspelt && spellings::is_list(&strict(), args) => &LIST_TIPS,
+        _ => &[],
+    };
+    if !tips.is_empty() {
+        let tips = tips.iter().map(|tip| StyledStr::from(*tip)).collect();
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
     } else if let Some(typed) = subcommand {
         let is_runbook = args.iter().any(|arg| arg == "plan" || arg == "run");
         let before = if is_runbook { "" } else { "plan " };
@@ -374,7 +391,20 @@ fn with_tips(mut error: clap::Error, args: &[OsString]) -> clap::Error {
 fn runbooks_like(typed: &str) -> Vec<&'static str> {
     let specs = Runbook::iter().map(Runbook::spec);
     let mut ranked: Vec<(u8, &str)> = specs
-        .filter_map(|spec| Some((spec.rank(typed).or(spec.typo_rank(typed))?, spec.name)))
+        .filter_map(|spec| {
+            // Its words in another order rank last.
+            let by_words = || {
+                typed.split(['-', '_']).try_fold(BY_WORDS, |sum, word| {
+                    Some(sum.saturating_add(spec.rank(word)?))
+                })
+            };
+            Some((
+                spec.rank(typed)
+                    .or(spec.typo_rank(typed))
+                    .or_else(by_words)?,
+                spec.name,
+            ))
+        })
         .collect();
     ranked.order_by_key(|(rank, _)| *rank);
     // The first two ranks are matches of a name.

@@ -187,10 +187,14 @@ fn add_error(known: &mut Draft, model: &Model, error: &ClientError, severity: Se
         .extend(error.clients().into_iter().map(Subject::from));
 }
 
-/// The finding that reports these errors.
-pub(super) fn root(error: &ClientError) -> Root {
-    let rule = match error.reason {
-        Reason::AccessRefused => return Root::new(Rule::S14, Subject::Clients),
+/// The id of the finding that reports an error with these words.
+pub(crate) fn id_for_error(words: &str) -> Option<&'static str> {
+    Reason::of_quote(words).map(|reason| rule_for(reason).id())
+}
+
+fn rule_for(reason: Reason) -> Rule {
+    match reason {
+        Reason::AccessRefused => Rule::S14,
         Reason::InequivalentArgument
         | Reason::InvalidDeclaration
         | Reason::UnknownExchangeType
@@ -213,7 +217,15 @@ pub(super) fn root(error: &ClientError) -> Root {
         Reason::ProtocolViolation | Reason::Other => Rule::A8,
         Reason::Remark => Rule::F3,
         Reason::QueueCrashed => Rule::A9,
-    };
+    }
+}
+
+/// The finding that reports these errors.
+pub(super) fn root(error: &ClientError) -> Root {
+    let rule = rule_for(error.reason);
+    if rule == Rule::S14 {
+        return Root::new(rule, Subject::Clients);
+    }
     let subject = match (
         &error.vhost,
         &error.queue,

@@ -144,10 +144,29 @@ fn sibling_commands_take_the_same_options(#[case] words: &str) {
 #[case(&["exchanges", "--help"], "<PANE>")]
 #[case(&["--cluster", "list", "list_queues", "--help"], "The queues")]
 #[case(&["list", "logs", "--help"], "--since")]
-#[case(&["explain", "disk alarm"], "D10")]
+#[case(&["explain", "disk", "alarm"], "D10")]
+#[case(&["explain", "PRECONDITION_FAILED - inequivalent arg 'x-queue-type'"], "A1 ")]
+#[case(&["explain", "NOT_FOUND - no queue 'orders' in vhost '/'"], "A2 ")]
+#[case(&["events", "--since", "1h", "--help"], "--until")]
+#[case(&["list", "alarms", "-o", "json", "--help"], "exit 0 ok")]
 fn a_guess_leads_to_its_command(#[case] words: &[&str], #[case] expected: &str) {
     let printed = output(words);
     assert!(printed.contains(expected), "{printed}");
+}
+
+#[rstest::rstest]
+#[case("list queues -p shop", "--vhost")]
+#[case("list queues --no-consumers", "--filter consumers:0")]
+#[case("list bindings --exchange shop", "--filter TEXT")]
+#[case("logs mq2", "--filter TEXT")]
+#[case("run move-messages", "queue-move")]
+fn a_wrong_guess_is_told_the_right_words(#[case] line: &str, #[case] expected: &str) {
+    let output = std::process::Command::new(env!("CARGO_BIN_EXE_rmqtop"))
+        .args(line.split(' '))
+        .output()
+        .unwrap();
+    let error = String::from_utf8(output.stderr).unwrap();
+    assert!(error.contains(expected), "{error}");
 }
 
 #[test]

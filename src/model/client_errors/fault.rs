@@ -90,6 +90,18 @@ const REASONS: &[(Reason, &[&str])] = &[
     (Reason::Closed, &["connection_forced: "]),
 ];
 
+impl Reason {
+    /// For an error as a client prints it, such as `NOT_FOUND - no queue 'orders'`.
+    pub(crate) fn of_quote(error: &str) -> Option<Self> {
+        let rest = Object::find(error).map(|(.., rest)| rest);
+        let plain = without_names(rest.as_deref().unwrap_or(error));
+        let plain = plain.replace(" - ", ": ").to_lowercase();
+        let is_in = |sign: &&str| plain.contains(&sign.to_lowercase());
+        let row = REASONS.iter().find(|(_, signs)| signs.iter().any(is_in));
+        row.map(|(reason, _)| *reason)
+    }
+}
+
 /// The entries about clients begin with one of these.
 const OPENINGS: [&str; 9] = [
     "Channel error on connection",
