@@ -56,16 +56,15 @@ only_watch() {
     done
 }
 
+# A failure goes to the case's log, also from a command whose output is redirected.
 fail() {
-    printf 'not so: %s\n' "$*"
-    evidence
+    { printf 'not so: %s\n' "$*" && evidence; } >&"${LOG_FD:-1}"
     trap - ERR
     exit 1
 }
 
 failed_at() { # command status
-    printf 'this command of the case ended with %s: %s\n' "$2" "$1"
-    evidence
+    { printf 'this command of the case ended with %s: %s\n' "$2" "$1" && evidence; } >&"${LOG_FD:-1}"
     trap - ERR
     exit 1
 }
