@@ -90,6 +90,8 @@ case_a_saved_copy_brings_a_whole_vhost_back() {
     # A broker can keep and export a queue of a deleted virtual host.
     copy=$(echo "$CASE_DIR/state/rmqtop/definitions/$run".*)
     sed -i 's/"queues":\[/&{"vhost":"gone","name":"orphan"},/' "$copy"
+    # The management API of 3.10 leaves out the binding of an exclusive queue, which its rabbitmqctl exports.
+    [[ $RELEASE != 3.10 ]] || sed -i 's/"bindings":\[/&{"vhost":"saved","source":"amq.fanout","destination":"mine","destination_type":"queue","routing_key":"","arguments":{}},/' "$copy"
     # With this, rabbitmqctl 3.10 cannot export the copy that the restore saves first.
     put parameters/federation-upstream-set/%2F/some '{"value":[{"upstream":"origin"}]}'
     restore_definitions "$run"

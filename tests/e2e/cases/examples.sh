@@ -141,5 +141,6 @@ case_the_tutorial_builds_a_cluster_and_drills_its_failover() {
     expect_members "$THREE" node1 node2 node3
     expect "admin is the administrator" grep -qE '^admin\s+\[administrator\]' <(ctl node1 list_users)
     expect "unroutable messages are counted" grep -qE 'drop_unroutable_metric\s+enabled' <(ctl node1 list_feature_flags)
-    eventually 30 "the VIP is back" holder_is node1
+    expect "the VIP has moved, and stays" holder_is node2
+    expect "keepalived runs again" inside rabbit-node1 systemctl is-active --quiet keepalived
 }
