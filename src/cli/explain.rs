@@ -212,7 +212,7 @@ fn search(typed: &str, out: &Out) -> anyhow::Result<u8> {
     );
     match found.as_slice() {
         [] => bail!(
-            "there is no finding, lint or check `{}`; `rmqtop explain` lists them, and `rmqtop check` says what is wrong \
+            "there is no finding, lint or check `{}`; `rmqtop explain` lists them, and the subcommand `check` says what is wrong \
              with a queue or a node",
             typed.escape_debug()
         ),

@@ -7,7 +7,6 @@ use super::damage;
 use super::draft::{Check, Draft, Remedy, Root, Rule, Severity, define_check};
 use crate::action::Runbook;
 use crate::findings::broker::vhost;
-use crate::invocation::api::ADMINISTRATORS;
 use crate::model::broker::QueueRow;
 use crate::model::format::age;
 use crate::model::moment::Moment;
@@ -210,7 +209,7 @@ fn unseen(model: &Model, gap: &str) -> Draft {
     let sees_all = model
         .user
         .last()
-        .is_some_and(|user| user.has_any(ADMINISTRATORS));
+        .is_some_and(|user| user.has_any(&["administrator"]));
     Draft::new(Rule::Q3, Severity::Unknown, model.subject(), title)
         .causes((hides && !sees_all).then_some(cause))
 }

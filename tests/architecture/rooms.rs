@@ -29,7 +29,7 @@ pub(crate) const WATCHED: [&str; 16] = [
 
 pub(crate) const ANY: &[&str] = &["*"];
 
-/// The table of rooms. `model::name` and `model::text` are plain types without state, so that rooms
+/// The table of rooms. `model::collections`, `model::name` and `model::text` have no state, so that rooms
 /// which may not see the model can still name a node.
 pub(crate) const ROOMS: &[Room] = &[
     Room {
@@ -91,6 +91,7 @@ pub(crate) const ROOMS: &[Room] = &[
             "model::values",
             "model::inventory",
             "model::mode",
+            "model::collections",
             "model::name",
             "model::text",
         ],
@@ -99,6 +100,7 @@ pub(crate) const ROOMS: &[Room] = &[
     Room {
         name: "invocation",
         rooms: &[
+            "model::collections",
             "model::name",
             "model::text",
             "model::mode",
@@ -158,6 +160,7 @@ pub(crate) const ROOMS: &[Room] = &[
             "guard",
             "clock",
             "config",
+            "model::collections",
             "model::name",
             "model::text",
             "model::inventory",
