@@ -280,6 +280,16 @@ impl Need {
         if vhost.is_some() && headings.iter().all(|heading| heading.column != "vhost") {
             bail!("{} has no column `vhost`; use --filter instead", list.pane);
         }
+        if let Some((column, rest)) = args
+            .filter
+            .find(['=', '<', '>'])
+            .map(|at| args.filter.split_at(at))
+            && headings.iter().any(|heading| heading.column == column)
+        {
+            say(format_args!(
+                "rmqtop: this looks for the whole text; to compare the column, write --filter '{column}:{rest}'"
+            ));
+        }
         app.model.counts_apart = true;
         Ok(Self {
             is_swept: needs_only(&SWEPT, &app, args),

@@ -44,10 +44,12 @@ const FOREIGN_FLAGS: [&str; 11] = [
 ];
 const URL_TIP: &str = "name a broker and its user with --url, as in --url http://USER@HOST:15672";
 const VHOST_TIP: &str = "name a virtual host with --vhost";
+const EXPLAIN_TIP: &str =
+    "`explain` describes rules; `check` says what is wrong with a queue or a node";
 const LIST_TIPS: [&str; 3] = [
     "choose rows with --filter TEXT, or by a column, as in --filter consumers:0",
     "choose columns with --columns A,B; for the largest, use --sort COLUMN and pipe it to head",
-    "for the past, use `rmqtop history`",
+    "lists show the present; for the past, `history` and `logs` take --since",
 ];
 const MOST_SUGGESTIONS: usize = 4;
 /// Above every rank of a whole or a mistyped name.
@@ -364,6 +366,7 @@ fn with_tips(mut error: clap::Error, args: &[OsString]) -> clap::Error {
         "-p" => &[VHOST_TIP, URL_TIP],
         _ if is_in_url => &[URL_TIP],
         _ if !is_misspelt && spellings::is_list(&strict(), args) => &LIST_TIPS,
+        _ if !is_misspelt && args.iter().any(|arg| arg == "explain") => &[EXPLAIN_TIP],
         _ => &[],
     };
     if !tips.is_empty() {
