@@ -183,7 +183,7 @@ fn minorities(context: &Context<'_>, episodes: &[Episode]) -> Vec<Episode> {
                 ..Episode::new(
                     Kind::NoMajority,
                     outage.start,
-                    "quorum queues had no majority of members".to_owned(),
+                    "too few members ran for a quorum".to_owned(),
                 )
             });
         }
