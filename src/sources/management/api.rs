@@ -6,7 +6,7 @@ use super::scheduler::{Request, Scheduler, WHOAMI};
 use crate::config::Cluster;
 use crate::invocation::api::WATCHERS;
 use crate::model::broker::{ApiUser, BrokerReport};
-use crate::model::collections::IntoTree;
+use crate::model::collections::{IntoTree, Ordered};
 use crate::model::list::Page;
 use crate::model::name::{HostName, NodeName};
 use crate::model::observation::{FailureKind, SourceFailure, SourceKind};
@@ -258,6 +258,8 @@ impl Api {
         if first < hosts.len() {
             hosts.rotate_left(first);
         }
+        let costs = self.scheduler.costs();
+        hosts.order_by_key(|host| costs.overload(host));
         hosts
     }
 

@@ -30,6 +30,9 @@ const LATENCY_MEMORY: Duration = Duration::from_secs(60);
 const COST_MEMORY: Duration = Duration::from_secs(1800);
 /// The list of one virtual host is heavy once it has taken this long.
 const HEAVY: Duration = Duration::from_secs(1);
+/// After a list that took this long, the other members are asked first.
+const OVERLOADED: Duration = Duration::from_secs(10);
+const OVERLOAD_MEMORY: Duration = Duration::from_secs(600);
 /// The longest pause after a timeout.
 const LONGEST_REST: Duration = Duration::from_secs(30);
 
@@ -57,6 +60,8 @@ pub(in crate::sources::management) struct Costs {
     latencies: Vec<Sample>,
     /// By path: the last attempt at each list.
     lists: BTreeMap<String, Sample>,
+    /// By host: its last list that took very long.
+    slow_lists: BTreeMap<HostName, Sample>,
     answered_at: BTreeMap<HostName, Instant>,
     /// Until when a node gets no heavy request. It goes on working at one that was given up.
     rests_until: BTreeMap<HostName, Instant>,
@@ -94,6 +99,7 @@ impl Costs {
             has_many_queues: false,
             latencies: Vec::new(),
             lists: BTreeMap::new(),
+            slow_lists: BTreeMap::new(),
             answered_at: BTreeMap::new(),
             rests_until: BTreeMap::new(),
         }
@@ -106,22 +112,31 @@ impl Costs {
                 .retain(|older| older.took > took && older.at.elapsed() < LATENCY_MEMORY);
             self.latencies.push(Sample::new(took));
         }
-        self.note_list(path, took);
+        self.note_list(host, path, took);
     }
 
     pub(super) fn note_timeout(&mut self, host: &HostName, path: &str, took: Duration) {
-        self.note_list(path, took);
+        self.note_list(host, path, took);
         if extent(path).is_some() {
             let until = Instant::now() + took.min(LONGEST_REST);
             self.rests_until.insert(host.clone(), until);
         }
     }
 
-    fn note_list(&mut self, path: &str, took: Duration) {
+    fn note_list(&mut self, host: &HostName, path: &str, took: Duration) {
         if extent(path).is_some() {
             self.lists.retain(|_, last| last.at.elapsed() < COST_MEMORY);
             self.lists.insert(path.to_owned(), Sample::new(took));
+            if took >= OVERLOADED {
+                self.slow_lists.insert(host.clone(), Sample::new(took));
+            }
         }
+    }
+
+    /// How long a list lately took on `host`, if that was very long.
+    pub(in crate::sources::management) fn overload(&self, host: &HostName) -> Option<Duration> {
+        let last = self.slow_lists.get(host)?;
+        (last.at.elapsed() < OVERLOAD_MEMORY).then_some(last.took)
     }
 
     fn last_cost(&self, path: &str) -> Duration {
@@ -181,5 +196,23 @@ impl Costs {
         self.answered_at
             .get(host)
             .is_some_and(|at| at.elapsed() < span)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Costs, Duration, HostName, OVERLOAD_MEMORY};
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_very_slow_list_counts_against_its_member_and_only_for_a_while() {
+        let [slow, prompt] = ["mq1", "mq2"].map(|name| HostName::parse(name).unwrap());
+        let (mut costs, long) = (Costs::new(Duration::from_secs(2)), Duration::from_secs(22));
+        costs.note_answer(&slow, "queues", long);
+        costs.note_answer(&prompt, "queues", Duration::from_secs(3));
+        costs.note_answer(&prompt, "overview", long);
+        assert_eq!(costs.overload(&slow), Some(long));
+        assert_eq!(costs.overload(&prompt), None);
+        tokio::time::advance(OVERLOAD_MEMORY).await;
+        assert_eq!(costs.overload(&slow), None);
     }
 }
