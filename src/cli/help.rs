@@ -82,7 +82,7 @@ pub(super) fn grouped(command: Command) -> Command {
     let groups = FIRST.into_iter().chain(others.into_set());
     let members = |group| {
         Runbook::iter()
-            .filter(move |it| section(*it) == group)
+            .filter(move |runbook| section(*runbook) == group)
             .map(Runbook::spec)
     };
     let runbooks: Vec<Section> = groups

@@ -249,6 +249,20 @@ fn an_error_that_ends_a_consumer_explains_its_queue(
 }
 
 #[test]
+fn a_loss_that_two_series_date_differently_is_told_once() {
+    let mut evidence = Evidence::default();
+    let series = [[0, 0, 0, 20, 20, 20, 0], [0, 0, 0, 0, 30, 30, 0]].map(|dropped| {
+        dated(Samples {
+            published: counter([50; 7].into_iter()),
+            dropped: counter(dropped.into_iter()),
+            ..Samples::default()
+        })
+    });
+    evidence.traffic.flows.insert(None, series.into());
+    assert_eq!(outline(&evidence), "MessagesLost - 30..60");
+}
+
+#[test]
 fn a_habit_that_a_restarted_member_forgot_is_no_loss() {
     let mut evidence = Evidence::default();
     let samples = Samples {
