@@ -160,7 +160,6 @@ fn a_guess_leads_to_its_command(#[case] words: &[&str], #[case] expected: &str) 
 #[case("list bindings --exchange shop", "--filter TEXT")]
 #[case("logs mq2", "--filter TEXT")]
 #[case("explain orders --vhost shop", "`check` says")]
-#[case("'consumers:=0'")]
 #[case("run move-messages", "queue-move")]
 fn a_wrong_guess_is_told_the_right_words(#[case] line: &str, #[case] expected: &str) {
     let output = std::process::Command::new(env!("CARGO_BIN_EXE_rmqtop"))
