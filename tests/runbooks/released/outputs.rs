@@ -145,7 +145,12 @@ async fn every_command_prints_every_field(
     for output in outputs.split("\n\n") {
         let (command, fields) = output.split_once('\n').unwrap();
         let args = command.strip_prefix("$ ").unwrap();
-        let missing = missing_from(home.rmqtop(args).into(), fields).await;
+        let mut command = home.rmqtop(args);
+        if args.starts_with("history") {
+            // Its incidents are the runs of the fixtures, which are older than its default of one day.
+            command.args(["--since", "2026-12-01"]);
+        }
+        let missing = missing_from(command.into(), fields).await;
         faults.extend(missing.iter().map(|field| format!("{args}: {field}")));
     }
     assert!(faults.is_empty(), "{faults:#?}");
