@@ -14,7 +14,7 @@ use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::observation::SourceKind;
 use crate::model::queue::{Trouble, trouble};
-use crate::model::replicas::{ReplicaChoice, ReplicaState};
+use crate::model::replicas::ReplicaState;
 use crate::model::subject::Subject;
 use crate::model::words::{and, count, some};
 use std::collections::BTreeSet;
@@ -130,7 +130,11 @@ pub(super) fn explain(
     };
     // A repair needs the majority that the return of this member brings.
     if let Some(first) = away.first().filter(|_| *trouble != Trouble::Thin) {
-        let finding = finding.causes((!is_passing(model, node, now)).then(|| crashed(&and(&idle))));
+        let finding = finding.causes(
+            model
+                .has_damaged_replicas(node, now)
+                .then(|| crashed(&and(&idle))),
+        );
         return finding.follows(Root::member(first));
     }
     let quorum = rows
@@ -149,7 +153,7 @@ pub(super) fn explain(
              its log gives, and {restart}"
         )));
     };
-    if *trouble == Trouble::Thin || is_passing(model, node, now) {
+    if *trouble == Trouble::Thin || !model.has_damaged_replicas(node, now) {
         return repair(finding, model, node, now);
     }
     let next = match row.online.first() {
@@ -184,19 +188,8 @@ fn has_just_started(model: &Model, node: &NodeName, now: Moment) -> bool {
     times.into_iter().flatten().any(|it| it < STARTING)
 }
 
-/// Whether the replicas on `node` may only be starting or rejoining. Only they can tell that they are damaged.
-fn is_passing(model: &Model, node: &NodeName, now: Moment) -> bool {
-    match model.replica_report(now) {
-        Some(report) => report
-            .chosen(node, &ReplicaChoice::Damaged(None))
-            .next()
-            .is_none(),
-        None => true,
-    }
-}
-
 fn repair(finding: Draft, model: &Model, node: &NodeName, now: Moment) -> Draft {
-    if is_passing(model, node, now) {
+    if !model.has_damaged_replicas(node, now) {
         let then = if may_run(model, Runbook::ReplicaRepair, Some(node)) {
             on_member(model, Runbook::ReplicaRepair, node).to_string()
         } else {

@@ -77,7 +77,9 @@ async fn a_crashed_replica_is_found_and_replaced(
     assert!(thin.causes[0].contains("have crashed"), "{thin:#?}");
     assert_eq!(thin.command().unwrap(), repair(2, &[]).to_string());
 
+    // This plan reads only the list of queues, where the replicas of a slow member look the same.
     let (_, instead) = refused(&demo, &Action::RestartNode { node: node(1) }).await;
+    assert!(instead.starts_with("wait for the replicas"), "{instead}");
     assert!(instead.contains(&thin.command().unwrap()), "{instead}");
     let (_, instead) = refused(&demo, &repair(1, &[&first_quorum_queue(&demo)])).await;
     assert!(instead.contains(&thin.command().unwrap()), "{instead}");

@@ -199,6 +199,14 @@ impl Model {
         hosts.find_map(|host| Self::current(&self.replicas, host, SourceKind::Replicas, now))
     }
 
+    /// Only the replicas themselves can tell. Those of a member that starts or is overloaded are listed as offline too.
+    pub(crate) fn has_damaged_replicas(&self, node: &NodeName, now: Moment) -> bool {
+        self.replica_report(now).is_some_and(|report| {
+            let mut damaged = report.chosen(node, &ReplicaChoice::Damaged(None));
+            damaged.next().is_some()
+        })
+    }
+
     /// Whether all replicas of this member should run.
     pub(crate) fn hosts_replicas(&self, node: &NodeName, now: Moment) -> bool {
         let view = self.node(node, now);

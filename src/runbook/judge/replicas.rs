@@ -81,14 +81,18 @@ pub(crate) fn aside(folder: &ReplicaFolder, dir: &DataPath, stamp: &Stamp) -> An
     }
 }
 
-/// What gives queues another working replica: a repair where one is offline on a running member.
+/// What gives queues another working replica: a repair where one is damaged.
 pub(crate) fn strengthen(model: &Model, spared: &NodeName, now: Moment) -> String {
     let offline = model.offline_replicas(now);
     if let Some(node) = offline.keys().find(|it| **it != spared) {
-        return format!(
-            "replace the replicas that are offline although their member runs: {}",
-            model.aim.run(format!("replica-repair {node}"))
-        );
+        let repair = model.aim.run(format!("replica-repair {node}"));
+        return if model.has_damaged_replicas(node, now) {
+            format!("replace the damaged replicas on {node}: {repair}")
+        } else {
+            format!(
+                "wait for the replicas on {node} to show as online; if that never comes, {repair}"
+            )
+        };
     }
     let rows = || model.queue_rows(now).0.iter();
     let lacks = |node: &NodeName| {
