@@ -1,6 +1,7 @@
 //! Owns the permissions of the API user in each virtual host. Only an administrator may list them.
 
 use crate::model::Model;
+use crate::model::policy::pattern::Pattern;
 use crate::model::resource::Resource;
 use crate::model::subject::Subject;
 use std::collections::BTreeMap;
@@ -25,9 +26,9 @@ pub(crate) enum PermissionsUnknown {
     External,
 }
 
-/// By virtual host: the permissions whose pattern matches any name at all.
+/// By virtual host: the permissions whose pattern matches any name at all, with that pattern.
 #[derive(Debug)]
-pub(crate) struct Permissions<'a>(BTreeMap<&'a str, Vec<Permission>>);
+pub(crate) struct Permissions<'a>(BTreeMap<&'a str, Vec<(Permission, &'a str)>>);
 
 impl<'a> Permissions<'a> {
     /// The virtual hosts in which anybody has a permission.
@@ -36,9 +37,21 @@ impl<'a> Permissions<'a> {
     }
 
     pub(crate) fn lacking(&self, vhost: &str, wanted: &[Permission]) -> Vec<Permission> {
-        let granted = self.0.get(vhost).map_or(&[][..], Vec::as_slice);
-        let lacking = wanted.iter().filter(|it| !granted.contains(it));
-        lacking.copied().collect()
+        let lacking = wanted.iter().copied();
+        lacking
+            .filter(|wanted| self.pattern(vhost, *wanted).is_none())
+            .collect()
+    }
+
+    /// Whether the broker is sure to deny `wanted` on the queue or exchange `name`.
+    pub(crate) fn denies(&self, vhost: &str, wanted: Permission, name: &str) -> bool {
+        self.pattern(vhost, wanted)
+            .is_none_or(|pattern| Pattern::new(pattern).matches(name) == Some(false))
+    }
+
+    fn pattern(&self, vhost: &str, wanted: Permission) -> Option<&'a str> {
+        let mut granted = self.0.get(vhost)?.iter();
+        granted.find_map(|(kind, pattern)| (*kind == wanted).then_some(*pattern))
     }
 }
 
@@ -57,14 +70,12 @@ impl Model {
         if self.inventory.api.user.is_empty() || rows.iter().all(|[it, ..]| *it != name) {
             return Err(PermissionsUnknown::External);
         }
-        let mut all: BTreeMap<&str, Vec<Permission>> = BTreeMap::new();
+        let mut all: BTreeMap<&str, Vec<(Permission, &str)>> = BTreeMap::new();
         for [holder, vhost, patterns @ ..] in rows {
             let kinds = [Permission::Configure, Permission::Write, Permission::Read];
             let granted = kinds.into_iter().zip(patterns);
             let granted = granted.filter(|(_, it)| holder == name && !matches!(*it, "" | "^$"));
-            all.entry(vhost)
-                .or_default()
-                .extend(granted.map(|(it, _)| it));
+            all.entry(vhost).or_default().extend(granted);
         }
         Ok(Permissions(all))
     }

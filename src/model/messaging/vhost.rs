@@ -62,6 +62,11 @@ pub(crate) struct ExchangeRow {
     pub(crate) is_transient: bool,
 }
 
+/// Whether exchanges of this type need no plugin. Each of their bindings matches regardless of the others.
+pub(crate) fn is_built_in_type(kind: &str) -> bool {
+    matches!(kind, "direct" | "topic" | "fanout" | "headers")
+}
+
 /// A binding of a queue or of an exchange.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct BindingRow {

@@ -194,3 +194,34 @@ case_clients_of_a_restored_vhost_find_its_policies() {
     drop_vhost shop
     ctl node1 delete_user holder
 }
+
+permit_tenant() { # write-pattern
+    put permissions/hosted/hosted "{\"configure\":\".*\",\"write\":\"$1\",\"read\":\".*\"}"
+}
+
+declare_inner_exchange() {
+    put exchanges/hosted/inner '{"type":"fanout","durable":true}'
+    api rabbit-node1 bindings/hosted/e/outer/e/inner -d '{}'
+}
+
+has_inner_exchange() { listed list_exchanges -p hosted name | grep -w inner; }
+
+case_an_exchange_is_deleted_by_a_user_who_may_not_unbind_it() {
+    local URL_USER=hosted
+    watch_as_tenant management
+    put exchanges/hosted/outer '{"type":"fanout","durable":true,"arguments":{"alternate-exchange":"amq.fanout"}}'
+    permit_tenant '^outer$'
+    declare_inner_exchange
+    by_url run exchange-delete inner --execute --confirm inner
+    expect "the plan names the way round the refusal" says '--accept-loss skips that'
+    expect "the exchange is still there" has_inner_exchange
+    runs_by_url inner exchange-delete inner --accept-loss
+    expect_not "the exchange is left" has_inner_exchange
+
+    tag_tenant administrator
+    declare_inner_exchange
+    runs_by_url inner exchange-delete inner --vhost hosted
+    expect "an administrator is warned" says 'a few messages from outer may be dropped'
+    expect_not "the exchange is left" has_inner_exchange
+    remove_tenant
+}

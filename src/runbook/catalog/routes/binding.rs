@@ -11,7 +11,7 @@ use crate::model::fate::route_change::Edit;
 use crate::model::fate::route_trace::{exchange_called, exchange_label};
 use crate::model::pairs;
 use crate::model::policy::{can_be_addressed, given_name};
-use crate::model::vhost::{BindingRow, Bound};
+use crate::model::vhost::{BindingRow, Bound, is_built_in_type};
 use crate::runbook::arg::Answers;
 use crate::runbook::catalog::queue::policy::VHOST;
 use crate::runbook::loss::{ACCEPT_LOSS, Consent};
@@ -294,7 +294,7 @@ pub(in crate::runbook) fn bind(target: Target<'_>, consent: Consent) -> Result<D
         format!("{these} will go to {to}")
     };
     let mut effects = vec![Effect::change(first).leading()];
-    if !["direct", "topic", "fanout", "headers", "x-delayed-message"].contains(&kind) {
+    if !is_built_in_type(kind) && kind != "x-delayed-message" {
         effects.push(Effect::change(format!(
             "this is an exchange of the type {}: a new binding may take messages from the others",
             Shown::new(kind)

@@ -12,7 +12,7 @@ use crate::invocation::api::{ApiCall, POLICYMAKERS};
 use crate::model::fate::route_change::{Alteration, Edit};
 use crate::model::policy::{ApplyTo, Definition, PolicyName, PolicyRule};
 use crate::model::queue::settings::Keys;
-use crate::model::vhost::{BindingRow, Bound, ExchangeRow};
+use crate::model::vhost::{BindingRow, Bound, ExchangeRow, is_built_in_type};
 use crate::runbook::catalog::queue::policy::asks;
 use crate::runbook::prelude::*;
 use serde_json::json;
@@ -167,7 +167,7 @@ impl Bridge {
             .is_some_and(|user| user.has_any(POLICYMAKERS));
         if new.arguments.contains_key(ALTERNATE) {
             return Err(NoBridge::OwnAlternate);
-        } else if !["direct", "topic", "fanout", "headers"].contains(&new.kind.as_str()) {
+        } else if !is_built_in_type(&new.kind) {
             return Err(NoBridge::Plugin);
         } else if name.len() > 255 {
             return Err(NoBridge::Name);

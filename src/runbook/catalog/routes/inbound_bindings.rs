@@ -6,11 +6,9 @@
 
 use super::Site;
 use super::binding::{listed, unbind_step};
-use crate::model::vhost::{BindingRow, Bound};
+use crate::model::vhost::{BindingRow, Bound, is_built_in_type};
 use crate::runbook::loss::Consent;
 use crate::runbook::prelude::*;
-
-const BUILT_IN: [&str; 4] = ["direct", "topic", "fanout", "headers"];
 
 fn rerouted<'a>(
     model: &'a Model,
@@ -24,8 +22,7 @@ fn rerouted<'a>(
     let own = Bound::Exchange(exchange.to_owned());
     let reroutes = |name: &str| {
         report.exchange(name).is_some_and(|source| {
-            !BUILT_IN.contains(&source.kind.as_str())
-                || model.alternate_of(vhost, source, now).is_some()
+            !is_built_in_type(&source.kind) || model.alternate_of(vhost, source, now).is_some()
         })
     };
     let inbound = report.bindings.iter().filter(|binding| binding.to == own);
@@ -43,7 +40,7 @@ pub(super) fn facts(asked: Asked<'_>) -> Vec<Fact> {
     bindings.into_iter().map(page).collect()
 }
 
-/// The steps that remove them. A user who may only configure gets the warning instead.
+/// The steps that remove them. A user who may not unbind gets the warning instead.
 pub(super) fn removal(
     site: &mut Site<'_>,
     exchange: &str,
@@ -51,20 +48,28 @@ pub(super) fn removal(
 ) -> Result<(Vec<Step>, Option<Effect>), Refusal> {
     let Target { model, now, .. } = site.target;
     let bindings = rerouted(model, &site.vhost, exchange, now);
-    let may_unbind = match model.permissions() {
-        Ok(granted) => granted
-            .lacking(site.vhost.0.raw(), &[Permission::Write, Permission::Read])
-            .is_empty(),
-        Err(_) => consent == Consent::Withheld,
-    };
-    if may_unbind || bindings.is_empty() {
-        let steps = bindings.iter().map(|binding| unbind_step(site, binding));
-        return Ok((steps.collect::<Result<_, _>>()?, None));
+    if bindings.is_empty() {
+        return Ok((Vec::new(), None));
     }
     let sources = bindings.iter().map(|binding| Shown::new(&binding.source));
-    let words = format!(
-        "during the deletion, a few messages from {} may be dropped; unbinding first prevents that",
-        some(sources.into_set())
-    );
-    Ok((Vec::new(), Some(Effect::possible_loss(words))))
+    let sources = some(sources.into_set());
+    let vhost = site.vhost.0.raw();
+    let is_denied = model.permissions().ok().map(|granted| {
+        let denies_reading =
+            |binding: &&BindingRow| granted.denies(vhost, Permission::Read, &binding.source);
+        granted.denies(vhost, Permission::Write, exchange) || bindings.iter().any(denies_reading)
+    });
+    if is_denied.unwrap_or(consent != Consent::Withheld) {
+        let words = format!(
+            "during the deletion, a few messages from {sources} may be dropped; unbinding first prevents that"
+        );
+        return Ok((Vec::new(), Some(Effect::possible_loss(words))));
+    }
+    let way_round = is_denied.is_none().then(|| {
+        Effect::change(format!(
+            "it is unbound from {sources} first, which needs permission to write and read; --accept-loss skips that"
+        ))
+    });
+    let steps = bindings.iter().map(|binding| unbind_step(site, binding));
+    Ok((steps.collect::<Result<_, _>>()?, way_round))
 }

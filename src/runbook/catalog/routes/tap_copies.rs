@@ -13,7 +13,7 @@ use crate::model::policy::Support;
 use crate::model::policy::effect::Policies;
 use crate::model::queue::is_unavailable;
 use crate::model::queue::settings::Keys;
-use crate::model::vhost::{BindingRow, Bound, ExchangeRow, Upstream};
+use crate::model::vhost::{BindingRow, Bound, ExchangeRow, Upstream, is_built_in_type};
 use crate::runbook::prelude::*;
 use serde_json::Value;
 
@@ -22,7 +22,7 @@ const MOST_BINDINGS: usize = 500;
 /// Why no binding of this exchange may be copied.
 fn obstacle(exchange: &ExchangeRow) -> Option<String> {
     let name = Shown::new(&exchange.name);
-    if !["direct", "topic", "fanout", "headers"].contains(&exchange.kind.as_str()) {
+    if !is_built_in_type(&exchange.kind) {
         return Some(format!(
             "{name} is of the type {}, where another binding could take messages from the others",
             Shown::new(&exchange.kind)
