@@ -56,10 +56,36 @@ case_a_busy_site_is_maintained_at_a_persons_pace() {
     expect_no_failed_logins
 }
 
+cpu_figure() { awk -v name="$2" '$1 == name { print $2 }' "$1/cpu.stat"; } # cgroup name
+
+# What the site needs differs threefold between machines. With less, the brokers themselves drop logins.
+starve_by_need() {
+    local host percent need=0 quota
+    local -A before
+    for host in "${LAB_HOSTS[@]}"; do before[$host]=$(cpu_figure "$LAB_CGROUP/$host" usage_usec); done
+    sleep 60
+    for host in "${LAB_HOSTS[@]}"; do
+        percent=$((($(cpu_figure "$LAB_CGROUP/$host" usage_usec) - before[$host]) / 600000))
+        ((percent < need)) || need=$percent
+    done
+    quota=$((need > 20 ? need * 3 / 2 : 30))
+    "$LAB" starve "$quota"
+    figure "the busiest host needs $need % of a core, and each gets $quota %"
+}
+
+expect_throttling() { # host
+    local cgroup percent
+    cgroup=$(v1_cpu_cgroup || echo "$LAB_CGROUP")/$1
+    percent=$((100 * $(cpu_figure "$cgroup" nr_throttled) / $(cpu_figure "$cgroup" nr_periods)))
+    expect "$1 was short of CPU for a tenth of the time, not $percent %" test "$percent" -ge 10
+    figure "$1 was short of CPU for $percent % of the time"
+}
+
 case_a_starved_site_is_maintained_at_a_persons_pace() {
     watch_a_busy_site_from_afar
-    "$LAB" starve 30
+    starve_by_need
     set_a_policy_leave_and_join
+    expect_throttling rabbit-node1
     expect_not "no advice kills a member" grep -e --kill "$CASE_DIR/watch.out"
     expect_no_failed_logins
 }
