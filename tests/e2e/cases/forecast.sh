@@ -207,6 +207,7 @@ declare_inner_exchange() {
 has_inner_exchange() { listed list_exchanges -p hosted name | grep -w inner; }
 
 case_an_exchange_is_deleted_by_a_user_who_may_not_unbind_it() {
+    # shellcheck disable=SC2034 # for by_url
     local URL_USER=hosted
     watch_as_tenant management
     put exchanges/hosted/outer '{"type":"fanout","durable":true,"arguments":{"alternate-exchange":"amq.fanout"}}'
