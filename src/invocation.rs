@@ -221,6 +221,9 @@ pub enum Read {
     Processes(clients::SampleProcesses),
 }
 
+/// How long `export_definitions` may take. Its work grows with the cluster, and without the copy no member can be reset.
+pub(crate) const EXPORT_LIMIT: Duration = Duration::from_secs(300);
+
 fn eval(node: &NodeName, expression: &str) -> Argv {
     bounded(
         "rabbitmqctl",
@@ -250,7 +253,7 @@ impl Read {
             Self::Contents { node } => eval(node, CONTENTS),
             Self::Definitions { node } => {
                 let words = ["export_definitions", "-"];
-                bounded("rabbitmqctl", node, Duration::from_secs(60), &words)
+                bounded("rabbitmqctl", node, EXPORT_LIMIT, &words)
             }
             Self::Script(call) => call.argv(),
             Self::Sessions(call) => call.argv(),

@@ -4,16 +4,17 @@
 
 use super::HostAccess;
 use super::management::{Api, internal_exchanges, readable_export, whole_export};
-use crate::invocation::Read;
+use crate::invocation::{EXPORT_LIMIT, Read};
 use crate::model::definitions::Export;
 use crate::model::name::NodeName;
 use crate::model::observation::{FailureKind, SourceFailure};
+use crate::remote::SLOW_HOST;
 use secrecy::SecretString;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The time limit from connecting to the last line.
+/// The time limit of a request to the API.
 const LIMIT: Duration = Duration::from_secs(63);
 
 /// The definitions of one node.
@@ -54,7 +55,8 @@ impl DefinitionsOf {
     pub(super) async fn fetch(&self, api: &Api) -> Result<SecretString, SourceFailure> {
         let node = self.node.clone();
         let read = Read::Definitions { node };
-        let output = self.reach.link()?.read(&read, LIMIT).await?;
+        let limit = EXPORT_LIMIT + SLOW_HOST;
+        let output = self.reach.link()?.read(&read, limit).await?;
         match whole(&output.stdout) {
             Some(json) if output.code == Some(0) => Ok(self.completed(api, json).await.into()),
             // Older releases crash on a federation upstream set (seen on 3.10.8), but their API does not.
