@@ -40,8 +40,13 @@ impl Attempt {
 
     /// Whether the answer is getting old, and a new one would be quick.
     fn needs_renewal(self, kind: SourceKind) -> bool {
-        // A closed port is an answer too: a plan relies on it to know that a member is down.
-        let is_answer = matches!(self.failure, None | Some(FailureKind::Refused));
+        let is_answer = match self.failure {
+            // A plan relies on a closed port to know that a member is down.
+            None | Some(FailureKind::Refused) => true,
+            // A node that has left refuses our login. The client sends none during its pause.
+            Some(FailureKind::Unauthorized) => kind == SourceKind::Management,
+            Some(_) => false,
+        };
         let lasts = STILL_NEW.max(kind.spec().fresh / 4).max(self.took * 2);
         is_answer && !kind.is_costly() && !kind.is_listing() && clock::now().since(self.at) > lasts
     }

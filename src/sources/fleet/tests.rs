@@ -2,8 +2,9 @@
 
 use super::Fleet;
 use crate::config::file;
+use crate::model::Model;
 use crate::model::name::{NodeName, QueueName, VhostName};
-use crate::model::observation::SourceKind;
+use crate::model::observation::{FailureKind, SourceKind};
 use crate::model::resource::Resource;
 use crate::model::subject::Subject;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,6 +18,32 @@ use wiremock::{Mock, MockServer, ResponseTemplate};
 
 fn json(body: &str) -> ResponseTemplate {
     ResponseTemplate::new(200).set_body_raw(body.to_owned(), "application/json")
+}
+
+/// One member, with the file of its password.
+fn fleet_of(server: &MockServer) -> (Fleet, tempfile::NamedTempFile) {
+    let mut password = tempfile::NamedTempFile::new().unwrap();
+    let mode = std::fs::Permissions::from_mode(0o600);
+    password.as_file().set_permissions(mode).unwrap();
+    password.write_all(b"word").unwrap();
+    let text = format!(
+        r#"
+[clusters.prod.management]
+username = "mon"
+password_file = "{}"
+port = {}
+
+[[clusters.prod.hosts]]
+name = "mq1"
+address = "127.0.0.1"
+node = "rabbit@mq1"
+"#,
+        password.path().display(),
+        server.address().port()
+    );
+    let config = file::parse(Path::new("/etc/rmqtop/config.toml"), &text).unwrap();
+    let fleet = Fleet::new(config.choose(None).unwrap(), &BTreeMap::new());
+    (fleet, password)
 }
 
 /// A slow list must not leave other answers stale or missing: those that aged are polled again
@@ -44,27 +71,7 @@ async fn sources_are_polled_again_after_a_slow_listing() {
     let once = policies().respond_with(too_late).up_to_n_times(1);
     once.mount(&server).await;
     policies().respond_with(json("[]")).mount(&server).await;
-    let mut password = tempfile::NamedTempFile::new().unwrap();
-    let mode = std::fs::Permissions::from_mode(0o600);
-    password.as_file().set_permissions(mode).unwrap();
-    password.write_all(b"word").unwrap();
-    let text = format!(
-        r#"
-[clusters.prod.management]
-username = "mon"
-password_file = "{}"
-port = {}
-
-[[clusters.prod.hosts]]
-name = "mq1"
-address = "127.0.0.1"
-node = "rabbit@mq1"
-"#,
-        password.path().display(),
-        server.address().port()
-    );
-    let config = file::parse(Path::new("/etc/rmqtop/config.toml"), &text).unwrap();
-    let fleet = Fleet::new(config.choose(None).unwrap(), &BTreeMap::new());
+    let (fleet, _password) = fleet_of(&server);
     let kinds = [
         SourceKind::Management,
         SourceKind::Policies,
@@ -81,6 +88,33 @@ node = "rabbit@mq1"
     let (viewed, _) = at(SourceKind::Management);
     assert!(took >= takes && viewed >= listed);
     assert!(at(SourceKind::Policies).0 >= listed);
+}
+
+/// A node that has left refuses our login. `join` relies on that, however long its other sources took.
+#[tokio::test]
+async fn a_refused_login_is_renewed_without_logging_in_again() {
+    let server = MockServer::start().await;
+    Mock::given(path_regex("/api/.*"))
+        .respond_with(ResponseTemplate::new(401))
+        .mount(&server)
+        .await;
+    let (fleet, _password) = fleet_of(&server);
+    let mut model = Model::new(fleet.inventory.clone());
+    for mut seen in fleet.survey(&[SourceKind::Management]).await {
+        // A slow answer would last longer.
+        seen.took = Duration::ZERO;
+        model.apply(seen);
+    }
+    tokio::time::sleep(super::survey::STILL_NEW + Duration::from_millis(300)).await;
+    let logins = server.received_requests().await.unwrap().len();
+    let before = crate::clock::now();
+    fleet.refresh(&mut model).await;
+    let host = &model.inventory.nodes().next().unwrap().0.name;
+    let status = model.source(SourceKind::Management, host).unwrap();
+    let failure = status.failure.as_ref().unwrap();
+    assert_eq!(failure.kind, FailureKind::Unauthorized);
+    assert!(status.attempted_at >= before);
+    assert_eq!(server.received_requests().await.unwrap().len(), logins);
 }
 
 /// Every row in the table of sources has a source.
