@@ -209,3 +209,6 @@ fn tolerated_age(kind: SourceKind) -> Duration {
         kind.spec().fresh / 2
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -17,6 +17,8 @@ use std::time::Duration;
 const FLOW_LIMIT: Duration = Duration::from_secs(60);
 /// An answer that is no older than this is never requested again.
 pub(super) const STILL_NEW: Duration = Duration::from_secs(4);
+/// A failure may take seconds to repeat, so it is kept for longer.
+const FAILURE_LASTS: Duration = Duration::from_secs(10);
 /// The quick answers age again while the slow ones are renewed.
 const RENEWALS: usize = 2;
 
@@ -38,17 +40,23 @@ impl Attempt {
         Self::new(seen.at, seen.took, seen.outcome.as_ref().err())
     }
 
-    /// Whether the answer is getting old, and a new one would be quick.
+    /// Whether the outcome is getting old, and a new one would be quick. A failure counts too: a plan relies
+    /// on it to know that a member is down, or has left.
     fn needs_renewal(self, kind: SourceKind) -> bool {
-        let is_answer = match self.failure {
-            // A plan relies on a closed port to know that a member is down.
-            None | Some(FailureKind::Refused) => true,
-            // A node that has left refuses our login. The client sends none during its pause.
-            Some(FailureKind::Unauthorized) => kind == SourceKind::Management,
-            Some(_) => false,
+        let fresh = kind.spec().fresh;
+        let answer_lasts = STILL_NEW.max(fresh / 4);
+        let lasts = match self.failure {
+            None | Some(FailureKind::Refused) => answer_lasts,
+            // The client of the API sends no login during its pause.
+            Some(FailureKind::Unauthorized) if kind == SourceKind::Management => answer_lasts,
+            // Another attempt could lock the account, or prompt again.
+            Some(FailureKind::Unauthorized | FailureKind::Login | FailureKind::Secret) => {
+                return false;
+            }
+            Some(_) => FAILURE_LASTS.max(fresh / 2),
         };
-        let lasts = STILL_NEW.max(kind.spec().fresh / 4).max(self.took * 2);
-        is_answer && !kind.is_costly() && !kind.is_listing() && clock::now().since(self.at) > lasts
+        let is_quick = !kind.is_costly() && !kind.is_listing();
+        is_quick && clock::now().since(self.at) > lasts.max(self.took * 2)
     }
 }
 

@@ -89,3 +89,34 @@ case_a_starved_site_is_maintained_at_a_persons_pace() {
     expect_not "no advice kills a member" grep -e --kill "$CASE_DIR/watch.out"
     expect_no_failed_logins
 }
+
+# A second HAProxy holds back an answer that each plan needs, for longer than a member's own answer counts.
+delay_quorum_check() { # host
+    cat > "$(host_root "$1")/etc/haproxy/slow.cfg" << 'END'
+listen slow
+    bind :15680
+    mode http
+    timeout connect 10s
+    timeout client 90s
+    timeout server 90s
+    tcp-request inspect-delay 25s
+    tcp-request content accept unless { path_end quorum-critical }
+    tcp-request content accept if WAIT_END
+    server broker 127.0.0.1:15672
+END
+    inside "$1" haproxy -D -f /etc/haproxy/slow.cfg
+}
+
+has_one_peer() { [[ $(ctl "$1" eval 'length(nodes()).') == 1 ]]; } # node
+
+case_a_dead_host_is_forgotten_though_one_answer_is_slow() {
+    use_up_lab
+    each delay_quorum_check -- rabbit-node1 rabbit-node2
+    sed -i 's/^port = 15672$/port = 15680/' "$(config_file)"
+    "$LAB" kill rabbit-node3
+    eventually 120 "node1 has given up on node3" has_one_peer node1
+    eventually 120 "node2 has given up on node3" has_one_peer node2
+    rmqtop run forget "$THIRD" --execute --confirm "$THIRD" --confirm lab
+    expect_code 0
+    expect_third_gone
+}
