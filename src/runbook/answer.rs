@@ -60,15 +60,6 @@ impl Answer {
         }
     }
 
-    /// Yes if `bad` is empty; otherwise no, with the bad evidence listed first.
-    pub(super) fn listed(good: Vec<String>, bad: Vec<String>) -> Self {
-        if bad.is_empty() {
-            yes(good)
-        } else {
-            no([bad, good].concat())
-        }
-    }
-
     /// The answer to the opposite question.
     pub(super) fn opposite(self) -> Self {
         let verdict = match self.verdict {

@@ -234,7 +234,11 @@ fn a_member_without_management_does_not_block_other_restarts(#[case] kind: Failu
     });
     runbook::plan(&restart(2), &model, now).unwrap();
     let refusal = runbook::plan(&restart(0), &model, now).unwrap_err();
-    assert_eq!(verdicts(&refusal)["P1"], Verdict::Failed);
+    let p1 = refusal.preflight.iter().find(|it| it.id == "P1").unwrap();
+    assert_eq!(p1.verdict, Verdict::Failed);
+    // The sources that are current are no evidence against the plan.
+    assert_eq!(p1.evidence.len(), 1, "{:?}", p1.evidence);
+    assert!(p1.evidence[0].ends_with("as it is"));
 }
 
 /// A busy host gets a second chance. A refused login and a costly list do not.

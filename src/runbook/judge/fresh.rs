@@ -64,11 +64,10 @@ fn judged(model: &Model, sources: impl Iterator<Item = Source>) -> Answer {
             }
         }
     }
-    let is_fresh = bad.is_empty();
-    let answer = Answer::listed(good, bad);
-    if is_fresh {
-        return answer;
+    if bad.is_empty() {
+        return yes(good);
     }
+    let answer = no(bad);
     Answer { may_pass, ..answer }.instead(waiting(
         model,
         format!(
