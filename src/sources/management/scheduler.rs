@@ -334,7 +334,7 @@ impl Scheduler {
             }
             self.be_patient().await;
             self.await_members().await;
-            let text = format!("{host} answers, but is waiting for a silent member");
+            let text = format!("{host} answers, but is waiting for a silent or overloaded member");
             Some(SourceFailure::new(FailureKind::HeldUp, text))
         };
         tokio::select! {

@@ -290,7 +290,7 @@ async fn queue_listing_fails_fast_while_a_silent_peer_stalls_the_node() {
             .outcome;
         assert_eq!(
             outcome.unwrap_err().to_string(),
-            "node1 answers, but is waiting for a silent member"
+            "node1 answers, but is waiting for a silent or overloaded member"
         );
         assert_eq!(asked(&server).await.contains(&QUEUES.to_owned()), counts);
     }
