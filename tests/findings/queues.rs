@@ -5,7 +5,7 @@ use crate::cluster::{Cluster, Life};
 use crate::scene::{Scene, view};
 use crate::{found, healthy, ids, is};
 use rmqtop::findings::Severity;
-use rmqtop::model::broker::{QueueFigures, QueueType};
+use rmqtop::model::broker::{ApiUser, QueueFigures, QueueType};
 use rmqtop::model::host::{ServiceReport, UnitState};
 use rmqtop::model::observation::{FailureKind, Payload, SourceKind};
 use rmqtop::model::text::Shown;
@@ -72,6 +72,28 @@ fn hidden_queues_do_not_count_as_healthy() {
             .title
             .starts_with("0 of 1 queues are visible to mon")
     );
+}
+
+/// The broker hides no virtual host from an administrator, so permissions cannot be the cause.
+#[rstest::rstest]
+#[case("monitoring", true)]
+#[case("administrator", false)]
+fn only_a_lesser_user_is_told_to_ask_for_permissions(#[case] tag: &str, #[case] is_told: bool) {
+    let truth = Cluster {
+        shown: Some(0),
+        ..Cluster::healthy().with_queue("orders", QueueType::Classic, &[0])
+    };
+    let mut cluster = healthy();
+    cluster.sees(0, queues(&truth));
+    let user = ApiUser {
+        name: Shown::new("mon"),
+        tags: vec![Shown::new(tag)],
+    };
+    cluster.sees(0, Payload::User(user));
+    assert_eq!(ids(&cluster), vec![is("Q3", Severity::Unknown, "prod")]);
+    let causes = &found(&cluster)[0].causes;
+    let told = causes.iter().any(|it| it.contains("permission-set"));
+    assert_eq!(told, is_told, "{causes:?}");
 }
 
 /// Any node may answer for the cluster: another node's answer resolves the failure of the first.
