@@ -166,6 +166,8 @@ struct Instance {
     masters: Vec<Shown>,
     /// The master before those.
     former: Option<Shown>,
+    /// Whether every keepalived has only just started, and none has been the master yet.
+    is_new: bool,
 }
 
 /// Whether a host gives up this instance, if it has it.
@@ -240,6 +242,19 @@ fn knows_all(context: &Context<'_>, record: &Record) -> bool {
     })
 }
 
+/// Whether no keepalived ran a minute before this takeover: the next news of each is its start.
+fn is_cold_start(context: &Context<'_>, takeover: &Record) -> bool {
+    let start = Event::Ready(Program::Keepalived);
+    context.inventory.vrrp_hosts().all(|host| {
+        let mut later = context.around(takeover.at, 60, i64::MAX).iter();
+        let first = later.find(|(record, event)| {
+            record.host.raw() == host.name.as_str()
+                && (*event == start || matches!(event, Event::Master(_)) || resigns(*event, ""))
+        });
+        first.is_some_and(|(_, event)| *event == start)
+    })
+}
+
 impl Instance {
     /// The state before the first takeover: in a pair, the other host had the VIP, and still has unless it has resigned.
     fn before(context: &Context<'_>, takeover: &Record, name: &str) -> Self {
@@ -257,6 +272,13 @@ impl Instance {
             return Self {
                 masters: Vec::new(),
                 former: Some(takeover.host.clone()),
+                is_new: false,
+            };
+        }
+        if is_cold_start(context, takeover) {
+            return Self {
+                is_new: true,
+                ..Self::default()
             };
         }
         let mut last = context
@@ -268,6 +290,7 @@ impl Instance {
         Self {
             masters: other.iter().filter(|_| !has_resigned).cloned().collect(),
             former: other,
+            is_new: false,
         }
     }
 
@@ -312,7 +335,10 @@ impl Instance {
         } else {
             let former = rival.or(self.former.take());
             self.masters.clear();
-            if former.as_ref() != Some(host) {
+            if std::mem::take(&mut self.is_new) {
+                let title = format!("{host} took {}", vip(name));
+                ledger.note(Episode::from_record(Kind::VipMove, record, title));
+            } else if former.as_ref() != Some(host) {
                 let episode = Episode::from_record(
                     Kind::VipMove,
                     record,

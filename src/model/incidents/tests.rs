@@ -158,6 +158,22 @@ fn each_fault_is_one_incident(#[case] night: &[&str], #[case] expected: &str) {
     assert_eq!(outline(&evidence(&night.concat())), expected);
 }
 
+#[rstest]
+#[case::both_start("9 b Keepalived Starting Keepalived v2.3", None)]
+#[case::the_other_starts_later("300 b Keepalived Starting Keepalived v2.3", None)]
+#[case::the_other_restarts(
+    "8 b Keepalived Stopping\n9 b Keepalived Starting Keepalived v2.3",
+    Some("b")
+)]
+fn the_first_holder_took_the_vip_from_nobody(#[case] other: &str, #[case] former: Option<&str>) {
+    let own =
+        "9 a Keepalived Starting Keepalived v2.3\n12 a Keepalived (VI_1) Entering MASTER STATE";
+    let told = chronicle(&evidence(&format!("{own}\n{other}")));
+    let events = told.path_events.iter();
+    let peers: Vec<_> = events.map(|it| it.peer.clone()).collect();
+    assert_eq!(peers, [former.map(Into::into)]);
+}
+
 #[test]
 fn sudo_names_who_stopped_a_broker() {
     let night = "4 a sudo ops ran systemctl stop rabbitmq-server\n5 a systemd Stopping rabbitmq-server.service";

@@ -143,4 +143,8 @@ case_the_tutorial_builds_a_cluster_and_drills_its_failover() {
     expect "unroutable messages are counted" grep -qE 'drop_unroutable_metric\s+enabled' <(ctl node1 list_feature_flags)
     expect "the VIP has moved, and stays" holder_is node2
     expect "keepalived runs again" inside rabbit-node1 systemctl is-active --quiet keepalived
+    sed "/^vip = /a ssh_config = \"$LAB_STATE/ssh_config\"" "$CASE_DIR/config/rmqtop/config.toml" > "$CASE_DIR/config.toml"
+    open_console
+    press 7
+    eventually 90 "the first holder took the VIP from nobody" on_screen 'rabbit-node1 took the VIP'
 }
