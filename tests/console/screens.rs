@@ -2,7 +2,7 @@
 
 use super::cluster::Cluster;
 use super::plans::{asked, plan, refusal, run_events};
-use super::scene::{Scene, Vip, addresses, keepalived};
+use super::scene::{Scene, Vip, addresses, keepalived, view};
 use super::stage::{Stage, cell, shows};
 use insta::assert_snapshot;
 use ratatui::style::Modifier;
@@ -68,6 +68,20 @@ fn overview_renders_at_every_size() {
         let text = Stage::on(&cluster).text(width, height);
         assert_snapshot!(format!("overview_{width}x{height}"), text);
     }
+}
+
+#[test]
+fn overview_says_how_far_memory_is_beyond_its_limit() {
+    let mut cluster = host_dead();
+    let mut report = view(1, "3.10.8", &[0]);
+    for stats in report.nodes.iter_mut().filter_map(|it| it.stats.as_mut()) {
+        stats.memory_limit = stats.memory_used.map(|used| used / 3);
+    }
+    cluster.sees(1, Payload::Management(report.clone()));
+    report.answered_by = Some(super::cluster::node(2));
+    cluster.sees(2, Payload::Management(report));
+    let text = Stage::on(&cluster).text(120, 40);
+    shows(&text, &[&["fullest memory", "300% of its limit"]]);
 }
 
 /// The rows that the Overview must show in each state, with their cells from left to right.

@@ -172,7 +172,7 @@ fn gauges(node: &NodeView<'_>, clients: Option<u64>, most: u64) -> [Gauge; 3] {
 /// A part of a whole, drawn as a bar.
 struct Gauge {
     label: &'static str,
-    /// From 0 to 1; `None` if it is not known.
+    /// Above 1 beyond the limit; `None` if it is not known.
     share: Option<f64>,
     figure: Option<String>,
     /// Whether the whole is a limit, so that a full bar is a fault.
@@ -180,7 +180,7 @@ struct Gauge {
 }
 
 fn gauge(label: &'static str, parts: Option<(u64, u64)>, figure: Option<String>) -> Gauge {
-    let share = parts.map(|(part, whole)| (part as f64 / whole.max(1) as f64).min(1.0));
+    let share = parts.map(|(part, whole)| part as f64 / whole.max(1) as f64);
     Gauge {
         label,
         is_limited: true,
@@ -207,7 +207,7 @@ fn put(buf: &mut Buffer, at: Rect, scene: &Scene<'_>, gauge: Gauge) {
         share if gauge.is_limited && share >= NEAR => Role::Warn,
         _ => Role::Dim,
     };
-    let (filled, rest) = bar(share, room);
+    let (filled, rest) = bar(share.min(1.0), room);
     let bar = vec![
         scene.span(role, filled),
         Span::styled(
