@@ -28,6 +28,8 @@ const BROKER_LOG: &str = "broker-log";
 const VHOST: &str = "vhost";
 /// The lists that may have a column of virtual hosts.
 const WITH_VHOST: [&str; 5] = ["queues", "connections", "channels", "policies", "list"];
+/// Some of the lists that have a column of users.
+const WITH_USER: [&str; 2] = ["connections", "channels"];
 /// How other clients of RabbitMQ are told a broker and a login.
 const FOREIGN_FLAGS: [&str; 11] = [
     "-H",
@@ -46,6 +48,11 @@ const URL_TIP: &str = "name a broker and its user with --url, as in --url http:/
 const VHOST_TIP: &str = "name a virtual host with --vhost";
 const EXPLAIN_TIP: &str =
     "`explain` describes rules; `check` says what is wrong with a queue or a node";
+const USER_TIP: &str = "choose the rows of a user with --filter user:NAME";
+const USAGE_TIPS: [&str; 2] = [
+    "for one node, use --filter node:NAME; for the largest, --sort memory",
+    "for the deepest queues, use `queues --sort ready`",
+];
 const LIST_TIPS: [&str; 3] = [
     "choose rows with --filter TEXT, or by a column, as in --filter consumers:0",
     "choose columns with --columns A,B; for the largest, use --sort COLUMN and pipe it to head",
@@ -360,20 +367,23 @@ fn with_tips(mut error: clap::Error, args: &[OsString]) -> clap::Error {
     let is_unexpected = subcommand.is_some() || error.kind() == ErrorKind::UnknownArgument;
     let is_in_url = wrong.contains("://") || FOREIGN_FLAGS.contains(&wrong.as_str());
     let is_misspelt = error.get(ContextKind::SuggestedArg).is_some();
+    let has_any = |words: &[&str]| args.iter().any(|arg| words.iter().any(|word| arg == word));
     let tips: &[&str] = match wrong.as_str() {
         _ if !is_unexpected => &[],
         // It is a virtual host for rabbitmqctl, and a password for rabbitmqadmin.
         "-p" => &[VHOST_TIP, URL_TIP],
+        "--user" if has_any(&WITH_USER) => &[USER_TIP, URL_TIP],
         _ if is_in_url => &[URL_TIP],
+        _ if !is_misspelt && has_any(&["usage"]) && has_any(&["list"]) => &USAGE_TIPS,
         _ if !is_misspelt && spellings::is_list(&strict(), args) => &LIST_TIPS,
-        _ if !is_misspelt && args.iter().any(|arg| arg == "explain") => &[EXPLAIN_TIP],
+        _ if !is_misspelt && has_any(&["explain"]) => &[EXPLAIN_TIP],
         _ => &[],
     };
     if !tips.is_empty() {
         let tips = tips.iter().map(|tip| StyledStr::from(*tip)).collect();
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
     } else if let Some(typed) = subcommand {
-        let is_runbook = args.iter().any(|arg| arg == "plan" || arg == "run");
+        let is_runbook = has_any(&["plan", "run"]);
         let before = if is_runbook { "" } else { "plan " };
         let names = runbooks_like(&typed.to_lowercase()).into_iter();
         let mut names: Vec<String> = names.map(|name| format!("{before}{name}")).collect();

@@ -161,6 +161,10 @@ fn argument(arg: &'static Arg) -> clap::Arg {
     if !matches!(arg.place, Place::Word | Place::Words | Place::Several) {
         made = made.long(arg.key);
     }
+    // The word of rabbitmqadmin's `get`.
+    if (arg.key, arg.value) == ("limit", "N") {
+        made = made.alias("count");
+    }
     made = match arg.takes {
         Takes::Flag { .. } => return made.action(ArgAction::SetTrue),
         Takes::OneOf(words) => {

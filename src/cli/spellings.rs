@@ -74,6 +74,9 @@ fn with_own_format_option(args: &[OsString]) -> Vec<OsString> {
             *option = "--format".into();
         }
     }
+    for option in respelled.iter_mut().filter(|it| *it == "--json") {
+        *option = "--format=json".into();
+    }
     respelled
 }
 

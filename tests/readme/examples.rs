@@ -136,6 +136,7 @@ fn the_examples_of_runbooks_parse() {
 #[case("status --format text")]
 #[case("check --format table --since 22:00")]
 #[case("history --format table")]
+#[case("plan queue-look orders --count 1")]
 fn sibling_commands_take_the_same_options(#[case] words: &str) {
     assert_eq!(parsed(&format!("rmqtop {words}")), Some(Ok(())));
 }
@@ -149,6 +150,7 @@ fn sibling_commands_take_the_same_options(#[case] words: &str) {
 #[case(&["explain", "NOT_FOUND - no queue 'orders' in vhost '/'"], "A2 ")]
 #[case(&["events", "--since", "1h", "--help"], "--until")]
 #[case(&["list", "alarms", "-o", "json", "--help"], "exit 0 ok")]
+#[case(&["list", "queues", "--json", "--help"], "--format")]
 fn a_guess_leads_to_its_command(#[case] words: &[&str], #[case] expected: &str) {
     let printed = output(words);
     assert!(printed.contains(expected), "{printed}");
@@ -161,6 +163,10 @@ fn a_guess_leads_to_its_command(#[case] words: &[&str], #[case] expected: &str) 
 #[case("logs mq2", "--filter TEXT")]
 #[case("explain orders --vhost shop", "`check` says")]
 #[case("run move-messages", "queue-move")]
+#[case("top queues", "queues --sort ready")]
+#[case("memory mq1", "--filter node:NAME")]
+#[case("connections --user app", "--filter user:NAME")]
+#[case("shovel dead orders", "queue-move")]
 fn a_wrong_guess_is_told_the_right_words(#[case] line: &str, #[case] expected: &str) {
     let output = std::process::Command::new(env!("CARGO_BIN_EXE_rmqtop"))
         .args(line.split(' '))

@@ -15,6 +15,7 @@ use crate::runbook::prelude::*;
 
 pub(in crate::runbook) static MOVE: Entry = RunbookSpec {
     name: "queue-move",
+    known_as: &["declare_shovel"],
     group: Group::Queues,
     words: "move messages from queues to another one",
     details: "It is refused if the target would not keep them all. Each message leaves its queue only \
