@@ -68,7 +68,7 @@ starve_by_need() {
         percent=$((($(cpu_figure "$LAB_CGROUP/$host" usage_usec) - before[$host]) / 600000))
         ((percent < need)) || need=$percent
     done
-    quota=$((need > 20 ? need * 3 / 2 : 30))
+    quota=$((need > 24 ? need * 5 / 4 : 30))
     "$LAB" starve "$quota"
     figure "the busiest host needs $need % of a core, and each gets $quota %"
 }
