@@ -16,10 +16,8 @@ timed_run() { # figure name-to-confirm runbook argument...
 fill_counted() { # queue...
     local queue
     for queue; do numbered confirm "$queue" 20; done
-    eventually 30 "the messages are counted" is_counted "$queue"
+    eventually 30 "the messages are counted" is_counted "$queue" 20
 }
-
-is_counted() { api rabbit-node1 "queues/%2F/$1" | jq -e '.messages == 20'; }
 
 first_connection() { api rabbit-node1 connections | jq -er 'first(.[] | select(.user == "guest")).name'; }
 has_no_connection() { ! first_connection; }

@@ -35,22 +35,22 @@ figures_of_migrate() {
     ratio_of_sums "$CASE_DIR/migrate" "$CASE_DIR/passes" 1.5
 }
 
-many_queues() { in_operator /usr/bin/python3 "$E2E_DIR/lib/queue_clients.py" "${LAB_ADDRESS[rabbit-node1]}" "$1" "${PAUSE_QUEUES:-500}"; }
+queue_clients() { in_operator /usr/bin/python3 "$E2E_DIR/lib/queue_clients.py" "${LAB_ADDRESS[rabbit-node1]}" "$1" "${PAUSE_QUEUES:-500}"; }
 
 # Each side gets new classic queues in a broker without others.
 figures_of_pause() {
     config_file > /dev/null
-    many_queues many
+    queue_clients many
     RUN_SECONDS=900 timed_into "$CASE_DIR/whole" rmqtop run quorum-migrate --pause-clients --clients-ready --execute --confirm lab
     expect_code 0
     echo "quorum-migrate of ${PAUSE_QUEUES:-500} queues, a tenth with 20 messages, against a script that deletes, declares and binds:"
     grep -o 'kept out for roughly [^;]*' "$out" | sed 's/^/  the plan: /'
     awk '/clients are kept out of/ { begun = $1 + 0 } /limit of vhost .* is as before/ { print int(($1 - begun) * 1e6) }' \
         "$out" > "$CASE_DIR/paused"
-    many_queues verify
+    queue_clients verify
     delete_queues
-    many_queues many
-    timed_into "$CASE_DIR/bare" many_queues redeclare
+    queue_clients many
+    timed_into "$CASE_DIR/bare" queue_clients redeclare
     delete_queues
     echo "the whole command:"
     ratio_of_sums "$CASE_DIR/whole" "$CASE_DIR/bare" 1.5
