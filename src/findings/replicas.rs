@@ -76,7 +76,9 @@ fn check(model: &Model, now: Moment) -> Vec<Draft> {
         && model.has_changed_since(now.earlier(std::time::Duration::from_secs(120)), now);
     let has_grown = |row: &QueueRow| {
         row.queue_type == Some(QueueType::Stream)
-            && report.map_or(is_awaited, |it| it.has_spare_replica(&row.name))
+            && report.map_or(is_awaited || row.is_settling, |it| {
+                it.has_spare_replica(&row.name)
+            })
     };
     let mut found: Vec<Draft> = lost.collect();
     for (rule, replicas, words) in [(Rule::Q9, 2, "two replicas"), (Rule::Q16, 1, "one replica")] {

@@ -52,7 +52,7 @@ pub struct QueueFacts {
     pub members: Vec<NodeName>,
     /// Members that are online (quorum, stream) or synchronised (mirrored).
     pub online: Vec<NodeName>,
-    /// Whether the broker gives two different lists of its synchronised mirrors.
+    /// Whether the broker gives two different lists of its synchronised mirrors, or of a stream's replicas.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_settling: bool,
     /// `running`, `idle`, `minority`, `down`, …

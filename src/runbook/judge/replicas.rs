@@ -81,8 +81,24 @@ pub(crate) fn aside(folder: &ReplicaFolder, dir: &DataPath, stamp: &Stamp) -> An
     }
 }
 
+/// Whether only streams whose replicas the broker lists in two ways would lose their quorum with `node`.
+fn awaits_statistics(model: &Model, node: &NodeName, now: Moment) -> bool {
+    let lost = model.stop_impact(node, now).quorum_lost;
+    let rows = model.queue_rows(now).0;
+    !lost.is_empty()
+        && lost.iter().all(|queue| {
+            rows.iter()
+                .any(|row| row.is_settling && row.name == queue.name && row.vhost == queue.vhost)
+        })
+}
+
 /// What gives queues another working replica: a repair where one is damaged.
 pub(crate) fn strengthen(model: &Model, spared: &NodeName, now: Moment) -> String {
+    if awaits_statistics(model, spared, now) {
+        return "try again in two minutes: the broker still lists the replicas that a former \
+                leader saw beside the current ones"
+            .to_owned();
+    }
     let offline = model.offline_replicas(now);
     if let Some(node) = offline.keys().find(|it| **it != spared) {
         let repair = model.aim.run(format!("replica-repair {node}"));

@@ -49,6 +49,7 @@ case_a_busy_site_is_maintained_at_a_persons_pace() {
     run_after_reading node-type "$THIRD" ram --accept-loss
     expect_same "its type" ram "$(membership node1 | jq -r '.[2].type')"
     expect_three_members
+    eventually 180 "the statistics of the stream have settled" has_one_replica_list events/clicks
     run_after_reading rolling-restart --accept-loss
     expect_three_members
     run_after_reading forget "$THIRD" --accept-loss

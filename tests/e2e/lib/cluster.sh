@@ -163,6 +163,11 @@ replicas_are_listed() {
     api rabbit-node1 'queues?columns=type,online' --max-time 120 | jq -e 'all(.type != "quorum" and .type != "stream" or (.online | length) == 3)'
 }
 
+# A former leader's list stands beside the current one for up to two minutes. jq sees only the last of them.
+has_one_replica_list() { # vhost/queue
+    api rabbit-node1 "queues/$1?columns=online" --max-time 120 | grep -o '"online":[^]]*' | sort -u | awk 'END { exit NR != 1 }'
+}
+
 # A member that has just come back does not count for a quorum until it has caught up.
 no_quorum_at_stake() { # host
     # 3.8.9 has no such endpoint.

@@ -187,6 +187,14 @@ fn facts(row: &Queue<'_>) -> Option<QueueFacts> {
             (wire::nodes(row.members), by_all(row, "online", row.online))
         }
     };
+    let is_settling = match queue_type {
+        Some(QueueType::Stream) => lists_differ(row, "online", row.online),
+        _ => lists_differ(
+            row,
+            "synchronised_slave_nodes",
+            row.synchronised_slave_nodes,
+        ),
+    };
     Some(QueueFacts {
         vhost: VhostName::new(&wire::string(row.vhost)?),
         queue_type,
@@ -199,7 +207,7 @@ fn facts(row: &Queue<'_>) -> Option<QueueFacts> {
         policy: wire::text(row.policy),
         operator_policy: wire::text(row.operator_policy),
         effective: row.effective.map(definition),
-        is_settling: is_settling(row),
+        is_settling,
         ..QueueFacts::default()
     })
 }
@@ -234,11 +242,12 @@ fn by_all(row: &Queue<'_>, field: &str, first: Raw<'_>) -> Vec<NodeName> {
     nodes
 }
 
-/// Whether the row has two lists of synchronised mirrors, and they differ; see `by_all`.
-fn is_settling(row: &Queue<'_>) -> bool {
-    let first = wire::nodes(row.synchronised_slave_nodes);
+/// Whether the row has a list twice, and the two differ; see `by_all`. 3.10.8 sorts them, so their order
+/// does not tell which is current.
+fn lists_differ(row: &Queue<'_>, field: &str, first: Raw<'_>) -> bool {
+    let first = wire::nodes(first);
     let mut again = row.again.iter();
-    again.any(|(name, later)| *name == "synchronised_slave_nodes" && wire::nodes(*later) != first)
+    again.any(|(name, later)| *name == field && wire::nodes(*later) != first)
 }
 
 #[cfg(test)]
@@ -281,6 +290,17 @@ mod tests {
             let text = format!(
                 r#"[{{"vhost":"/","name":"q","synchronised_slave_nodes":["rabbit@b"],
                 "synchronised_slave_nodes":{later}}}]"#
+            );
+            let page = queues(text.as_bytes(), &mut Known::default()).unwrap();
+            assert_eq!(page.rows.first().unwrap().is_settling, expected);
+        }
+    }
+
+    #[test]
+    fn a_stream_is_settling_while_its_two_lists_differ() {
+        for (later, expected) in [(r#"["r@a","r@b"]"#, true), (r#"["r@a"]"#, false)] {
+            let text = format!(
+                r#"[{{"vhost":"/","name":"s","type":"stream","online":["r@a"],"online":{later}}}]"#
             );
             let page = queues(text.as_bytes(), &mut Known::default()).unwrap();
             assert_eq!(page.rows.first().unwrap().is_settling, expected);
