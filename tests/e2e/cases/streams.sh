@@ -24,6 +24,7 @@ case_a_stream_that_has_just_grown_is_not_told_to_grow() {
     expect "the advice is to wait" says 'try again in two minutes'
     expect_not "no more replicas are advised" says quorum-grow
     for node in node1 node2 node3; do ctl "$node" eval 'sys:resume(rabbit_core_metrics_gc).'; done
+    # As the advice says.
     sleep 120
     rmqtop run rolling-restart
     expect_code 0
