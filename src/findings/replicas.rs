@@ -76,8 +76,8 @@ fn check(model: &Model, now: Moment) -> Vec<Draft> {
         && model.has_changed_since(now.earlier(std::time::Duration::from_secs(120)), now);
     let has_grown = |row: &QueueRow| {
         row.queue_type == Some(QueueType::Stream)
-            && report.map_or(is_awaited || row.is_settling, |it| {
-                it.has_spare_replica(&row.name)
+            && report.map_or(is_awaited || row.is_settling, |report| {
+                report.has_spare_replica(&row.name)
             })
     };
     let mut found: Vec<Draft> = lost.collect();
