@@ -52,6 +52,7 @@ use crate::model::moment::Moment;
 use crate::model::observation::Observation;
 use crate::model::policy::usage::PolicyUse;
 use crate::runbook::draft::Proposal;
+use crate::runs::learn_runs;
 use changes::{Changes, News, RunNote};
 use command::CommandSpec;
 use effect::{Effect, Leaving};
@@ -401,8 +402,7 @@ impl App {
         self.judged += 1;
         if self.frozen.is_none() {
             self.model.expected = self.expects(now);
-            self.model
-                .learn_runs(self.runs.on(&self.setup.cluster), now);
+            learn_runs(&mut self.model, self.runs.on(&self.setup.cluster), now);
             self.model.chronicle.clone_from(&self.earlier.chronicle);
             let mut found = findings::drafts(&self.model, now);
             self.seen.record(&mut found, now.wall);

@@ -31,6 +31,7 @@ mod packages;
 pub mod peers;
 pub(crate) mod probe;
 pub(crate) mod release;
+mod remains;
 mod rights;
 pub(crate) mod scan;
 mod service;

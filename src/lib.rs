@@ -138,6 +138,7 @@ pub mod lint;
 pub mod model;
 pub mod remote;
 pub mod runbook;
+mod runs;
 mod scripts;
 pub mod sim;
 pub mod sources;
@@ -146,3 +147,8 @@ pub mod system;
 pub mod timeline;
 pub mod tui;
 pub mod view;
+
+// They drive the engine through the demo, which only this crate can start.
+#[cfg(test)]
+#[path = "../tests/maintenance/simulated.rs"]
+mod maintenance;

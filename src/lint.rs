@@ -14,6 +14,7 @@ mod keepalived;
 mod logs;
 mod members;
 mod rabbitmq;
+mod ranking;
 mod redaction;
 pub mod rules;
 mod saved;

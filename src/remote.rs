@@ -22,6 +22,8 @@ pub mod outcome;
 mod page;
 pub(crate) mod password;
 mod pipe;
+#[cfg(test)]
+mod probe_tests;
 pub(crate) mod proxy;
 pub mod ssh;
 pub(crate) mod tls;

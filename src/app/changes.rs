@@ -8,7 +8,6 @@ mod passing;
 mod run_note;
 mod topology;
 
-use crate::executor::event::RunOutcome;
 use crate::findings::draft::Draft;
 use crate::findings::{self, Finding};
 use crate::model::Model;
@@ -21,6 +20,7 @@ use crate::model::node::NodeState;
 use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;
 use crate::model::vip::VipVerdict;
+use crate::runs::event::RunOutcome;
 use crate::timeline::{Change, Differences, VipState, names};
 pub use depth::Depth;
 pub(super) use run_note::RunNote;

@@ -6,8 +6,6 @@ use super::command::SavedAs;
 use super::msg::Ticket;
 use super::views::Views;
 use crate::action::Action;
-use crate::executor::offer::PlanOffer;
-use crate::executor::record::RunRecord;
 use crate::guard::Confirmation;
 use crate::model::incidents::traffic::SampleQuery;
 use crate::model::name::RunId;
@@ -15,6 +13,8 @@ use crate::model::observation::SourceKind;
 use crate::model::source::Pace;
 use crate::model::subject::Subject;
 use crate::runbook::plan::Plan;
+use crate::runs::offer::PlanOffer;
+use crate::runs::record::RunRecord;
 use std::sync::Arc;
 
 /// Something to do outside the screen.

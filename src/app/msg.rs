@@ -5,13 +5,13 @@
 use super::fleet::ClusterLine;
 use super::focus::Pane;
 use super::history::Sampled;
-use crate::executor::offer::PlanOffer;
-use crate::executor::record::{Kept, Review, RunNews, RunRecord};
 use crate::model::incidents::Chronicle;
 use crate::model::message::export::CopyFolder;
 use crate::model::name::RunId;
 use crate::model::observation::{Observation, SourceKind};
 use crate::runbook::plan::{Plan, Refusal};
+use crate::runs::offer::PlanOffer;
+use crate::runs::record::{Kept, Review, RunNews, RunRecord};
 use crokey::KeyCombination;
 use std::sync::Arc;
 

@@ -9,7 +9,6 @@ use super::modal::confirm::Purpose;
 use super::modal::form::Form;
 use super::notice::Tone;
 use crate::action::{Action, Runbook};
-use crate::executor::event::{RunEvent, RunEventKind};
 use crate::model::broker::QueueRow;
 use crate::model::moment::Moment;
 use crate::model::name::VhostName;
@@ -23,6 +22,7 @@ use crate::model::subject::Subject;
 use crate::runbook::arg::Asking;
 use crate::runbook::loss::Consent;
 use crate::runbook::spec::Group;
+use crate::runs::event::{RunEvent, RunEventKind};
 use crokey::{KeyCombination, key};
 use std::collections::BTreeSet;
 

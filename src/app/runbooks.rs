@@ -2,7 +2,7 @@
 
 pub mod fetched_messages;
 pub mod offers;
-mod presets;
+pub(super) mod presets;
 mod remedies;
 pub(super) mod run_events;
 pub mod run_list;

@@ -297,7 +297,7 @@ impl Checked {
             exit: check_code(worst),
             findings: self.findings.iter().map(Advised::of).collect(),
             past: args.since.map(|_| self.past.as_slice()),
-            lints: self.lints.as_ref().map(Linted::json),
+            lints: self.lints.as_ref().map(lint::entries),
         })
     }
 
@@ -311,7 +311,10 @@ impl Checked {
             .past
             .iter()
             .map(|past| format!("past     {}", past.title));
-        let lints = self.lints.iter().flat_map(|linted| linted.lines(out));
+        let lints = self
+            .lints
+            .iter()
+            .flat_map(|linted| lint::headlines(linted, out));
         let first = std::iter::once(self.headline());
         first.chain(found).chain(past).chain(lints).collect()
     }

@@ -12,7 +12,7 @@ use crate::lint::cluster::{self, Linted};
 use crate::lint::{Defect, Place, rules, shown};
 use crate::model::Model;
 use crate::model::aim::Rmqtop;
-use crate::model::collections::{IntoTree, Ordered};
+use crate::model::collections::IntoTree;
 use crate::model::escape;
 use crate::model::inventory::Access;
 use crate::model::observation::SourceKind;
@@ -50,81 +50,24 @@ pub enum Format {
     Sarif,
 }
 
-impl Linted {
-    /// The defects, worst first, each with the places on other hosts that have the same.
-    fn grouped(&self) -> Vec<(&Defect, Vec<String>)> {
-        let (mut groups, mut firsts): (Vec<(&Defect, Vec<String>)>, _) =
-            (Vec::new(), BTreeMap::new());
-        let mut seen: BTreeMap<_, usize> = BTreeMap::new();
-        for defect in &self.defects {
-            let path = defect.file.split_once(":/").map_or(
-                if defect.line == 0 { "" } else { &defect.file },
-                |(_, path)| path,
-            );
-            let same = (
-                defect.rule.id,
-                path,
-                &defect.words,
-                defect.accepted.is_some(),
-            );
-            let nth = seen
-                .entry((same, &defect.file))
-                .and_modify(|it| *it += 1)
-                .or_default();
-            let first = *firsts.entry((same, *nth)).or_insert(groups.len());
-            match groups.get_mut(first) {
-                Some((_, others)) if defect.line == 0 => others.push(defect.file.clone()),
-                Some((_, others)) => others.push(format!("{}:{}", defect.file, defect.line)),
-                None => groups.push((defect, Vec::new())),
-            }
-        }
-        groups.order_by_key(|(it, _)| (it.accepted.is_some(), std::cmp::Reverse(it.rule.severity)));
-        groups
+fn say_unread(linted: &Linted) {
+    for why in linted.unread.iter().chain(&linted.hints) {
+        say(format_args!("rmqtop: {why}"));
     }
+}
 
-    fn say_unread(&self) {
-        for why in self.unread.iter().chain(&self.hints) {
-            say(format_args!("rmqtop: {why}"));
-        }
-    }
+/// The defects as JSON.
+pub(super) fn entries(linted: &Linted) -> Vec<Value> {
+    linted.defects.iter().map(entry).collect()
+}
 
-    /// The worst severity; a file that could not be checked counts as unknown.
-    pub(super) fn worst(&self) -> Option<Severity> {
-        let unknown = (!self.unread.is_empty()).then_some(Severity::Unknown);
-        unknown.max(self.counting().map(|defect| defect.rule.severity).max())
-    }
-
-    /// The defects that are not accepted.
-    fn counting(&self) -> impl DoubleEndedIterator<Item = &Defect> {
-        let all = self.defects.iter();
-        all.filter(|defect| defect.accepted.is_none())
-    }
-
-    /// The defects as JSON.
-    pub(super) fn json(&self) -> Vec<Value> {
-        self.defects.iter().map(entry).collect()
-    }
-
-    /// One line for each defect.
-    pub(super) fn lines(&self, out: &Out) -> Vec<String> {
-        self.defects
-            .iter()
-            .map(|defect| headline(defect, out))
-            .collect()
-    }
-
-    /// The headlines that affect the exit code, each with its severity.
-    pub(super) fn headlines(&self) -> impl Iterator<Item = (Severity, String)> {
-        let words = |defect: &Defect| format!("{}: {}", defect.file, defect.words);
-        self.counting()
-            .map(move |defect| (defect.rule.severity, words(defect)))
-    }
-
-    /// The first defect of the worst severity.
-    fn first(&self) -> Option<&Defect> {
-        let worst = self.counting().rev();
-        worst.max_by_key(|defect| defect.rule.severity)
-    }
+/// One line for each defect.
+pub(super) fn headlines(linted: &Linted, out: &Out) -> Vec<String> {
+    linted
+        .defects
+        .iter()
+        .map(|defect| headline(defect, out))
+        .collect()
 }
 
 /// Reads the files and prints what is wrong in them.
@@ -150,13 +93,13 @@ pub(super) async fn run_with(args: &LintArgs, options: &Options, out: &Out) -> a
     } else {
         let sources = args.files.iter().map(|name| read(name));
         let linted = Linted::of_saved(sources.collect::<Result<_, _>>()?);
-        linted.say_unread();
+        say_unread(&linted);
         linted
     };
     match args.format {
         Format::Text => text(&linted, out)?,
         Format::Json => out.line(&serde_json::to_string(
-            &json!({ "schema": 1, "lints": linted.json(), "unread": linted.unread }),
+            &json!({ "schema": 1, "lints": entries(&linted), "unread": linted.unread }),
         )?)?,
         Format::Sarif => out.line(&serde_json::to_string(&sarif(
             &linted.defects,
@@ -188,7 +131,7 @@ pub(super) async fn of_cluster(cluster: &Cluster) -> Linted {
         AccessRule::ReadOnly => Linted::of_watched(&model, now),
         AccessRule::ReadWrite | AccessRule::ApiChanges => Linted::of(&model, now),
     };
-    linted.say_unread();
+    say_unread(&linted);
     linted
 }
 

@@ -27,6 +27,7 @@ use crate::model::observation::{SourceId, SourceKey, SourceKind};
 use crate::model::partition::PARTITIONED;
 use crate::model::source::Demand;
 use crate::model::vip::VipVerdict;
+use crate::runs::learn_runs;
 use clap::{Args, ValueEnum};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -115,7 +116,8 @@ async fn excuse(engine: &Engine, model: &mut Model) {
     }
     let runs = Box::pin(engine.all_runs(model)).await;
     Box::pin(engine.fleet.refresh(model)).await;
-    model.learn_runs(
+    learn_runs(
+        model,
         runs.iter().map(|(record, writer)| (record, *writer)),
         crate::clock::now(),
     );
@@ -131,7 +133,8 @@ pub async fn look(engine: &Engine) -> Model {
         model.expected.add(expected);
     }
     let runs = engine.own_runs();
-    model.learn_runs(
+    learn_runs(
+        &mut model,
         runs.iter().map(|(record, writer)| (record, *writer)),
         crate::clock::now(),
     );

@@ -12,6 +12,7 @@ use crate::model::moment::Moment;
 use crate::model::name::{HostName, RunId};
 use crate::model::observation::Observation;
 use crate::model::source::Pace;
+use crate::runs::learn_runs;
 use crate::timeline::{Change, Differences};
 use clap::{Args, ValueEnum};
 use jiff::Timestamp;
@@ -128,7 +129,7 @@ impl Watcher {
             .runs
             .values()
             .filter_map(|kept| Some((kept.record.as_deref().ok()?, kept.writer)));
-        self.model.learn_runs(runs, now);
+        learn_runs(&mut self.model, runs, now);
         let drafts = findings::drafts(&self.model, now);
         if let Some(hosts) = self.clues.renew(&self.model, drafts.iter()) {
             self.hosts_to_ask.send_replace(hosts);

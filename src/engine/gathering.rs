@@ -13,6 +13,7 @@ use crate::model::observation::SourceKind;
 use crate::model::subject::Subject;
 use crate::runbook::facts::{self, Fact, Recollection, is_regular};
 use crate::runbook::target::Asked;
+use crate::runs::learn_runs;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -163,7 +164,8 @@ impl Engine {
             records(),
             std::mem::take(&mut model.taken_out),
         );
-        model.learn_runs(
+        learn_runs(
+            model,
             runs.iter().map(|(record, writer)| (record, *writer)),
             clock::now(),
         );

@@ -2,7 +2,6 @@
 
 use super::Engine;
 use crate::action::Action;
-use crate::executor::offer::InputFile;
 use crate::input::typed_path;
 use crate::model::Model;
 use crate::model::definitions::Export;
@@ -14,6 +13,7 @@ use crate::model::withheld::Withheld;
 use crate::remote::knock::Answered;
 use crate::remote::message_file;
 use crate::remote::way::{Endpoint, Way};
+use crate::runs::offer::InputFile;
 use std::io::Read;
 use std::net::SocketAddr;
 use std::time::Duration;

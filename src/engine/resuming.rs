@@ -2,7 +2,6 @@
 
 use super::{Engine, PAUSE, local_files, unfinished};
 use crate::clock;
-use crate::executor::offer::{PlanRequest, Resumption};
 use crate::executor::record::{Review, RunRecord};
 use crate::executor::resume;
 use crate::model::Model;
@@ -14,6 +13,7 @@ use crate::runbook::loss::Consent;
 use crate::runbook::plan::{Plan, Refusal, Verdict};
 use crate::runbook::remainder::{self, Method, Remainder};
 use crate::runbook::{self, departure, fingerprint};
+use crate::runs::offer::{PlanRequest, Resumption};
 use tokio::time::{Instant, sleep};
 
 /// The draft of the remaining steps, with the model and the time from which it was made.
@@ -213,8 +213,3 @@ fn fails_anew(plan: &Plan, refusal: &Refusal) -> bool {
     refusal.is_for_side_effects()
         || failed.any(|check| plan.preflight.iter().any(|made| made.id == check.id))
 }
-
-// They need the simulator, which the engine may not use.
-#[cfg(test)]
-#[path = "../../tests/maintenance/simulated.rs"]
-mod tests;

@@ -67,7 +67,10 @@ mod tests {
     #[test]
     fn each_port_is_tried() {
         let open = TcpListener::bind("127.0.0.1:0").unwrap();
-        let (_held, closed) = crate::remote::way::tests::closed_port();
+        // Bound, so that nobody else gets the port, but not listening.
+        let held = tokio::net::TcpSocket::new_v4().unwrap();
+        held.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let closed = held.local_addr().unwrap().port();
         let port = |listener: &TcpListener| listener.local_addr().unwrap().port();
         let peer = Peer {
             node: NodeName::parse("rabbit@localhost").unwrap(),

@@ -8,6 +8,9 @@ use std::fmt::Display;
 use std::time::Instant;
 use tracing::Level;
 
+/// What `RMQTOP_LOG` calls these lines, whichever crate they are in.
+const TARGET: &str = "rmqtop::remote::trace";
+
 /// A request or command in progress. It is logged when it is dropped, so also if its caller gives up.
 #[derive(Debug)]
 pub(crate) struct Trace {
@@ -21,7 +24,7 @@ pub(crate) struct Trace {
 impl Trace {
     pub(crate) fn begin(what: impl FnOnce() -> String) -> Self {
         Self {
-            what: tracing::enabled!(Level::WARN).then(what),
+            what: tracing::enabled!(target: TARGET, Level::WARN).then(what),
             begun: Instant::now(),
             outcome: String::new(),
             is_success: false,
@@ -70,9 +73,9 @@ impl Drop for Trace {
         let ms = self.begun.elapsed().as_millis();
         // Text fields are written with their control characters escaped.
         match self.outcome.as_str() {
-            "" => tracing::warn!(ms, outcome = "given up", what),
-            outcome if self.is_success => tracing::info!(ms, outcome, what),
-            outcome => tracing::warn!(ms, outcome, what),
+            "" => tracing::warn!(target: TARGET, ms, outcome = "given up", what),
+            outcome if self.is_success => tracing::info!(target: TARGET, ms, outcome, what),
+            outcome => tracing::warn!(target: TARGET, ms, outcome, what),
         }
     }
 }

@@ -23,24 +23,22 @@ fn excerpt(text: &str) -> Shown {
     Shown::new(&text.chars().take(LONGEST).collect::<String>())
 }
 
-impl Model {
-    /// Replaces what is known of runs. Those that are under way explain what they disturb.
-    pub(crate) fn learn_runs<'r>(
-        &mut self,
-        runs: impl IntoIterator<Item = (&'r RunRecord, Writer)>,
-        now: Moment,
-    ) {
-        let mut facts = Vec::new();
-        for (record, writer) in runs {
-            let is_live = writer != Writer::Gone && !record.is_finished();
-            if is_live {
-                let expected = record.expects(self, now);
-                self.expected.add(expected);
-            }
-            facts.extend(record.fact(is_live.then_some(now.wall)));
+/// Replaces what is known of runs. Those that are under way explain what they disturb.
+pub(crate) fn learn_runs<'r>(
+    model: &mut Model,
+    runs: impl IntoIterator<Item = (&'r RunRecord, Writer)>,
+    now: Moment,
+) {
+    let mut facts = Vec::new();
+    for (record, writer) in runs {
+        let is_live = writer != Writer::Gone && !record.is_finished();
+        if is_live {
+            let expected = record.expects(model, now);
+            model.expected.add(expected);
         }
-        self.runs = facts.into();
+        facts.extend(record.fact(is_live.then_some(now.wall)));
     }
+    model.runs = facts.into();
 }
 
 impl RunRecord {

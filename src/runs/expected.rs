@@ -1,9 +1,6 @@
 //! Owns which states a run in progress explains. A state beyond what the run does is not explained.
 
-use super::journal;
-use super::lock::ClusterLock;
 use super::record::{RunRecord, StepState};
-use super::state::StateDir;
 use crate::invocation::drill::{DrillFault, DrillVerb};
 use crate::invocation::{Change, ServiceVerb};
 use crate::model::Model;
@@ -14,13 +11,6 @@ use crate::model::node::NodeState;
 use crate::runbook::plan::Step;
 use crate::runbook::question::Question;
 use crate::runbook::spec::Down;
-
-/// The run that a process on this machine is executing on `cluster`.
-pub fn under_way(state: &StateDir, cluster: &str) -> Option<RunRecord> {
-    let holder = ClusterLock::holder(state, cluster)?;
-    let record = journal::record(state, &holder.run).ok()?;
-    (!record.is_finished()).then_some(record)
-}
 
 impl RunRecord {
     /// What the run explains, provided that it is still in progress.

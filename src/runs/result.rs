@@ -2,14 +2,14 @@
 //! happens to the cluster afterwards.
 
 use crate::action::{Action, ServiceOrder};
-use crate::executor::event::{RunOutcome, StepOutcome};
-use crate::executor::record::RunRecord;
 use crate::invocation::Change;
 use crate::invocation::haproxy::ServerState;
 use crate::model::broker::NodeType;
 use crate::model::collections::IntoTree;
 use crate::model::words::{and, count};
 use crate::runbook::plan::Step;
+use crate::runs::event::{RunOutcome, StepOutcome};
+use crate::runs::record::RunRecord;
 use std::collections::BTreeSet;
 
 impl RunRecord {

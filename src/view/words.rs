@@ -5,7 +5,6 @@ use super::glyphs::Glyph;
 use super::theme::Role;
 use crate::app::changes::{Entry, Event};
 use crate::app::flags::Flag;
-use crate::executor::event::{RunOutcome, StepOutcome};
 use crate::findings::{Finding, Severity};
 use crate::model::Model;
 use crate::model::balancer::{ServerRow, ServerStatus};
@@ -20,6 +19,7 @@ use crate::model::policy::usage::Standing;
 use crate::model::vip::VipVerdict;
 use crate::model::vrrp::Daemon;
 use crate::runbook::plan::Verdict;
+use crate::runs::event::{RunOutcome, StepOutcome};
 use crate::timeline::Change;
 
 /// The presentation of a state.

@@ -4,11 +4,11 @@
 
 use super::{Site, harm};
 use crate::executor::event::RunEventKind;
-use crate::executor::offer::PlanOffer;
 use crate::invocation::haproxy::ServerState;
 use crate::model::name::RunId;
 use crate::runbook::harm::Harm;
 use crate::runbook::summary::Topic;
+use crate::runs::offer::PlanOffer;
 use proptest::prelude::Rng as _;
 use proptest::test_runner::{RngAlgorithm, TestRng};
 use rstest::rstest;

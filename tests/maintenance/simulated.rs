@@ -1,6 +1,7 @@
 //! What a plan promises, the simulated cluster keeps: also after a resume, and after changes by hand.
 
 mod random;
+mod recheck;
 
 use crate::cli::demo::Demo;
 use crate::cli::{Cli, Command};
@@ -8,7 +9,6 @@ use crate::engine::Engine;
 use crate::engine::run::RunHandle;
 use crate::executor::event::{RunEventKind, RunOutcome};
 use crate::executor::journal;
-use crate::executor::offer::PlanOffer;
 use crate::executor::record::RunRecord;
 use crate::guard::{self, Mode};
 use crate::invocation::Change;
@@ -17,6 +17,7 @@ use crate::model::name::{HaproxyName, RunId, SocketPath};
 use crate::runbook::fence::Attestation;
 use crate::runbook::harm::Harm;
 use crate::runbook::plan::{Plan, Refusal};
+use crate::runs::offer::PlanOffer;
 use crate::sim::world::{BACKEND, World};
 use clap::Parser;
 use rstest::rstest;

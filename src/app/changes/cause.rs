@@ -2,7 +2,6 @@
 //! one as the other sources answer.
 
 use super::{Changes, Entry, Event, RunNote, VipMove};
-use crate::executor::event::RunOutcome;
 use crate::findings::draft::Trait;
 use crate::findings::draft::{Draft, Rule, Why};
 use crate::model::Model;
@@ -14,6 +13,7 @@ use crate::model::name::{HostName, NodeName};
 use crate::model::node::NodeState;
 use crate::model::subject::Subject;
 use crate::model::vrrp::Daemon;
+use crate::runs::event::RunOutcome;
 use crate::timeline::Change;
 use std::collections::BTreeSet;
 use std::time::Duration;

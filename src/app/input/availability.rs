@@ -5,6 +5,7 @@ use crate::app::App;
 use crate::app::command::{Command, SavedAs};
 use crate::app::list::Loaded;
 use crate::app::past::Step;
+use crate::app::runbooks::presets::editable_body;
 use crate::model::moment::Moment;
 
 /// Why nothing can be asked or changed during a pause.
@@ -61,7 +62,7 @@ impl App {
             }
             Command::Edit => match self.selected(now).as_ref().and_then(|it| self.message(it)) {
                 Some(message) => Availability::when(
-                    message.editable_body().is_some(),
+                    editable_body(message).is_some(),
                     "this body is binary, long or of several lines: queue-export saves it, and publish --body-file sends it",
                 ),
                 None => Availability::when(

@@ -2,10 +2,10 @@
 
 use crate::action::{Action, Tier};
 use crate::app::App;
-use crate::executor::event::RunOutcome;
 use crate::model::moment::Moment;
 use crate::model::name::RunId;
 use crate::model::subject::Subject;
+use crate::runs::event::RunOutcome;
 
 impl App {
     /// Marks or unmarks the selected thing.

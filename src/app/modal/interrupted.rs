@@ -9,12 +9,12 @@ use super::super::msg::{KeyPress, Ticket};
 use super::confirm::Confirm;
 use super::menu::Picked;
 use super::{Modal, Scroll, is_deliberate};
-use crate::executor::record::{Review, RunRecord};
 use crate::model::moment::Moment;
 use crate::model::name::RunId;
 use crate::runbook::loss::Consent;
 use crate::runbook::plan::Refusal;
 use crate::runbook::undo;
+use crate::runs::record::{Review, RunRecord};
 use crokey::key;
 
 /// An option for an interrupted run.

@@ -8,13 +8,13 @@ use crate::app::App;
 use crate::app::effect::Effect;
 use crate::app::msg::Ticket;
 use crate::app::notice::Tone;
-use crate::executor::offer::PlanOffer;
 use crate::guard::{Confirmation, Execute};
 use crate::model::moment::Moment;
 use crate::runbook::fence::{Attestation, Fence};
 use crate::runbook::loss::Consent;
 use crate::runbook::plan::Refusal;
 use crate::runbook::spec::RunbookSpec;
+use crate::runs::offer::PlanOffer;
 
 impl App {
     /// Requests the plan for the answers in the form; the form stays below it, so that nothing

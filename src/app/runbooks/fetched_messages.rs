@@ -5,23 +5,16 @@ use crate::action::Action;
 use crate::action::Runbook;
 use crate::app::App;
 use crate::app::modal::Modal;
-use crate::executor::event::StepOutcome;
-use crate::executor::record::{RunRecord, StepState};
 use crate::model::message::{Looked, Message, Tapped};
 use crate::model::name::RunId;
 use crate::model::subject::Subject;
 use crate::model::text::Shown;
+use crate::runs::event::StepOutcome;
+use crate::runs::record::{RunRecord, StepState};
 use std::sync::Arc;
 
 /// The name of the pane that shows them.
 pub const MESSAGES: &str = "messages";
-
-impl Looked {
-    /// The queue that holds the messages.
-    pub(in crate::app) fn home(&self) -> Subject {
-        Subject::queue(&self.vhost, &self.queue)
-    }
-}
 
 impl App {
     /// Shows newly fetched messages in place of the run that fetched them.
@@ -140,7 +133,7 @@ impl App {
                 let exchange = self.message(subject).map(|it| it.exchange.raw());
                 Subject::exchange(&looked.vhost, exchange.unwrap_or_default())
             }
-            (Subject::Message(_), Some(looked)) => looked.home(),
+            (Subject::Message(_), Some(looked)) => Subject::queue(&looked.vhost, &looked.queue),
             (Subject::Finding { about, .. } | Subject::Change { about, .. }, _)
                 if matches!(**about, Subject::Queue { .. } | Subject::Policy { .. }) =>
             {

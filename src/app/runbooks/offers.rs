@@ -8,7 +8,7 @@ use crate::app::looked::MESSAGES;
 use crate::app::modal::form::Form;
 use crate::guard::Mode;
 use crate::model::collections::Ordered;
-use crate::model::message::Looked;
+
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::subject::Subject;
@@ -52,7 +52,11 @@ impl App {
         let mut chosen: Vec<Subject> = chosen.iter().map(|it| self.home_of(it)).collect();
         chosen.dedup();
         if chosen.is_empty() && self.list().id() == MESSAGES {
-            chosen.extend(self.looked.as_deref().map(Looked::home));
+            chosen.extend(
+                self.looked
+                    .as_deref()
+                    .map(|looked| Subject::queue(&looked.vhost, &looked.queue)),
+            );
         }
         let model = &self.model;
         let nodes: Vec<NodeName> = chosen.iter().filter_map(|it| model.node_of(it)).collect();

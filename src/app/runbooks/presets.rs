@@ -24,55 +24,53 @@ const ADDED: [&str; 5] = [
     "x-stream-offset",
 ];
 
-impl Message {
-    /// Its body as one line, if that has all of it.
-    pub(in crate::app) fn editable_body(&self) -> Option<String> {
-        let lines = self.body.lines().iter().map(Shown::raw);
-        let line = match &self.body {
-            Body::Json(_) => lines.map(str::trim_start).collect(),
-            Body::Text(_) => lines.collect::<Vec<_>>().concat(),
-            Body::Bytes(_) => return None,
-        };
-        let is_whole = matches!(self.body, Body::Json(_)) || line.len() as u64 == self.bytes;
-        (is_whole && self.bytes <= SHOWN as u64 && self.gzip().is_none()).then_some(line)
-    }
+/// The body as one line, if that has all of it.
+pub(in crate::app) fn editable_body(message: &Message) -> Option<String> {
+    let lines = message.body.lines().iter().map(Shown::raw);
+    let line = match &message.body {
+        Body::Json(_) => lines.map(str::trim_start).collect(),
+        Body::Text(_) => lines.collect::<Vec<_>>().concat(),
+        Body::Bytes(_) => return None,
+    };
+    let is_whole = matches!(message.body, Body::Json(_)) || line.len() as u64 == message.bytes;
+    (is_whole && message.bytes <= SHOWN as u64 && message.gzip().is_none()).then_some(line)
+}
 
-    /// A dead letter starts where it was first published.
-    fn presets(&self) -> Presets {
-        let (exchange, key) = match self.first_death() {
-            Some(death) => (&death.exchange, death.keys.first().unwrap_or(&self.key)),
-            None => (&self.exchange, &self.key),
-        };
-        let headers: serde_json::Map<_, _> = self
-            .headers
-            .clone()
-            .into_iter()
-            .filter(|(name, _)| !ADDED.iter().any(|it| name.starts_with(it)))
-            .collect();
-        let own = self
-            .properties
-            .iter()
-            .filter(|(name, _)| !["user-id", "gzip", "cut"].contains(&name.raw()));
-        let properties: serde_json::Map<_, _> = own
-            .map(|(name, value)| (name.raw().to_owned(), value.raw().into()))
-            .collect();
-        let line = |all: serde_json::Map<_, _>| {
-            let words = pairs::written(&all);
-            let line = words.join(" ");
-            if words.is_empty() || pairs::split(&line) == words {
-                line
-            } else {
-                serde_json::Value::Object(all).to_string()
-            }
-        };
-        vec![
-            ("exchange", exchange_label(exchange.raw()).raw().to_owned()),
-            ("key", key.raw().to_owned()),
-            ("body", self.editable_body().unwrap_or_default()),
-            ("header", line(headers)),
-            ("property", line(properties)),
-        ]
-    }
+/// A dead letter starts where it was first published.
+fn message_presets(message: &Message) -> Presets {
+    let (exchange, key) = match message.first_death() {
+        Some(death) => (&death.exchange, death.keys.first().unwrap_or(&message.key)),
+        None => (&message.exchange, &message.key),
+    };
+    let headers: serde_json::Map<_, _> = message
+        .headers
+        .clone()
+        .into_iter()
+        .filter(|(name, _)| !ADDED.iter().any(|it| name.starts_with(it)))
+        .collect();
+    let own = message
+        .properties
+        .iter()
+        .filter(|(name, _)| !["user-id", "gzip", "cut"].contains(&name.raw()));
+    let properties: serde_json::Map<_, _> = own
+        .map(|(name, value)| (name.raw().to_owned(), value.raw().into()))
+        .collect();
+    let line = |all: serde_json::Map<_, _>| {
+        let words = pairs::written(&all);
+        let line = words.join(" ");
+        if words.is_empty() || pairs::split(&line) == words {
+            line
+        } else {
+            serde_json::Value::Object(all).to_string()
+        }
+    };
+    vec![
+        ("exchange", exchange_label(exchange.raw()).raw().to_owned()),
+        ("key", key.raw().to_owned()),
+        ("body", editable_body(message).unwrap_or_default()),
+        ("header", line(headers)),
+        ("property", line(properties)),
+    ]
 }
 
 impl App {
@@ -115,7 +113,7 @@ impl App {
             .zip(self.looked.as_ref())
             .filter(|_| sends)
         {
-            return [message.presets(), vec![vhost(&looked.vhost)]].concat();
+            return [message_presets(message), vec![vhost(&looked.vhost)]].concat();
         }
         if let Subject::Queue { vhost: own, name } = &self.home_of(thing) {
             let name = name.0.raw().to_owned();

@@ -9,9 +9,9 @@ use crate::app::modal::Modal;
 use crate::app::notice::Tone;
 use crate::app::run::Run;
 use crate::app::run::StopAsked;
-use crate::executor::record::{RunNews, RunRecord};
 use crate::model::moment::Moment;
 use crate::model::name::RunId;
+use crate::runs::record::{RunNews, RunRecord};
 
 impl App {
     /// Shows a run as soon as it is confirmed.

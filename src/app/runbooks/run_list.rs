@@ -5,13 +5,13 @@ use crate::app::App;
 use crate::app::availability::Availability;
 use crate::app::list::Health;
 use crate::app::run::Run;
-use crate::executor::event::{RunEvent, RunOutcome};
-use crate::executor::record::{Kept, Look, RunNews, RunRecord, Writer};
 use crate::findings::draft::Draft;
 use crate::findings::runs::RunClues;
 use crate::model::expected::Expected;
 use crate::model::moment::Moment;
 use crate::model::name::{HostName, RunId};
+use crate::runs::event::{RunEvent, RunOutcome};
+use crate::runs::record::{Kept, Look, RunNews, RunRecord, Writer};
 use std::collections::BTreeMap;
 use std::time::Duration;
 

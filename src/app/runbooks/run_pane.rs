@@ -7,12 +7,12 @@ use crate::app::effect::Effect;
 use crate::app::focus::Pane;
 use crate::app::modal::Modal;
 use crate::app::run::Run;
-use crate::executor::event::{RunEvent, RunEventKind};
 use crate::model::moment::Moment;
 use crate::model::name::NodeName;
 use crate::model::subject::Subject;
 use crate::runbook::question::Question;
 use crate::runbook::spec::Down;
+use crate::runs::event::{RunEvent, RunEventKind};
 
 const NODES: &str = "nodes";
 const RUNS: &str = "runs";

@@ -1,10 +1,10 @@
 //! Owns a run as the console shows it: the executor's record, and what only the console knows:
 //! which process continues it, whether it was asked to stop, and how long it takes.
 
-use crate::executor::event::{RunEvent, RunEventKind, RunOutcome, StepOutcome};
-use crate::executor::record::{RunRecord, StepRecord, Writer};
 use crate::model::moment::Moment;
 use crate::model::name::RunId;
+use crate::runs::event::{RunEvent, RunEventKind, RunOutcome, StepOutcome};
+use crate::runs::record::{RunRecord, StepRecord, Writer};
 use std::time::Duration;
 
 /// A run of any process on this machine.

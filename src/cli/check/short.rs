@@ -1,6 +1,7 @@
 //! `check` for a person at a terminal: what is wrong, whom it hits, why, and what to do. Commands are never cut.
 
 use super::Checked;
+use crate::cli::lint;
 use crate::cli::output::Out;
 use crate::findings::Severity;
 use crate::findings::draft::{Draft, Rule};
@@ -59,7 +60,12 @@ pub(super) fn lines(checked: &Checked, width: usize, out: &Out) -> Vec<String> {
             .iter()
             .map(|past| format!("past     {}", past.title)),
     );
-    lines.extend(checked.lints.iter().flat_map(|linted| linted.lines(out)));
+    lines.extend(
+        checked
+            .lints
+            .iter()
+            .flat_map(|linted| lint::headlines(linted, out)),
+    );
     lines.extend((!checked.findings.is_empty()).then(|| out.dim(last_line(&notes, width))));
     lines
 }

@@ -92,7 +92,6 @@ impl World {
     }
 
     /// Leaves only replicated queues, empty and without limits, so that no member has anything to lose.
-    #[cfg(test)]
     pub(crate) fn keep_replicated_queues(&mut self) {
         self.policies.clear();
         self.queues.retain(|queue| queue.kind == Kind::Quorum);
@@ -105,7 +104,6 @@ impl World {
     }
 
     /// Declares a durable classic queue with these messages on one member, as an application would.
-    #[cfg(test)]
     pub(crate) fn declare_on(&mut self, at: usize, name: &str, messages: u64) {
         let mut queue = Queue::new(name, Kind::Classic, at, Seats::only(at));
         queue.messages = messages;
@@ -114,7 +112,6 @@ impl World {
     }
 
     /// Declares a stream with one replica, on this member.
-    #[cfg(test)]
     pub(crate) fn declare_stream_on(&mut self, at: usize, name: &str) {
         let mut stream = Queue::new(name, Kind::Quorum, at, Seats::only(at));
         stream.is_stream = true;
