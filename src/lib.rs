@@ -121,32 +121,21 @@
 //!   the lab and many tests; `docs/procedures.md` describes and cites it.
 //! - **pane**: a screen of the console; **modal**: a dialog on top of it; **role**: what a colour means.
 
-pub mod action;
-pub mod app;
-pub mod blueprint;
 pub mod cli;
-pub mod clock;
-pub mod config;
-pub mod discover;
-pub mod engine;
-pub mod executor;
-pub mod findings;
-pub mod guard;
-mod input;
-pub mod invocation;
-pub mod lint;
-pub mod model;
-pub mod remote;
-pub mod runbook;
-mod runs;
-mod scripts;
-pub mod sim;
-pub mod sources;
-pub mod syntax;
-pub mod system;
-pub mod timeline;
-pub mod tui;
-pub mod view;
+
+#[doc(inline)]
+pub use {
+    rmqtop_console::{app, tui, view},
+    rmqtop_core::{clock, invocation, model, syntax},
+    rmqtop_diagnosis::{findings, lint, timeline},
+    rmqtop_execution::{engine, executor},
+    rmqtop_io::{config, discover, remote, sources, system},
+    rmqtop_planning::{action, blueprint, guard, runbook},
+    rmqtop_simulator::sim,
+};
+
+use rmqtop_core::input;
+use rmqtop_planning::runs;
 
 // They drive the engine through the demo, which only this crate can start.
 #[cfg(test)]

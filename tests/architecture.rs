@@ -1,23 +1,90 @@
-//! Checks the layering of the source: which other rooms (top-level modules) and external crates
-//! each room may use, how long files may be, and how they must begin.
+//! Checks what Cargo cannot see: the layers inside each crate, which modules are pure, and the rules for files.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::string_slice,
-    reason = "a test fails by panicking"
-)]
-
-#[path = "architecture/rooms.rs"]
-mod rooms;
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use regex::Regex;
-use rooms::{ANY, ROOMS, WATCHED};
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+/// The modules of each crate. Each may use only those before it.
+const LAYERS: [(&str, &[&str]); 7] = [
+    (
+        "core",
+        &["syntax", "scripts", "model", "invocation", "input", "clock"],
+    ),
+    (
+        "planning",
+        &["blueprint", "action", "runbook", "guard", "runs"],
+    ),
+    ("diagnosis", &["findings", "lint", "timeline"]),
+    ("io", &["system", "config", "remote", "sources", "discover"]),
+    ("execution", &["executor", "engine"]),
+    ("console", &["app", "view", "tui"]),
+    ("simulator", &["sim"]),
+];
+
+/// All other modules are pure.
+const IMPURE: [&str; 11] = [
+    "input", "clock", "system", "config", "remote", "sources", "discover", "executor", "engine",
+    "tui", "cli",
+];
+
+const IO_AND_CLOCK: [&str; 6] = [
+    "std::fs",
+    "std::process",
+    "std::env",
+    "Instant::now",
+    "Timestamp::now",
+    "crate::clock",
+];
+
+/// What a module must not use, though its crate may.
+const FORBIDDEN: [(&str, &[&str]); 13] = [
+    ("model", &["scripts::change"]),
+    ("invocation", &["model::Model"]),
+    ("blueprint", &["crate::model", "crate::invocation"]),
+    ("guard", &["model::Model"]),
+    ("findings", &["crate::input", "runbook::plan"]),
+    (
+        "config",
+        &[
+            "crate::guard",
+            "crate::invocation",
+            "model::Model",
+            "tokio::",
+            "reqwest::",
+        ],
+    ),
+    ("remote", &["model::Model", "Timestamp::now"]),
+    ("sources", &["crate::guard", "openssh::", "Timestamp::now"]),
+    (
+        "discover",
+        &[
+            "crate::guard",
+            "openssh::",
+            "lapin::",
+            "std::fs",
+            "std::process",
+        ],
+    ),
+    (
+        "executor",
+        &["crate::config", "secrecy::", "Timestamp::now"],
+    ),
+    ("engine", &["Timestamp::now"]),
+    ("app", &["tokio::", "ratatui::", "anyhow::"]),
+    ("view", &["tokio::", "crossterm::", "anyhow::"]),
+];
+
+/// The source files, by their paths inside their crates.
 fn sources() -> Vec<(PathBuf, String)> {
-    files_in("src")
+    let inside = |(path, text): (PathBuf, String)| {
+        let inner = LAYERS
+            .iter()
+            .find_map(|(name, _)| path.strip_prefix(name).ok());
+        (inner.unwrap_or(&path).to_owned(), text)
+    };
+    files_in("src").into_iter().map(inside).collect()
 }
 
 fn files_in(folder: &str) -> Vec<(PathBuf, String)> {
@@ -39,8 +106,8 @@ fn files_in(folder: &str) -> Vec<(PathBuf, String)> {
     files
 }
 
-/// The room of a file: its first folder, or its file name at the top level.
-fn room_of(path: &Path) -> String {
+/// The module of a file: its first folder, or its file name at the top level.
+fn module_of(path: &Path) -> String {
     let first = path
         .components()
         .next()
@@ -59,91 +126,63 @@ fn code(text: &str) -> String {
     lines.collect::<Vec<_>>().join("\n")
 }
 
-/// Paths into the crate, each in full: `crate::model::name::NodeName`.
-fn crate_paths(code: &str) -> Vec<String> {
-    let part = |c: char| c.is_alphanumeric() || matches!(c, '_' | ':' | '{');
-    code.match_indices("crate::")
-        .filter(|(at, _)| !code[..*at].ends_with(|c: char| c.is_alphanumeric() || c == '_'))
-        .map(|(at, word)| {
-            code[at + word.len()..]
-                .chars()
-                .take_while(|c| part(*c))
-                .collect()
-        })
-        .collect()
-}
-
 #[test]
 fn every_dependency_points_the_right_way() {
     let mut faults = Vec::new();
     for (path, text) in sources() {
-        let name = room_of(&path);
-        if matches!(name.as_str(), "main" | "lib") {
+        let module = module_of(&path);
+        if ["main", "lib", "build", "cli"].contains(&module.as_str()) {
             continue;
         }
-        let Some(room) = ROOMS.iter().find(|room| room.name == name) else {
-            faults.push(format!(
-                "{}: room `{name}` is not in the table",
-                path.display()
-            ));
-            continue;
-        };
-        let code = code(&text);
-        for used in crate_paths(&code) {
-            let own = used == name || used.starts_with(&format!("{name}::"));
-            let allowed = room.rooms == ANY
-                || room.rooms.iter().any(|r| {
-                    used == *r
-                        || used.starts_with(&format!("{r}::"))
-                        || used.starts_with(*r) && r.contains('{')
-                });
-            if !own && !allowed {
-                faults.push(format!(
-                    "{}: `{name}` must not use crate::{used}",
-                    path.display()
-                ));
-            }
-        }
-        for word in WATCHED {
-            let used = code.match_indices(word).any(|(at, _)| {
-                !code[..at].ends_with(|c: char| c.is_alphanumeric() || c == '_' || c == ':')
-                    || word.ends_with("::now")
-            });
-            if used && room.outside != ANY && !room.outside.contains(&word) {
-                faults.push(format!("{}: `{name}` must not use {word}", path.display()));
+        let from_here = LAYERS.iter().find_map(|(_, modules)| {
+            modules.get(modules.iter().position(|name| *name == module)?..)
+        });
+        let from_here = from_here.unwrap_or_else(|| panic!("`{module}` is not in LAYERS"));
+        for above in from_here.iter().skip(1) {
+            if code(&text).contains(&format!("crate::{above}")) {
+                faults.push(format!("{} uses `{above}`", path.display()));
             }
         }
     }
     assert!(faults.is_empty(), "{}", faults.join("\n"));
 }
 
-/// The list in `lib.rs` names exactly the rooms that each room uses, all of them listed below it.
 #[test]
-fn the_documentation_lists_the_real_imports() {
-    let all = sources();
-    let text = |name: &str| {
-        &all.iter()
-            .find(|(path, _)| path == Path::new(name))
-            .unwrap()
-            .1
-    };
-    let (_, list) = text("lib.rs").split_once("```text\n//! room ").unwrap();
-    let (list, _) = list.split_once("//! ```").unwrap();
-    let mut below = BTreeSet::new();
-    for line in list.lines().skip(1).collect::<Vec<_>>().into_iter().rev() {
-        let mut words = line.split_whitespace().skip(1).map(str::to_owned);
-        let room = words.next().unwrap();
-        let listed: BTreeSet<String> = words.collect();
-        let files = all.iter().filter(|(path, _)| room_of(path) == room);
-        let paths = files.flat_map(|(_, text)| crate_paths(&code(text)));
-        let used = paths.map(|path| path.split("::").next().unwrap().to_owned());
-        let used: BTreeSet<String> = used.filter(|it| *it != room).collect();
-        assert_eq!(listed, used, "{room}");
-        assert!(used.is_subset(&below), "{room} uses a room above it");
-        below.insert(room);
+fn no_module_uses_what_it_must_not() {
+    let mut faults = Vec::new();
+    for (path, text) in sources() {
+        let module = module_of(&path);
+        let mut words: Vec<&str> = Vec::new();
+        if !IMPURE.contains(&module.as_str()) && !["main", "build"].contains(&module.as_str()) {
+            words.extend(IO_AND_CLOCK);
+        }
+        if module == "sim" {
+            // It runs in real time; its core has a test of its own.
+            words.retain(|word| *word != "Instant::now");
+        }
+        let rows = FORBIDDEN.iter().filter(|(name, _)| *name == module);
+        words.extend(rows.flat_map(|(_, words)| *words));
+        let code = code(&text);
+        for word in words.into_iter().filter(|word| code.contains(word)) {
+            faults.push(format!("{} uses {word}", path.display()));
+        }
     }
-    let known = ROOMS.iter().map(|room| room.name.to_owned());
-    assert_eq!(below, known.collect());
+    assert!(faults.is_empty(), "{}", faults.join("\n"));
+}
+
+/// Cargo builds a crate that `default-members` lacks, but does not run its tests.
+#[test]
+fn every_crate_is_tested_and_says_that_it_is_internal() {
+    let manifest = include_str!("../Cargo.toml");
+    let (_, members) = manifest.split_once("default-members = [").unwrap();
+    let (members, _) = members.split_once(']').unwrap();
+    for (path, text) in files_in("src") {
+        if path.ends_with("lib.rs") && path != Path::new("lib.rs") {
+            let name = module_of(&path);
+            assert!(members.contains(&format!("\"src/{name}\"")), "{name}");
+            assert!(text.contains("This crate is internal"), "{name}");
+        }
+    }
 }
 
 /// Only the table names runbooks, and only `runbook.rs` uses the table.
@@ -206,7 +245,7 @@ fn the_simulated_world_is_pure() {
 #[test]
 fn only_the_demo_uses_the_simulator() {
     for (path, text) in sources() {
-        let is_its = room_of(&path) == "sim" || path == Path::new("cli/demo.rs");
+        let is_its = module_of(&path) == "sim" || path == Path::new("cli/demo.rs");
         assert!(
             is_its || !code(&text).contains("crate::sim"),
             "{} uses the simulator",
@@ -218,7 +257,7 @@ fn only_the_demo_uses_the_simulator() {
 #[test]
 fn only_the_guard_creates_a_permit() {
     for (path, text) in sources() {
-        if room_of(&path) != "guard" {
+        if module_of(&path) != "guard" {
             assert!(
                 !code(&text).contains("Permit {"),
                 "{} makes a Permit",

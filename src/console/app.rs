@@ -88,7 +88,8 @@ pub struct App {
     /// The findings, worst first; computed once per batch.
     pub findings: Vec<Finding>,
     /// The same findings in their typed form.
-    pub(crate) typed_findings: Vec<Draft>,
+    #[doc(hidden)]
+    pub typed_findings: Vec<Draft>,
     flags: flags::Flags,
     ranking: ranking::Ranking,
     /// The findings that are muted, on any cluster.

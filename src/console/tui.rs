@@ -64,11 +64,12 @@ impl std::fmt::Debug for Session {
 
 /// What the command line adds to a `Session`.
 #[derive(Debug, Default)]
-pub(crate) struct Opening {
+#[doc(hidden)]
+pub struct Opening {
     /// The thing whose details are open at the start.
-    pub(crate) landing: Option<Subject>,
+    pub landing: Option<Subject>,
     /// What the demo can play.
-    pub(crate) scenarios: Vec<DemoScenario>,
+    pub scenarios: Vec<DemoScenario>,
 }
 
 /// A run that was just started, before any of it is prepared; or the reason why it is not
@@ -209,7 +210,8 @@ pub async fn run(session: Session) -> anyhow::Result<Leaving> {
 }
 
 /// Like `run`, with a model that knows more of the configuration than its inventory.
-pub(crate) async fn run_within(
+#[doc(hidden)]
+pub async fn run_within(
     session: Session,
     model: Model,
     opening: Opening,

@@ -21,7 +21,8 @@ pub mod paint;
 pub mod pane;
 pub mod picture;
 pub mod scene;
-pub(crate) mod summary;
+#[doc(hidden)]
+pub mod summary;
 pub mod table;
 pub mod text;
 pub mod theme;

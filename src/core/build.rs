@@ -1,34 +1,13 @@
-//! Assembles the scripts that run on hosts, and names the commit from which a release was built, for
-//! `rmqtop --version`.
+//! Assembles the scripts that run on hosts.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::{env, fs, io};
 
-const SCRIPTS: &str = "src/scripts";
-
-fn main() -> io::Result<()> {
-    assemble_scripts()?;
-    println!("cargo::rerun-if-changed=build.rs");
-    let mut words = env!("CARGO_PKG_VERSION").to_owned();
-    let is_release = env::var("PROFILE").is_ok_and(|profile| profile == "release");
-    println!("cargo::rustc-env=RMQTOP_IS_RELEASE={is_release}");
-    // A debug build is not rebuilt for each commit.
-    if is_release {
-        if let Some(log) = git(&["rev-parse", "--git-path", "logs/HEAD"]) {
-            println!("cargo::rerun-if-changed={log}");
-        }
-        if let Some(commit) = git(&["log", "-1", "--format=%h, %cs"]) {
-            words = format!("{words} ({commit})");
-        }
-    }
-    println!("cargo::rustc-env=RMQTOP_VERSION={words}");
-    Ok(())
-}
+const SCRIPTS: &str = "scripts";
 
 /// Writes each script to `OUT_DIR` as it is sent. A script of several lines begins with its name, so that
 /// a journal or the log of sudo says which file it was.
-fn assemble_scripts() -> io::Result<()> {
+fn main() -> io::Result<()> {
     println!("cargo::rerun-if-changed={SCRIPTS}");
     let out = PathBuf::from(env::var_os("OUT_DIR").unwrap_or_default()).join("scripts");
     if out.exists() {
@@ -84,11 +63,4 @@ fn lines_of(name: &str, included: &mut Vec<String>) -> io::Result<Vec<String>> {
         }
     }
     Ok(lines)
-}
-
-/// What git says of the folder of this package; `None` where there is no git, or no repository.
-fn git(args: &[&str]) -> Option<String> {
-    let said = Command::new("git").args(args).output().ok()?;
-    let text = String::from_utf8(said.stdout).ok()?;
-    (said.status.success() && !text.is_empty()).then(|| text.trim().to_owned())
 }

@@ -4,27 +4,28 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 /// The largest configuration or theme, in MB.
-pub(crate) const TOML_MB: u64 = 1;
+pub const TOML_MB: u64 = 1;
 /// The largest secret, certificate or linted file, in MB.
-pub(crate) const FILE_MB: u64 = 4;
+pub const FILE_MB: u64 = 4;
 /// The largest export of definitions, in MB.
-pub(crate) const EXPORT_MB: u64 = 64;
+pub const EXPORT_MB: u64 = 64;
 
 /// How a file was saved. Other programs are less forgiving than rmqtop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Encoding {
+pub enum Encoding {
     Utf8,
     Utf8WithBom,
     Utf16,
 }
 
 /// A decoded file. Bytes of a legacy encoding have become U+FFFD.
+#[expect(missing_debug_implementations, reason = "it may hold a secret")]
 #[expect(clippy::struct_field_names, reason = "the others describe it")]
-pub(crate) struct Text {
-    pub(crate) text: String,
-    pub(crate) encoding: Encoding,
+pub struct Text {
+    pub text: String,
+    pub encoding: Encoding,
     /// The first line with such bytes.
-    pub(crate) legacy_line: Option<usize>,
+    pub legacy_line: Option<usize>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -48,11 +49,11 @@ impl From<InputError> for io::Error {
     }
 }
 
-pub(crate) fn read(path: impl AsRef<Path>, limit_mb: u64) -> io::Result<Text> {
+pub fn read(path: impl AsRef<Path>, limit_mb: u64) -> io::Result<Text> {
     read_from(std::fs::File::open(path)?, limit_mb)
 }
 
-pub(crate) fn read_from(from: impl Read, limit_mb: u64) -> io::Result<Text> {
+pub fn read_from(from: impl Read, limit_mb: u64) -> io::Result<Text> {
     let (mut content, limit) = (Vec::new(), limit_mb * 1_000_000);
     if from.take(limit + 1).read_to_end(&mut content)? as u64 > limit {
         return Err(InputError::TooLarge(limit_mb).into());
@@ -91,13 +92,13 @@ fn decode(content: &[u8]) -> Text {
 
 impl Text {
     /// The text, unless any of it could not be decoded.
-    pub(crate) fn exact(self) -> io::Result<String> {
+    pub fn exact(self) -> io::Result<String> {
         self.legacy_line
             .map_or(Ok(self.text), |line| Err(InputError::Legacy(line).into()))
     }
 
     /// The text of a TOML file. Only its comments may be in a legacy encoding.
-    pub(crate) fn toml(self) -> io::Result<String> {
+    pub fn toml(self) -> io::Result<String> {
         let text = self
             .text
             .trim_end_matches('\u{1a}')
@@ -114,7 +115,7 @@ impl Text {
     }
 
     /// The first line, which is all that counts in a password file.
-    pub(crate) fn first_line(self) -> io::Result<String> {
+    pub fn first_line(self) -> io::Result<String> {
         if self.legacy_line == Some(1) {
             return Err(InputError::Legacy(1).into());
         }
@@ -174,7 +175,7 @@ fn code_of(line: &str) -> impl Iterator<Item = (char, bool)> {
 }
 
 /// A path as typed: `~` is the home folder, and a relative path begins at `folder`.
-pub(crate) fn path(folder: &Path, typed: impl AsRef<Path>) -> PathBuf {
+pub fn path(folder: &Path, typed: impl AsRef<Path>) -> PathBuf {
     let typed = typed.as_ref();
     let in_home = ["~", "$HOME", "${HOME}"]
         .iter()
@@ -185,7 +186,7 @@ pub(crate) fn path(folder: &Path, typed: impl AsRef<Path>) -> PathBuf {
 }
 
 /// A path from a flag or a form. No shell has expanded `--config=~/file`.
-pub(crate) fn typed_path(typed: impl AsRef<Path>) -> PathBuf {
+pub fn typed_path(typed: impl AsRef<Path>) -> PathBuf {
     path(Path::new(""), typed)
 }
 

@@ -9,31 +9,38 @@ pub mod api;
 mod argv;
 pub mod call;
 mod change;
-pub(crate) mod clients;
+#[doc(hidden)]
+pub mod clients;
 mod container;
 pub mod cookie;
 mod ctl;
 mod data;
-pub(crate) mod delivery;
+#[doc(hidden)]
+pub mod delivery;
 pub mod drill;
 pub mod files;
 mod find;
 pub mod firewall;
 pub mod haproxy;
-pub(crate) mod history;
+#[doc(hidden)]
+pub mod history;
 pub mod journals;
 pub mod keep;
 pub mod keepalived;
 pub mod live;
 pub mod messages;
-pub(crate) mod migration;
+#[doc(hidden)]
+pub mod migration;
 mod packages;
 pub mod peers;
-pub(crate) mod probe;
-pub(crate) mod release;
+#[doc(hidden)]
+pub mod probe;
+#[doc(hidden)]
+pub mod release;
 mod remains;
 mod rights;
-pub(crate) mod scan;
+#[doc(hidden)]
+pub mod scan;
 mod service;
 pub mod user;
 
@@ -223,7 +230,8 @@ pub enum Read {
 }
 
 /// How long `export_definitions` may take. Its work grows with the cluster, and without the copy no member can be reset.
-pub(crate) const EXPORT_LIMIT: Duration = Duration::from_secs(300);
+#[doc(hidden)]
+pub const EXPORT_LIMIT: Duration = Duration::from_secs(300);
 
 fn eval(node: &NodeName, expression: &str) -> Argv {
     bounded(

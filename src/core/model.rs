@@ -2,21 +2,29 @@
 //! every source. Observations enter through `Model::apply`; callers set what no source reports, such
 //! as facts from the journal, in its public fields. Pure: no I/O, no clock, no drawing.
 
-pub(crate) mod aim;
+#[doc(hidden)]
+pub mod aim;
 pub mod broker;
-pub(crate) mod causality;
-pub(crate) mod client_errors;
+#[doc(hidden)]
+pub mod causality;
+#[doc(hidden)]
+pub mod client_errors;
 mod client_path;
 mod cluster;
-pub(crate) mod collections;
-pub(crate) mod diagnosis;
-pub(crate) mod escape;
+#[doc(hidden)]
+pub mod collections;
+#[doc(hidden)]
+pub mod diagnosis;
+#[doc(hidden)]
+pub mod escape;
 pub mod expected;
-pub(crate) mod filter;
+#[doc(hidden)]
+pub mod filter;
 pub mod format;
 mod hosts;
 pub mod impact;
-pub(crate) mod incidents;
+#[doc(hidden)]
+pub mod incidents;
 pub mod inventory;
 pub mod list;
 mod messaging;
@@ -31,58 +39,39 @@ pub mod source;
 mod source_status;
 pub mod subject;
 pub mod text;
-pub(crate) mod values;
-pub(crate) mod withheld;
+#[doc(hidden)]
+pub mod values;
+#[doc(hidden)]
+pub mod withheld;
 pub mod words;
 
 // These keep their paths, whichever folder they are in.
-pub use client_path::canary;
-pub use client_path::certificate;
-pub use client_path::haproxy_state as front;
-pub use client_path::haproxy_stats as balancer;
-pub use client_path::reachability as reach;
-pub use client_path::server_mapping as path;
-pub use client_path::vip;
-pub use client_path::vrrp;
-pub(crate) use client_path::{file_facts, haproxy_counters, scenario};
-pub use cluster::alarm;
-pub use cluster::boot_faults as start;
-pub use cluster::capability;
-pub use cluster::data_directory as data;
-pub use cluster::node;
-pub(crate) use cluster::node_release;
-pub use cluster::partition;
-pub use cluster::refused_logins as refusals;
-pub(crate) use cluster::releases;
-pub(crate) use cluster::removed_settings;
-pub(crate) use cluster::run_facts;
-pub use cluster::shutdown;
-pub use cluster::upgrade_paths as series;
-pub use hosts::firewall;
-pub(crate) use hosts::installation;
-pub use hosts::log;
-pub use hosts::services as host;
-pub use hosts::sudo;
-pub use messaging::connections as client;
-pub use messaging::message;
-pub(crate) use messaging::message_loss as fate;
-pub use messaging::policy;
-pub use messaging::queue;
-pub(crate) use messaging::replicas;
-pub use messaging::resource;
-pub(crate) use messaging::stranded;
-pub(crate) use messaging::streams;
-pub(crate) use messaging::vhost;
-pub(crate) use messaging::{activity, applications, catalog, family, identity, pairs};
-pub(crate) use messaging::{
-    api_object, census, declarations, definitions, exposure, limits, links, permissions,
-    quorum_advice,
+pub use client_path::{
+    canary, certificate, haproxy_state as front, haproxy_stats as balancer, reachability as reach,
+    server_mapping as path, vip, vrrp,
 };
-pub use metrics::history;
-pub use metrics::totals;
-pub use metrics::trend;
-pub(crate) use metrics::usage;
-pub(crate) use metrics::{flow, stops, thresholds};
+pub use cluster::{
+    alarm, boot_faults as start, capability, data_directory as data, node, partition,
+    refused_logins as refusals, shutdown, upgrade_paths as series,
+};
+pub use hosts::{firewall, log, services as host, sudo};
+pub use messaging::{connections as client, message, policy, queue, resource};
+pub use metrics::{history, totals, trend};
+
+#[doc(hidden)]
+pub use client_path::{file_facts, haproxy_counters, scenario};
+#[doc(hidden)]
+pub use cluster::{node_release, releases, removed_settings, run_facts};
+#[doc(hidden)]
+pub use hosts::installation;
+#[doc(hidden)]
+pub use messaging::{
+    activity, api_object, applications, catalog, census, declarations, definitions, exposure,
+    family, identity, limits, links, message_loss as fate, pairs, permissions, quorum_advice,
+    replicas, stranded, streams, vhost,
+};
+#[doc(hidden)]
+pub use metrics::{flow, stops, thresholds, usage};
 
 use balancer::BalancerReport;
 use broker::{BrokerReport, Listener, PolicyView};
@@ -144,7 +133,8 @@ pub struct Model {
     /// What a run on this machine disturbs on purpose.
     pub expected: expected::Expected,
     /// The runs that have changed the cluster, of any operator.
-    pub(crate) runs: std::sync::Arc<[run_facts::RunFact]>,
+    #[doc(hidden)]
+    pub runs: std::sync::Arc<[run_facts::RunFact]>,
     /// How many logins each host's node refused in the last minutes.
     pub refusals: BTreeMap<HostName, refusals::Refusals>,
     /// While an alarm lasts: each load balancer's count of aborted connections when it began.
@@ -156,29 +146,41 @@ pub struct Model {
     /// What the configuration files mean for clients.
     file_facts: file_facts::FileFacts,
     /// How each load balancer's counters rose in the last minutes.
-    pub(crate) counter_history: BTreeMap<HostName, haproxy_counters::CounterHistory>,
+    #[doc(hidden)]
+    pub counter_history: BTreeMap<HostName, haproxy_counters::CounterHistory>,
     /// The definitions that a plan restores, or why they cannot be read.
-    pub(crate) saved_definitions: Option<Result<definitions::SavedDefinitions, String>>,
+    #[doc(hidden)]
+    pub saved_definitions: Option<Result<definitions::SavedDefinitions, String>>,
     /// What a member said for a plan that migrates queues, or why none did.
-    pub(crate) declarations: Option<Result<declarations::Declarations, String>>,
+    #[doc(hidden)]
+    pub declarations: Option<Result<declarations::Declarations, String>>,
     /// The migrations that a plan undoes or finishes, or why their journals cannot be used.
-    pub(crate) migrations: BTreeMap<name::RunId, Result<fate::migration::PastMigration, String>>,
+    #[doc(hidden)]
+    pub migrations: BTreeMap<name::RunId, Result<fate::migration::PastMigration, String>>,
     /// The absolute path of the file that a plan creates, or why it cannot.
-    pub(crate) new_file: Option<Result<String, String>>,
+    #[doc(hidden)]
+    pub new_file: Option<Result<String, String>>,
     /// Where the console may propose to save messages; `None` if they cannot be fetched from here.
-    pub(crate) copy_folder: Option<message::export::CopyFolder>,
+    #[doc(hidden)]
+    pub copy_folder: Option<message::export::CopyFolder>,
     /// The export that a plan imports, or what is wrong with it.
-    pub(crate) message_file: Option<Result<message::export::ExportSummary, String>>,
+    #[doc(hidden)]
+    pub message_file: Option<Result<message::export::ExportSummary, String>>,
     /// The body or the password that a plan sends, or why its file cannot be read.
-    pub(crate) input_file: Option<Result<withheld::Withheld<Vec<u8>>, String>>,
+    #[doc(hidden)]
+    pub input_file: Option<Result<withheld::Withheld<Vec<u8>>, String>>,
     /// What the configuration forbids beyond its inventory.
-    pub(crate) restrictions: mode::Restrictions,
+    #[doc(hidden)]
+    pub restrictions: mode::Restrictions,
     /// The canary's user and virtual host, if it is configured to send messages.
-    pub(crate) canary_login: Option<(text::Shown, name::VhostName)>,
+    #[doc(hidden)]
+    pub canary_login: Option<(text::Shown, name::VhostName)>,
     /// How the commands in advice name this cluster.
-    pub(crate) aim: aim::Aim,
+    #[doc(hidden)]
+    pub aim: aim::Aim,
     /// Who is behind each listed connection.
-    pub(crate) directory: std::sync::Arc<identity::Directory>,
+    #[doc(hidden)]
+    pub directory: std::sync::Arc<identity::Directory>,
 }
 
 impl Deref for Model {
@@ -387,7 +389,8 @@ impl Model {
     }
 
     /// The reading of `host` in `map`, if it is current.
-    pub(crate) fn current<'a, T>(
+    #[doc(hidden)]
+    pub fn current<'a, T>(
         map: &'a ByHost<T>,
         host: &HostName,
         kind: SourceKind,
@@ -397,7 +400,8 @@ impl Model {
     }
 
     /// Like `current`, but fails with the reason if there is no current reading.
-    pub(crate) fn report<'a, T>(
+    #[doc(hidden)]
+    pub fn report<'a, T>(
         map: &'a ByHost<T>,
         host: &HostName,
         kind: SourceKind,
@@ -414,12 +418,14 @@ impl Model {
     }
 
     /// Whether the configuration lets runbooks run commands on this host.
-    pub(crate) fn takes_commands(&self, host: &inventory::HostEntry) -> bool {
+    #[doc(hidden)]
+    pub fn takes_commands(&self, host: &inventory::HostEntry) -> bool {
         host.access != inventory::Access::None && !self.restrictions.probed.contains(&host.name)
     }
 
     /// Whether a login on this host may work. A host without systemd answers too.
-    pub(crate) fn answers_ssh(&self, host: &HostName) -> bool {
+    #[doc(hidden)]
+    pub fn answers_ssh(&self, host: &HostName) -> bool {
         let status = self.source(SourceKind::Services, host);
         let failure = status.and_then(|it| it.failure.as_ref());
         failure.is_none_or(|it| {

@@ -7,7 +7,7 @@
 /// A script with its origin.
 #[derive(Debug)]
 pub(crate) struct ScriptFile {
-    /// Its path below `src/scripts`.
+    /// Its path below `scripts/`.
     pub(crate) name: &'static str,
     /// What is sent.
     pub(crate) text: &'static str,
@@ -173,7 +173,7 @@ mod tests {
     fn every_file_is_used_and_states_its_interface() {
         let mut files = Vec::new();
         for folder in ["lib", "read", "change"] {
-            for entry in fs::read_dir(format!("src/scripts/{folder}")).unwrap() {
+            for entry in fs::read_dir(format!("scripts/{folder}")).unwrap() {
                 let entry = entry.unwrap();
                 let name = format!("{folder}/{}", entry.file_name().display());
                 files.push((name, fs::read_to_string(entry.path()).unwrap()));

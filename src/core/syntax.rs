@@ -3,7 +3,10 @@
 
 pub mod haproxy;
 pub mod keepalived;
-pub(crate) mod keywords;
-pub(crate) mod limits;
+#[doc(hidden)]
+pub mod keywords;
+#[doc(hidden)]
+pub mod limits;
 pub mod rabbitmq;
-pub(crate) mod shell;
+#[doc(hidden)]
+pub mod shell;

@@ -9,7 +9,8 @@ mod broker;
 mod cause;
 pub mod criticals;
 mod damage;
-pub(crate) mod draft;
+#[doc(hidden)]
+pub mod draft;
 pub mod expected;
 mod flow;
 mod fold;
@@ -27,7 +28,8 @@ mod released;
 mod remedy;
 mod replicas;
 mod rule;
-pub(crate) mod runs;
+#[doc(hidden)]
+pub mod runs;
 pub mod seen;
 mod source;
 mod stall;
@@ -38,14 +40,20 @@ mod unread;
 pub mod what_if;
 
 pub use age::Age;
-pub(crate) use applications::id_for_error;
-pub(crate) use flow::coverage::growing_backlog;
-pub(crate) use flow::coverage::traffic;
-pub(crate) use flow::coverage::unseen;
-pub(crate) use flow::drain::explain as explain_undrained;
+#[doc(hidden)]
+pub use applications::id_for_error;
+#[doc(hidden)]
+pub use flow::coverage::growing_backlog;
+#[doc(hidden)]
+pub use flow::coverage::traffic;
+#[doc(hidden)]
+pub use flow::coverage::unseen;
+#[doc(hidden)]
+pub use flow::drain::explain as explain_undrained;
 pub use released::{Cause, Finding, Root};
 pub use remedy::Remedy;
-pub(crate) use symptoms::vanishing::describe as describe_deficit;
+#[doc(hidden)]
+pub use symptoms::vanishing::describe as describe_deficit;
 
 use crate::model::Model;
 use crate::model::moment::Moment;
@@ -182,17 +190,20 @@ pub fn all(model: &Model, now: Moment) -> Vec<Finding> {
     release(&drafts(model, now))
 }
 
-pub(crate) fn release(drafts: &[Draft]) -> Vec<Finding> {
+#[doc(hidden)]
+pub fn release(drafts: &[Draft]) -> Vec<Finding> {
     drafts.iter().map(Draft::release).collect()
 }
 
 /// The findings of `all`, before they are put into words.
-pub(crate) fn drafts(model: &Model, now: Moment) -> Vec<Draft> {
+#[doc(hidden)]
+pub fn drafts(model: &Model, now: Moment) -> Vec<Draft> {
     drafts_of(model, now, |_| true)
 }
 
 /// What the detectors find without the rules that explain it.
-pub(crate) fn symptoms_alone(model: &Model, now: Moment) -> Vec<Draft> {
+#[doc(hidden)]
+pub fn symptoms_alone(model: &Model, now: Moment) -> Vec<Draft> {
     drafts_of(model, now, |check| {
         check
             .rules

@@ -53,7 +53,8 @@ use tokio::time::{Instant, sleep, sleep_until};
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// A model that knows only the configuration.
-pub(crate) fn empty_model(cluster: &Cluster) -> Model {
+#[doc(hidden)]
+pub fn empty_model(cluster: &Cluster) -> Model {
     let mut model = Model::new(cluster.inventory.clone());
     model.restrictions = cluster.restrictions();
     let sender = cluster.canary.as_ref().filter(|it| it.round_trip);
@@ -85,7 +86,8 @@ impl Engine {
     }
 
     /// Like `open`, with advice that names the cluster.
-    pub(crate) fn aimed(cluster: &Cluster, aim: Aim) -> Self {
+    #[doc(hidden)]
+    pub fn aimed(cluster: &Cluster, aim: Aim) -> Self {
         Self::new(
             cluster,
             crate::remote::links(cluster),
@@ -113,7 +115,8 @@ impl Engine {
     }
 
     /// For a new engine on a simulation, whose figures never lag.
-    pub(crate) fn without_statistics_lag(mut self) -> Self {
+    #[doc(hidden)]
+    pub fn without_statistics_lag(mut self) -> Self {
         if let Some(fleet) = Arc::get_mut(&mut self.fleet) {
             fleet.statistics_lag = Duration::ZERO;
         }
@@ -131,12 +134,14 @@ impl Engine {
         self.fleet.awaiting(SourceKind::Statistics, wait).await;
     }
 
-    pub(crate) fn aim(&self) -> &Aim {
+    #[doc(hidden)]
+    pub fn aim(&self) -> &Aim {
         &self.fleet.aim
     }
 
     /// A model that knows only the configuration, and how advice names the cluster.
-    pub(crate) fn empty_model(&self) -> Model {
+    #[doc(hidden)]
+    pub fn empty_model(&self) -> Model {
         let mut model = empty_model(&self.cluster);
         model.aim = self.aim().clone();
         model.zone = Some(jiff::tz::TimeZone::system());
@@ -178,7 +183,8 @@ impl Engine {
     }
 
     /// Like `plan`, with what the operator has attested, and with the plan's summary.
-    pub(crate) async fn propose(
+    #[doc(hidden)]
+    pub async fn propose(
         &self,
         action: &Action,
         attested: Attestation,
@@ -294,7 +300,8 @@ impl Engine {
     }
 
     /// What `route` needs to know.
-    pub(crate) async fn survey_routes(&self, vhost: &VhostName) -> Model {
+    #[doc(hidden)]
+    pub async fn survey_routes(&self, vhost: &VhostName) -> Model {
         let kinds = [
             SourceKind::Management,
             SourceKind::Policies,

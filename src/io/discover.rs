@@ -10,13 +10,16 @@ pub mod entry;
 mod forwarded;
 pub mod found;
 mod host;
-pub(crate) mod locate;
+#[doc(hidden)]
+pub mod locate;
 mod surroundings;
 pub mod target;
-pub(crate) mod url;
+#[doc(hidden)]
+pub mod url;
 
 pub use api::{ApiAccess, node_at};
-pub(crate) use api::{accepts, addresses_of};
+#[doc(hidden)]
+pub use api::{accepts, addresses_of};
 pub use cluster::find;
 pub use found::Discovered;
 pub use target::Target;

@@ -1,12 +1,22 @@
 //! Owns access to a host: `Observe` runs a `Read`; `Operate` runs a `Change` and requires a
 //! `Permit`. A change is a command over SSH or a write to the management API of the host's node.
 //! Sources only ever get an `Observe`. Independent of the `Model` and of runbooks.
+//!
+//! No change is sent without a permit:
+//!
+//! ```compile_fail,E0061
+//! # use {rmqtop_core::invocation::Change, rmqtop_io::remote::Operate};
+//! async fn sneak(host: &dyn Operate, change: &Change) {
+//!     host.change(change, std::time::Duration::from_secs(1)).await;
+//! }
+//! ```
 
 mod amqp_url;
 mod api;
 pub mod backoff;
 mod channel;
-pub(crate) mod coverage;
+#[doc(hidden)]
+pub mod coverage;
 mod detached;
 pub(crate) mod filled;
 pub mod hold;
@@ -31,8 +41,10 @@ mod totals;
 pub(crate) mod trace;
 pub mod way;
 
-pub(crate) use amqp_url::{OtherBroker, confirm_api};
-pub(crate) use messages::file as message_file;
+#[doc(hidden)]
+pub use amqp_url::{OtherBroker, confirm_api};
+#[doc(hidden)]
+pub use messages::file as message_file;
 
 use crate::config::Cluster;
 use crate::guard::Permit;
@@ -59,7 +71,8 @@ use way::{Forward, Way};
 
 /// How long a quick command may take on a host whose SSH connection lives. A dead host is noticed
 /// sooner, because its connection ends.
-pub(crate) const SLOW_HOST: Duration = Duration::from_secs(20);
+#[doc(hidden)]
+pub const SLOW_HOST: Duration = Duration::from_secs(20);
 
 /// The output lines of a command that runs until it is cancelled. The channel closes when the
 /// connection or the command ends; the last item then gives the reason.
@@ -72,10 +85,13 @@ pub type Printed = watch::Sender<String>;
 #[derive(Debug, Clone)]
 pub struct Watch {
     /// Their settings and routes, read again while the move runs.
-    pub(crate) topology: watch::Receiver<Arc<Topology>>,
+    #[doc(hidden)]
+    pub topology: watch::Receiver<Arc<Topology>>,
     /// The queues in which the operator has accepted a loss.
-    pub(crate) accepted: Vec<QueueName>,
-    pub(crate) coverage: coverage::Coverage,
+    #[doc(hidden)]
+    pub accepted: Vec<QueueName>,
+    #[doc(hidden)]
+    pub coverage: coverage::Coverage,
 }
 
 impl Watch {
@@ -218,7 +234,8 @@ pub fn links(cluster: &Cluster) -> BTreeMap<HostName, Arc<dyn Operate>> {
 }
 
 /// `links`, and one for each other host that has a node. Those carry only requests to its API and AMQP.
-pub(crate) fn with_other_nodes(
+#[doc(hidden)]
+pub fn with_other_nodes(
     cluster: &Cluster,
     links: &BTreeMap<HostName, Arc<dyn Operate>>,
 ) -> BTreeMap<HostName, Arc<dyn Operate>> {

@@ -24,12 +24,15 @@ pub(crate) mod status;
 mod sudo;
 mod vip;
 
-pub(crate) use beat::Beat;
+#[doc(hidden)]
+pub use beat::Beat;
 pub use fleet::{Fleet, Watch};
-pub(crate) use management::ExposureReader;
+#[doc(hidden)]
+pub use management::ExposureReader;
 pub use management::QueueExport;
 use poller::{Cadence, PollControl};
-pub(crate) use vip::address_change;
+#[doc(hidden)]
+pub use vip::address_change;
 
 use crate::clock;
 use crate::invocation::Read;

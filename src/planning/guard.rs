@@ -4,14 +4,9 @@
 //! no value with which `remote::Operate` or `executor` could be called:
 //!
 //! ```compile_fail,E0451
+//! # use rmqtop_planning as rmqtop;
 //! fn forge(other: rmqtop::guard::Permit) -> rmqtop::guard::Permit {
 //!     rmqtop::guard::Permit { digest: String::new(), ..other }
-//! }
-//! ```
-//!
-//! ```compile_fail,E0061
-//! async fn sneak(host: &dyn rmqtop::remote::Operate, change: &rmqtop::invocation::Change) {
-//! host.change(change, std::time::Duration::from_secs(1)).await;
 //! }
 //! ```
 
@@ -147,7 +142,8 @@ pub fn needs(plan: &Plan) -> Vec<Need> {
 
 /// The confirmation of a person who has typed the names that a prompt asked for. A prompt follows the damage, so it
 /// may ask for other names than a script has to give.
-pub(crate) fn by_prompt(plan: &Plan) -> Confirmation {
+#[doc(hidden)]
+pub fn by_prompt(plan: &Plan) -> Confirmation {
     Confirmation {
         execute: Execute::Yes,
         typed: needs(plan)
@@ -159,7 +155,8 @@ pub(crate) fn by_prompt(plan: &Plan) -> Confirmation {
 
 /// The tier by which the console asks: that of the harm, and if it is strict, never less than the command line's
 /// `prompt`.
-pub(crate) fn console_tier(prompt: Tier, harm: Harm, rule: ConfirmRule) -> Tier {
+#[doc(hidden)]
+pub fn console_tier(prompt: Tier, harm: Harm, rule: ConfirmRule) -> Tier {
     match rule {
         ConfirmRule::Fitted => harm.into(),
         ConfirmRule::Strict => prompt.max(harm.into()),
@@ -167,7 +164,8 @@ pub(crate) fn console_tier(prompt: Tier, harm: Harm, rule: ConfirmRule) -> Tier 
 }
 
 /// The names that confirm `plan` at this tier.
-pub(crate) fn needs_at(plan: &Plan, tier: Tier) -> Vec<Need> {
+#[doc(hidden)]
+pub fn needs_at(plan: &Plan, tier: Tier) -> Vec<Need> {
     let cluster = || Need::Cluster(plan.cluster.clone());
     let target = plan.action.acts_on().named();
     let target = target.map(|(kind, name)| Need::Target {

@@ -10,47 +10,66 @@ mod blast;
 mod catalog;
 pub mod checks;
 mod contained;
-pub(crate) mod departure;
+#[doc(hidden)]
+pub mod departure;
 mod deploy;
-pub(crate) mod difference;
-pub(crate) mod disruption;
-pub(crate) mod draft;
-pub(crate) mod effect;
+#[doc(hidden)]
+pub mod difference;
+#[doc(hidden)]
+pub mod disruption;
+#[doc(hidden)]
+pub mod draft;
+#[doc(hidden)]
+pub mod effect;
 pub mod export;
-pub(crate) mod facts;
-pub(crate) mod fence;
+#[doc(hidden)]
+pub mod facts;
+#[doc(hidden)]
+pub mod fence;
 pub mod fingerprint;
 pub(crate) mod forecast;
-pub(crate) mod harm;
+#[doc(hidden)]
+pub mod harm;
 pub mod hint;
 mod judge;
-pub(crate) mod loss;
+#[doc(hidden)]
+pub mod loss;
 mod matches;
 mod mirror_policy;
-pub(crate) mod named_losses;
+#[doc(hidden)]
+pub mod named_losses;
 mod names;
 pub(crate) mod next_step;
 pub mod plan;
 mod prelude;
 pub mod question;
-pub(crate) mod remainder;
+#[doc(hidden)]
+pub mod remainder;
 mod request;
-pub(crate) mod requirements;
+#[doc(hidden)]
+pub mod requirements;
 pub mod rights;
 mod rotation;
-pub(crate) mod side_effects;
+#[doc(hidden)]
+pub mod side_effects;
 pub mod spec;
-pub(crate) mod startability;
+#[doc(hidden)]
+pub mod startability;
 mod steps;
-pub(crate) mod suggestion;
-pub(crate) mod summary;
+#[doc(hidden)]
+pub mod suggestion;
+#[doc(hidden)]
+pub mod summary;
 pub mod target;
 mod traces;
-pub(crate) mod undo;
+#[doc(hidden)]
+pub mod undo;
 mod unmanaged;
-pub(crate) mod verification;
+#[doc(hidden)]
+pub mod verification;
 pub mod way_back;
-pub(crate) mod written;
+#[doc(hidden)]
+pub mod written;
 
 pub use facts::{also_asks, asks_by_members, counts_messages, reads_queues};
 
@@ -83,20 +102,21 @@ impl Action {
 
 impl RunbookSpec {
     /// Its runbook; `None` for a spec that is not in the catalog.
-    pub(crate) fn runbook(&self) -> Option<Runbook> {
+    #[doc(hidden)]
+    pub fn runbook(&self) -> Option<Runbook> {
         Runbook::iter().find(|it| it.spec() == self)
     }
 }
 
 /// The questions of `route`, which is no runbook. Their answers make a `publish` without a body.
-pub(crate) fn route_spec() -> &'static RunbookSpec {
+#[doc(hidden)]
+pub fn route_spec() -> &'static RunbookSpec {
     &ROUTE
 }
 
 /// The message whose route a `publish` or the form of `route` asks for.
-pub(crate) fn message_of(
-    action: &Action,
-) -> Result<crate::model::fate::route_trace::Envelope, String> {
+#[doc(hidden)]
+pub fn message_of(action: &Action) -> Result<crate::model::fate::route_trace::Envelope, String> {
     envelope(action)
 }
 
@@ -120,7 +140,8 @@ pub fn plan_fenced(action: &Action, model: &Model, now: Moment) -> Result<Plan, 
 }
 
 /// Plans `action` with what the operator has attested.
-pub(crate) fn draft(
+#[doc(hidden)]
+pub fn draft(
     action: &Action,
     attested: Attestation,
     model: &Model,
@@ -143,7 +164,8 @@ pub(crate) fn draft(
 }
 
 /// Refuses an action with an empty argument, which only Rust callers and their journals can supply.
-pub(crate) fn refuse_blank(action: &Action) -> Result<(), Refusal> {
+#[doc(hidden)]
+pub fn refuse_blank(action: &Action) -> Result<(), Refusal> {
     let fault = action.blank_argument();
     fault.map_or(Ok(()), |fault| {
         Err(checks::Checks::new(action).refused(fault.words))

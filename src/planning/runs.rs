@@ -7,10 +7,10 @@ pub mod event;
 mod evidence;
 mod expected;
 mod measured;
-pub(crate) mod offer;
+pub mod offer;
 pub mod record;
 pub mod report;
 mod result;
 pub mod resume;
 
-pub(crate) use evidence::learn_runs;
+pub use evidence::learn_runs;

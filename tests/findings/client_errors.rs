@@ -14,7 +14,7 @@ pub(crate) const NOW: Timestamp = Timestamp::constant(1_800_000_000, 0);
 fn selected(log: &str) -> String {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, log).unwrap();
-    let script = ". src/scripts/lib/select_entries.sh; select_entries < \"$0\"";
+    let script = ". src/core/scripts/lib/select_entries.sh; select_entries < \"$0\"";
     let output = Command::new("sh")
         .args(["-c", script])
         .arg(file.path())

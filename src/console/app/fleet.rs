@@ -67,7 +67,8 @@ impl ClusterLine {
     }
 
     /// `2/3`: how many members run, of how many.
-    pub(crate) fn strength(&self) -> String {
+    #[doc(hidden)]
+    pub fn strength(&self) -> String {
         match self.members {
             0 => "hidden".to_owned(),
             members => format!("{}/{members}", self.running),

@@ -3,7 +3,8 @@
 //! it. Only `view` knows what a row looks like.
 
 mod columns;
-pub(crate) mod filter;
+#[doc(hidden)]
+pub mod filter;
 pub mod growth;
 
 pub use columns::Columns;

@@ -47,8 +47,8 @@ struct Candidate<'a> {
 
 /// A queue, or several with their figures added up.
 #[derive(Debug, Clone)]
-pub(crate) struct Line {
-    pub(crate) row: QueueRow,
+pub struct Line {
+    pub row: QueueRow,
     pub(crate) subject: Subject,
     /// The most telling first.
     pub(crate) members: Vec<QueueRow>,
@@ -119,7 +119,7 @@ impl Line {
     }
 
     /// Without its virtual host.
-    pub(crate) fn name(&self) -> String {
+    pub fn name(&self) -> String {
         match self.members.len() {
             1 => self.row.name.to_string(),
             number if self.is_parked() => format!("{number} parked queues"),
@@ -183,7 +183,8 @@ fn fold(queues: Vec<Candidate<'_>>) -> Vec<Line> {
 
 impl App {
     /// The lines of the Overview, in their order.
-    pub(crate) fn leading_queues(&self) -> impl Iterator<Item = &Line> {
+    #[doc(hidden)]
+    pub fn leading_queues(&self) -> impl Iterator<Item = &Line> {
         self.ranking.lines.iter()
     }
 

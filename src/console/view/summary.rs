@@ -7,20 +7,21 @@ use crate::model::words::count;
 use crate::runbook::summary::{Entry, Summary, Topic};
 
 /// The columns of the labels.
-pub(crate) const GUTTER: usize = 9;
+pub const GUTTER: usize = 9;
 /// How many rows the steps keep before the names of queues give way.
 const LEAST_STEPS: usize = 2;
 
-pub(crate) struct Row<'s> {
+#[derive(Debug)]
+pub struct Row<'s> {
     /// Set in the first row of a topic; `None` for the headline, which has the whole width.
-    pub(crate) label: Option<&'static str>,
-    pub(crate) text: String,
+    pub label: Option<&'static str>,
+    pub text: String,
     /// `None` for a step.
-    pub(crate) entry: Option<&'s Entry>,
+    pub entry: Option<&'s Entry>,
 }
 
 /// Everything but the background, in `height` rows if that is possible.
-pub(crate) fn short(summary: &Summary, columns: usize, height: usize) -> Vec<Row<'_>> {
+pub fn short(summary: &Summary, columns: usize, height: usize) -> Vec<Row<'_>> {
     let shown = || {
         let entries = summary.entries.iter();
         entries.filter(|entry| entry.topic != Topic::Background)
@@ -37,12 +38,7 @@ pub(crate) fn short(summary: &Summary, columns: usize, height: usize) -> Vec<Row
 
 /// Like `short`, for a terminal, where the first rows scroll away: changes give way too, and are counted. Nothing graver
 /// is ever left out, so if more than `visible` rows remain, the headline is repeated below them.
-pub(crate) fn fitted(
-    summary: &Summary,
-    columns: usize,
-    height: usize,
-    visible: usize,
-) -> Vec<Row<'_>> {
+pub fn fitted(summary: &Summary, columns: usize, height: usize, visible: usize) -> Vec<Row<'_>> {
     let mut rows = short(summary, columns, height);
     let changes = summary
         .entries
@@ -70,7 +66,7 @@ pub(crate) fn fitted(
 }
 
 /// What the remaining steps of a run do: like `short`, without the steps.
-pub(crate) fn remaining(summary: &Summary, columns: usize) -> Vec<Row<'_>> {
+pub fn remaining(summary: &Summary, columns: usize) -> Vec<Row<'_>> {
     let entries = summary.entries.iter();
     let entries = entries.filter(|entry| entry.topic != Topic::Background);
     sentences(summary, entries, columns, |entry| &entry.brief)
@@ -84,7 +80,7 @@ pub(crate) fn effects(summary: &Summary, columns: usize) -> Vec<Row<'_>> {
 }
 
 /// What a plan that is being made waits for.
-pub(crate) fn awaited(pending: &[SourceKind]) -> String {
+pub fn awaited(pending: &[SourceKind]) -> String {
     let names: Vec<String> = pending.iter().map(|kind| kind.words()).collect();
     match pending {
         [] => "checking the current state of the cluster".to_owned(),

@@ -127,15 +127,15 @@ pub enum ThemeError {
 
 /// The embedded themes: name and file.
 pub(crate) const THEMES: &[(&str, &str)] = &[
-    ("dark", include_str!("../../themes/dark.toml")),
-    ("light", include_str!("../../themes/light.toml")),
+    ("dark", include_str!("../themes/dark.toml")),
+    ("light", include_str!("../themes/light.toml")),
     (
         "high-contrast",
-        include_str!("../../themes/high-contrast.toml"),
+        include_str!("../themes/high-contrast.toml"),
     ),
-    ("mono", include_str!("../../themes/mono.toml")),
-    ("nord", include_str!("../../themes/nord.toml")),
-    ("gruvbox", include_str!("../../themes/gruvbox.toml")),
+    ("mono", include_str!("../themes/mono.toml")),
+    ("nord", include_str!("../themes/nord.toml")),
+    ("gruvbox", include_str!("../themes/gruvbox.toml")),
 ];
 
 /// The themes of the first release.

@@ -3,7 +3,8 @@
 
 mod request;
 
-pub(crate) use request::{Disrupts, Password, PlannedRequest, Request, Right, path};
+#[doc(hidden)]
+pub use request::{Disrupts, Password, PlannedRequest, Request, Right, path};
 
 use super::Argv;
 use crate::model::definitions::Defined;
@@ -259,7 +260,8 @@ fn with_excerpt(mut curl: Argv, file: &str, only: &[Defined]) -> Argv {
 
 /// One path segment: percent-encodes every byte except letters, digits, `-`, `_`, `.` and `~` (RFC
 /// 3986, 2.3).
-pub(crate) fn encoded(raw: &str) -> String {
+#[doc(hidden)]
+pub fn encoded(raw: &str) -> String {
     raw.bytes()
         .map(|byte| match byte {
             b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'~' => {

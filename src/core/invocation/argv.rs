@@ -42,7 +42,8 @@ impl Argv {
     }
 
     /// Whether both work on the same things. The text of a script may differ between releases.
-    pub(crate) fn means(&self, other: &Self) -> bool {
+    #[doc(hidden)]
+    pub fn means(&self, other: &Self) -> bool {
         let pairs = || self.words().zip(other.words());
         let before = std::iter::once("").chain(self.words());
         let is_same =
@@ -52,7 +53,8 @@ impl Argv {
 
     /// The command for the diagnostic log. It ends with the name of its script, if it has one: the
     /// arguments of a script may be a salt, an encrypted cookie or the lines of a file.
-    pub(crate) fn logged(&self) -> String {
+    #[doc(hidden)]
+    pub fn logged(&self) -> String {
         let mut words = Vec::new();
         for word in self.words() {
             // systemd-run gets its dollars doubled.

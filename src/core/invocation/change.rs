@@ -162,7 +162,8 @@ pub enum Change {
 
 impl Change {
     /// The queue that it deletes on the condition that it is empty.
-    pub(crate) fn deletes_as_empty(&self) -> Option<(&VhostName, &QueueName)> {
+    #[doc(hidden)]
+    pub fn deletes_as_empty(&self) -> Option<(&VhostName, &QueueName)> {
         let (Self::Api {
             call: ApiCall::DeleteQueue { vhost, queue, only },
             ..

@@ -8,13 +8,13 @@ use std::time::Duration;
 /// Lists HAProxy's sessions.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct ListSessions {
-    pub(crate) socket: String,
+    pub socket: String,
 }
 
 /// Counts what the clients of a node publish.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct CountPublishers {
-    pub(crate) node: NodeName,
+    pub node: NodeName,
 }
 
 impl ListSessions {
@@ -37,7 +37,7 @@ impl CountPublishers {
 /// Samples the work and the memory of a node's Erlang processes.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct SampleProcesses {
-    pub(crate) node: NodeName,
+    pub node: NodeName,
 }
 
 impl SampleProcesses {

@@ -23,19 +23,22 @@ impl Salt {
     }
 
     /// The salt of probes. Everybody knows it, so its digests keep only 16 bits.
-    pub(crate) fn short() -> Self {
+    #[doc(hidden)]
+    pub fn short() -> Self {
         Self("short".to_owned())
     }
 
     /// What `scripts/lib/digest.sh` prints for this secret.
-    pub(crate) fn digest(&self, secret: &str) -> Digest {
+    #[doc(hidden)]
+    pub fn digest(&self, secret: &str) -> Digest {
         let whole = Digest::of(&format!("{}{secret}", self.0));
         let last = whole.as_str().get(60..).filter(|_| *self == Self::short());
         last.and_then(|it| Digest::parse(&format!("{it:0>64}")).ok())
             .unwrap_or(whole)
     }
 
-    pub(crate) fn as_str(&self) -> &str {
+    #[doc(hidden)]
+    pub fn as_str(&self) -> &str {
         &self.0
     }
 }

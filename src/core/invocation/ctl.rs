@@ -151,7 +151,8 @@ pub enum CtlVerb {
 /// The member that a command removes from the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Forgotten {
-    pub(crate) gone: NodeName,
+    #[doc(hidden)]
+    pub gone: NodeName,
 }
 
 impl Forgotten {
@@ -174,7 +175,8 @@ pub enum Growth {
 
 impl Growth {
     /// Whether something with these replicas still lacks one on `node`.
-    pub(crate) fn lacks(self, replicas: &[NodeName], node: &NodeName) -> bool {
+    #[doc(hidden)]
+    pub fn lacks(self, replicas: &[NodeName], node: &NodeName) -> bool {
         let is_meant = self == Self::All || replicas.len().is_multiple_of(2);
         is_meant && !replicas.contains(node)
     }

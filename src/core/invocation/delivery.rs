@@ -12,7 +12,7 @@ static MARK: LazyLock<Salt> = LazyLock::new(Salt::new);
 /// How a command's output is read.
 #[derive(Debug, Clone, Copy, strum::IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]
-pub(crate) enum Framing {
+pub enum Framing {
     /// After the command has ended; a second mark proves that it is complete.
     Whole,
     /// While the command runs.
@@ -21,7 +21,7 @@ pub(crate) enum Framing {
 
 /// Why some output is not a command's whole answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum FrameError {
+pub enum FrameError {
     #[error("the login did not run the command")]
     NotBegun,
     #[error("the answer is incomplete")]
@@ -29,12 +29,12 @@ pub(crate) enum FrameError {
 }
 
 /// The line before a command's output. The login's own output may precede it without a line break.
-pub(crate) fn mark() -> String {
+pub fn mark() -> String {
     format!("{}\n", MARK.as_str())
 }
 
 /// The command that runs `argv` under any login shell.
-pub(crate) fn wrap(argv: &Argv, framing: Framing) -> Argv {
+pub fn wrap(argv: &Argv, framing: Framing) -> Argv {
     let lines: Vec<&str> = DELIVER.lines().skip(1).map(str::trim).collect();
     let mut wrapped = script(&lines.join(" "), [MARK.as_str(), framing.into()]);
     wrapped.args.extend(argv.words().map(escaped));
@@ -42,14 +42,14 @@ pub(crate) fn wrap(argv: &Argv, framing: Framing) -> Argv {
 }
 
 /// What the command itself printed.
-pub(crate) fn unwrap(output: &str) -> Result<&str, FrameError> {
+pub fn unwrap(output: &str) -> Result<&str, FrameError> {
     let mark = mark();
     let (_, rest) = output.split_once(&mark).ok_or(FrameError::NotBegun)?;
     Ok(rest.rsplit_once(&mark).ok_or(FrameError::NotEnded)?.0)
 }
 
 /// Like `unwrap`, for standard error, where a part is better than nothing.
-pub(crate) fn unwrap_errors(errors: &str) -> &str {
+pub fn unwrap_errors(errors: &str) -> &str {
     errors.split(&mark()).nth(1).unwrap_or(errors)
 }
 

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 
 /// What a host selects.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Selection {
+pub enum Selection {
     /// What the history needs, with times by this clock.
     Events { now: Timestamp },
     /// The entries with one of these words, which have only small letters and digits. Without words, all.
@@ -27,7 +27,7 @@ pub struct SearchLogs {
 }
 
 impl SearchLogs {
-    pub(crate) fn new(
+    pub fn new(
         host: &HostEntry,
         since: Timestamp,
         until: Timestamp,

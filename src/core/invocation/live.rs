@@ -13,82 +13,106 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// How the name of a tap's queue begins.
-pub(crate) const TAP: &str = crate::model::vhost::TAP;
+#[doc(hidden)]
+pub const TAP: &str = crate::model::vhost::TAP;
 /// What that queue holds at most.
-pub(crate) const TAP_MESSAGES: u64 = 10_000;
-pub(crate) const TAP_BYTES: u64 = 64_000_000;
+#[doc(hidden)]
+pub const TAP_MESSAGES: u64 = 10_000;
+#[doc(hidden)]
+pub const TAP_BYTES: u64 = 64_000_000;
 /// A tap ends after so many bytes of bodies.
-pub(crate) const TAP_OUTPUT: u64 = 256_000_000;
+#[doc(hidden)]
+pub const TAP_OUTPUT: u64 = 256_000_000;
 
 /// A request to publish one message.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Publication {
-    pub(crate) vhost: VhostName,
-    pub(crate) exchange: String,
-    pub(crate) key: String,
+    #[doc(hidden)]
+    pub vhost: VhostName,
+    #[doc(hidden)]
+    pub exchange: String,
+    #[doc(hidden)]
+    pub key: String,
     /// The queues that the plan names.
-    pub(crate) queues: Vec<QueueName>,
+    #[doc(hidden)]
+    pub queues: Vec<QueueName>,
     /// Whether the broker returns the message even if it arrives, as it does with delayed messages and old direct replies.
     #[serde(skip)]
-    pub(crate) is_always_returned: bool,
+    #[doc(hidden)]
+    pub is_always_returned: bool,
     #[serde(skip)]
-    pub(crate) content: Withheld<Option<Content>>,
+    #[doc(hidden)]
+    pub content: Withheld<Option<Content>>,
 }
 
+#[expect(missing_debug_implementations, reason = "it may hold a secret")]
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub(crate) struct Content {
-    pub(crate) body: Vec<u8>,
-    pub(crate) headers: Keys,
+#[doc(hidden)]
+pub struct Content {
+    pub body: Vec<u8>,
+    pub headers: Keys,
     /// As in an export.
-    pub(crate) properties: Keys,
+    pub properties: Keys,
 }
 
 /// A request to show live messages.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Tap {
-    pub(crate) vhost: VhostName,
-    pub(crate) source: Bound,
-    pub(crate) feed: Feed,
+    #[doc(hidden)]
+    pub vhost: VhostName,
+    #[doc(hidden)]
+    pub source: Bound,
+    #[doc(hidden)]
+    pub feed: Feed,
     /// A topic pattern for the routing keys.
-    pub(crate) key: Option<String>,
-    pub(crate) filter: Option<String>,
+    #[doc(hidden)]
+    pub key: Option<String>,
+    #[doc(hidden)]
+    pub filter: Option<String>,
     /// The ages of the filter count from then.
-    pub(crate) planned: Timestamp,
+    #[doc(hidden)]
+    pub planned: Timestamp,
     /// 0 for no limit.
-    pub(crate) limit: u64,
-    pub(crate) duration: Duration,
+    #[doc(hidden)]
+    pub limit: u64,
+    #[doc(hidden)]
+    pub duration: Duration,
     /// Its path is empty if the messages go to the operator.
-    pub(crate) file: ExportFile,
+    #[doc(hidden)]
+    pub file: ExportFile,
 }
 
 /// Where a tap gets its messages.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Feed {
+#[doc(hidden)]
+pub enum Feed {
     Copies(Copies),
     Stream(StreamStart),
 }
 
 /// A queue of the tap's own, with copies of bindings.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct Copies {
-    pub(crate) queue: QueueName,
-    pub(crate) bindings: Vec<BindingRow>,
+#[doc(hidden)]
+pub struct Copies {
+    pub queue: QueueName,
+    pub bindings: Vec<BindingRow>,
     /// Only messages that were published to one of these are shown; empty for all.
-    pub(crate) origins: BTreeSet<String>,
+    pub origins: BTreeSet<String>,
     /// Set if messages from these origins can also reach the copies without passing the tapped exchange.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) upstream: Option<Box<Upstream>>,
+    pub upstream: Option<Box<Upstream>>,
     /// The queue drops nothing while it has fewer messages and bytes than this.
-    pub(crate) room: (u64, u64),
+    pub room: (u64, u64),
     /// A policy lets its messages expire after this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) ttl: Option<Duration>,
+    pub ttl: Option<Duration>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum StreamStart {
+#[doc(hidden)]
+pub enum StreamStart {
     Next,
     First,
     Offset(u64),

@@ -18,7 +18,8 @@ pub const WINDOW: usize = 25;
 
 /// How many messages a move of `count` takes at once. Each window waits for the disks of two queues,
 /// so a large move takes more, though never more than a thirtieth of all.
-pub(crate) fn window(count: u64) -> usize {
+#[doc(hidden)]
+pub fn window(count: u64) -> usize {
     usize::try_from(count / 30).map_or(WIDEST, |share| share.clamp(WINDOW, WIDEST))
 }
 
@@ -120,7 +121,8 @@ pub struct MessageMove {
 }
 
 /// The last line of a replay, after which the source has `returned` messages again.
-pub(crate) fn replayed(moved: u64, returned: u64) -> String {
+#[doc(hidden)]
+pub fn replayed(moved: u64, returned: u64) -> String {
     match returned {
         0 => format!("Replayed {moved}.\n"),
         1 => format!("Replayed {moved}. 1 is in the queue again.\n"),
@@ -130,7 +132,8 @@ pub(crate) fn replayed(moved: u64, returned: u64) -> String {
 
 impl MessageMove {
     /// Whether each message names its own destination. A scan that publishes nothing looks the same.
-    pub(crate) fn is_replay(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_replay(&self) -> bool {
         !matches!(self.to, Destination::Queue(_))
     }
 
@@ -145,7 +148,8 @@ impl MessageMove {
     }
 
     /// The same; `None` without such a line.
-    pub(crate) fn reported_left(output: &[Shown]) -> Option<u64> {
+    #[doc(hidden)]
+    pub fn reported_left(output: &[Shown]) -> Option<u64> {
         let left = |line: &Shown| {
             let (moved, count) = line.raw().split_once(" moved")?.0.split_once(" of ")?;
             count.parse::<u64>().ok()?.checked_sub(moved.parse().ok()?)
@@ -221,7 +225,8 @@ impl MessageCall {
     }
 
     /// The messages that it takes from one place to another. Only such a call can be half done.
-    pub(crate) fn taken(&self) -> Option<&MessageMove> {
+    #[doc(hidden)]
+    pub fn taken(&self) -> Option<&MessageMove> {
         match self {
             Self::Move(call) => Some(call),
             Self::Scan(call) => call.outlet.removes().then_some(&call.taken),
@@ -236,7 +241,8 @@ impl MessageCall {
     }
 
     /// The same call for only the `rest` of those messages.
-    pub(crate) fn only_for(&self, rest: MessageMove) -> Self {
+    #[doc(hidden)]
+    pub fn only_for(&self, rest: MessageMove) -> Self {
         let mut call = self.clone();
         if let Self::Move(taken)
         | Self::Scan(MessageScan { taken, .. })

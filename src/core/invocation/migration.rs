@@ -15,49 +15,49 @@ use std::ops::Not;
 use std::time::Duration;
 
 /// The exit code of an attempt that met a fault which may pass. It leaves clients out for the next one.
-pub(crate) const TRY_AGAIN: i32 = 3;
+pub const TRY_AGAIN: i32 = 3;
 
 /// The queues of one virtual host, in the order in which they are migrated.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Migration {
-    pub(crate) vhost: VhostName,
+    pub vhost: VhostName,
     /// The member that rmqtop connects to.
-    pub(crate) node: NodeName,
-    pub(crate) queues: Vec<QueueMigration>,
-    pub(crate) pause: Option<Pause>,
+    pub node: NodeName,
+    pub queues: Vec<QueueMigration>,
+    pub pause: Option<Pause>,
     /// The exchanges through which rmqtop may publish.
-    pub(crate) exchanges: BTreeSet<String>,
+    pub exchanges: BTreeSet<String>,
     #[serde(default, skip_serializing_if = "Goal::is_quorum")]
-    pub(crate) goal: Goal,
+    pub goal: Goal,
     /// The run that it undoes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) undoes: Option<RunId>,
+    pub undoes: Option<RunId>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) max_message_size: Option<u64>,
+    pub max_message_size: Option<u64>,
     /// Whether every client has its permissions from the broker itself, where a run can suspend them.
     #[serde(default, skip_serializing_if = "Not::not")]
-    pub(crate) can_mute_all: bool,
+    pub can_mute_all: bool,
     /// Whether its queue keeps its type, which is the goal, and gets other arguments.
     #[serde(default, skip_serializing_if = "Not::not")]
-    pub(crate) redeclares: bool,
+    pub redeclares: bool,
     /// Set when it is sent.
     #[serde(skip)]
-    pub(crate) attempt: Option<Attempt>,
+    pub attempt: Option<Attempt>,
 }
 
 /// One sending of a migration.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(crate) struct Attempt {
-    pub(crate) run: RunId,
+pub struct Attempt {
+    pub run: RunId,
     /// The last one gives up on what fails, and lets clients in if it can.
-    pub(crate) is_last: bool,
+    pub is_last: bool,
 }
 
 /// The quorum queues that are about to be deleted.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct MessageCount {
-    pub(crate) vhost: VhostName,
-    pub(crate) queues: Vec<QueueName>,
+    pub vhost: VhostName,
+    pub queues: Vec<QueueName>,
 }
 
 impl MessageCount {
@@ -84,7 +84,7 @@ pub(super) fn declarations(node: &NodeName, vhost: Option<&VhostName>) -> Argv {
 
 impl Migration {
     /// The line of output that ends a queue's migration.
-    pub(crate) fn finished(&self, queue: &QueueName) -> String {
+    pub fn finished(&self, queue: &QueueName) -> String {
         if self.redeclares {
             return format!("{queue} has its new arguments now");
         }
@@ -92,17 +92,12 @@ impl Migration {
     }
 
     /// Whether the queues that it replaces are classic ones.
-    pub(crate) fn replaces_classic(&self) -> bool {
+    pub fn replaces_classic(&self) -> bool {
         self.goal.is_quorum() != self.redeclares
     }
 
     /// Whether a queue that has this type and these arguments is still to be replaced.
-    pub(crate) fn is_old(
-        &self,
-        queue: &QueueMigration,
-        is_classic: bool,
-        arguments: &Keys,
-    ) -> bool {
+    pub fn is_old(&self, queue: &QueueMigration, is_classic: bool, arguments: &Keys) -> bool {
         let is_own = |(name, _): &(&String, &_)| *name != "x-queue-type";
         if self.redeclares {
             arguments
@@ -115,16 +110,16 @@ impl Migration {
     }
 
     /// The line that follows those of some queues that are done.
-    pub(crate) fn progress(&self, done: usize, left: &str) -> String {
+    pub fn progress(&self, done: usize, left: &str) -> String {
         format!("queues done: {done} of {}{left}", self.queues.len())
     }
 
-    pub(crate) fn is_progress(line: &Shown) -> bool {
+    pub fn is_progress(line: &Shown) -> bool {
         line.raw().starts_with("queues done: ")
     }
 
     /// Its queues after an attempt that printed `output`.
-    pub(crate) fn queues_after<'a>(
+    pub fn queues_after<'a>(
         &self,
         output: impl IntoIterator<Item = &'a Shown>,
     ) -> Vec<QueueMigration> {

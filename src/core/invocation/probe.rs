@@ -25,7 +25,7 @@ use std::collections::BTreeSet;
 use strum::IntoEnumIterator;
 
 /// Where a probe is installed, unless the configuration names another path.
-pub(crate) const USUAL_PATH: &str = "/usr/local/sbin/rmqtop-probe";
+pub const USUAL_PATH: &str = "/usr/local/sbin/rmqtop-probe";
 
 /// The reads that earlier probes lack, the newest last. They keep working without them.
 const OPTIONAL: [&str; 5] = [
@@ -40,7 +40,7 @@ const HISTORY_INPUT: &str = "[ \"$1\" != history ] || [ -t 0 ] || position=$(hea
 
 /// The probe of one host, as this release and this configuration need it.
 #[derive(Debug, Clone)]
-pub(crate) struct HostProbe {
+pub struct HostProbe {
     host: HostName,
     path: String,
     names: BTreeSet<String>,
@@ -53,7 +53,7 @@ pub(crate) struct HostProbe {
 
 /// Why the output of a probe cannot be used.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum ProbeError {
+pub enum ProbeError {
     /// It may answer for another unit or node, or in another format.
     #[error("the probe is outdated; replace {path} with the output of `rights --probe {host}`")]
     Outdated { path: String, host: HostName },
@@ -68,7 +68,7 @@ pub(crate) enum ProbeError {
 }
 
 impl HostProbe {
-    pub(crate) fn new(inventory: &Inventory, host: &HostEntry, path: &str) -> Self {
+    pub fn new(inventory: &Inventory, host: &HostEntry, path: &str) -> Self {
         let mut commands = commands(inventory, host);
         let version = |code: &str| Digest::of(code).as_str().chars().take(16).collect();
         let names = commands
@@ -92,7 +92,7 @@ impl HostProbe {
     }
 
     /// The file to install.
-    pub(crate) fn text(&self) -> String {
+    pub fn text(&self) -> String {
         let Self {
             host,
             path,
@@ -114,7 +114,7 @@ impl HostProbe {
     }
 
     /// The command and its input, if the probe has this read.
-    pub(crate) fn call<'a>(&self, read: &'a Read) -> Option<(Argv, Option<&'a str>)> {
+    pub fn call<'a>(&self, read: &'a Read) -> Option<(Argv, Option<&'a str>)> {
         let name = name_of(read).filter(|it| self.names.contains(it))?;
         let position = if let Read::Script(call) = read {
             Some(call.place.as_str())
@@ -127,7 +127,7 @@ impl HostProbe {
     }
 
     /// The output of the read itself.
-    pub(crate) fn answer<'a>(
+    pub fn answer<'a>(
         &self,
         read: &Read,
         output: &'a str,

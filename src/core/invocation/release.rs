@@ -10,21 +10,21 @@ use serde::{Deserialize, Serialize};
 /// One command of a member's upgrade.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct ReleaseChange {
-    pub(crate) node: NodeName,
-    pub(crate) service: ServiceName,
-    pub(crate) dir: DataPath,
+    pub node: NodeName,
+    pub service: ServiceName,
+    pub dir: DataPath,
     /// The folders to which settings have moved a part of the data. They are copied too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) other_dirs: Vec<Shown>,
-    pub(crate) stamp: Stamp,
-    pub(crate) from: Shown,
-    pub(crate) to: Shown,
-    pub(crate) verb: ReleaseVerb,
+    pub other_dirs: Vec<Shown>,
+    pub stamp: Stamp,
+    pub from: Shown,
+    pub to: Shown,
+    pub verb: ReleaseVerb,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum ReleaseVerb {
+pub enum ReleaseVerb {
     CopyData,
     /// The only command whose text comes from the operator.
     Install(Shown),
@@ -32,12 +32,12 @@ pub(crate) enum ReleaseVerb {
 }
 
 impl ReleaseChange {
-    pub(crate) fn copy(&self) -> String {
+    pub fn copy(&self) -> String {
         self.dir.aside(&self.stamp)
     }
 
     /// The file that shows a resumed run that the install command has succeeded.
-    pub(crate) fn marker(&self) -> String {
+    pub fn marker(&self) -> String {
         self.copy() + ".installed"
     }
 

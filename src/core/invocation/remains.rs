@@ -51,7 +51,7 @@ impl Migration {
     }
 
     /// Where the messages are after this output, and how to go on without resuming.
-    pub(crate) fn remains(&self, aim: &Aim, run: &RunId, output: &[Shown]) -> Vec<String> {
+    pub fn remains(&self, aim: &Aim, run: &RunId, output: &[Shown]) -> Vec<String> {
         let said: BTreeSet<&str> = output.iter().map(Shown::raw).into_set();
         let is_done = |it: &&QueueMigration| said.contains(self.finished(&it.name).as_str());
         let open: Vec<&QueueMigration> = self.queues.iter().filter(|it| !is_done(it)).collect();
@@ -101,7 +101,7 @@ impl Migration {
 
 impl ReleaseChange {
     /// How to return to the old release if this command fails. Even a failed boot spoils the data for it.
-    pub(crate) fn way_back(&self, aim: &Aim) -> String {
+    pub fn way_back(&self, aim: &Aim) -> String {
         let Self {
             node,
             from,

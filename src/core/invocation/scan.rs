@@ -13,41 +13,41 @@ use std::time::Duration;
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct MessageScan {
     /// The queue, and how many messages or which. Only `Outlet::Broker` uses its destination.
-    pub(crate) taken: MessageMove,
-    pub(crate) outlet: Outlet,
+    pub taken: MessageMove,
+    pub outlet: Outlet,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) filter: Option<String>,
+    pub filter: Option<String>,
     /// When the filter was planned. Its ages count from then, so that a resume means the same messages. Older
     /// journals lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) filtered_at: Option<Timestamp>,
+    pub filtered_at: Option<Timestamp>,
     /// Set if messages are held until the end, and then put back.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) holds: Option<Holding>,
+    pub holds: Option<Holding>,
     /// Whether the queue outlives a subscription.
-    pub(crate) may_subscribe: bool,
+    pub may_subscribe: bool,
 }
 
 /// How much a broker can be asked to hold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct Holding {
-    pub(crate) messages: u64,
-    pub(crate) time: Duration,
+pub struct Holding {
+    pub messages: u64,
+    pub time: Duration,
     /// Whether it stops before a message's own TTL runs out, because consumers wait.
     #[serde(default)]
-    pub(crate) guards_ttls: bool,
+    pub guards_ttls: bool,
     /// It stops if more messages are held and ready, because the queue would drop the excess.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) length_limit: Option<u64>,
+    pub length_limit: Option<u64>,
 }
 
 /// A scan may keep messages from their consumers for this part of their TTL.
-pub(crate) const TTL_SHARE: u32 = 10;
+pub const TTL_SHARE: u32 = 10;
 
 /// Where the chosen messages go.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Outlet {
+pub enum Outlet {
     /// To other queues.
     Broker,
     /// They are deleted.
@@ -61,7 +61,7 @@ pub(crate) enum Outlet {
 }
 
 impl Outlet {
-    pub(crate) fn removes(&self) -> bool {
+    pub fn removes(&self) -> bool {
         match self {
             Self::Broker | Self::Nowhere | Self::File(_) => true,
             Self::Copy(_) | Self::Screen => false,
@@ -71,15 +71,15 @@ impl Outlet {
 
 /// A file that an export writes.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct ExportFile {
-    pub(crate) path: String,
+pub struct ExportFile {
+    pub path: String,
     /// When it was planned. Every line has it, so a run knows its own file again.
-    pub(crate) exported: String,
-    pub(crate) queue_type: String,
+    pub exported: String,
+    pub queue_type: String,
 }
 
 impl MessageScan {
-    pub(crate) fn message_filter(&self) -> Result<Option<MessageFilter>, FilterError> {
+    pub fn message_filter(&self) -> Result<Option<MessageFilter>, FilterError> {
         let parse = |typed| match self.filtered_at {
             Some(now) => MessageFilter::parse(typed, now),
             None => MessageFilter::parse_earlier(typed),
@@ -88,12 +88,7 @@ impl MessageScan {
     }
 
     /// The last line of its output, after it has looked at `seen` of `ready` messages.
-    pub(crate) fn summary(
-        &self,
-        chosen: u64,
-        (seen, ready): (u64, u64),
-        unjudged: &Unjudged,
-    ) -> String {
+    pub fn summary(&self, chosen: u64, (seen, ready): (u64, u64), unjudged: &Unjudged) -> String {
         let fate = match &self.outlet {
             Outlet::Broker => "moved",
             Outlet::Nowhere => "deleted",
@@ -116,25 +111,25 @@ impl MessageScan {
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct MessageImport {
     /// The target, and how many of the last messages are left to publish. Its source is the target too.
-    pub(crate) taken: MessageMove,
-    pub(crate) path: String,
+    pub taken: MessageMove,
+    pub path: String,
     /// That of the file which the plan has checked.
-    pub(crate) digest: String,
+    pub digest: String,
     /// Only the messages that were saved from this queue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) from: Option<QueueName>,
+    pub from: Option<QueueName>,
     /// How many there are in all.
-    pub(crate) messages: u64,
+    pub messages: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) largest: Option<LargestBody>,
+    pub largest: Option<LargestBody>,
 }
 
 /// A request to declare a durable queue without arguments.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct NewQueue {
-    pub(crate) vhost: VhostName,
-    pub(crate) queue: QueueName,
-    pub(crate) queue_type: String,
+    pub vhost: VhostName,
+    pub queue: QueueName,
+    pub queue_type: String,
 }
 
 impl MessageScan {

@@ -6,7 +6,7 @@ use std::fmt::Display;
 
 /// A command that asks a cluster. It has no `Display`, which would leave the cluster out.
 #[derive(Debug)]
-pub(crate) enum Rmqtop {
+pub enum Rmqtop {
     Check,
     /// `check` with a broker's log from a file.
     CheckLog,
@@ -32,17 +32,17 @@ pub(crate) enum Rmqtop {
 
 impl Rmqtop {
     /// Runs a runbook, whose arguments are quoted for a shell.
-    pub(crate) fn run(runbook: impl Display) -> Self {
+    pub fn run(runbook: impl Display) -> Self {
         Self::Run(runbook.to_string())
     }
 
     /// Plans a runbook, whose arguments are quoted for a shell.
-    pub(crate) fn plan(runbook: impl Display) -> Self {
+    pub fn plan(runbook: impl Display) -> Self {
         Self::Plan(runbook.to_string())
     }
 
     /// Resumes a run, given by its id or a placeholder.
-    pub(crate) fn resume(run: impl Display) -> Self {
+    pub fn resume(run: impl Display) -> Self {
         Self::Resume(run.to_string())
     }
 
@@ -70,36 +70,36 @@ impl Rmqtop {
 }
 
 /// A sentence in a table, which is worded once its cluster is known.
-pub(crate) type Advice = fn(&Aim) -> String;
+pub type Advice = fn(&Aim) -> String;
 
 /// The options that choose a cluster, each after a space. They hold no password.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Aim(pub(crate) String);
+pub struct Aim(pub String);
 
 impl Aim {
     /// The command in backticks, for the middle of a sentence.
-    pub(crate) fn quoted(&self, command: Rmqtop) -> String {
+    pub fn quoted(&self, command: Rmqtop) -> String {
         format!("`rmqtop {}{}`", command.into_words(), self.0)
     }
 
     /// Short for `quoted` with `Rmqtop::run`.
-    pub(crate) fn run(&self, runbook: impl Display) -> String {
+    pub fn run(&self, runbook: impl Display) -> String {
         self.quoted(Rmqtop::run(runbook))
     }
 
     /// The command without backticks, for the end of a line.
-    pub(crate) fn bare(&self, command: Rmqtop) -> String {
+    pub fn bare(&self, command: Rmqtop) -> String {
         self.with_words(command.into_words())
     }
 
     /// The command line of a step, as a journal stores it. It names the cluster if its program is rmqtop.
-    pub(crate) fn step_command(&self, line: &str) -> String {
+    pub fn step_command(&self, line: &str) -> String {
         line.strip_prefix("rmqtop ")
             .map_or_else(|| line.to_owned(), |words| self.with_words(words))
     }
 
     /// Like `bare`, for the words of a caller of the library.
-    pub(crate) fn with_words(&self, words: impl Display) -> String {
+    pub fn with_words(&self, words: impl Display) -> String {
         format!("rmqtop{} {words}", self.0)
     }
 }

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use std::mem::discriminant;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Thing {
+pub enum Thing {
     /// The way that any client may take.
     Path,
     Vhost(VhostName),
@@ -19,7 +19,7 @@ pub(crate) enum Thing {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Link {
+pub enum Link {
     /// They share only a path or a virtual host, which many others use too.
     Likely,
     Direct,
@@ -27,7 +27,7 @@ pub(crate) enum Link {
 
 /// When something began, and what it touches.
 #[derive(Debug, Clone)]
-pub(crate) struct Footprint {
+pub struct Footprint {
     /// In seconds of the Unix epoch.
     earliest: i64,
     /// For a cause, the last time at which an effect can begin.
@@ -37,14 +37,14 @@ pub(crate) struct Footprint {
 
 impl Footprint {
     /// At a time that is not known.
-    pub(crate) const UNDATED: Self = Self {
+    pub const UNDATED: Self = Self {
         earliest: i64::MIN,
         latest: i64::MAX,
         things: Vec::new(),
     };
 
     /// From `before` seconds before this time to `after` seconds after it.
-    pub(crate) fn around(at: Timestamp, before: u64, after: u64) -> Self {
+    pub fn around(at: Timestamp, before: u64, after: u64) -> Self {
         Self {
             earliest: at.as_second().saturating_sub_unsigned(before),
             latest: at.as_second().saturating_add_unsigned(after),
@@ -52,7 +52,7 @@ impl Footprint {
         }
     }
 
-    pub(crate) fn touching(mut self, things: impl IntoIterator<Item = Thing>) -> Self {
+    pub fn touching(mut self, things: impl IntoIterator<Item = Thing>) -> Self {
         self.things.extend(things);
         self
     }
@@ -62,7 +62,7 @@ impl Footprint {
     }
 
     /// `None` if it cannot have caused `effect`.
-    pub(crate) fn link_to(&self, effect: &Self) -> Option<Link> {
+    pub fn link_to(&self, effect: &Self) -> Option<Link> {
         if !self.may_precede(effect) {
             return None;
         }

@@ -6,8 +6,9 @@ mod given_log;
 mod tally;
 mod words;
 
-pub(crate) use fault::{Fault, Object, Reason, between};
-pub(crate) use given_log::{GivenLog, NotALog};
+pub(crate) use fault::Fault;
+pub use fault::{Object, Reason, between};
+pub use given_log::{GivenLog, NotALog};
 pub(crate) use tally::Tally;
 
 use super::Model;
@@ -40,44 +41,45 @@ const EAGER: u64 = 10;
 
 /// The errors with one reason, object and user.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct ClientError {
-    pub(crate) reason: Reason,
-    pub(crate) vhost: Option<VhostName>,
+pub struct ClientError {
+    pub reason: Reason,
+    pub vhost: Option<VhostName>,
     /// The queue that the log names.
-    pub(crate) queue: Option<QueueName>,
-    pub(crate) user: Option<Shown>,
+    pub queue: Option<QueueName>,
+    pub user: Option<Shown>,
     /// The name that the last client gave to its connection.
-    pub(crate) application: Option<Shown>,
-    pub(crate) count: u64,
-    pub(crate) first: Timestamp,
-    pub(crate) last: Timestamp,
+    pub application: Option<Shown>,
+    pub count: u64,
+    pub first: Timestamp,
+    pub last: Timestamp,
     /// Whether work is refused or repeated. The others may be habits of healthy clients.
-    pub(crate) is_harmful: bool,
+    pub is_harmful: bool,
     /// In how many ten-second spans of its last minute there was one.
-    pub(crate) recent_spans: usize,
+    pub recent_spans: usize,
     /// Whether the errors have ended because the consumer has not come back.
-    pub(crate) has_given_up: bool,
-    pub(crate) latest: Fault,
+    pub has_given_up: bool,
+    pub latest: Fault,
     /// The first few names of all these connections.
-    pub(crate) applications: BTreeSet<Shown>,
+    pub applications: BTreeSet<Shown>,
     /// How long the last connections lasted, if that was the same for each.
-    pub(crate) lifetime: Option<Duration>,
+    pub lifetime: Option<Duration>,
     /// Empty for a log that the operator gave.
-    pub(crate) hosts: Vec<HostName>,
+    pub hosts: Vec<HostName>,
 }
 
 /// No broker's log was read.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum LogGap {
+pub enum LogGap {
     #[error("no log of a broker can be read")]
     NoAccess,
 }
 
 /// A log, with how long ago it was read.
-pub(crate) struct ReadLog<'m> {
+#[derive(Debug)]
+pub struct ReadLog<'m> {
     pub(crate) host: Option<&'m HostName>,
     pub(crate) tally: &'m Tally,
-    pub(crate) delay: Duration,
+    pub delay: Duration,
 }
 
 impl Fault {
@@ -296,7 +298,7 @@ fn groups_of(logs: &[ReadLog<'_>]) -> Vec<(Group, Vec<HostName>, u64)> {
 }
 
 /// The errors that repeat in these logs, the oldest first.
-pub(crate) fn repeating(logs: &[ReadLog<'_>], now: Moment) -> Vec<ClientError> {
+pub fn repeating(logs: &[ReadLog<'_>], now: Moment) -> Vec<ClientError> {
     let repeats = |(group, _, silence): &(Group, Vec<HostName>, u64)| group.repeats(*silence);
     let (mut found, mut rest): (Vec<_>, Vec<_>) = groups_of(logs).into_iter().partition(repeats);
     // A client may fail in the same way with a new name each time.
@@ -321,9 +323,10 @@ pub(crate) fn repeating(logs: &[ReadLog<'_>], now: Moment) -> Vec<ClientError> {
     errors
 }
 
+#[doc(hidden)]
 impl Model {
     /// The brokers' logs that are current.
-    pub(crate) fn broker_logs(&self, now: Moment) -> Vec<ReadLog<'_>> {
+    pub fn broker_logs(&self, now: Moment) -> Vec<ReadLog<'_>> {
         if self.given_logs.iter().any(|log| log.understood > 0) {
             let given = self.given_logs.iter();
             return given
@@ -345,14 +348,14 @@ impl Model {
     }
 
     /// The errors that are repeating now, and refuse work or make it repeat.
-    pub(crate) fn client_errors(&self, now: Moment) -> Result<Vec<ClientError>, LogGap> {
+    pub fn client_errors(&self, now: Moment) -> Result<Vec<ClientError>, LogGap> {
         let mut errors = self.all_client_errors(now)?;
         errors.retain(|error| error.is_harmful);
         Ok(errors)
     }
 
     /// The errors that are repeating now, with those that may be habits of healthy clients.
-    pub(crate) fn all_client_errors(&self, now: Moment) -> Result<Vec<ClientError>, LogGap> {
+    pub fn all_client_errors(&self, now: Moment) -> Result<Vec<ClientError>, LogGap> {
         let logs = self.broker_logs(now);
         if logs.is_empty() {
             return Err(LogGap::NoAccess);
@@ -373,7 +376,7 @@ impl Model {
     }
 
     /// The errors whose series began within these ages, in seconds, even if there was only one.
-    pub(crate) fn errors_beginning(
+    pub fn errors_beginning(
         &self,
         ages: &std::ops::RangeInclusive<u64>,
         now: Moment,
@@ -392,7 +395,7 @@ impl Model {
     }
 
     /// The errors that took a consumer's channel a while ago.
-    pub(crate) fn past_consumer_errors(&self, now: Moment) -> Vec<ClientError> {
+    pub fn past_consumer_errors(&self, now: Moment) -> Vec<ClientError> {
         let past = groups_of(&self.broker_logs(now))
             .into_iter()
             .filter(|(group, _, silence)| {
@@ -413,7 +416,7 @@ impl Model {
     }
 
     /// The figures of the queue that an error names.
-    pub(crate) fn figures_of(&self, error: &ClientError, now: Moment) -> Option<QueueFigures> {
+    pub fn figures_of(&self, error: &ClientError, now: Moment) -> Option<QueueFigures> {
         let (vhost, name) = error.vhost.as_ref().zip(error.queue.as_ref())?;
         let mut rows = self.queues.known(SourceKind::Queues, now).ok()?.rows.iter();
         Some(
@@ -445,7 +448,7 @@ impl Model {
     }
 
     /// The operator's logs, each as it was at its last entry.
-    pub(crate) fn ends_of_given_logs(&self) -> Vec<ReadLog<'_>> {
+    pub fn ends_of_given_logs(&self) -> Vec<ReadLog<'_>> {
         let ends = self.given_logs.iter().filter_map(|log| log.end.as_ref());
         ends.map(|(age, tally)| ReadLog {
             host: None,
@@ -458,7 +461,7 @@ impl Model {
 
 impl ClientError {
     /// Whether the broker logs this remark beside each of those errors.
-    pub(crate) fn accompanies(&self, errors: &Self) -> bool {
+    pub fn accompanies(&self, errors: &Self) -> bool {
         let is_close = |one: Timestamp, other: Timestamp| {
             one.duration_since(other).as_secs().unsigned_abs() <= BURST
         };

@@ -2,12 +2,12 @@
 
 pub mod canary;
 pub mod certificate;
-pub(crate) mod file_facts;
-pub(crate) mod haproxy_counters;
+pub mod file_facts;
+pub mod haproxy_counters;
 pub mod haproxy_state;
 pub mod haproxy_stats;
 pub mod reachability;
-pub(crate) mod scenario;
+pub mod scenario;
 pub mod server_mapping;
 mod side_proxies;
 pub mod vip;

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 /// The stable sorts of a slice.
-pub(crate) trait Ordered<T> {
+pub trait Ordered<T> {
     fn order_by(&mut self, compare: impl FnMut(&T, &T) -> Ordering);
 
     /// Calls `key` once for each element.
@@ -63,7 +63,7 @@ fn swaps(len: usize, compare: &mut dyn FnMut(usize, usize) -> Ordering) -> Vec<(
     swaps
 }
 
-pub(crate) trait IntoTree: IntoIterator + Sized {
+pub trait IntoTree: IntoIterator + Sized {
     fn into_set(self) -> BTreeSet<Self::Item>
     where
         Self::Item: Ord,

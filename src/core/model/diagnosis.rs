@@ -25,22 +25,22 @@ use crate::model::aim::Rmqtop;
 
 /// Why a program does not start.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Diagnosis {
-    pub(crate) fault: StartFault,
+pub struct Diagnosis {
+    pub fault: StartFault,
     /// The cause, in plain words.
-    pub(crate) sentence: String,
+    pub sentence: String,
     /// What the program itself said.
-    pub(crate) evidence: Option<Shown>,
+    pub evidence: Option<Shown>,
     /// Whether the sentence already quotes that.
-    pub(crate) is_quoted: bool,
-    pub(crate) repair: Repair,
+    pub is_quoted: bool,
+    pub repair: Repair,
     /// Whether the next start is sure to fail too.
-    pub(crate) is_certain: bool,
+    pub is_certain: bool,
 }
 
 /// What lets the program start.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Repair {
+pub enum Repair {
     /// This step on its host.
     Manual(String),
     Rejoin,
@@ -85,7 +85,7 @@ impl Diagnosis {
 
 /// One program on one host.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Startup<'m> {
+pub struct Startup<'m> {
     model: &'m Model,
     host: &'m HostEntry,
     program: Program,
@@ -94,7 +94,8 @@ pub(crate) struct Startup<'m> {
 
 impl Model {
     /// The entry point for questions about the start of `program` on `host`.
-    pub(crate) fn start_of<'m>(
+    #[doc(hidden)]
+    pub fn start_of<'m>(
         &'m self,
         host: &'m HostEntry,
         program: Program,
@@ -111,7 +112,7 @@ impl Model {
 
 impl<'m> Startup<'m> {
     /// Why it does not start; `None` if nothing is known against it.
-    pub(crate) fn diagnosis(self) -> Option<Diagnosis> {
+    pub fn diagnosis(self) -> Option<Diagnosis> {
         let logged = errors::diagnose(self);
         let failure = self.inspection().and_then(|it| it.failure.as_ref());
         let is_vague = |it: &Diagnosis| {
@@ -133,12 +134,12 @@ impl<'m> Startup<'m> {
     }
 
     /// What would, or might, keep it from starting now.
-    pub(crate) fn obstacles(self) -> Vec<Diagnosis> {
+    pub fn obstacles(self) -> Vec<Diagnosis> {
         obstacles::all(self)
     }
 
     /// The newer of the two reports that can cover the program.
-    pub(crate) fn inspection(self) -> Option<&'m Inspection> {
+    pub fn inspection(self) -> Option<&'m Inspection> {
         let reports = [
             (&self.model.start_failures, SourceKind::StartFailure),
             (&self.model.start_checks, SourceKind::StartCheck),
@@ -169,7 +170,7 @@ impl<'m> Startup<'m> {
     }
 
     /// The repair and what follows it, as the words after `next: `.
-    pub(crate) fn advice(self, diagnosis: &Diagnosis) -> String {
+    pub fn advice(self, diagnosis: &Diagnosis) -> String {
         let node = self.host.node.as_ref().map_or("", |it| it.as_str());
         let (host, start) = (&self.host.name, self.start_command());
         match &diagnosis.repair {

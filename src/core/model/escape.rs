@@ -1,7 +1,7 @@
 //! One escaper for each output format, so that names and messages stay text wherever they are written.
 
 /// One word for a POSIX shell.
-pub(crate) fn shell(word: &str) -> String {
+pub fn shell(word: &str) -> String {
     let bare = |c: char| c.is_ascii_alphanumeric() || "@%_-+=:,./".contains(c);
     if !word.is_empty() && word.chars().all(bare) {
         word.to_owned()
@@ -20,7 +20,7 @@ use std::borrow::Cow;
 
 /// Lines for a terminal, or a whole JSON document: what a terminal would obey becomes `\uXXXX`. In JSON that
 /// is the same character, so values stay exact.
-pub(crate) fn terminal(text: &str) -> Cow<'_, str> {
+pub fn terminal(text: &str) -> Cow<'_, str> {
     let is_unsafe = |c: char| must_escape(c) && !matches!(c, '\n' | '\t');
     if !text.contains(is_unsafe) {
         return text.into();
@@ -41,7 +41,7 @@ pub(crate) fn terminal(text: &str) -> Cow<'_, str> {
 }
 
 /// A text cell that no spreadsheet takes for a formula. The CSV writer adds the quotes.
-pub(crate) fn csv(text: &str) -> String {
+pub fn csv(text: &str) -> String {
     let shown = Shown::new(text);
     let is_formula = shown
         .as_str()
@@ -51,7 +51,7 @@ pub(crate) fn csv(text: &str) -> String {
 }
 
 /// Text for a heading, paragraph, list item or table cell.
-pub(crate) fn markdown(text: &str) -> String {
+pub fn markdown(text: &str) -> String {
     let shown = Shown::new(text.trim());
     let mut safe = String::with_capacity(text.len());
     for c in shown.as_str().chars() {
@@ -78,7 +78,7 @@ fn backticks(code: &str, least: usize) -> String {
 }
 
 /// One line as Markdown code.
-pub(crate) fn code_span(code: &str) -> String {
+pub fn code_span(code: &str) -> String {
     let (ticks, gap) = (
         backticks(code, 1),
         if code.contains('`') || code.is_empty() {
@@ -91,13 +91,13 @@ pub(crate) fn code_span(code: &str) -> String {
 }
 
 /// A shell command as a Markdown block.
-pub(crate) fn code_block(code: &str) -> String {
+pub fn code_block(code: &str) -> String {
     let fence = backticks(code, 3);
     format!("{fence}sh\n{}\n{fence}", terminal(code))
 }
 
 /// The content of an SVG element.
-pub(crate) fn xml(text: &str) -> String {
+pub fn xml(text: &str) -> String {
     Shown::new(text)
         .as_str()
         .replace('&', "&amp;")
@@ -107,12 +107,12 @@ pub(crate) fn xml(text: &str) -> String {
 }
 
 /// A line of a Nagios plugin. A bar would begin the performance data, and has no escape.
-pub(crate) fn nagios(line: &str) -> String {
+pub fn nagios(line: &str) -> String {
     line.replace('|', "/").replace('\n', " ")
 }
 
 /// The label of a figure in the performance data.
-pub(crate) fn nagios_label(name: &str) -> String {
+pub fn nagios_label(name: &str) -> String {
     if name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
         return name.to_owned();
     }
@@ -120,7 +120,7 @@ pub(crate) fn nagios_label(name: &str) -> String {
 }
 
 /// A path as the URI reference that SARIF demands.
-pub(crate) fn uri(path: &str) -> String {
+pub fn uri(path: &str) -> String {
     const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
         .remove(b'/')
         .remove(b'.')
@@ -130,7 +130,7 @@ pub(crate) fn uri(path: &str) -> String {
 }
 
 /// The text of a SARIF message, in which brackets make links, and braces placeholders.
-pub(crate) fn sarif(text: &str) -> String {
+pub fn sarif(text: &str) -> String {
     text.replace('[', "\\[")
         .replace(']', "\\]")
         .replace('{', "{{")

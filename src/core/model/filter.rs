@@ -11,10 +11,10 @@ pub(crate) type Numbers<'a> = &'a dyn Fn(&str) -> Option<f64>;
 
 /// What a filter wants of a text or a number.
 #[derive(Debug)]
-pub(crate) struct Condition {
+pub struct Condition {
     test: Test,
     /// Whether it keeps what fails the test.
-    pub(crate) is_inverse: bool,
+    pub is_inverse: bool,
 }
 
 /// A test on text or on a number. Text is in lower case.
@@ -42,7 +42,7 @@ fn lower(text: &mut String) {
 
 impl Condition {
     /// Without `numbers`, `<` and `>` are text.
-    pub(crate) fn parse(wanted: &str, numbers: Option<Numbers<'_>>) -> Result<Self, String> {
+    pub fn parse(wanted: &str, numbers: Option<Numbers<'_>>) -> Result<Self, String> {
         let figure = |than: fn(&f64, &f64) -> bool, digits: &str| {
             let limit = numbers.and_then(|read| read(digits.trim()));
             let limit = limit.ok_or_else(|| format!("{digits:?} is not a number"));
@@ -70,7 +70,7 @@ impl Condition {
     }
 
     /// Whether nothing is wanted yet, as after a lone `!`.
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         match &self.test {
             Test::With(text) | Test::Name(text) | Test::Letters(text) => text.is_empty(),
             Test::Pattern(pattern) => pattern.as_str().is_empty(),
@@ -79,7 +79,7 @@ impl Condition {
     }
 
     /// Words of which every matching text has one, with only small letters and digits; `None` if there are no such.
-    pub(crate) fn required_words(&self) -> Option<Vec<String>> {
+    pub fn required_words(&self) -> Option<Vec<String>> {
         let longest = |text: &str| {
             text.split(|letter: char| !letter.is_ascii_alphanumeric())
                 .max_by_key(|word| word.len())
@@ -104,7 +104,7 @@ impl Condition {
     }
 
     /// The answer for a number, if it compares one. An unknown value is neither greater nor smaller.
-    pub(crate) fn compares(&self, number: Option<f64>) -> Option<bool> {
+    pub fn compares(&self, number: Option<f64>) -> Option<bool> {
         let Test::Figure(than, limit) = self.test else {
             return None;
         };
@@ -125,7 +125,7 @@ impl Condition {
     }
 
     /// The same for the text of a row, which begins with its name: `$` is meant for the end of that.
-    pub(crate) fn passes_row(&self, text: &mut String) -> bool {
+    pub fn passes_row(&self, text: &mut String) -> bool {
         let is_found = self.passes(text) != self.is_inverse;
         let ends_name = match (&self.test, text.split_once(' ')) {
             (Test::Pattern(it), Some((name, _))) => {
@@ -138,7 +138,7 @@ impl Condition {
 }
 
 /// Whether `text` has these letters in this order, with anything between them.
-pub(crate) fn has_letters(text: &str, letters: &str) -> bool {
+pub fn has_letters(text: &str, letters: &str) -> bool {
     let mut rest = text.chars();
     letters.chars().all(|letter| rest.any(|c| c == letter))
 }
@@ -177,7 +177,7 @@ fn pattern(typed: &str) -> Result<Regex, String> {
 }
 
 /// Parses a number with its unit: `500`, `1.5k`, `2 GiB`, `10/s`, `80%`, `1h 30m`.
-pub(crate) fn figure(text: &str, column: Option<&str>) -> Option<f64> {
+pub fn figure(text: &str, column: Option<&str>) -> Option<f64> {
     let plain = |text: &str| {
         text.trim_end()
             .parse::<f64>()

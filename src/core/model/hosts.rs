@@ -1,7 +1,7 @@
 //! What the hosts report about themselves: addresses, services, firewalls, rights and logs.
 
 pub mod firewall;
-pub(crate) mod installation;
+pub mod installation;
 pub mod log;
 pub mod services;
 pub mod sudo;

@@ -10,26 +10,27 @@ mod coverage;
 mod episode;
 mod event;
 mod front;
-pub(crate) mod given;
+pub mod given;
 mod hosts;
 mod known_errors;
 mod members;
 mod outages;
 mod path_events;
 mod queues;
-pub(crate) mod record;
+pub mod record;
 mod services;
 mod summary;
 #[cfg(test)]
 mod tests;
-pub(crate) mod traffic;
+pub mod traffic;
 mod unroutable;
-pub(crate) mod window;
+pub mod window;
 
-pub(crate) use changes::PastRun;
-pub(crate) use coverage::{Coverage, LogSource};
-pub(crate) use episode::Kind;
-pub(crate) use path_events::PathEvent;
+pub use changes::PastRun;
+pub(crate) use coverage::Coverage;
+pub use coverage::LogSource;
+pub use episode::Kind;
+pub use path_events::PathEvent;
 
 use super::format::age;
 use super::inventory::Inventory;
@@ -48,51 +49,51 @@ const MOST_EPISODES: usize = 4000;
 
 /// All that was read.
 #[derive(Debug, Default)]
-pub(crate) struct Evidence {
-    pub(crate) hosts: Vec<HostLogs>,
-    pub(crate) traffic: Traffic,
-    pub(crate) runs: Vec<PastRun>,
+pub struct Evidence {
+    pub hosts: Vec<HostLogs>,
+    pub traffic: Traffic,
+    pub runs: Vec<PastRun>,
     /// The VRRP instances of other services, each with its host.
-    pub(crate) foreign_instances: Vec<(Shown, Shown)>,
+    pub foreign_instances: Vec<(Shown, Shown)>,
     /// What could not be read, and why.
-    pub(crate) missing: Vec<String>,
+    pub missing: Vec<String>,
 }
 
 /// What happened within a span of time.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Chronicle {
-    pub(crate) window: Window,
+    pub window: Window,
     /// The oldest first.
-    pub(crate) incidents: Vec<Incident>,
-    pub(crate) coverage: Coverage,
+    pub incidents: Vec<Incident>,
+    pub coverage: Coverage,
     /// The oldest first.
-    pub(crate) path_events: Vec<PathEvent>,
+    pub path_events: Vec<PathEvent>,
 }
 
 /// Something that happened, with what followed from it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Incident {
-    pub(crate) kind: Kind,
-    pub(crate) host: Option<Shown>,
-    pub(crate) start: Timestamp,
+    pub kind: Kind,
+    pub host: Option<Shown>,
+    pub start: Timestamp,
     /// `None` if no end is logged.
-    pub(crate) end: Option<Timestamp>,
-    pub(crate) title: String,
-    pub(crate) cause: Option<String>,
-    pub(crate) remedy: Option<String>,
+    pub end: Option<Timestamp>,
+    pub title: String,
+    pub cause: Option<String>,
+    pub remedy: Option<String>,
     /// How bad it was; only the order counts.
-    pub(crate) gravity: u8,
+    pub gravity: u8,
     /// The consequence that is worse than its cause, such as the loss of all service.
     pub(crate) worst_effect: Option<String>,
     /// What clients felt.
-    pub(crate) clients: Vec<String>,
-    pub(crate) consequences: Vec<String>,
-    pub(crate) evidence: Vec<Record>,
+    pub clients: Vec<String>,
+    pub consequences: Vec<String>,
+    pub evidence: Vec<Record>,
 }
 
 impl Incident {
     /// Its title and its length. Errors mean little without their text.
-    pub(crate) fn summary(&self) -> String {
+    pub fn summary(&self) -> String {
         let length = self
             .end
             .filter(|end| *end > self.start)
@@ -113,7 +114,7 @@ impl Incident {
     }
 
     /// Its title, with what made it worse.
-    pub(crate) fn headline(&self) -> String {
+    pub fn headline(&self) -> String {
         self.worst_effect.as_ref().map_or_else(
             || self.title.clone(),
             |effect| format!("{}, and {effect}", self.title),
@@ -121,12 +122,12 @@ impl Incident {
     }
 
     /// Whether it was ordinary work that no client felt.
-    pub(crate) fn is_routine(&self) -> bool {
+    pub fn is_routine(&self) -> bool {
         matches!(self.kind, Kind::Run | Kind::Change | Kind::Reload) && self.clients.is_empty()
     }
 
     /// Empty for a mere moment.
-    pub(crate) fn length(&self) -> String {
+    pub fn length(&self) -> String {
         self.end
             .map_or_else(|| "no end".to_owned(), |end| length(self.start, end))
     }
@@ -205,7 +206,7 @@ impl<'a> Context<'a> {
 }
 
 /// The name of a member's host, or else the part after its `@`.
-pub(crate) fn host_of(inventory: &Inventory, node: &str) -> Shown {
+pub fn host_of(inventory: &Inventory, node: &str) -> Shown {
     let declared = NodeName::parse(node)
         .ok()
         .and_then(|node| inventory.host_of(&node));
@@ -216,7 +217,7 @@ pub(crate) fn host_of(inventory: &Inventory, node: &str) -> Shown {
 }
 
 impl Chronicle {
-    pub(crate) fn reconstruct(inventory: &Inventory, window: Window, evidence: &Evidence) -> Self {
+    pub fn reconstruct(inventory: &Inventory, window: Window, evidence: &Evidence) -> Self {
         let context = Context::new(inventory, evidence);
         let mut ledger = Ledger::default();
         let mut vips = front::VipTracker::default();

@@ -1,13 +1,15 @@
 //! Owns what the operator declared: the hosts, what runs on each, the VIP. Plain data from the
 //! configuration, without secrets.
 
-pub(crate) mod amqp_route;
+#[doc(hidden)]
+pub mod amqp_route;
 
 use super::front::Front;
 use super::log::Program;
 use super::name::{HostName, NodeName, ServiceName};
 use super::thresholds::{ExchangeThresholds, QueueThresholds};
-pub(crate) use crate::model::installation::Installation;
+#[doc(hidden)]
+pub use crate::model::installation::Installation;
 use amqp_route::AmqpRoute;
 use jiff::civil::Date;
 use serde::Deserialize;

@@ -86,7 +86,8 @@ impl Tally {
     }
 
     /// The sum of the known parts, unless all are missing.
-    pub(crate) fn at_least(self) -> Option<u64> {
+    #[doc(hidden)]
+    pub fn at_least(self) -> Option<u64> {
         (self.missing == 0 || self.missing < self.summands).then_some(self.known)
     }
 
@@ -148,7 +149,8 @@ impl super::Model {
         }
     }
 
-    pub(crate) fn drop_client_lists(&mut self, most: usize) {
+    #[doc(hidden)]
+    pub fn drop_client_lists(&mut self, most: usize) {
         short(&mut self.connections, most);
         short(&mut self.channels, most);
         if self.directory.identities.len() > most {

@@ -4,6 +4,7 @@
 //! no permit. But they are more than reading: both take a `MayProbe`, which nobody else can make.
 //!
 //! ```compile_fail,E0603
+//! # use rmqtop_core as rmqtop;
 //! let forged = rmqtop::model::mode::MayProbe(());
 //! ```
 
@@ -28,7 +29,8 @@ pub enum AccessRule {
 /// How the console asks for a confirmation.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum ConfirmRule {
+#[doc(hidden)]
+pub enum ConfirmRule {
     /// By the harm that the checks have found.
     #[default]
     Fitted,
@@ -38,13 +40,14 @@ pub(crate) enum ConfirmRule {
 
 /// What the configuration rules out.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Restrictions {
+#[doc(hidden)]
+pub struct Restrictions {
     /// The hosts whose login has only the probe.
-    pub(crate) probed: BTreeSet<HostName>,
+    pub probed: BTreeSet<HostName>,
     /// Whether even a change through the API must lock a host, which a probe cannot do.
-    pub(crate) needs_host_lock: bool,
+    pub needs_host_lock: bool,
     /// Only a console sets it.
-    pub(crate) confirm: ConfirmRule,
+    pub confirm: ConfirmRule,
 }
 
 /// Whether this session may change anything.

@@ -277,7 +277,8 @@ pub struct Stamp(Box<str>);
 
 impl Stamp {
     /// The path of the copy of a folder that a host has named.
-    pub(crate) fn copy_of(&self, folder: &Shown) -> String {
+    #[doc(hidden)]
+    pub fn copy_of(&self, folder: &Shown) -> String {
         format!("{}.bak-{}", folder.raw(), self.as_str())
     }
 

@@ -177,7 +177,8 @@ impl FailureKind {
         matches!(self, Self::Unauthorized | Self::Forbidden | Self::Secret)
     }
 
-    pub(crate) fn is_of_probe(self) -> bool {
+    #[doc(hidden)]
+    pub fn is_of_probe(self) -> bool {
         matches!(self, Self::Probe | Self::OutdatedProbe)
     }
 
@@ -231,7 +232,8 @@ impl SourceFailure {
     }
 
     /// A failure at `place`, which findings may group with the same failure elsewhere.
-    pub(crate) fn at(kind: FailureKind, place: &str, words: &str) -> Self {
+    #[doc(hidden)]
+    pub fn at(kind: FailureKind, place: &str, words: &str) -> Self {
         Self {
             message: Shown::placed(place, words),
             ..Self::new(kind, "")
@@ -239,7 +241,8 @@ impl SourceFailure {
     }
 
     /// Whether TLS failed on the dates of the server's certificate.
-    pub(crate) fn is_of_lapse(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_of_lapse(&self) -> bool {
         Lapse::of(self.message.as_str()).is_some()
     }
 }

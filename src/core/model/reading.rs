@@ -55,7 +55,8 @@ impl<T, const MOST: usize> OfFew<T, MOST> {
     }
 
     /// Lifts the limit, for a model that lives as long as one plan, or for things that are few.
-    pub(crate) fn keep_all(&mut self) {
+    #[doc(hidden)]
+    pub fn keep_all(&mut self) {
         self.1 = usize::MAX;
     }
 
@@ -160,7 +161,8 @@ impl<T> Reading<T> {
     }
 
     /// The current answer of this kind of source, or why there is none.
-    pub(crate) fn known(&self, kind: super::source::SourceKind, now: Moment) -> Result<&T, String> {
+    #[doc(hidden)]
+    pub fn known(&self, kind: super::source::SourceKind, now: Moment) -> Result<&T, String> {
         self.current(now, kind.spec().fresh)
             .ok_or_else(|| self.absence(now))
     }

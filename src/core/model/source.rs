@@ -1,24 +1,29 @@
 //! Owns the kinds of query, each with the type of its answer. To add a source, this file, `table` and
 //! `readings` are the only ones of `model` to change.
 
-pub(crate) mod admission;
+#[doc(hidden)]
+pub mod admission;
 pub mod adverts;
 pub mod config_check;
 pub mod config_files;
 pub mod cookie;
 pub mod files;
 mod firewall;
-pub(crate) mod listeners;
-pub(crate) mod load;
+#[doc(hidden)]
+pub mod listeners;
+#[doc(hidden)]
+pub mod load;
 pub mod logs;
 pub mod machine;
 pub mod packages;
 mod readings;
 mod running_nodes;
-pub(crate) mod sessions;
+#[doc(hidden)]
+pub mod sessions;
 pub mod settings;
 mod spec;
-pub(crate) mod start_report;
+#[doc(hidden)]
+pub mod start_report;
 mod table;
 mod usual;
 

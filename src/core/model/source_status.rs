@@ -32,9 +32,10 @@ pub struct SourceStatus {
     pub mute_since: Option<Moment>,
 }
 
+#[doc(hidden)]
 impl Model {
     /// How long a slow answer counts. An overloaded broker gives some quick ones in between.
-    pub(crate) const DELAY_MEMORY: Duration = Duration::from_secs(90);
+    pub const DELAY_MEMORY: Duration = Duration::from_secs(90);
 
     pub(super) fn note_delay(&mut self, seen: &Observation) {
         let kind = seen.source.kind;
@@ -65,13 +66,13 @@ impl Model {
     }
 
     /// How long the totals or the list of queues took when they were last slow.
-    pub(crate) fn longest_delay(&self, kind: SourceKind, now: Moment) -> Option<Duration> {
+    pub fn longest_delay(&self, kind: SourceKind, now: Moment) -> Option<Duration> {
         let &(took, at) = self.slowest.get(&kind)?;
         (now.since(at) <= Self::DELAY_MEMORY + grace(took)).then_some(took)
     }
 
     /// Whether the last attempt at a source succeeded, and is recent enough to rely on.
-    pub(crate) fn is_answering(&self, status: &SourceStatus, now: Moment) -> bool {
+    pub fn is_answering(&self, status: &SourceStatus, now: Moment) -> bool {
         let lasts = self.spec_of(status.source.kind).fresh + grace(status.took);
         status.failure.is_none() && status.answered_at.is_some_and(|at| now.since(at) <= lasts)
     }
@@ -79,7 +80,8 @@ impl Model {
 
 impl SourceStatus {
     /// Whether the last attempt, however it ended, still tells how things are.
-    pub(crate) fn is_recent(&self, now: Moment) -> bool {
+    #[doc(hidden)]
+    pub fn is_recent(&self, now: Moment) -> bool {
         now.since(self.attempted_at) <= self.source.kind.spec().fresh + grace(self.took)
     }
 

@@ -64,7 +64,8 @@ impl Shown {
     }
 
     /// The parts that `placed` was given, safe to show. Any other text has an empty place.
-    pub(crate) fn place_and_words(&self) -> (&str, &str) {
+    #[doc(hidden)]
+    pub fn place_and_words(&self) -> (&str, &str) {
         let text = self.as_str();
         let end = match &self.0 {
             Text::Plain(_) => None,
@@ -192,7 +193,8 @@ impl<'de> Deserialize<'de> for Shown {
 }
 
 /// The text without the logins and queries of the URLs in it.
-pub(crate) fn without_logins(text: &str) -> String {
+#[doc(hidden)]
+pub fn without_logins(text: &str) -> String {
     static SECRETS: LazyLock<regex::Regex> = LazyLock::new(|| {
         regex::Regex::new(r#"://(?:[^ "]*@)?([^ "?]*)(?:\?[^ "]*)?"#).expect("a constant pattern")
     });

@@ -7,7 +7,7 @@ use url::Url;
 
 /// No message repeats the value: a pasted URL may hold a password.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum ValueError {
+pub enum ValueError {
     #[error("this is not a duration; write it as 20s or 2m")]
     Duration,
     #[error("this is not a size; write it as 200MB or 1.5GiB")]
@@ -20,9 +20,9 @@ pub(crate) enum ValueError {
 
 /// A host as a resolver takes it, and its port if one was given.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Address {
-    pub(crate) host: String,
-    pub(crate) port: Option<u16>,
+pub struct Address {
+    pub host: String,
+    pub port: Option<u16>,
 }
 
 /// `90s`, `1.5h`, `1d 12h`, `2 weeks`, `PT5M`. A day has 24 hours.
@@ -59,7 +59,7 @@ pub(crate) fn size(text: &str) -> Result<u64, ValueError> {
 }
 
 /// An IP address, also in brackets or with the prefix length that keepalived.conf gives it.
-pub(crate) fn ip(text: &str) -> Result<IpAddr, std::net::AddrParseError> {
+pub fn ip(text: &str) -> Result<IpAddr, std::net::AddrParseError> {
     let text = text.trim();
     let bare = text
         .split_once('/')
@@ -69,7 +69,7 @@ pub(crate) fn ip(text: &str) -> Result<IpAddr, std::net::AddrParseError> {
 }
 
 /// `mq1`, `10.0.0.1:15672`, `fd00::1`, `[fd00::1]:15672`.
-pub(crate) fn address(text: &str) -> Result<Address, ValueError> {
+pub fn address(text: &str) -> Result<Address, ValueError> {
     if let Ok(ip) = ip(text) {
         return Ok(Address {
             host: ip.to_string(),
@@ -106,7 +106,7 @@ pub(crate) fn url(text: &str) -> Result<Url, ValueError> {
 }
 
 /// The URL of HAProxy's statistics, without options such as `;csv` or `;up`.
-pub(crate) fn stats_url(text: &str) -> Result<String, ValueError> {
+pub fn stats_url(text: &str) -> Result<String, ValueError> {
     let mut url = url(text)?;
     let bare = |part: &str| part.split(';').next().unwrap_or_default().to_owned();
     url.set_path(&bare(url.path()));

@@ -3,7 +3,7 @@
 use std::fmt;
 
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Withheld<T>(pub(crate) T);
+pub struct Withheld<T>(pub T);
 
 impl<T> fmt::Debug for Withheld<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -2,11 +2,11 @@
 //! it is one slip away from one of these, and a word is printed only if it is one of these.
 
 /// The sections of haproxy.cfg that hold proxies and their settings.
-pub(crate) const SECTIONS: &str = "\
+pub const SECTIONS: &str = "\
     backend defaults frontend global listen";
 
 /// What begins a line of a proxy.
-pub(crate) const PROXY: &str = "\
+pub const PROXY: &str = "\
     acl backlog balance bind bind-process capture compression cookie default-server default_backend \
     description disabled dispatch enabled errorfile errorfiles fullconn hash-type http-check http-request \
     http-response http-reuse log log-format log-tag maxconn mode monitor monitor-uri no option redirect \
@@ -14,45 +14,45 @@ pub(crate) const PROXY: &str = "\
     tcp-response timeout use-server use_backend";
 
 /// What begins a line of `global`.
-pub(crate) const GLOBAL: &str = "\
+pub const GLOBAL: &str = "\
     chroot daemon group log maxconn nbproc nbthread pidfile stats user";
 
 /// The options of a server.
-pub(crate) const SERVER: &str = "\
+pub const SERVER: &str = "\
     addr agent-check backup check check-sni check-ssl disabled downinter fall fastinter init-addr inter \
     maxconn minconn no-check on-marked-down on-marked-up port resolvers rise send-proxy send-proxy-v2 \
     slowstart ssl track verify weight";
 
 /// What follows `timeout` in a proxy.
-pub(crate) const TIMEOUTS: &str = "\
+pub const TIMEOUTS: &str = "\
     check client client-fin client-hs connect http-keep-alive http-request queue server server-fin tarpit \
     tunnel";
 
 /// What follows `option`.
-pub(crate) const OPTIONS: &str = "\
+pub const OPTIONS: &str = "\
     clitcpka dontlognull forwardfor httpchk httplog httpslog log-health-checks redispatch srvtcpka tcp-check \
     tcpka tcplog";
 
 /// What follows `balance`.
-pub(crate) const BALANCE: &str = "\
+pub const BALANCE: &str = "\
     first leastconn random roundrobin source static-rr";
 
 /// The blocks of keepalived.conf.
-pub(crate) const BLOCKS: &str = "\
+pub const BLOCKS: &str = "\
     global_defs virtual_server vrrp_instance vrrp_script vrrp_sync_group vrrp_track_file vrrp_track_process";
 
 /// What begins a line of a `vrrp_instance`.
-pub(crate) const INSTANCE: &str = "\
+pub const INSTANCE: &str = "\
     advert_int authentication interface mcast_src_ip nopreempt notify notify_backup notify_fault \
     notify_master notify_stop preempt preempt_delay priority state track_file track_interface track_process \
     track_script unicast_peer unicast_src_ip virtual_ipaddress virtual_ipaddress_excluded virtual_router_id";
 
 /// What begins a line of a `vrrp_script`.
-pub(crate) const SCRIPT: &str = "\
+pub const SCRIPT: &str = "\
     fall interval rise script timeout user weight";
 
 /// Keys of rabbitmq.conf, or their first parts.
-pub(crate) const RABBITMQ: &str = "\
+pub const RABBITMQ: &str = "\
     auth_backends auth_mechanisms channel_max cluster_formation cluster_formation.classic_config \
     cluster_formation.classic_config.nodes cluster_formation.peer_discovery_backend cluster_name \
     cluster_partition_handling collect_statistics_interval consumer_timeout default_pass default_permissions \
@@ -66,12 +66,12 @@ pub(crate) const RABBITMQ: &str = "\
     ssl_options.fail_if_no_peer_cert ssl_options.keyfile ssl_options.verify tcp_listen_options \
     vm_memory_high_watermark vm_memory_high_watermark.absolute vm_memory_high_watermark.relative";
 
-pub(crate) fn has(list: &str, word: &str) -> bool {
+pub fn has(list: &str, word: &str) -> bool {
     list.split(' ').any(|it| it == word)
 }
 
 /// The keyword that `word` misses by its case, its dashes or one letter. Short words have too many neighbours.
-pub(crate) fn near_miss(lists: &[&'static str], word: &str) -> Option<&'static str> {
+pub fn near_miss(lists: &[&'static str], word: &str) -> Option<&'static str> {
     let known = || lists.iter().flat_map(|list| list.split(' '));
     if known().any(|it| it == word) {
         return None;

@@ -4,12 +4,12 @@ pub(crate) const LINES: usize = 200_000;
 pub(crate) const WORDS: usize = 300_000;
 pub(crate) const LINE_BYTES: usize = 16_384;
 pub(crate) const EXPANDED_BYTES: usize = 8_000_000;
-pub(crate) const DEPTH: usize = 16;
+pub const DEPTH: usize = 16;
 pub(crate) const NESTING: usize = 32;
 pub(crate) const READINGS: usize = 64;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Limit {
+pub enum Limit {
     Lines,
     Words,
     LineBytes,
@@ -20,7 +20,7 @@ pub(crate) enum Limit {
 }
 
 /// Every message about a limit begins like this.
-pub(crate) const BEYOND: &str = "it exceeds the limit of";
+pub const BEYOND: &str = "it exceeds the limit of";
 
 impl std::fmt::Display for Limit {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -41,7 +41,7 @@ impl std::fmt::Display for Limit {
 }
 
 /// The limit that a text exceeds as it stands, before anything is expanded. Comment lines have no words.
-pub(crate) fn exceeded(text: &str) -> Option<Limit> {
+pub fn exceeded(text: &str) -> Option<Limit> {
     let mut words = 0;
     text.lines().enumerate().find_map(|(index, line)| {
         if !line.trim_start().starts_with('#') {

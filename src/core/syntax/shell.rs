@@ -8,7 +8,7 @@ const BEFORE: [&str; 13] = [
 
 /// Splits a line into commands, and says whether a quote stays open. A quoted string is one word;
 /// comments are dropped.
-pub(crate) fn split(line: &str) -> (Vec<Vec<String>>, bool) {
+pub fn split(line: &str) -> (Vec<Vec<String>>, bool) {
     let (mut all, mut words, mut word) = (Vec::new(), Vec::new(), String::new());
     let mut quote = None;
     for c in line.chars() {
@@ -30,7 +30,7 @@ pub(crate) fn split(line: &str) -> (Vec<Vec<String>>, bool) {
 }
 
 /// The commands of a line, without the shell's words before them.
-pub(crate) fn commands(line: &str) -> Vec<Vec<String>> {
+pub fn commands(line: &str) -> Vec<Vec<String>> {
     let bare = split(line).0.into_iter().map(|words: Vec<String>| {
         let words = words
             .into_iter()
@@ -46,12 +46,12 @@ fn taken(word: &mut String) -> Option<String> {
 }
 
 /// The name of a program without its directory.
-pub(crate) fn name(word: &str) -> &str {
+pub fn name(word: &str) -> &str {
     word.rsplit('/').next().unwrap_or(word)
 }
 
 /// Whether a command applies one of these verbs to a service, in any form that scripts use.
-pub(crate) fn orders(words: &[String], verbs: &[&str], program: &str) -> bool {
+pub fn orders(words: &[String], verbs: &[&str], program: &str) -> bool {
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let is_verb = |word: &&str| verbs.contains(word);
     let is_it = |word: &&str| word.trim_end_matches(".service") == program;

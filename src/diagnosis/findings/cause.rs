@@ -7,15 +7,15 @@ use std::fmt;
 
 /// Why something is wrong, what to do about it, or both.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Cause {
-    pub(crate) why: Option<Why>,
+pub struct Cause {
+    pub why: Option<Why>,
     /// The observation that would rule it out; `None` if the evidence proves it.
     pub(super) wrong_if: Option<String>,
-    pub(crate) step: Option<Step>,
+    pub step: Option<Step>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Why {
+pub enum Why {
     Known(String),
     /// With what can be said all the same.
     NotKnown(Option<String>),
@@ -23,7 +23,7 @@ pub(crate) enum Why {
 
 /// What the operator should do next.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Step {
+pub enum Step {
     /// A runbook with all its arguments, and the cluster to run it on.
     Run(Remedy, Aim),
     Manual(String),
@@ -32,7 +32,7 @@ pub(crate) enum Step {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Evidence {
+pub enum Evidence {
     Fact(String),
     /// The facts show no cause; this would find it.
     NoCause(Step),
@@ -59,12 +59,12 @@ impl Cause {
         Self { step, ..self }
     }
 
-    pub(crate) const fn is_guess(&self) -> bool {
+    pub const fn is_guess(&self) -> bool {
         self.wrong_if.is_some()
     }
 
     /// What would prove it wrong, if it is only suspected.
-    pub(crate) fn disproof(&self) -> Option<String> {
+    pub fn disproof(&self) -> Option<String> {
         Some(format!("ruled out if {}", self.wrong_if.as_ref()?))
     }
 }

@@ -1,9 +1,10 @@
 //! A finding in its typed form, and all that a check needs to build one. The passes of `findings::drafts`
 //! complete it; the console, the commands and the timeline read it.
 
-pub(crate) use super::cause::{Cause, Evidence, Step, Why};
+pub(crate) use super::cause::Cause;
+pub use super::cause::{Evidence, Step, Why};
 pub(super) use super::rule::define_check;
-pub(crate) use super::rule::{Rule, Trait};
+pub use super::rule::{Rule, Trait};
 pub(super) use super::{Check, Remedy, Severity};
 
 use super::Age;
@@ -24,21 +25,21 @@ use jiff::Timestamp;
 /// Something that is wrong. The fields without a comment are those of `Finding`.
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(crate) struct Draft {
-    pub(crate) rule: Rule,
+pub struct Draft {
+    pub rule: Rule,
     /// The id of a finding that a caller of the library has passed in.
     pub(super) foreign_id: Option<String>,
-    pub(crate) severity: Severity,
-    pub(crate) subject: Subject,
+    pub severity: Severity,
+    pub subject: Subject,
     /// What else carries it in a list, such as the application that consumes its queue.
-    pub(crate) also_about: Vec<Subject>,
+    pub also_about: Vec<Subject>,
     /// Whether the operator has muted it in the console, which then shows it as accepted.
-    pub(crate) is_muted: bool,
+    pub is_muted: bool,
     /// What tells it from another fault with this rule and subject, such as a state or a user.
     pub(super) case: Option<String>,
-    pub(crate) title: String,
-    pub(crate) impact: Vec<String>,
-    pub(crate) evidence: Vec<Evidence>,
+    pub title: String,
+    pub impact: Vec<String>,
+    pub evidence: Vec<Evidence>,
     pub(super) evidence_ages: Vec<Age>,
     /// Whether a request behind it failed on the dates of a certificate.
     pub(super) blames_certificate: bool,
@@ -46,23 +47,23 @@ pub(crate) struct Draft {
     pub(super) blames_peers: bool,
     /// How its source fails, for S1.
     pub(super) failure: Option<FailureKind>,
-    pub(crate) causes: Vec<Cause>,
-    pub(crate) runbook: Option<Remedy>,
+    pub causes: Vec<Cause>,
+    pub runbook: Option<Remedy>,
     pub(super) first_seen: Option<Timestamp>,
     /// When and where its evidence began, if that shows.
     pub(super) onset: Option<Onset>,
-    pub(crate) accepted: Option<String>,
-    pub(crate) expected: bool,
+    pub accepted: Option<String>,
+    pub expected: bool,
     /// Whether a run has left it so on purpose.
     pub(super) is_by_run: bool,
     /// If it may be grouped with others of its rule: how many of those were left out.
     pub(super) unlisted: Option<usize>,
     /// Whether its queue is one of a family that its root names, so that it needs no line of its own.
-    pub(crate) is_in_family: bool,
+    pub is_in_family: bool,
     pub(super) consequences: Vec<Rule>,
-    pub(crate) consequence_of: Option<Root>,
+    pub consequence_of: Option<Root>,
     /// Whether only the time and a shared path link it to that root.
-    pub(crate) is_link_guessed: bool,
+    pub is_link_guessed: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -78,9 +79,9 @@ pub(super) struct Onset {
 
 /// Names a finding that may cause others.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Root {
-    pub(crate) rule: Rule,
-    pub(crate) subject: Subject,
+pub struct Root {
+    pub rule: Rule,
+    pub subject: Subject,
 }
 
 impl Root {
@@ -105,12 +106,7 @@ impl Root {
 }
 
 impl Draft {
-    pub(crate) fn new(
-        rule: Rule,
-        severity: Severity,
-        subject: Subject,
-        title: impl Into<String>,
-    ) -> Self {
+    pub fn new(rule: Rule, severity: Severity, subject: Subject, title: impl Into<String>) -> Self {
         Self {
             rule,
             foreign_id: None,
@@ -142,7 +138,7 @@ impl Draft {
     }
 
     /// The id of its rule, as it is printed.
-    pub(crate) fn id(&self) -> &str {
+    pub fn id(&self) -> &str {
         self.foreign_id.as_deref().unwrap_or(self.rule.id())
     }
 
@@ -151,21 +147,21 @@ impl Draft {
     }
 
     /// Whether it raises an alert: it is not a consequence, not caused by our run, and not accepted.
-    pub(crate) const fn counts(&self) -> bool {
+    pub const fn counts(&self) -> bool {
         !self.expected && self.accepted.is_none() && self.consequence_of.is_none()
     }
 
-    pub(crate) fn is_note(&self) -> bool {
+    pub fn is_note(&self) -> bool {
         self.rule.is_note(self.severity)
     }
 
     /// Its runbook, with all arguments.
-    pub(crate) fn command(&self) -> Option<Remedy> {
+    pub fn command(&self) -> Option<Remedy> {
         Some(self.runbook.as_ref()?.on(&self.subject))
     }
 
     /// Its first cause, with a label that says whether that is a guess.
-    pub(crate) fn likeliest_cause(&self) -> Option<(&'static str, String)> {
+    pub fn likeliest_cause(&self) -> Option<(&'static str, String)> {
         self.causes.iter().find_map(|cause| {
             Some((
                 if cause.is_guess() { "likely" } else { "cause" },
@@ -175,7 +171,7 @@ impl Draft {
     }
 
     /// The first step among its causes.
-    pub(crate) fn next_step(&self) -> Option<&Step> {
+    pub fn next_step(&self) -> Option<&Step> {
         self.causes.iter().find_map(|cause| cause.step.as_ref())
     }
 
@@ -231,7 +227,7 @@ impl Draft {
     }
 
     /// Its subject, and whatever else it concerns.
-    pub(crate) fn things(&self) -> impl Iterator<Item = &Subject> {
+    pub fn things(&self) -> impl Iterator<Item = &Subject> {
         std::iter::once(&self.subject).chain(&self.also_about)
     }
 

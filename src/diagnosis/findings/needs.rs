@@ -15,7 +15,8 @@ use crate::model::vip::VipView;
 use crate::model::vrrp::Daemon;
 use std::collections::BTreeSet;
 
-pub(crate) use super::flow::unroutable::needs_publishers;
+#[doc(hidden)]
+pub use super::flow::unroutable::needs_publishers;
 
 /// The sources to ask now: those that are needed, and whose last answer is halfway to being stale.
 pub fn due(model: &Model, now: Moment) -> Vec<SourceKind> {

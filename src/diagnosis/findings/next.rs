@@ -148,7 +148,7 @@ fn in_general(advice: &str) -> String {
 
 impl Draft {
     /// The finding whose runbook mends it: itself, or the one among `all` whose step it borrows.
-    pub(crate) fn mended_by<'f>(&'f self, all: &'f [Self]) -> Option<&'f Self> {
+    pub fn mended_by<'f>(&'f self, all: &'f [Self]) -> Option<&'f Self> {
         if self.runbook.is_some() {
             return Some(self);
         }

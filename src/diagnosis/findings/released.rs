@@ -83,7 +83,7 @@ impl From<&str> for Cause {
 
 impl Draft {
     /// Puts it into words.
-    pub(crate) fn release(&self) -> Finding {
+    pub fn release(&self) -> Finding {
         let suspected = self.causes.iter().filter(|cause| cause.wrong_if.is_some());
         let suspected = suspected.map(|cause| Cause {
             words: cause.to_string(),
@@ -125,7 +125,8 @@ impl Finding {
     }
 
     /// Whether it only says what happened lately, or what rmqtop does not look at.
-    pub(crate) fn is_note(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_note(&self) -> bool {
         Rule::from_id(&self.id).is_note(self.severity)
     }
 
@@ -148,7 +149,8 @@ impl Finding {
     }
 
     /// The draft among `known` that it was made from, unless a caller has built or changed it.
-    pub(crate) fn draft_in<'d>(&self, known: &'d [Draft]) -> Cow<'d, Draft> {
+    #[doc(hidden)]
+    pub fn draft_in<'d>(&self, known: &'d [Draft]) -> Cow<'d, Draft> {
         let alike = |draft: &&Draft| draft.id() == self.id && draft.subject == self.subject;
         let own = known.iter().filter(alike).find(|draft| {
             let released = draft.release();
@@ -165,7 +167,8 @@ impl Finding {
     }
 
     /// A caller's finding as a draft. Its sentences are taken as they stand: each cause is known, and has no step.
-    pub(crate) fn to_draft(&self) -> Draft {
+    #[doc(hidden)]
+    pub fn to_draft(&self) -> Draft {
         let root = self.consequence_of.clone();
         let (rule, subject) = (Rule::from_id(&self.id), self.subject.clone());
         let draft = Draft {

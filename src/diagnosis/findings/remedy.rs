@@ -19,7 +19,8 @@ pub struct Remedy {
     /// The manual step that does the same, where only its check knows that.
     pub(super) by_hand: Option<String>,
     /// What its form starts with, if that does not follow from the finding's subject.
-    pub(crate) answers: Vec<(&'static str, String)>,
+    #[doc(hidden)]
+    pub answers: Vec<(&'static str, String)>,
 }
 
 impl Remedy {

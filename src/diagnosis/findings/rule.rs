@@ -8,7 +8,7 @@ use std::cmp::Ordering;
 /// The id of a rule. `define_check!` says what it means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr, strum::EnumString)]
 #[rustfmt::skip]
-pub(crate) enum Rule {
+pub enum Rule {
     A1, A2, A3, A4, A5, A6, A7, A8, A9, A10, A11,
     D1, D2, D3, D4, D6, D10, D11, D13, D14, D15, D16, D17, D18, D19, D20, D23, D24, D25,
     F1, F2, F3, F4, F5, F6, F7,
@@ -24,7 +24,7 @@ pub(crate) enum Rule {
 
 /// What the findings of several rules have in common.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Trait {
+pub enum Trait {
     /// A member does not serve. Other findings borrow its step.
     Member,
     /// A server disagrees with its member, whose finding explains that.
@@ -51,13 +51,13 @@ pub(crate) enum Trait {
 
 /// What the passes need to know about a rule.
 #[derive(Debug)]
-pub(crate) struct Definition {
+pub struct Definition {
     pub(super) rule: Rule,
     pub(super) traits: &'static [Trait],
     /// The impact of a finding that names none of its own.
     pub(super) impact: &'static str,
     /// What to do or check first.
-    pub(crate) next: &'static str,
+    pub next: &'static str,
 }
 
 /// Makes a `Check` with its rules. `impact` is one sentence without its full stop; `more` follows it in
@@ -91,7 +91,7 @@ pub(super) use define_check;
 
 impl Rule {
     /// The rule of a released finding.
-    pub(crate) fn from_id(id: &str) -> Self {
+    pub fn from_id(id: &str) -> Self {
         id.parse().unwrap_or(Self::Foreign)
     }
 
@@ -99,13 +99,13 @@ impl Rule {
         self.into()
     }
 
-    pub(crate) fn definition(self) -> Option<&'static Definition> {
+    pub fn definition(self) -> Option<&'static Definition> {
         let mut all = ALL_CHECKS.iter().flat_map(|check| check.rules);
         all.find(|known| known.rule == self)
     }
 
     /// The source of all its evidence, if there is only one.
-    pub(crate) fn sole_source(self) -> Option<SourceKind> {
+    pub fn sole_source(self) -> Option<SourceKind> {
         let check = ALL_CHECKS
             .iter()
             .find(|check| check.rules.iter().any(|known| known.rule == self))?;
@@ -116,7 +116,7 @@ impl Rule {
             .filter(|_| check.reads.len() == 1)
     }
 
-    pub(crate) fn has(self, wanted: Trait) -> bool {
+    pub fn has(self, wanted: Trait) -> bool {
         self.definition()
             .is_some_and(|known| known.traits.contains(&wanted))
     }
@@ -126,7 +126,7 @@ impl Rule {
         clippy::wildcard_enum_match_arm,
         reason = "the others are about no row"
     )]
-    pub(crate) fn word(self) -> &'static str {
+    pub fn word(self) -> &'static str {
         match self {
             Self::A1 | Self::A2 | Self::A5 | Self::A6 | Self::S10 | Self::S14 => "refused",
             Self::A3 | Self::A7 | Self::D11 => "cut off",

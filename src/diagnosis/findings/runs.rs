@@ -384,7 +384,7 @@ pub(super) fn explain(model: &Model, mut findings: Vec<Draft>, now: Moment) -> V
 
 impl Draft {
     /// The unfinished run that it reports, or follows from.
-    pub(crate) fn open_run(&self) -> Option<&RunId> {
+    pub fn open_run(&self) -> Option<&RunId> {
         let root = self
             .consequence_of
             .as_ref()
@@ -396,7 +396,7 @@ impl Draft {
     }
 
     /// Whether a run may have caused it, or may be able to explain it.
-    pub(crate) fn may_be_of_a_run(&self) -> bool {
+    pub fn may_be_of_a_run(&self) -> bool {
         self.may_be_expected()
             || self.rule.has(Trait::Member)
             || matches!(
@@ -408,14 +408,14 @@ impl Draft {
 
 /// What a watcher knew when it last asked the hosts for their journals.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct RunClues {
+pub struct RunClues {
     hosts: Vec<HostName>,
     findings: BTreeSet<(Root, Option<String>)>,
 }
 
 impl RunClues {
     /// The hosts to ask, if they or the findings that may be a run's have changed.
-    pub(crate) fn renew<'f>(
+    pub fn renew<'f>(
         &mut self,
         model: &Model,
         findings: impl Iterator<Item = &'f Draft>,

@@ -65,7 +65,8 @@ impl Seen {
         }
     }
 
-    pub(crate) fn record(&mut self, findings: &mut [Draft], now: Timestamp) {
+    #[doc(hidden)]
+    pub fn record(&mut self, findings: &mut [Draft], now: Timestamp) {
         // Whole seconds, as everywhere in the JSON.
         let now = Timestamp::from_second(now.as_second()).unwrap_or(now);
         for finding in findings {

@@ -6,9 +6,10 @@ use crate::findings::Severity;
 use crate::model::collections::Ordered;
 use std::collections::BTreeMap;
 
+#[doc(hidden)]
 impl Linted {
     /// The defects, worst first, each with the places on other hosts that have the same.
-    pub(crate) fn grouped(&self) -> Vec<(&Defect, Vec<String>)> {
+    pub fn grouped(&self) -> Vec<(&Defect, Vec<String>)> {
         let (mut groups, mut firsts): (Vec<(&Defect, Vec<String>)>, _) =
             (Vec::new(), BTreeMap::new());
         let mut seen: BTreeMap<_, usize> = BTreeMap::new();
@@ -39,26 +40,26 @@ impl Linted {
     }
 
     /// The worst severity; a file that could not be checked counts as unknown.
-    pub(crate) fn worst(&self) -> Option<Severity> {
+    pub fn worst(&self) -> Option<Severity> {
         let unknown = (!self.unread.is_empty()).then_some(Severity::Unknown);
         unknown.max(self.counting().map(|defect| defect.rule.severity).max())
     }
 
     /// The defects that are not accepted.
-    pub(crate) fn counting(&self) -> impl DoubleEndedIterator<Item = &Defect> {
+    pub fn counting(&self) -> impl DoubleEndedIterator<Item = &Defect> {
         let all = self.defects.iter();
         all.filter(|defect| defect.accepted.is_none())
     }
 
     /// The headlines that affect the exit code, each with its severity.
-    pub(crate) fn headlines(&self) -> impl Iterator<Item = (Severity, String)> {
+    pub fn headlines(&self) -> impl Iterator<Item = (Severity, String)> {
         let words = |defect: &Defect| format!("{}: {}", defect.file, defect.words);
         self.counting()
             .map(move |defect| (defect.rule.severity, words(defect)))
     }
 
     /// The first defect of the worst severity.
-    pub(crate) fn first(&self) -> Option<&Defect> {
+    pub fn first(&self) -> Option<&Defect> {
         let worst = self.counting().rev();
         worst.max_by_key(|defect| defect.rule.severity)
     }

@@ -29,13 +29,16 @@ const CHECK: &str = "#!/bin/bash\n\n#\nif [ ${ps -C haproxy --no-header |wc -l} 
 
 fn article() -> Vec<Source> {
     vec![
-        source("haproxy.cfg", include_str!("../../tests/lint/haproxy.cfg")),
-        source("node1.conf", include_str!("../../tests/lint/node1.conf")),
-        source("node2.conf", include_str!("../../tests/lint/node2.conf")),
+        source(
+            "haproxy.cfg",
+            include_str!("../../../tests/lint/haproxy.cfg"),
+        ),
+        source("node1.conf", include_str!("../../../tests/lint/node1.conf")),
+        source("node2.conf", include_str!("../../../tests/lint/node2.conf")),
         source("/etc/keepalived/haproxy_check.sh", CHECK),
         source(
             "keepalived",
-            include_str!("../../tests/lint/sysconfig-keepalived"),
+            include_str!("../../../tests/lint/sysconfig-keepalived"),
         ),
     ]
 }

@@ -166,7 +166,8 @@ impl Engine {
     }
 
     /// Closes a run on this machine, also one of which only the hosts have the newest journal.
-    pub(crate) async fn abandon(&self, seen: &RunRecord) -> Result<(), String> {
+    #[doc(hidden)]
+    pub async fn abandon(&self, seen: &RunRecord) -> Result<(), String> {
         let failed = |error: StartError| format!("failed to {error}");
         let run = &seen.run;
         let state = self.state.open().map_err(|error| failed(error.into()))?;

@@ -28,9 +28,10 @@ const LIMIT: Duration = Duration::from_secs(200);
 /// An incident may begin before the time in question, and end after it.
 const MARGIN: SignedDuration = SignedDuration::from_hours(1);
 
+#[doc(hidden)]
 impl Engine {
     /// The output of a search, and what it says about the host's logs.
-    pub(crate) async fn search_logs(
+    pub async fn search_logs(
         &self,
         host: &HostEntry,
         window: Window,
@@ -84,7 +85,7 @@ impl Engine {
     }
 
     /// `given` logs stand in for those of hosts that cannot be asked. `answered` is called for each host.
-    pub(crate) async fn history(
+    pub async fn history(
         &self,
         window: Window,
         given: Vec<HostLogs>,
@@ -203,10 +204,7 @@ impl Engine {
         copies.chain(own).into_map().into_values().collect()
     }
 
-    pub(crate) async fn chart_samples(
-        &self,
-        query: &SampleQuery,
-    ) -> Result<ChartSeries, SourceFailure> {
+    pub async fn chart_samples(&self, query: &SampleQuery) -> Result<ChartSeries, SourceFailure> {
         self.fleet.samples().await?.chart(query).await
     }
 }

@@ -109,6 +109,7 @@ impl Reader {
     }
 }
 
+#[doc(hidden)]
 impl Engine {
     /// A colleague may call the cluster by another name, and a load balancer may serve several clusters.
     fn as_ours(&self, mut record: RunRecord) -> Option<RunRecord> {
@@ -158,7 +159,7 @@ impl Engine {
     }
 
     /// This machine's recent runs on the cluster, the oldest first.
-    pub(crate) fn own_runs(&self) -> Vec<(RunRecord, Writer)> {
+    pub fn own_runs(&self) -> Vec<(RunRecord, Writer)> {
         let Ok(state) = self.state.open() else {
             return Vec::new();
         };
@@ -184,7 +185,7 @@ impl Engine {
 
     /// Like `own_runs`, with those of other machines. Only hosts that have just answered are asked, so that a dead one
     /// delays nothing.
-    pub(crate) async fn all_runs(&self, model: &Model) -> Vec<(RunRecord, Writer)> {
+    pub async fn all_runs(&self, model: &Model) -> Vec<(RunRecord, Writer)> {
         let answers = self
             .ask_for_journals(&model.answering_hosts(), None, LIMIT, usize::MAX)
             .await;
@@ -198,7 +199,7 @@ impl Engine {
     }
 
     /// Reports the runs of other machines each time that it is sent `hosts` to ask, and while such a run goes on.
-    pub(crate) fn follow_hosts(
+    pub fn follow_hosts(
         &self,
         mut hosts: watch::Receiver<Vec<HostName>>,
     ) -> mpsc::Receiver<Vec<Kept>> {

@@ -11,9 +11,10 @@ use crate::runbook::{self, fingerprint};
 use crate::runs::offer::{Origin, PlanOffer, PlanRequest, Resumption};
 use std::sync::Arc;
 
+#[doc(hidden)]
 impl Engine {
     /// Plans `action` from fresh observations.
-    pub(crate) async fn offer(
+    pub async fn offer(
         &self,
         action: &Action,
         attested: Attestation,
@@ -29,7 +30,7 @@ impl Engine {
     }
 
     /// Reviews `run` for a prompt.
-    pub(crate) async fn offer_rest(&self, run: &RunId) -> Result<PlanOffer, Refusal> {
+    pub async fn offer_rest(&self, run: &RunId) -> Result<PlanOffer, Refusal> {
         Ok(Box::pin(self.resumption(run)).await?.into())
     }
 
@@ -38,7 +39,7 @@ impl Engine {
     /// # Errors
     ///
     /// If it would be refused now. `confirmed` can be checked again later.
-    pub(crate) async fn recheck(&self, confirmed: &PlanOffer) -> Result<PlanOffer, Refusal> {
+    pub async fn recheck(&self, confirmed: &PlanOffer) -> Result<PlanOffer, Refusal> {
         match &confirmed.origin {
             Origin::Resumption(was) => Box::pin(self.review_again(was)).await,
             Origin::Request(_) | Origin::Caller => Box::pin(self.plan_again(confirmed)).await,

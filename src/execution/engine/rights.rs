@@ -6,7 +6,8 @@ mod runbooks;
 pub mod sudo;
 pub mod user;
 
-pub(crate) use runbooks::Standing;
+#[doc(hidden)]
+pub use runbooks::Standing;
 
 use super::Engine;
 use crate::action::Runbook;
@@ -118,7 +119,8 @@ impl Engine {
     }
 
     /// Like `rights`, with what follows from them for each runbook.
-    pub(crate) async fn rights_and_runbooks(&self) -> (Vec<Part>, Vec<Standing>) {
+    #[doc(hidden)]
+    pub async fn rights_and_runbooks(&self) -> (Vec<Part>, Vec<Standing>) {
         let polled =
             |kind: SourceKind| kind == SourceKind::User || kind.spec().demand == Demand::Always;
         let (mut model, logins, probes) =

@@ -49,7 +49,8 @@ impl RunHandle {
     }
 
     /// The same; `show` gets the messages that a tap sees meanwhile.
-    pub(crate) async fn next_with(&mut self, mut show: impl FnMut(&Tapped)) -> Option<RunEvent> {
+    #[doc(hidden)]
+    pub async fn next_with(&mut self, mut show: impl FnMut(&Tapped)) -> Option<RunEvent> {
         loop {
             match self.news.recv().await? {
                 RunNews::Event(event) => return Some(*event),
@@ -163,7 +164,8 @@ impl Engine {
     }
 
     /// Like `resume`, but only for the steps before `until`.
-    pub(crate) fn resume_until(
+    #[doc(hidden)]
+    pub fn resume_until(
         &self,
         record: RunRecord,
         until: Option<usize>,

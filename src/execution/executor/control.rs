@@ -49,7 +49,8 @@ impl Controller {
         self.raise(Stop::AfterStep);
     }
 
-    pub(crate) fn requested(&self) -> Stop {
+    #[doc(hidden)]
+    pub fn requested(&self) -> Stop {
         *self.sender.borrow()
     }
 

@@ -63,7 +63,8 @@ pub fn load(path: &Path) -> Result<Config, ConfigError> {
 }
 
 /// How a cluster's plans are confirmed in the console; strictly, if the file cannot be read.
-pub(crate) fn confirm_rule(path: &Path, cluster: &str) -> ConfirmRule {
+#[doc(hidden)]
+pub fn confirm_rule(path: &Path, cluster: &str) -> ConfirmRule {
     let text = input::read(path, input::TOML_MB).and_then(Text::toml).ok();
     let raw: Option<RawConfig> = text.and_then(|text| toml::from_str(&text).ok());
     raw.map_or(ConfirmRule::Strict, |raw| {

@@ -257,7 +257,7 @@ pub async fn node_at(target: &ApiTarget, user: &str, password: &SecretString) ->
 }
 
 /// Whether the API accepts a login; `None` if it does not say in time.
-pub(crate) async fn accepts(
+pub async fn accepts(
     target: &ApiTarget,
     access: &ApiAccess,
     user: &str,
@@ -493,7 +493,7 @@ async fn resolving(nodes: &BTreeSet<NodeName>) -> BTreeMap<NodeName, bool> {
 }
 
 /// The addresses of a host; none if its name does not resolve in time.
-pub(crate) async fn addresses_of(host: &str) -> Vec<IpAddr> {
+pub async fn addresses_of(host: &str) -> Vec<IpAddr> {
     let found = tokio::time::timeout(LOOKUP_LIMIT, tokio::net::lookup_host((host, 0))).await;
     let found = found.ok().and_then(Result::ok).into_iter().flatten();
     found.map(|address| address.ip()).collect()

@@ -21,7 +21,7 @@ const AMQP_HEADER: &[u8] = b"AMQP\x00\x00\x09\x01";
 
 /// Why a URL leads to no management API.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum LocateError {
+pub enum LocateError {
     #[error(
         "{port} is the AMQP port of {host}; give the port of the management API, usually 15672, or \
          begin the URL with amqp:// or amqps://"
@@ -45,7 +45,7 @@ pub(crate) enum LocateError {
 }
 
 /// The first of the URL's candidates at which a management API answers.
-pub(crate) async fn locate(url: &BrokerUrl, access: &ApiAccess) -> Result<ApiTarget, LocateError> {
+pub async fn locate(url: &BrokerUrl, access: &ApiAccess) -> Result<ApiTarget, LocateError> {
     let candidates = url.candidates().into_iter().enumerate();
     let tried = candidates.map(|(rank, target)| {
         let is_web = url.protocol.is_some() && url.amqp_port().is_none();
@@ -85,7 +85,7 @@ pub(crate) async fn locate(url: &BrokerUrl, access: &ApiAccess) -> Result<ApiTar
 
 /// Checks that an API that was found for an unusual AMQP port is that of the same broker, because a
 /// machine may run several. A failed login is left to the requests that follow.
-pub(crate) async fn confirm(
+pub async fn confirm(
     url: &BrokerUrl,
     target: &ApiTarget,
     access: &ApiAccess,

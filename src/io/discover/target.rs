@@ -97,7 +97,8 @@ impl Target {
 
     /// The URL, if a target is meant as one: it has a scheme other than `ssh`, or else a port, which
     /// `ssh` takes only after its scheme.
-    pub(crate) fn url(text: &str) -> Result<Option<BrokerUrl>, TargetError> {
+    #[doc(hidden)]
+    pub fn url(text: &str) -> Result<Option<BrokerUrl>, TargetError> {
         let parsed = text.parse::<BrokerUrl>();
         if text.trim().starts_with("ssh://") {
             Ok(None)
@@ -196,7 +197,8 @@ impl fmt::Display for Destination {
 }
 
 /// A host name without its domain; an IP address is returned unchanged.
-pub(crate) fn short(host: &str) -> &str {
+#[doc(hidden)]
+pub fn short(host: &str) -> &str {
     if host.parse::<IpAddr>().is_ok() {
         return host;
     }

@@ -19,7 +19,7 @@ const IN_USER: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'
 /// The scheme of a broker's URL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display, strum::EnumString)]
 #[strum(serialize_all = "lowercase", ascii_case_insensitive)]
-pub(crate) enum Protocol {
+pub enum Protocol {
     Http,
     Https,
     /// Celery names its transport instead.
@@ -30,17 +30,17 @@ pub(crate) enum Protocol {
 
 /// A broker's URL.
 #[derive(Debug, Clone)]
-pub(crate) struct BrokerUrl {
+pub struct BrokerUrl {
     /// `None` if neither a scheme nor a well-known port names it.
     pub(crate) protocol: Option<Protocol>,
     /// In lower case; an IPv6 address has no brackets.
-    pub(crate) host: String,
-    pub(crate) port: Option<u16>,
-    pub(crate) user: Option<String>,
-    pub(crate) password: Option<SecretString>,
-    pub(crate) vhost: Option<String>,
+    pub host: String,
+    pub port: Option<u16>,
+    pub user: Option<String>,
+    pub password: Option<SecretString>,
+    pub vhost: Option<String>,
     /// The queue or exchange whose page it is in the management UI.
-    pub(crate) thing: Option<Subject>,
+    pub thing: Option<Subject>,
     /// The path of an HTTP URL, without `index.html` and a trailing slash.
     path: String,
     /// A browser leaves out the port only if it is 80 or 443.
@@ -49,7 +49,7 @@ pub(crate) struct BrokerUrl {
 
 /// Why a text is not a broker's URL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum UrlError {
+pub enum UrlError {
     #[error("its scheme is not http, https, amqp or amqps")]
     Scheme,
     #[error("its host or port cannot be read")]
@@ -153,7 +153,7 @@ fn decoded(word: &str) -> Option<String> {
 }
 
 /// An argument of the command line with `***` for what may be the password of a URL.
-pub(crate) fn masked(text: &str) -> String {
+pub fn masked(text: &str) -> String {
     let (scheme, rest) = split_scheme(text);
     let login = rest.rsplit_once('@');
     let parts = login.and_then(|(login, place)| Some((login.split_once(':')?.0, place)));
@@ -166,17 +166,17 @@ pub(crate) fn masked(text: &str) -> String {
 
 impl BrokerUrl {
     /// Whether it asks for TLS, which then holds for both HTTP and AMQP.
-    pub(crate) fn is_tls(&self) -> bool {
+    pub fn is_tls(&self) -> bool {
         matches!(self.protocol, Some(Protocol::Https | Protocol::Amqps))
     }
 
     /// Whether it names this machine, the only one from which a broker accepts `guest`.
-    pub(crate) fn is_loopback(&self) -> bool {
+    pub fn is_loopback(&self) -> bool {
         self.host == "localhost" || self.host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
     }
 
     /// The port for clients, if it is a URL of AMQP.
-    pub(crate) fn amqp_port(&self) -> Option<u16> {
+    pub fn amqp_port(&self) -> Option<u16> {
         match self.protocol? {
             Protocol::Amqp => Some(self.port.unwrap_or(5672)),
             Protocol::Amqps => Some(self.port.unwrap_or(5671)),

@@ -25,7 +25,7 @@ pub struct OtherBroker {
 
 /// Fails if an AMQP URL names the cluster, and the API of `host` is shown to be another's. The login is to `vhost`
 /// unless the URL has one.
-pub(crate) async fn confirm_api(
+pub async fn confirm_api(
     cluster: &Cluster,
     host: &HostEntry,
     vhost: Option<&VhostName>,

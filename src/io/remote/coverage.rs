@@ -5,33 +5,33 @@ use crate::model::message::Tapped;
 use std::sync::{Arc, Mutex, PoisonError};
 
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Coverage {
+pub struct Coverage {
     /// Whether the operator asked for all messages. The plan's count comes from statistics, which lag.
-    pub(crate) wants_all: bool,
-    pub(crate) gaps: Arc<Mutex<Vec<String>>>,
+    pub wants_all: bool,
+    pub gaps: Arc<Mutex<Vec<String>>>,
     /// The AMQP address that the current step has used without proof.
-    pub(crate) unproved: Arc<Mutex<Option<String>>>,
+    pub unproved: Arc<Mutex<Option<String>>>,
     /// What a tap has seen, until the run passes it on.
-    pub(crate) tapped: Arc<Mutex<Vec<Tapped>>>,
+    pub tapped: Arc<Mutex<Vec<Tapped>>>,
 }
 
 impl Coverage {
     /// Records that something was left out.
-    pub(crate) fn report(&self, gap: String) {
+    pub fn report(&self, gap: String) {
         self.gaps
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .push(gap);
     }
 
-    pub(crate) fn pass_on(&self, tapped: Tapped) {
+    pub fn pass_on(&self, tapped: Tapped) {
         self.tapped
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .push(tapped);
     }
 
-    pub(crate) fn take_tapped(&self) -> Vec<Tapped> {
+    pub fn take_tapped(&self) -> Vec<Tapped> {
         std::mem::take(&mut self.tapped.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
@@ -40,7 +40,7 @@ impl Coverage {
     }
 
     /// What the result of a step must add if its address was not proved.
-    pub(crate) fn take_doubt(&self) -> Option<String> {
+    pub fn take_doubt(&self) -> Option<String> {
         let address = self
             .unproved
             .lock()
@@ -52,7 +52,7 @@ impl Coverage {
     }
 
     /// Everything that was left out, as one sentence.
-    pub(crate) fn shortfall(&self) -> Option<String> {
+    pub fn shortfall(&self) -> Option<String> {
         let gaps = self.gaps.lock().unwrap_or_else(PoisonError::into_inner);
         (!gaps.is_empty()).then(|| gaps.join("; "))
     }

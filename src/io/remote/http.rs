@@ -23,7 +23,7 @@ const UNACKNOWLEDGED_LIMIT: Duration = Duration::from_secs(3);
 
 /// Why a client cannot be built, has no password, or gets no connection.
 #[derive(Debug, Clone)]
-pub(crate) struct HttpFault {
+pub struct HttpFault {
     pub(crate) kind: FailureKind,
     /// A lower-case message fragment that names its subject.
     pub(crate) words: String,

@@ -6,7 +6,7 @@ mod connection;
 mod deletion;
 mod destinations;
 mod detours;
-pub(crate) mod file;
+pub mod file;
 mod identity;
 mod importing;
 mod large_headers;

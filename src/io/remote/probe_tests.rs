@@ -8,7 +8,7 @@ use std::process::{Command, Output};
 
 /// The probe of the article's first host, with more keys for that host.
 fn probe(keys: &str) -> HostProbe {
-    let text = include_str!("../../tests/config/valid/article.toml");
+    let text = include_str!("../../../tests/config/valid/article.toml");
     let text = text.replacen(
         "keepalived = true",
         &format!("{keys}\nkeepalived = true"),

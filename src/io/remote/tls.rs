@@ -122,7 +122,7 @@ pub(crate) mod tests {
 
     pub(crate) fn fixture(name: &str) -> PathBuf {
         Path::new(env!("CARGO_MANIFEST_DIR"))
-            .join("tests/fixtures/tls")
+            .join("../../tests/fixtures/tls")
             .join(name)
     }
 

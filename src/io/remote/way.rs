@@ -76,9 +76,10 @@ pub trait Forward: Send + Sync {
 #[derive(Debug, Clone, Default)]
 pub struct Way(Vec<Arc<dyn Observe>>);
 
+#[doc(hidden)]
 impl Way {
     /// The route to the ports of `host`.
-    pub(crate) fn to(
+    pub fn to(
         host: &HostName,
         cluster: &Cluster,
         links: &BTreeMap<HostName, Arc<dyn Observe>>,
@@ -105,7 +106,7 @@ impl Way {
         Self(vec![link])
     }
 
-    pub(crate) fn is_direct(&self) -> bool {
+    pub fn is_direct(&self) -> bool {
         self.0.is_empty()
     }
 
@@ -121,7 +122,7 @@ impl Way {
     }
 
     /// Connects and disconnects. The error does not name the port.
-    pub(crate) async fn knock(&self, to: &Endpoint) -> Result<(), HttpFault> {
+    pub async fn knock(&self, to: &Endpoint) -> Result<(), HttpFault> {
         let looks = self.0.iter().filter_map(|link| link.forwards());
         let looks: Vec<_> = looks.map(|forward| forward.look(to)).collect();
         if looks.is_empty() {

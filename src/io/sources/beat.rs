@@ -13,7 +13,7 @@ const AFTER_THE_RUSH: Duration = Duration::from_millis(150);
 
 /// The moments at which periodic work is done.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Beat {
+pub struct Beat {
     first: Instant,
 }
 
@@ -22,7 +22,7 @@ impl Beat {
     pub(crate) const LENGTH: Duration = Duration::from_secs(5);
 
     /// Starts to count now.
-    pub(crate) fn start() -> Self {
+    pub fn start() -> Self {
         Self {
             first: Instant::now(),
         }
@@ -30,7 +30,7 @@ impl Beat {
 
     /// When work that started at `begun` is due again: at the last beat within `interval`. A shorter
     /// interval is kept as it is, except at rest.
-    pub(crate) fn next(self, begun: Instant, interval: Duration, pace: Pace) -> Instant {
+    pub fn next(self, begun: Instant, interval: Duration, pace: Pace) -> Instant {
         if interval < Self::LENGTH && pace != Pace::Resting {
             return begun + interval;
         }

@@ -67,9 +67,11 @@ pub struct Fleet {
     secrets: Secrets,
     pending: Pending,
     /// How advice names the cluster. It is here because callers build an `Engine` from its fields.
-    pub(crate) aim: Aim,
+    #[doc(hidden)]
+    pub aim: Aim,
     /// How old the brokers' figures of a queue may be.
-    pub(crate) statistics_lag: Duration,
+    #[doc(hidden)]
+    pub statistics_lag: Duration,
 }
 
 /// By default a queue reports its figures every five seconds.
@@ -292,12 +294,14 @@ impl Fleet {
     }
 
     /// The kinds of sources that surveys are waiting for.
-    pub(crate) fn pending(&self) -> Vec<SourceKind> {
+    #[doc(hidden)]
+    pub fn pending(&self) -> Vec<SourceKind> {
         self.pending.kinds()
     }
 
     /// The management API that its sources share.
-    pub(crate) fn api(&self) -> &Api {
+    #[doc(hidden)]
+    pub fn api(&self) -> &Api {
         &self.api
     }
 
@@ -361,12 +365,14 @@ impl Fleet {
     }
 
     /// Finds a member to ask for its samples.
-    pub(crate) async fn samples(&self) -> Result<SampleReader, SourceFailure> {
+    #[doc(hidden)]
+    pub async fn samples(&self) -> Result<SampleReader, SourceFailure> {
         SampleReader::open(Arc::clone(&self.api)).await
     }
 
     /// Finds a member to ask about the side effects of a plan.
-    pub(crate) async fn exposure(&self) -> Result<ExposureReader, SourceFailure> {
+    #[doc(hidden)]
+    pub async fn exposure(&self) -> Result<ExposureReader, SourceFailure> {
         ExposureReader::open(Arc::clone(&self.api)).await
     }
 
@@ -399,7 +405,8 @@ impl Fleet {
     }
 
     /// Like `definitions`, from the management API, and as far as its user may read them.
-    pub(crate) async fn readable_definitions(
+    #[doc(hidden)]
+    pub async fn readable_definitions(
         &self,
         node: &NodeName,
     ) -> Result<SecretString, SourceFailure> {

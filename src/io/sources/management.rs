@@ -49,7 +49,7 @@ pub(crate) use cluster::{ClusterView, ThingView};
 pub(crate) use definitions::internal_exchanges;
 pub(crate) use definitions_copy::{readable_export, whole_export};
 pub use export::QueueExport;
-pub(crate) use exposure::ExposureReader;
+pub use exposure::ExposureReader;
 pub(crate) use flow::Flow;
 pub(crate) use inside::InsideNode;
 pub(crate) use logins::Logins;

@@ -18,7 +18,7 @@ use tokio::sync::mpsc;
 /// The response recorded by `tests/lab/record` from this release in this situation; `None` if there
 /// was none.
 pub(crate) fn fixture(release: &str, situation: &str, file: &str) -> Option<String> {
-    let root = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures");
+    let root = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures");
     let dir = std::path::Path::new(root).join(release).join(situation);
     assert!(dir.is_dir(), "{} was recorded", dir.display());
     std::fs::read_to_string(dir.join(file)).ok()

@@ -16,7 +16,7 @@ use crate::model::observation::{
 use crate::model::source::Pace;
 use crate::remote::Lines;
 use crate::remote::backoff::{Backoff, roll};
-pub(crate) use addresses::address_change;
+pub use addresses::address_change;
 use addresses::{Event, Table, parse_event};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;

@@ -32,13 +32,13 @@ impl Serialize for Extended {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Options {
+pub struct Options {
     #[serde(rename = "match", skip_serializing_if = "Option::is_none")]
     pub(crate) filter: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) pattern: Option<String>,
+    pub pattern: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) save: Option<String>,
+    pub save: Option<String>,
     #[serde(
         skip_serializing_if = "Not::not",
         serialize_with = "create",
@@ -56,7 +56,7 @@ pub(crate) struct Options {
     )]
     pub(crate) ready_only: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) undo: Option<RunId>,
+    pub undo: Option<RunId>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) vhost: Option<String>,
 }
@@ -89,9 +89,10 @@ impl Runbook {
     }
 }
 
+#[doc(hidden)]
 impl Action {
     /// The action without its later options; never `Extended`.
-    pub(crate) fn base(&self) -> &Self {
+    pub fn base(&self) -> &Self {
         if let Self::Extended(extended) = self {
             &extended.base
         } else {
@@ -99,7 +100,7 @@ impl Action {
         }
     }
 
-    pub(crate) fn options(&self) -> &Options {
+    pub fn options(&self) -> &Options {
         if let Self::Extended(extended) = self {
             &extended.options
         } else {

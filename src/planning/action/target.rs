@@ -97,7 +97,8 @@ impl Action {
         clippy::wildcard_enum_match_arm,
         reason = "most actions take no messages"
     )]
-    pub(crate) fn source_queues(&self) -> &[QueueName] {
+    #[doc(hidden)]
+    pub fn source_queues(&self) -> &[QueueName] {
         match self.base() {
             Self::QueueLook { queue, .. } | Self::QueueExport { queue, .. } => {
                 std::slice::from_ref(queue)
@@ -115,7 +116,8 @@ impl Action {
         clippy::wildcard_enum_match_arm,
         reason = "most actions take no messages"
     )]
-    pub(crate) fn takes_all(&self) -> bool {
+    #[doc(hidden)]
+    pub fn takes_all(&self) -> bool {
         match self.base() {
             Self::QueueMove { which, .. }
             | Self::QueueReplay { which, .. }
@@ -158,7 +160,8 @@ impl Action {
 
     /// The virtual host that it names, which must exist.
     #[expect(clippy::wildcard_enum_match_arm, reason = "most actions name none")]
-    pub(crate) fn vhost(&self) -> Option<&VhostName> {
+    #[doc(hidden)]
+    pub fn vhost(&self) -> Option<&VhostName> {
         match self.base() {
             // Its journal knows the virtual host.
             Self::QuorumMigrate { .. } if self.options().undo.is_some() => None,

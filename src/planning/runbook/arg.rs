@@ -3,7 +3,8 @@
 
 mod asking;
 mod blank;
-pub(crate) mod fields;
+#[doc(hidden)]
+pub mod fields;
 
 pub use asking::Asking;
 pub(super) use asking::one_at_a_time;

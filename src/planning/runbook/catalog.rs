@@ -49,7 +49,8 @@ macro_rules! runbooks {
                 &self.entry().spec
             }
 
-            pub(crate) fn requirements(self) -> &'static Requirements {
+            #[doc(hidden)]
+            pub fn requirements(self) -> &'static Requirements {
                 &self.entry().requirements
             }
 

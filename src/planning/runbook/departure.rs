@@ -36,7 +36,7 @@ pub(super) fn target<'a>(plan: &'a Plan, model: &'a Model, now: Moment) -> Optio
 }
 
 /// Adds the removal of the node's votes, unless the plan has it. No step before `floor` changes its place.
-pub(crate) fn remove_votes(plan: &mut Plan, floor: usize, model: &Model, now: Moment) {
+pub fn remove_votes(plan: &mut Plan, floor: usize, model: &Model, now: Moment) {
     let (Some(place), Some(target)) = (place(plan), target(plan, model, now)) else {
         return;
     };
@@ -106,7 +106,7 @@ pub(super) fn catch_up(plan: &mut Plan, floor: usize, model: &Model, now: Moment
 }
 
 /// Refuses to reset a member that may have the only working copy of the stream coordinator.
-pub(crate) fn check_coordinator(plan: &Plan, report: &StreamReport) -> Result<(), Refusal> {
+pub fn check_coordinator(plan: &Plan, report: &StreamReport) -> Result<(), Refusal> {
     let is_reset = plan
         .steps
         .iter()
@@ -195,7 +195,8 @@ impl Step {
         !self.already.is_empty() && proof.all(|question| question.ask(model, now).holds())
     }
 
-    pub(crate) fn removes_votes(&self) -> bool {
+    #[doc(hidden)]
+    pub fn removes_votes(&self) -> bool {
         matches!(
             &self.change,
             Some(Change::Ctl {

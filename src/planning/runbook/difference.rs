@@ -21,7 +21,7 @@ const TRANSIENT_TRAFFIC: u64 = 1000;
 
 /// A reason to ask the operator again.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Difference {
+pub enum Difference {
     Effect(Effect),
     LargerLoss {
         was: u64,
@@ -88,7 +88,7 @@ impl fmt::Display for Difference {
 }
 
 /// What an operator who has confirmed one plan does not know about the `fresh` one, the gravest first.
-pub(crate) fn between(confirmed: &Proposal, fresh: &Proposal) -> Vec<Difference> {
+pub fn between(confirmed: &Proposal, fresh: &Proposal) -> Vec<Difference> {
     let mut found = of_effects(&confirmed.effects, &fresh.effects);
     found.extend(of_warnings(&confirmed.plan, fresh));
     found.extend(of_steps(&confirmed.plan, &fresh.plan));
@@ -103,7 +103,7 @@ pub(crate) fn between(confirmed: &Proposal, fresh: &Proposal) -> Vec<Difference>
 
 /// The plan to run if the two do not differ. That is the fresh one, whose proofs start from the present, unless the
 /// confirmed one has shown the name of a backup or a number of messages to take.
-pub(crate) fn reconcile(mut confirmed: Plan, fresh: Plan) -> Plan {
+pub fn reconcile(mut confirmed: Plan, fresh: Plan) -> Plan {
     if !is_pinned(&confirmed) {
         return fresh;
     }

@@ -21,13 +21,13 @@ use Disruption::{Disconnect, Drain, Erase, Kill, Pause, Start, Stop, StopLink};
 const NOTHING: Vec<Disruption> = Vec::new();
 
 /// What the steps of `plan` disrupt if none of them fails.
-pub(crate) fn of_plan(plan: &Plan, model: &Model, now: Moment) -> Disturbance {
+pub fn of_plan(plan: &Plan, model: &Model, now: Moment) -> Disturbance {
     let steps = plan.steps.iter().filter(|it| it.takes_back.is_none());
     of_steps(plan, steps, model, now)
 }
 
 /// What the steps from `first` on disrupt on the host of that step.
-pub(crate) fn of_turn(plan: &Plan, first: usize, model: &Model, now: Moment) -> Disturbance {
+pub fn of_turn(plan: &Plan, first: usize, model: &Model, now: Moment) -> Disturbance {
     let host = plan.steps.get(first).map(|step| &step.host);
     let steps = plan.steps.iter().skip(first);
     let steps = steps.filter(|it| it.takes_back.is_none() && Some(&it.host) == host);
@@ -66,7 +66,8 @@ fn of_deleted_vhost(plan: &Plan, model: &Model) -> Vec<Disruption> {
 }
 
 impl Plan {
-    pub(crate) fn deleted_vhost(&self) -> Option<&VhostName> {
+    #[doc(hidden)]
+    pub fn deleted_vhost(&self) -> Option<&VhostName> {
         self.action
             .vhost()
             .filter(|_| matches!(self.action, Action::VhostDelete(_)))

@@ -15,15 +15,15 @@ use crate::model::run_facts::{Trace, describe};
 use std::ops::Range;
 
 #[derive(Debug)]
-pub(crate) struct Draft {
+pub struct Draft {
     /// Its `blast_radius` is empty until `finish`.
-    pub(crate) plan: Plan,
-    pub(crate) effects: Vec<Effect>,
-    pub(crate) forecast: Forecast,
+    pub plan: Plan,
+    pub effects: Vec<Effect>,
+    pub forecast: Forecast,
     /// Steps that a summary describes as one.
     pub(super) stage: Option<Stage>,
     /// Whether it calls a change harmless by figures that may be from before the operator asked.
-    pub(crate) rests_on_statistics: bool,
+    pub rests_on_statistics: bool,
     /// The ids of the checks that warn only because they could not be made.
     pub(super) undecided: Vec<&'static str>,
 }
@@ -77,7 +77,7 @@ impl Draft {
     }
 
     /// Names the unfinished runs that have left its member out of service; for a plan on all members, any member.
-    pub(crate) fn mention_open_runs(&mut self, model: &Model, now: Moment) {
+    pub fn mention_open_runs(&mut self, model: &Model, now: Moment) {
         let node = self.plan.action.node();
         let leftovers = model.leftovers(now);
         for run in model.runs.iter().filter(|run| run.is_open()) {
@@ -99,7 +99,7 @@ impl Draft {
     }
 
     /// Ranks the effects, and words them.
-    pub(crate) fn finish(mut self) -> Proposal {
+    pub fn finish(mut self) -> Proposal {
         self.effects
             .order_by_key(|effect| (!effect.leads, effect.weight));
         self.plan.blast_radius = self.effects.iter().map(ToString::to_string).collect();
@@ -115,14 +115,14 @@ impl Draft {
 /// A plan, with what an operator reads before confirming it.
 #[derive(Debug, Clone)]
 pub struct Proposal {
-    pub(crate) plan: Plan,
-    pub(crate) summary: Summary,
+    pub plan: Plan,
+    pub summary: Summary,
     pub(super) effects: Vec<Effect>,
     pub(super) undecided: Vec<&'static str>,
 }
 
 impl Proposal {
-    pub(crate) fn into_plan(self) -> Plan {
+    pub fn into_plan(self) -> Plan {
         self.plan
     }
 }

@@ -69,7 +69,7 @@ pub(crate) enum Stake {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Effect {
+pub struct Effect {
     pub(crate) weight: Weight,
     pub(crate) kind: Kind,
     /// The queues that follow its words.
@@ -129,7 +129,7 @@ impl Effect {
         Self::new(Weight::Interruption, words)
     }
 
-    pub(crate) fn change(words: impl Into<String>) -> Self {
+    pub fn change(words: impl Into<String>) -> Self {
         Self::new(Weight::Change, words)
     }
 
@@ -226,7 +226,7 @@ impl Effect {
     }
 
     /// Whether data is gone afterwards, or may be.
-    pub(crate) fn is_loss(&self) -> bool {
+    pub fn is_loss(&self) -> bool {
         self.weight <= Weight::PossibleLoss
     }
 

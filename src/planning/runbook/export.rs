@@ -203,7 +203,8 @@ pub fn plan_script(plan: &Plan, ways: Ways<'_>) -> String {
 }
 
 /// Like `plan_script`, with rmqtop commands that name their cluster.
-pub(crate) fn aimed_script(plan: &Plan, ways: Ways<'_>, aim: &Aim) -> String {
+#[doc(hidden)]
+pub fn aimed_script(plan: &Plan, ways: Ways<'_>, aim: &Aim) -> String {
     let mut text = Written::default();
     text.line("#!/bin/sh");
     text.comment(format_args!("{} on {}", plan.action, plan.cluster));

@@ -22,7 +22,7 @@ use strum::IntoEnumIterator;
 
 /// Something that a plan must know.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Fact {
+pub enum Fact {
     /// The members' release and state, where those decide what else is asked.
     Members,
     Source(SourceKind),
@@ -49,7 +49,7 @@ pub(crate) enum Fact {
 
 /// What the journals of this machine say about earlier runs.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Recollection {
+pub enum Recollection {
     LastStop,
     TakenOut,
     Drained,
@@ -90,7 +90,7 @@ const STAGES: [fn(Asked<'_>) -> Vec<Fact>; 10] = [
 ];
 
 /// The facts to fetch next, together; none if the plan can be made.
-pub(crate) fn missing(asked: Asked<'_>, is_known: impl Fn(&Fact) -> bool) -> Vec<Fact> {
+pub fn missing(asked: Asked<'_>, is_known: impl Fn(&Fact) -> bool) -> Vec<Fact> {
     // Nothing else would change that refusal.
     if rights::check(asked).is_err() {
         return Vec::new();
@@ -104,14 +104,14 @@ pub(crate) fn missing(asked: Asked<'_>, is_known: impl Fn(&Fact) -> bool) -> Vec
 }
 
 /// Whether every plan polls this source.
-pub(crate) fn is_regular(kind: SourceKind) -> bool {
+pub fn is_regular(kind: SourceKind) -> bool {
     let spec = kind.spec();
     let is_polled = matches!(spec.demand, Demand::Always | Demand::Plans);
     kind == SourceKind::User || (is_polled && spec.scope != Scope::Client && !kind.is_listing())
 }
 
 /// The virtual host of an action that only sends requests, and touches nothing outside it.
-pub(crate) fn only_vhost(action: &Action) -> Option<&VhostName> {
+pub fn only_vhost(action: &Action) -> Option<&VhostName> {
     let is_confined = !action.requirements().runs_commands()
         && matches!(
             action.spec().group,
@@ -123,7 +123,7 @@ pub(crate) fn only_vhost(action: &Action) -> Option<&VhostName> {
 }
 
 /// The only virtual host whose queues a plan of `action` lists. A name that is not found is looked for in all.
-pub(crate) fn listed_vhost(action: &Action) -> Option<&VhostName> {
+pub fn listed_vhost(action: &Action) -> Option<&VhostName> {
     only_vhost(action).filter(|_| reads_queues(action) || action.options().pattern.is_some())
 }
 
@@ -138,7 +138,7 @@ fn matters_to(action: &Action, kind: SourceKind) -> bool {
 
 /// The sources over SSH that decide nothing about what else a plan of `action` asks. They are read beside the
 /// rest, because an SSH login takes many round trips.
-pub(crate) fn background(action: &Action) -> Vec<SourceKind> {
+pub fn background(action: &Action) -> Vec<SourceKind> {
     let mut kinds = vec![SourceKind::Services, SourceKind::Vip, SourceKind::Haproxy];
     kinds.extend(asks(action, Ask::Of(SourceKind::Settings)).then_some(SourceKind::Settings));
     kinds.retain(|_| !action.requirements().runs_commands());
@@ -146,7 +146,7 @@ pub(crate) fn background(action: &Action) -> Vec<SourceKind> {
 }
 
 /// Whether `action` works on members, and depends on where the queues are.
-pub(crate) fn takes_members_out(action: &Action) -> bool {
+pub fn takes_members_out(action: &Action) -> bool {
     action.requirements().runs_commands() && reads_queues(action) && action.vhost().is_none()
 }
 

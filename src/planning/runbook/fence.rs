@@ -7,7 +7,7 @@ use super::prelude::*;
 
 /// Whether the operator attests that the lost hosts stay off. rmqtop cannot tell that from a cut network.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Fence {
+pub enum Fence {
     #[default]
     Unknown,
     Attested,
@@ -16,17 +16,17 @@ pub(crate) enum Fence {
 /// What the operator has said beside the action.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Attestation {
-    pub(crate) consent: Consent,
-    pub(crate) fence: Fence,
+    pub consent: Consent,
+    pub fence: Fence,
 }
 
 impl Attestation {
-    pub(crate) const FENCED: Self = Self {
+    pub const FENCED: Self = Self {
         consent: Consent::Withheld,
         fence: Fence::Attested,
     };
 
-    pub(crate) fn of(given: &Answers) -> Self {
+    pub fn of(given: &Answers) -> Self {
         let fence = if given.has(FENCED.key) {
             Fence::Attested
         } else {

@@ -92,7 +92,8 @@ pub fn moved(plan: &Plan, model: &Model, now: Moment) -> Vec<String> {
 }
 
 /// The differences between two bases that matter to `action`.
-pub(crate) fn changes(
+#[doc(hidden)]
+pub fn changes(
     action: &Action,
     inventory: &Inventory,
     before: &[String],
@@ -107,14 +108,15 @@ pub(crate) fn changes(
 
 /// A basis as plans and journals store it. This is its only reader; the lines are a released format.
 #[derive(Debug)]
-pub(crate) struct Basis<'a> {
+#[doc(hidden)]
+pub struct Basis<'a> {
     /// The metadata store and the members.
     cluster: BTreeMap<&'a str, &'a str>,
     vips: BTreeMap<&'a str, &'a str>,
 }
 
 impl<'a> Basis<'a> {
-    pub(crate) fn read(lines: &'a [String]) -> Self {
+    pub fn read(lines: &'a [String]) -> Self {
         let pairs = lines.iter().filter_map(|line| line.split_once(IS));
         let (vips, cluster) = pairs.partition(|(subject, _)| subject.starts_with(VIP));
         Self { cluster, vips }
@@ -134,7 +136,7 @@ impl<'a> Basis<'a> {
         words.join(" ") == was && self.cluster.values().any(|other| *other == is)
     }
 
-    pub(crate) fn has_member(&self, node: &NodeName) -> bool {
+    pub fn has_member(&self, node: &NodeName) -> bool {
         self.cluster.contains_key(node.as_str())
     }
 

@@ -47,7 +47,7 @@ pub(crate) enum Extent {
 
 #[derive(Debug, Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(crate) struct Forecast {
+pub struct Forecast {
     pub(crate) extent: Extent,
     pub(crate) path: PathState,
     /// Whether the other members are known to keep a majority, the metadata and every durable queue.
@@ -57,7 +57,7 @@ pub(crate) struct Forecast {
     /// Whether the steps change HAProxy, keepalived or a member.
     pub(crate) changes_path: bool,
     /// Whether a member stops, joins or leaves.
-    pub(crate) changes_members: bool,
+    pub changes_members: bool,
     /// Whether clients can connect now, and should be able to at the end.
     pub(crate) ends_open: bool,
     /// The members that do not serve at the end.

@@ -18,7 +18,7 @@ pub(crate) enum Safety {
 
 /// In ascending order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Harm {
+pub enum Harm {
     /// Nothing is lost or at risk, service goes on, and the change can be undone.
     None,
     /// No stored data is lost.
@@ -29,9 +29,9 @@ pub(crate) enum Harm {
 
 /// The harm of a plan, with the sentence that says why there is no more.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Assessment {
-    pub(crate) harm: Harm,
-    pub(crate) assurance: Option<&'static str>,
+pub struct Assessment {
+    pub harm: Harm,
+    pub assurance: Option<&'static str>,
 }
 
 /// The checks whose warnings cast no doubt on the data. The effects have what `LOSSES` and `MIRRORS` find.

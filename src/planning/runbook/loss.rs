@@ -11,7 +11,7 @@ use crate::model::list::Tally;
 /// Whether a plan may lose messages as a side effect. It belongs to one plan and its numbers, not to
 /// the action, so neither an undo nor a plan that is reopened inherits it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Consent {
+pub enum Consent {
     #[default]
     Withheld,
     Given,
@@ -30,7 +30,8 @@ impl Consent {
 
 impl Plan {
     /// The consent with which it was made.
-    pub(crate) fn consent(&self) -> Consent {
+    #[doc(hidden)]
+    pub fn consent(&self) -> Consent {
         if self.accepts_loss() {
             Consent::Given
         } else {
@@ -155,7 +156,7 @@ fn of_many(first: &Share, alike: &[&Share], several: usize) -> Effect {
 }
 
 /// The messages that wait in the temporary queues of the connections that a plan closes; `None` if there are none.
-pub(crate) fn of_closed_queues(held: &mut [(u64, QueueName)]) -> Option<Effect> {
+pub fn of_closed_queues(held: &mut [(u64, QueueName)]) -> Option<Effect> {
     held.order_by_key(|(messages, _)| std::cmp::Reverse(*messages));
     let total: u64 = held.iter().map(|(messages, _)| messages).sum();
     let names = held

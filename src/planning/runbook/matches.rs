@@ -11,6 +11,7 @@ use crate::model::message::choice::FilterError;
 /// The most messages that a look shows.
 const MOST_SHOWN: u64 = 100;
 
+#[doc(hidden)]
 impl Plan {
     fn searches(&self) -> impl Iterator<Item = (&MessageScan, &str)> {
         let calls = self.steps.iter().filter_map(Step::message_call);
@@ -23,12 +24,12 @@ impl Plan {
     }
 
     /// Whether it chooses messages by a filter.
-    pub(crate) fn has_filter(&self) -> bool {
+    pub fn has_filter(&self) -> bool {
         self.searches().next().is_some()
     }
 
     /// The look that shows what its filter would remove from its first queue. Marked messages have been seen.
-    pub(crate) fn look_at_matches(&self) -> Option<Action> {
+    pub fn look_at_matches(&self) -> Option<Action> {
         let (scan, filter) = self.searches().next()?;
         (scan.outlet.removes() && scan.taken.only.is_empty()).then(|| {
             Action::QueueLook {
@@ -45,7 +46,7 @@ impl Plan {
     }
 
     /// Why its filter cannot be used any more.
-    pub(crate) fn filter_error(&self) -> Option<FilterError> {
+    pub fn filter_error(&self) -> Option<FilterError> {
         self.searches()
             .find_map(|(scan, _)| scan.message_filter().err())
     }

@@ -229,7 +229,7 @@ impl Plan {
 }
 
 /// Stores the losses in a plan that destroys something. Steps that take messages have their own counts.
-pub(crate) fn complete(draft: &mut Draft, model: &Model, now: Moment) {
+pub fn complete(draft: &mut Draft, model: &Model, now: Moment) {
     let plan = &mut draft.plan;
     let named = NamedLosses::new(plan, &draft.effects, model, now);
     let takes_messages = plan.steps.iter().any(|step| step.message_call().is_some());

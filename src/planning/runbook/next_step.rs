@@ -149,9 +149,10 @@ pub(super) fn aiming(model: &Model, goal: impl Display) -> String {
     format!("{goal}; {} says how", model.aim.quoted(Rmqtop::Check))
 }
 
+#[doc(hidden)]
 impl Refusal {
     /// The same refusal, with advice that leads somewhere.
-    pub(crate) fn with_next_step(mut self, aim: &Aim) -> Self {
+    pub fn with_next_step(mut self, aim: &Aim) -> Self {
         if self.instead.is_none() {
             self.instead = Some(self.step()(aim));
         }
@@ -160,7 +161,7 @@ impl Refusal {
 
     /// Adds the host's own command, if this starts a member whose host takes no commands from rmqtop.
     /// Nothing that stops a member is offered, because no check would guard it.
-    pub(crate) fn or_by_hand(mut self, action: &Action, model: &Model) -> Self {
+    pub fn or_by_hand(mut self, action: &Action, model: &Model) -> Self {
         let host = action.node().and_then(|it| model.inventory.host_of(it));
         let Some(host) = host.filter(|it| !model.takes_commands(it)) else {
             return self;

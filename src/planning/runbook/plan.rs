@@ -81,7 +81,8 @@ pub struct Capture {
 
 impl Plan {
     /// How much harm it can do: that of its action, unless it accepts the loss of messages.
-    pub(crate) fn tier(&self) -> Tier {
+    #[doc(hidden)]
+    pub fn tier(&self) -> Tier {
         if self.accepts_loss() {
             Tier::Destroy
         } else {
@@ -101,13 +102,15 @@ impl Plan {
     }
 
     /// Whether it was confirmed with the warning that only this machine is locked.
-    pub(crate) fn has_local_lock(&self) -> bool {
+    #[doc(hidden)]
+    pub fn has_local_lock(&self) -> bool {
         self.preflight.iter().any(|it| it.id == HOSTS_LOCKED.id)
     }
 
     /// Whether any member can carry out this step. A migration must go on when its own is lost, because
     /// clients wait for its end.
-    pub(crate) fn is_portable(&self, step: &Step) -> bool {
+    #[doc(hidden)]
+    pub fn is_portable(&self, step: &Step) -> bool {
         matches!(
             self.action.base(),
             Action::QuorumMigrate { .. } | Action::QueueRedeclare(_)
@@ -130,12 +133,14 @@ impl Plan {
     }
 
     /// A tap takes no lock, and keeps no other run waiting.
-    pub(crate) fn is_tap(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_tap(&self) -> bool {
         matches!(self.action, Action::Tap(_))
     }
 
     /// Why it cannot be resumed, whatever its journal says.
-    pub(crate) fn unrepeatable(&self) -> Option<&'static str> {
+    #[doc(hidden)]
+    pub fn unrepeatable(&self) -> Option<&'static str> {
         let sets_password = |step: &Step| matches!(&step.change, Some(Change::Api { call, .. }) if call.request().password.is_some_and(|it| !it.is_kept));
         [
             (
@@ -205,9 +210,10 @@ pub struct Preflight {
     pub evidence: Vec<String>,
 }
 
+#[doc(hidden)]
 impl Preflight {
     /// Whether the operator need not read it.
-    pub(crate) fn is_quiet(&self) -> bool {
+    pub fn is_quiet(&self) -> bool {
         matches!(self.verdict, Verdict::Passed | Verdict::NotApplicable)
     }
 
@@ -218,7 +224,7 @@ impl Preflight {
 
     /// Its first line, and the evidence below. A check that did not pass begins with what it found, because its title
     /// says the opposite.
-    pub(crate) fn statement(&self) -> (&str, &[String]) {
+    pub fn statement(&self) -> (&str, &[String]) {
         match self.evidence.split_first() {
             Some((found, rest)) if !self.is_quiet() => (found, rest),
             _ => (&self.title, &self.evidence),
@@ -282,7 +288,8 @@ pub struct Step {
 
 impl Step {
     /// The queues that it migrates.
-    pub(crate) fn migrates(&self) -> Option<&Migration> {
+    #[doc(hidden)]
+    pub fn migrates(&self) -> Option<&Migration> {
         let Some(Change::Messages {
             call: MessageCall::Migrate(call),
             ..
@@ -302,7 +309,8 @@ impl Step {
     }
 
     /// What it does over AMQP.
-    pub(crate) fn message_call(&self) -> Option<&MessageCall> {
+    #[doc(hidden)]
+    pub fn message_call(&self) -> Option<&MessageCall> {
         let Some(Change::Messages { call, .. }) = &self.change else {
             return None;
         };

@@ -14,7 +14,7 @@ use crate::model::source::config_files::ConfigKind;
 
 /// The steps of a plan that have yet to do something.
 #[derive(Debug)]
-pub(crate) struct Remainder {
+pub struct Remainder {
     /// Their indexes in the plan.
     pending: Vec<usize>,
     /// The first that takes something away.
@@ -25,7 +25,7 @@ pub(crate) struct Remainder {
 
 /// How remaining steps that do harm are judged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Method {
+pub enum Method {
     /// They stop or remove members, or steer clients.
     BySteps,
     /// They are requests, whose planner knows what they would do now.
@@ -36,7 +36,7 @@ pub(crate) enum Method {
 
 impl Remainder {
     /// What is left of `plan` from the step `first` on.
-    pub(crate) fn new(plan: &Plan, first: usize, model: &Model, now: Moment) -> Self {
+    pub fn new(plan: &Plan, first: usize, model: &Model, now: Moment) -> Self {
         let steps = plan.steps.iter().enumerate().skip(first);
         let acting = steps.filter(|(_, step)| step.change.is_some() && step.takes_back.is_none());
         let pending: Vec<(usize, &Step)> = acting
@@ -62,11 +62,11 @@ impl Remainder {
     }
 
     /// Whether none of the steps takes anything away.
-    pub(crate) fn only_restores(&self) -> bool {
+    pub fn only_restores(&self) -> bool {
         self.harmful.is_none()
     }
 
-    pub(crate) fn method(&self, plan: &Plan) -> Method {
+    pub fn method(&self, plan: &Plan) -> Method {
         let is_request = |step: &Step| matches!(step.change, Some(Change::Api { .. }));
         let is_of_members = |step: &Step| {
             step.leaves()
@@ -90,7 +90,7 @@ impl Remainder {
     }
 
     /// Whether every change of `plan` is still ahead.
-    pub(crate) fn is_whole(&self, plan: &Plan) -> bool {
+    pub fn is_whole(&self, plan: &Plan) -> bool {
         let acting = plan
             .steps
             .iter()
@@ -99,12 +99,12 @@ impl Remainder {
     }
 
     /// The step before which a run can stop and still have restored service; `None` if the first step does harm.
-    pub(crate) fn after_restoring(&self) -> Option<usize> {
+    pub fn after_restoring(&self) -> Option<usize> {
         self.harmful.filter(|_| self.restores_first)
     }
 
     /// Whether a `fresh` plan of the same action would send nothing but the remaining requests.
-    pub(crate) fn covers(&self, plan: &Plan, fresh: &Plan) -> bool {
+    pub fn covers(&self, plan: &Plan, fresh: &Plan) -> bool {
         let call = |step: &Step| {
             let Some(Change::Api { call, .. }) = &step.change else {
                 return None;
@@ -126,7 +126,7 @@ impl Remainder {
     ///
     /// If they would cut off all clients, or leave a quorum queue or the metadata without a home. Not if they restore
     /// service first: each later step still has its own conditions.
-    pub(crate) fn draft(&self, plan: &Plan, model: &Model, now: Moment) -> Result<Draft, Refusal> {
+    pub fn draft(&self, plan: &Plan, model: &Model, now: Moment) -> Result<Draft, Refusal> {
         let asked = Asked {
             action: &plan.action,
             model,
@@ -331,15 +331,15 @@ fn takes_vip(host: &HostName, model: &Model, now: Moment) -> bool {
 
 /// A run's plan as it goes on today.
 #[derive(Debug)]
-pub(crate) struct Revision {
-    pub(crate) plan: Plan,
+pub struct Revision {
+    pub plan: Plan,
     /// The losses of the remaining steps that nobody has confirmed.
-    pub(crate) new_losses: Vec<Effect>,
+    pub new_losses: Vec<Effect>,
 }
 
 /// Gives `plan` the losses and the queues that `today`, the draft of its remaining steps, has found.
 /// `refused_losses` is set if `today` could be drafted only by accepting a loss that the run had not accepted.
-pub(crate) fn revise(
+pub fn revise(
     mut plan: Plan,
     today: &mut Draft,
     (first, floor): (usize, usize),

@@ -14,7 +14,7 @@ use crate::model::words::and;
 
 /// What a runbook requires.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Requirements {
+pub struct Requirements {
     /// The queries that its plan needs beyond regular polling.
     pub(super) asks: &'static [Ask],
     /// The subjects that its plan looks up one by one.
@@ -22,22 +22,22 @@ pub(crate) struct Requirements {
     /// The facts that only the first answers call for. It is asked until it names nothing new.
     pub(super) follow_ups: fn(Asked<'_>) -> Vec<Fact>,
     /// The API user needs each of these.
-    pub(crate) tags: &'static [Tag],
+    pub tags: &'static [Tag],
     /// A tag that it needs only sometimes, and when; the planner finds out whether that is so.
-    pub(crate) optional_tag: Option<(Tag, &'static str)>,
+    pub optional_tag: Option<(Tag, &'static str)>,
     /// What the user must be permitted in the virtual host of the action.
-    pub(crate) permissions: &'static [Permission],
+    pub permissions: &'static [Permission],
     /// Whether it always connects over AMQP.
-    pub(crate) uses_amqp: bool,
+    pub uses_amqp: bool,
     /// What it runs on hosts besides `sh`; `None` if all its steps go over HTTP and AMQP.
     pub(crate) tools: Option<&'static [Tool]>,
 }
 
 /// A tag of the API user, and the check that tests it.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Tag {
+pub struct Tag {
     /// Any of these will do.
-    pub(crate) names: &'static [&'static str],
+    pub names: &'static [&'static str],
     pub(super) check: Check,
 }
 
@@ -113,18 +113,19 @@ impl RunbookSpec {
 }
 
 impl Action {
-    pub(crate) fn requirements(&self) -> &'static Requirements {
+    #[doc(hidden)]
+    pub fn requirements(&self) -> &'static Requirements {
         Runbook::from(self).requirements()
     }
 }
 
 impl Requirements {
-    pub(crate) fn runs_commands(&self) -> bool {
+    pub fn runs_commands(&self) -> bool {
         self.tools.is_some()
     }
 
     /// The access and the rights, for the help and the manual.
-    pub(crate) fn words(&self) -> String {
+    pub fn words(&self) -> String {
         let hosts = if self.runs_commands() {
             "SSH with root or sudo"
         } else {
@@ -148,7 +149,7 @@ impl Requirements {
 }
 
 impl Tag {
-    pub(crate) fn words(&self) -> String {
+    pub fn words(&self) -> String {
         format!("the tag {}", self.names.join(" or "))
     }
 }

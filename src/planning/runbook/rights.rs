@@ -27,7 +27,8 @@ pub fn denied(action: &Action, model: &Model) -> Option<String> {
 }
 
 /// Why no action of this runbook is possible with this configuration and this user.
-pub(crate) fn unavailable(spec: &RunbookSpec, model: &Model) -> Option<String> {
+#[doc(hidden)]
+pub fn unavailable(spec: &RunbookSpec, model: &Model) -> Option<String> {
     let has_no_login =
         model.restrictions.probed.is_empty() && spec.runbook()?.requirements().runs_commands();
     let lack = lacks_ssh(spec, model).map(|why| {
@@ -51,7 +52,8 @@ pub fn lacks_ssh(spec: &RunbookSpec, model: &Model) -> Option<String> {
 }
 
 /// A no if the access to the hosts rules the runbook out.
-pub(crate) fn host_obstacle(runbook: Runbook, model: &Model) -> Option<Answer> {
+#[doc(hidden)]
+pub fn host_obstacle(runbook: Runbook, model: &Model) -> Option<Answer> {
     let mut hosts = model.inventory.hosts.iter();
     if runbook.spec().is_advice || hosts.any(|it| model.takes_commands(it)) {
         return None;
@@ -71,7 +73,8 @@ pub(crate) fn host_obstacle(runbook: Runbook, model: &Model) -> Option<Answer> {
 }
 
 /// Why a configuration with a probe changes nothing through the API either.
-pub(crate) fn watch_only() -> Answer {
+#[doc(hidden)]
+pub fn watch_only() -> Answer {
     no("your configuration has a probe, which only watches")
         .instead("to allow the runbooks that need no SSH, set `api_changes = true` for the cluster")
 }
@@ -147,7 +150,8 @@ fn lacks_sudo(tools: &[Tool], host: &HostEntry, model: &Model) -> Option<String>
 }
 
 /// The runbooks of one family.
-pub(crate) fn family(group: Group) -> impl Iterator<Item = Runbook> {
+#[doc(hidden)]
+pub fn family(group: Group) -> impl Iterator<Item = Runbook> {
     Runbook::iter().filter(move |it| it.spec().group == group)
 }
 
@@ -182,7 +186,8 @@ pub fn for_family(group: Group, host: &HostEntry) -> Programs {
 }
 
 /// The programs without which the runbook cannot work on this host.
-pub(crate) fn for_runbook(runbook: Runbook, host: &HostEntry) -> Programs {
+#[doc(hidden)]
+pub fn for_runbook(runbook: Runbook, host: &HostEntry) -> Programs {
     let Some(tools) = runbook.requirements().tools else {
         return Programs::new();
     };
@@ -192,7 +197,8 @@ pub(crate) fn for_runbook(runbook: Runbook, host: &HostEntry) -> Programs {
 }
 
 /// The programs that a plan needs on a host itself, up to a step that installs packages there.
-pub(crate) fn programs_of(plan: &Plan, host: &HostEntry) -> Programs {
+#[doc(hidden)]
+pub fn programs_of(plan: &Plan, host: &HostEntry) -> Programs {
     let containers = &host.services.containers;
     let changes = plan.steps.iter().filter(|step| step.host == host.name);
     let changes = changes.filter_map(|step| step.change.as_ref());

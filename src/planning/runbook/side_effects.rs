@@ -16,7 +16,7 @@ const STREAM_LEADER: &str = "before 4.0, a stream's new leader upsets the channe
     queues: stop those publishers first, or reconnect them afterwards";
 
 /// `gaps` says what could not be read. That only warns, because the plan may be the repair.
-pub(crate) fn complete(
+pub fn complete(
     mut draft: Draft,
     disturbance: &Disturbance,
     mut effects: SideEffects,
@@ -136,7 +136,8 @@ fn answer(effects: &SideEffects, gaps: &[String]) -> Answer {
 
 impl Refusal {
     /// Whether `--accept-loss` would lift it.
-    pub(crate) fn is_for_side_effects(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_for_side_effects(&self) -> bool {
         self.preflight
             .iter()
             .filter(|it| it.verdict == Verdict::Failed)

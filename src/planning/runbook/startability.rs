@@ -14,14 +14,14 @@ use crate::model::source::start_report::Flag;
 
 /// What a step does to a program.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Transition {
+pub enum Transition {
     Stop,
     Start,
     Restart,
 }
 
 /// The programs that `step` stops or starts on its host.
-pub(crate) fn transitions(step: &Step, inventory: &Inventory) -> Vec<(Program, Transition)> {
+pub fn transitions(step: &Step, inventory: &Inventory) -> Vec<(Program, Transition)> {
     let Some((host, change)) = inventory.host(&step.host).zip(step.change.as_ref()) else {
         return Vec::new();
     };
@@ -79,8 +79,8 @@ fn of_verb(verb: ServiceVerb) -> Option<Transition> {
 
 /// A running program that a plan stops.
 #[derive(Debug, Clone)]
-pub(crate) struct Stopped {
-    pub(crate) host: HostName,
+pub struct Stopped {
+    pub host: HostName,
     program: Program,
     /// Whether the plan starts it again, with the files that it has now.
     is_restarted: bool,
@@ -88,7 +88,7 @@ pub(crate) struct Stopped {
 
 impl Stopped {
     /// The sources that say whether it can start.
-    pub(crate) fn sources(&self) -> &'static [SourceKind] {
+    pub fn sources(&self) -> &'static [SourceKind] {
         match self.program {
             Program::Broker => &[SourceKind::StartCheck, SourceKind::Settings],
             Program::Haproxy | Program::Keepalived => &[SourceKind::ConfigCheck],
@@ -102,7 +102,7 @@ impl Stopped {
     }
 
     /// Why a run must not stop it now. What the plan has only warned of was confirmed, and stops nothing.
-    pub(crate) fn objection(&self, plan: &Plan, model: &Model, now: Moment) -> Option<Objection> {
+    pub fn objection(&self, plan: &Plan, model: &Model, now: Moment) -> Option<Objection> {
         let (name, on) = (self.name(), &self.host);
         let startup = model.start_of(model.inventory.host(on)?, self.program, now);
         let certain = startup.obstacles().into_iter().find(|it| it.is_certain);
@@ -126,7 +126,7 @@ impl Stopped {
     }
 
     /// Whether it is known not to serve any more, so that a stop loses nothing.
-    pub(crate) fn is_down(&self, model: &Model, now: Moment) -> bool {
+    pub fn is_down(&self, model: &Model, now: Moment) -> bool {
         if let Some(front) = Front::of(self.program) {
             return super::judge::front::runs(model, &self.host, front, now).decided()
                 == Some(false);
@@ -150,7 +150,7 @@ impl Stopped {
 
 /// Why a step must not stop a program.
 #[derive(Debug)]
-pub(crate) enum Objection {
+pub enum Objection {
     /// Something would keep it from starting.
     Obstacle(String),
     /// Its files could be checked for the plan, but not now.
@@ -159,7 +159,7 @@ pub(crate) enum Objection {
 
 /// The programs that the step at `index` stops and the plan starts again, if the plan has checked that it can.
 /// Maintenance mode counts as the beginning of the stop, so that a member is not left in it needlessly.
-pub(crate) fn restarted_by(plan: &Plan, index: usize, inventory: &Inventory) -> Vec<Stopped> {
+pub fn restarted_by(plan: &Plan, index: usize, inventory: &Inventory) -> Vec<Stopped> {
     let is_checked = plan.preflight.iter().any(|it| it.id == CAN_START.id);
     let Some(step) = plan
         .steps
@@ -188,7 +188,7 @@ pub(crate) fn restarted_by(plan: &Plan, index: usize, inventory: &Inventory) -> 
     all
 }
 
-pub(crate) fn stopped(plan: &Plan, model: &Model, now: Moment) -> Vec<Stopped> {
+pub fn stopped(plan: &Plan, model: &Model, now: Moment) -> Vec<Stopped> {
     stopped_from(plan, 0, &model.inventory, |host, program| {
         runs(model, host, program, now)
     })
@@ -248,7 +248,7 @@ fn runs(model: &Model, host: &HostName, program: Program, now: Moment) -> bool {
 }
 
 /// `model` holds the answers of the sources of `stopped`.
-pub(crate) fn complete(
+pub fn complete(
     draft: &mut Draft,
     stopped: &[Stopped],
     model: &Model,

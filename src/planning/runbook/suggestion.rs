@@ -11,9 +11,9 @@ use strum::IntoEnumIterator;
 
 /// A runbook, with the answers that are known.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Suggestion {
-    pub(crate) runbook: Runbook,
-    pub(crate) answers: Vec<(&'static str, String)>,
+pub struct Suggestion {
+    pub runbook: Runbook,
+    pub answers: Vec<(&'static str, String)>,
     /// Whether nothing is left to choose.
     pub(crate) is_complete: bool,
 }
@@ -26,7 +26,7 @@ struct Word {
 
 impl Suggestion {
     /// Every runbook in `advice`, in order.
-    pub(crate) fn all_in(advice: &str, model: &Model) -> Vec<Self> {
+    pub fn all_in(advice: &str, model: &Model) -> Vec<Self> {
         let mut found: Vec<Self> = Vec::new();
         for clause in clauses(&advice.replace(&model.aim.0, "")) {
             let mut rest = clause.as_slice();
@@ -104,7 +104,7 @@ impl Suggestion {
     }
 
     /// `None` if a form must ask for more.
-    pub(crate) fn action(&self) -> Option<Action> {
+    pub fn action(&self) -> Option<Action> {
         let answers = self
             .answers
             .iter()

@@ -23,7 +23,7 @@ const EVIDENCE: usize = 3;
 
 /// The parts of a summary, in their order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Topic {
+pub enum Topic {
     Loss,
     PossibleLoss,
     /// An effect without a kind, which may be a loss.
@@ -48,12 +48,12 @@ impl From<Weight> for Topic {
 
 /// One sentence of a summary.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Entry {
-    pub(crate) topic: Topic,
-    pub(crate) brief: String,
+pub struct Entry {
+    pub topic: Topic,
+    pub brief: String,
     /// A shorter sentence, where rows are scarce.
-    pub(crate) terse: Option<String>,
-    pub(crate) full: String,
+    pub terse: Option<String>,
+    pub full: String,
     /// How many messages it concerns.
     count: Option<u64>,
 }
@@ -84,26 +84,26 @@ impl From<&Effect> for Entry {
 
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(crate) struct Summary {
-    pub(crate) headline: Entry,
+pub struct Summary {
+    pub headline: Entry,
     /// In the order of their topics.
-    pub(crate) entries: Vec<Entry>,
+    pub entries: Vec<Entry>,
     /// The first and last number of some steps, and their title.
-    pub(crate) steps: Vec<(usize, usize, String)>,
+    pub steps: Vec<(usize, usize, String)>,
     /// The tier by which a person is asked. Scripts confirm by that of the plan.
-    pub(crate) tier: Tier,
-    pub(crate) assessment: Assessment,
+    pub tier: Tier,
+    pub assessment: Assessment,
     /// Whether what it removes is saved in a file.
-    pub(crate) saves: bool,
+    pub saves: bool,
     /// Whether it is known to lose nothing.
-    pub(crate) is_lossless: bool,
+    pub is_lossless: bool,
     /// Whether it is a look that does no more than any look does, and no check has a doubt.
-    pub(crate) is_harmless_look: bool,
+    pub is_harmless_look: bool,
 }
 
 impl Summary {
     /// Shows every effect in full.
-    pub(crate) fn from_plan(plan: &Plan) -> Self {
+    pub fn from_plan(plan: &Plan) -> Self {
         let effects = plan.blast_radius.iter();
         let effects = effects.map(|words| Entry::new(Topic::Unranked, words.clone()));
         Self {
@@ -156,7 +156,7 @@ impl Summary {
 }
 
 /// Counts what must not go unread among these entries: `1 loss (138 messages), 2 risks, 1 warning`.
-pub(crate) fn toll<'e>(entries: impl Iterator<Item = &'e Entry>) -> Option<String> {
+pub fn toll<'e>(entries: impl Iterator<Item = &'e Entry>) -> Option<String> {
     let entries: Vec<&Entry> = entries.collect();
     let of = |topic: Topic| entries.iter().filter(move |entry| entry.topic == topic);
     let messages: Tally = of(Topic::Loss).map(|entry| entry.count).collect();
@@ -287,7 +287,7 @@ fn steps(plan: &Plan, stage: Option<&Stage>) -> Vec<(usize, usize, String)> {
 }
 
 /// A refusal, without the checks that passed.
-pub(crate) fn refusal(refusal: &Refusal) -> String {
+pub fn refusal(refusal: &Refusal) -> String {
     let mut text = Written::default();
     text.line(format_args!(
         "refused: {}: {}",

@@ -8,6 +8,7 @@ use crate::invocation::release::ReleaseVerb;
 use crate::invocation::{Forgotten, UpgradeVerb};
 use crate::model::run_facts::{Condition, Part};
 
+#[doc(hidden)]
 impl Step {
     /// The member to which it belongs; `None` for a step about the whole cluster.
     pub(super) fn member(&self) -> Option<&NodeName> {
@@ -19,7 +20,7 @@ impl Step {
         clippy::wildcard_enum_match_arm,
         reason = "the others take nothing out of service"
     )]
-    pub(crate) fn leaves(&self) -> Option<(Part, Condition)> {
+    pub fn leaves(&self) -> Option<(Part, Condition)> {
         Some(match self.change.as_ref()? {
             Change::Ctl { node, verb, .. } => return of_ctl(node, verb),
             Change::Upgrade { node, verb, .. } => (
@@ -101,7 +102,7 @@ impl Step {
     }
 
     /// Whether it only gives service back, so that it may follow a request to stop.
-    pub(crate) fn is_restorative(&self) -> bool {
+    pub fn is_restorative(&self) -> bool {
         let has_stop = matches!(
             self.change,
             Some(Change::Service {

@@ -22,9 +22,9 @@ const MOST_EDITS: usize = 300;
 /// The arguments of `run-undo`. An operator gives the run, and its plan has the rest.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct UndoArguments {
+pub struct UndoArguments {
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) run: Option<RunId>,
+    pub run: Option<RunId>,
     #[serde(skip_serializing_if = "Option::is_none")]
     vhost: Option<VhostName>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -32,7 +32,7 @@ pub(crate) struct UndoArguments {
 }
 
 impl UndoArguments {
-    pub(crate) fn from_action(action: &Action) -> Option<Self> {
+    pub fn from_action(action: &Action) -> Option<Self> {
         matches!(action, Action::RunUndo(_))
             .then(|| action.read().ok())
             .flatten()
@@ -47,7 +47,7 @@ impl UndoArguments {
 }
 
 /// The action with which an operator asks for the way back of a run.
-pub(crate) fn request(run: &RunId) -> Option<Action> {
+pub fn request(run: &RunId) -> Option<Action> {
     UndoArguments {
         run: Some(run.clone()),
         ..UndoArguments::default()
@@ -93,10 +93,10 @@ struct Names {
 }
 
 #[derive(Debug)]
-pub(crate) struct WayBack<'a> {
+pub struct WayBack<'a> {
     run: &'a RunId,
     done: &'a Plan,
-    pub(crate) action: Action,
+    pub action: Action,
     /// What an unfinished run has left out of service.
     left: Vec<Trace>,
 }
@@ -107,7 +107,7 @@ impl<'a> WayBack<'a> {
         clippy::wildcard_enum_match_arm,
         reason = "most runbooks have no way back"
     )]
-    pub(crate) fn new(run: &'a RunId, done: &'a Plan) -> Option<Self> {
+    pub fn new(run: &'a RunId, done: &'a Plan) -> Option<Self> {
         let id = run.to_string();
         let restore = || {
             let vhost = done.action.vhost().map(|vhost| ("vhost", vhost.0.raw()));
@@ -179,12 +179,12 @@ impl<'a> WayBack<'a> {
     }
 
     /// Whether it may have to give a member its replicas back, for which it needs the queues.
-    pub(crate) fn restores_replicas(&self) -> bool {
+    pub fn restores_replicas(&self) -> bool {
         !self.left.is_empty() && self.done.action.spec().group == Group::Membership
     }
 
     /// What holds as long as nobody has changed what the way back overwrites.
-    pub(crate) fn guards(&self) -> Vec<Question> {
+    pub fn guards(&self) -> Vec<Question> {
         let overwrites = self.done.undo.is_some()
             && !matches!(
                 self.action.base(),
@@ -221,7 +221,7 @@ impl<'a> WayBack<'a> {
     }
 
     /// Refuses if somebody has changed, or built on, what the run made.
-    pub(crate) fn check(&self, model: &Model, now: Moment) -> Result<(), Refusal> {
+    pub fn check(&self, model: &Model, now: Moment) -> Result<(), Refusal> {
         for guard in self.guards() {
             let answer = guard.ask(model, now);
             if answer.verdict == Verdict::Failed {
@@ -305,7 +305,7 @@ impl<'a> WayBack<'a> {
     }
 
     /// Says what the plan undoes and what stays lost, and repeats the guards before its first step.
-    pub(crate) fn complete(&self, draft: &mut Draft, model: &Model, now: Moment) {
+    pub fn complete(&self, draft: &mut Draft, model: &Model, now: Moment) {
         let what = if self.left.is_empty() {
             "undoes"
         } else {
@@ -365,7 +365,7 @@ impl<'a> WayBack<'a> {
 }
 
 /// Leaves of the definitions from before a run only what it deleted.
-pub(crate) fn keep_deleted(saved: &mut Definitions, done: &Plan) {
+pub fn keep_deleted(saved: &mut Definitions, done: &Plan) {
     let Names { exchange, user, .. } = done.action.read().unwrap_or_default();
     if let (Action::UserDelete(_), Some(user)) = (&done.action, user) {
         return saved.objects.retain(|object| {

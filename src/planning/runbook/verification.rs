@@ -34,7 +34,7 @@ impl StreamCensus {
 }
 
 /// The member to ask about streams before and after a plan; `None` if the plan cannot affect them.
-pub(crate) fn stream_witness<'m>(
+pub fn stream_witness<'m>(
     draft: &Draft,
     model: &'m Model,
     now: Moment,
@@ -55,7 +55,7 @@ pub(crate) fn stream_witness<'m>(
 
 /// Appends the step. `census` has the queues that must work afterwards, if the plan can affect any. The
 /// plan was drafted at `now`, and the streams were read at `read_at`.
-pub(crate) fn complete(
+pub fn complete(
     draft: &mut Draft,
     census: Option<Census>,
     model: &Model,
@@ -211,7 +211,8 @@ fn judge_streams(census: &Census, report: &StreamReport) -> Answer {
 
 impl Question {
     /// What a verification says if this question of it stays open.
-    pub(crate) fn unverified(&self, why: &str) -> String {
+    #[doc(hidden)]
+    pub fn unverified(&self, why: &str) -> String {
         let subject = if matches!(self, Self::PathOpen) {
             "the clients' path is"
         } else if matches!(self, Self::StreamsKept { .. }) {
@@ -225,7 +226,8 @@ impl Question {
 
 impl Step {
     /// Whether it is the verification at the end of a run.
-    pub(crate) fn is_verification(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_verification(&self) -> bool {
         matches!(
             self.after.first(),
             Some(Question::QueuesKept { .. } | Question::PathOpen)

@@ -102,7 +102,8 @@ fn undo(step: &Step) -> Undo {
 
 /// The steps right before `begun`, but for `failed`, that took a serving member's servers out, each with the step that
 /// reverses it if the member still serves.
-pub(crate) fn returns(plan: &Plan, failed: usize, begun: usize) -> Vec<(usize, Step)> {
+#[doc(hidden)]
+pub fn returns(plan: &Plan, failed: usize, begun: usize) -> Vec<(usize, Step)> {
     let earlier = plan.steps.iter().enumerate().take(begun).rev();
     let reversed = earlier
         .filter(|(at, step)| *at != failed && step.change.is_some())

@@ -36,7 +36,7 @@ impl Written {
 }
 
 /// Capitalises the first letter, for a sentence that stands alone.
-pub(crate) fn sentence(words: &str) -> String {
+pub fn sentence(words: &str) -> String {
     let mut letters = words.chars();
     let first = letters.next().into_iter().flat_map(char::to_uppercase);
     first.chain(letters).collect()

@@ -9,9 +9,10 @@ use crate::model::run_facts::Part;
 use crate::runbook::plan::Step;
 use crate::runbook::undo::WayBack;
 
+#[doc(hidden)]
 impl RunRecord {
     /// Whether it succeeded, changed something, and can be undone.
-    pub(crate) fn has_way_back(&self) -> bool {
+    pub fn has_way_back(&self) -> bool {
         // A start that found its member running has only returned servers.
         let is_start = Runbook::from(&self.plan.action) == Runbook::StartApp;
         let mut steps = self.steps.iter().zip(&self.plan.steps);
@@ -24,7 +25,7 @@ impl RunRecord {
     }
 
     /// The closing lines of the plan with the way back, ready to paste.
-    pub(crate) fn closing_lines(&self, aim: &Aim) -> Vec<String> {
+    pub fn closing_lines(&self, aim: &Aim) -> Vec<String> {
         if !self.outcome.as_ref().is_some_and(RunOutcome::is_done) {
             return Vec::new();
         }
@@ -47,7 +48,7 @@ impl RunRecord {
     }
 
     /// Like `closing_lines`, for the console, where a key stands for a plain undo.
-    pub(crate) fn closing_notes(&self, aim: &Aim) -> Vec<String> {
+    pub fn closing_notes(&self, aim: &Aim) -> Vec<String> {
         let mut lines = self.closing_lines(aim);
         let is_plain = matches!(self.reversal(), Some((_, Rmqtop::Undo(_))))
             && Runbook::from(&self.plan.action) != Runbook::QueueDelete;
@@ -55,7 +56,7 @@ impl RunRecord {
         lines
     }
 
-    pub(crate) fn purpose_of_undo(&self) -> &'static str {
+    pub fn purpose_of_undo(&self) -> &'static str {
         if matches!(
             self.plan.action,
             Action::Leave { .. } | Action::Forget { .. }

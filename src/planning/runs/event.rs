@@ -120,8 +120,9 @@ pub enum RunEventKind {
 
 /// The plan of a run as it was confirmed at a resume. It has all earlier steps, in their order, and may have more.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[doc(hidden)]
 pub struct Amendment {
-    pub(crate) plan: Box<Plan>,
+    pub plan: Box<Plan>,
 }
 
 /// A change for clients, or of the VIP, during a drill.
@@ -253,7 +254,7 @@ pub enum RunOutcome {
 
 /// What a run has left out. It displays as a sentence.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Shortfall(pub(crate) String);
+pub struct Shortfall(#[doc(hidden)] pub String);
 
 impl fmt::Display for Shortfall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -263,7 +264,8 @@ impl fmt::Display for Shortfall {
 
 impl RunOutcome {
     /// Whether every step was done.
-    pub(crate) fn is_done(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_done(&self) -> bool {
         matches!(self, Self::Done | Self::Partial(_))
     }
 
@@ -281,7 +283,8 @@ impl RunOutcome {
 
 impl RunOutcome {
     /// How the run ended, and why.
-    pub(crate) fn parts(&self) -> (&'static str, Option<String>) {
+    #[doc(hidden)]
+    pub fn parts(&self) -> (&'static str, Option<String>) {
         match self {
             Self::Done => ("done", None),
             Self::Partial(shortfall) => ("done in part", Some(shortfall.to_string())),

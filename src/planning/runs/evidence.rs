@@ -24,7 +24,7 @@ fn excerpt(text: &str) -> Shown {
 }
 
 /// Replaces what is known of runs. Those that are under way explain what they disturb.
-pub(crate) fn learn_runs<'r>(
+pub fn learn_runs<'r>(
     model: &mut Model,
     runs: impl IntoIterator<Item = (&'r RunRecord, Writer)>,
     now: Moment,
@@ -41,6 +41,7 @@ pub(crate) fn learn_runs<'r>(
     model.runs = facts.into();
 }
 
+#[doc(hidden)]
 impl RunRecord {
     /// What its commands did, in order.
     fn traces(&self) -> Vec<Trace> {
@@ -74,7 +75,7 @@ impl RunRecord {
     }
 
     /// The way back into service for what it has left out, if it did not finish.
-    pub(crate) fn restoration(&self) -> Option<WayBack<'_>> {
+    pub fn restoration(&self) -> Option<WayBack<'_>> {
         if self.outcome.as_ref().is_some_and(RunOutcome::is_done) {
             return None;
         }
@@ -82,7 +83,7 @@ impl RunRecord {
     }
 
     /// What that brings back, for a sentence.
-    pub(crate) fn restorable(&self) -> Option<String> {
+    pub fn restorable(&self) -> Option<String> {
         let action = self.restoration()?.action;
         Some(
             action
@@ -144,7 +145,7 @@ impl RunRecord {
         })
     }
 
-    pub(crate) fn goes_member_by_member(&self) -> bool {
+    pub fn goes_member_by_member(&self) -> bool {
         matches!(
             Runbook::from(&self.plan.action),
             Runbook::RollingRestart | Runbook::Upgrade
@@ -169,7 +170,7 @@ impl RunRecord {
 
     /// What an unfinished run has done, and what it has left out of service. `None` for a run that touches no member,
     /// server or program: its outcome says more.
-    pub(crate) fn standing(&self) -> Option<[String; 2]> {
+    pub fn standing(&self) -> Option<[String; 2]> {
         let is_stopped = matches!(self.outcome, None | Some(RunOutcome::Interrupted { .. }));
         let mut parts = self.plan.steps.iter().filter_map(Step::leaves);
         if !is_stopped

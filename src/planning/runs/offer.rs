@@ -18,19 +18,19 @@ use std::sync::Arc;
 const LISTED: usize = 3;
 
 /// The bytes of the file from which an action takes a body or a password, or why it cannot be read.
-pub(crate) type InputFile = Option<Result<Withheld<Vec<u8>>, String>>;
+pub type InputFile = Option<Result<Withheld<Vec<u8>>, String>>;
 
 /// A plan, or the rest of a run, that an operator is asked to confirm.
 #[derive(Debug, Clone)]
 pub struct PlanOffer {
-    pub(crate) proposal: Proposal,
-    pub(crate) origin: Origin,
+    pub proposal: Proposal,
+    pub origin: Origin,
     /// How it differs from the offer that was confirmed before it.
-    pub(crate) differences: Vec<Difference>,
+    pub differences: Vec<Difference>,
 }
 
 #[derive(Debug, Clone)]
-pub(crate) enum Origin {
+pub enum Origin {
     /// A caller's own plan, which the engine cannot make again.
     Caller,
     Request(Arc<PlanRequest>),
@@ -39,33 +39,33 @@ pub(crate) enum Origin {
 
 /// What the operator has asked for.
 #[derive(Debug)]
-pub(crate) struct PlanRequest {
+pub struct PlanRequest {
     /// As it was given; a planner may complete that of its plan.
-    pub(crate) action: Action,
-    pub(crate) attested: Attestation,
+    pub action: Action,
+    pub attested: Attestation,
     /// It may be a pipe, which can be read only once.
-    pub(crate) input: InputFile,
+    pub input: InputFile,
 }
 
 /// An interrupted run, and the cluster as it was when the run was reviewed.
 #[derive(Debug)]
-pub(crate) struct Resumption {
+pub struct Resumption {
     /// The run as it would go on. Its plan may be an amendment of the journal's.
-    pub(crate) review: Review,
+    pub review: Review,
     /// The run as its journal has it.
-    pub(crate) journal: RunRecord,
+    pub journal: RunRecord,
     /// The index of the step with which it continues.
-    pub(crate) first: usize,
-    pub(crate) basis: Vec<String>,
-    pub(crate) remainder: Remainder,
+    pub first: usize,
+    pub basis: Vec<String>,
+    pub remainder: Remainder,
     /// What the remaining steps would do now, if they do harm and that can be worked out.
-    pub(crate) outlook: Option<Proposal>,
+    pub outlook: Option<Proposal>,
     /// The losses among that which nobody has confirmed.
-    pub(crate) new_losses: Vec<Effect>,
+    pub new_losses: Vec<Effect>,
 }
 
 impl Resumption {
-    pub(crate) fn new_loss_words(&self) -> String {
+    pub fn new_loss_words(&self) -> String {
         let losses: Vec<String> = self.new_losses.iter().map(Effect::brief).collect();
         format!(
             "the remaining steps would lose more than the plan named: {}",
@@ -74,13 +74,13 @@ impl Resumption {
     }
 
     /// Whether it is known what the remaining steps do today.
-    pub(crate) fn is_judged(&self) -> bool {
+    pub fn is_judged(&self) -> bool {
         self.outlook.is_some() || self.remainder.only_restores()
     }
 }
 
 impl PlanOffer {
-    pub(crate) fn new(proposal: Proposal, origin: Origin) -> Self {
+    pub fn new(proposal: Proposal, origin: Origin) -> Self {
         Self {
             proposal,
             origin,
@@ -89,11 +89,11 @@ impl PlanOffer {
     }
 
     /// The run that it resumes.
-    pub(crate) fn review(&self) -> Option<&Review> {
+    pub fn review(&self) -> Option<&Review> {
         Some(&self.resumption()?.review)
     }
 
-    pub(crate) fn resumption(&self) -> Option<&Resumption> {
+    pub fn resumption(&self) -> Option<&Resumption> {
         match &self.origin {
             Origin::Resumption(resumption) => Some(resumption),
             Origin::Caller | Origin::Request(_) => None,
@@ -101,7 +101,7 @@ impl PlanOffer {
     }
 
     /// The first differences, and a count of the others.
-    pub(crate) fn news(&self) -> Vec<String> {
+    pub fn news(&self) -> Vec<String> {
         let listed = self
             .differences
             .iter()

@@ -164,7 +164,8 @@ pub enum StepState {
 
 impl StepRecord {
     /// The last lines of its output, without those that the reason of its failure repeats.
-    pub(crate) fn last_words(&self, most: usize) -> impl Iterator<Item = &Shown> {
+    #[doc(hidden)]
+    pub fn last_words(&self, most: usize) -> impl Iterator<Item = &Shown> {
         let reason = self.outcome().and_then(|outcome| match outcome {
             StepOutcome::Failed { reason }
             | StepOutcome::Stopped { reason }
@@ -336,7 +337,8 @@ impl RunRecord {
     }
 
     /// Replaces the plan by one that has all its steps, and perhaps more. Any other plan is ignored.
-    pub(crate) fn amend(&mut self, plan: &Plan) {
+    #[doc(hidden)]
+    pub fn amend(&mut self, plan: &Plan) {
         let mut known = self.steps.iter().peekable();
         let record_of = |step: &Step| {
             let own = known.next_if(|record| record.id == step.id);
@@ -353,7 +355,8 @@ impl RunRecord {
     }
 
     /// Whether `other` is this record, with or without an amendment.
-    pub(crate) fn leads_to(&self, other: &Self) -> bool {
+    #[doc(hidden)]
+    pub fn leads_to(&self, other: &Self) -> bool {
         let mut amended = self.clone();
         amended.amend(&other.plan);
         amended == *other
@@ -422,7 +425,8 @@ impl RunRecord {
     }
 
     /// What to do after a run that ended without reaching its goal.
-    pub(crate) fn next_step(&self, aim: &Aim) -> Option<String> {
+    #[doc(hidden)]
+    pub fn next_step(&self, aim: &Aim) -> Option<String> {
         let has_failed = !matches!(
             self.outcome.as_ref()?,
             RunOutcome::Done | RunOutcome::Partial(_) | RunOutcome::Interrupted { .. }

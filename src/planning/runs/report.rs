@@ -63,7 +63,8 @@ pub fn text(record: &RunRecord) -> String {
 }
 
 /// Like `text`, with commands that name their cluster.
-pub(crate) fn aimed_text(record: &RunRecord, aim: &Aim) -> String {
+#[doc(hidden)]
+pub fn aimed_text(record: &RunRecord, aim: &Aim) -> String {
     let mut lines = vec![
         format!(
             "{}  {} on {}",
@@ -110,7 +111,8 @@ pub fn markdown(record: &RunRecord) -> String {
 }
 
 /// Like `markdown`, with commands that name their cluster.
-pub(crate) fn aimed_markdown(record: &RunRecord, aim: &Aim) -> String {
+#[doc(hidden)]
+pub fn aimed_markdown(record: &RunRecord, aim: &Aim) -> String {
     let plan = &record.plan;
     let mut out = format!(
         "# {} on {}\n\n{}\n\n",

@@ -183,23 +183,24 @@ fn so_far(step: &StepRecord) -> &'static str {
     }
 }
 
+#[doc(hidden)]
 impl RunRecord {
     /// The index from which steps may be added. A host knows a command by the index of its step, so none that was
     /// sent may move.
-    pub(crate) fn first_unsent(&self) -> usize {
+    pub fn first_unsent(&self) -> usize {
         let last = self.steps.iter().rposition(|step| step.sendings > 0);
         last.map_or(0, |last| last + 1).max(self.first_open())
     }
 
     /// What its migration has printed.
-    pub(crate) fn migration_output(&self) -> impl Iterator<Item = &Shown> {
+    pub fn migration_output(&self) -> impl Iterator<Item = &Shown> {
         let steps = self.steps.iter().zip(&self.plan.steps);
         let own = steps.filter(|(_, planned)| planned.migrates().is_some());
         own.flat_map(|(step, _)| &step.output)
     }
 
     /// What to do after a failure that a resume would only meet again.
-    pub(crate) fn instead_of_resuming(&self) -> Option<&'static str> {
+    pub fn instead_of_resuming(&self) -> Option<&'static str> {
         let at = self.first_open();
         let (step, planned) = (self.steps.get(at)?, self.plan.steps.get(at)?);
         if step.sendings == 0 || !matches!(step.outcome()?, StepOutcome::Failed { .. }) {
@@ -233,7 +234,7 @@ impl RunRecord {
     }
 
     /// What an operator has to know who closes this run instead of resuming it.
-    pub(crate) fn remains(&self, aim: &Aim) -> Vec<String> {
+    pub fn remains(&self, aim: &Aim) -> Vec<String> {
         let sent = self
             .steps
             .iter()

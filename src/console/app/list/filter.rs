@@ -27,7 +27,8 @@ impl Filter {
     }
 
     /// Words of which every matching row has one, if it searches whole rows or this column.
-    pub(crate) fn required_words(&self, column: &str) -> Option<Vec<String>> {
+    #[doc(hidden)]
+    pub fn required_words(&self, column: &str) -> Option<Vec<String>> {
         self.condition
             .required_words()
             .filter(|_| self.column.is_none_or(|own| own == column))

@@ -56,9 +56,12 @@ pub enum Entry {
 /// A simulated cluster to which the demo can switch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DemoScenario {
-    pub(crate) name: String,
-    pub(crate) about: &'static str,
-    pub(crate) is_playing: bool,
+    #[doc(hidden)]
+    pub name: String,
+    #[doc(hidden)]
+    pub about: &'static str,
+    #[doc(hidden)]
+    pub is_playing: bool,
 }
 
 impl Entry {

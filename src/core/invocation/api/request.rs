@@ -11,35 +11,35 @@ use serde_json::{Map, Value, json};
 
 /// A request to the management API. It stands in plans and journals, so it must hold no secret.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct Request {
-    pub(crate) method: Method,
+pub struct Request {
+    pub method: Method,
     /// After `/api/`; see `path`.
-    pub(crate) path: String,
-    pub(crate) body: Option<Value>,
-    pub(crate) right: Right,
-    pub(crate) disrupts: Vec<Disrupts>,
+    pub path: String,
+    pub body: Option<Value>,
+    pub right: Right,
+    pub disrupts: Vec<Disrupts>,
     /// Whether a resumed run may send it again at once, instead of waiting for the effect of the first one.
-    pub(crate) is_repeatable: bool,
+    pub is_repeatable: bool,
     /// What the body of a user gains when it is sent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) password: Option<Password>,
+    pub password: Option<Password>,
 }
 
 /// A request for a user that has no password clears the user's password.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct Password {
+pub struct Password {
     /// Whether the present hash is sent again.
-    pub(crate) is_kept: bool,
+    pub is_kept: bool,
     #[serde(skip)]
-    pub(crate) new: Withheld<Option<String>>,
+    pub new: Withheld<Option<String>>,
     /// The arguments of `rabbitmqctl` that do the same.
-    pub(crate) by_hand: Vec<String>,
+    pub by_hand: Vec<String>,
 }
 
 /// What the API user needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Right {
+pub enum Right {
     /// No tag: a permission in the virtual host is enough.
     Permission,
     Policymaker,
@@ -49,7 +49,7 @@ pub(crate) enum Right {
 /// What a request disrupts. `runbook::disruption` works out which clients and links that reaches.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Disrupts {
+pub enum Disrupts {
     Connection(Shown),
     ConnectionsOf(Shown),
     /// The queues of this member start from their files.
@@ -67,14 +67,14 @@ pub(crate) enum Disrupts {
 /// A request in a plan.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct PlannedRequest {
-    pub(crate) request: Request,
+    pub request: Request,
     /// The fields that its runbook has always printed here. Only scripts read them.
     #[serde(flatten)]
-    pub(crate) released: Map<String, Value>,
+    pub released: Map<String, Value>,
 }
 
 /// A path whose segments may be any names.
-pub(crate) fn path<const N: usize>(segments: [&str; N]) -> String {
+pub fn path<const N: usize>(segments: [&str; N]) -> String {
     segments.map(encoded).join("/")
 }
 
@@ -89,7 +89,7 @@ impl Right {
 }
 
 impl Request {
-    pub(crate) fn new(method: Method, path: String, body: Option<Value>) -> Self {
+    pub fn new(method: Method, path: String, body: Option<Value>) -> Self {
         Self {
             method,
             path,
@@ -101,20 +101,20 @@ impl Request {
         }
     }
 
-    pub(crate) fn delete(path: String) -> Self {
+    pub fn delete(path: String) -> Self {
         Self::new(Method::Delete, path, None)
     }
 
-    pub(crate) fn needing(self, right: Right) -> Self {
+    pub fn needing(self, right: Right) -> Self {
         Self { right, ..self }
     }
 
-    pub(crate) fn disrupting(mut self, what: Disrupts) -> Self {
+    pub fn disrupting(mut self, what: Disrupts) -> Self {
         self.disrupts.push(what);
         self
     }
 
-    pub(crate) fn repeatable(mut self) -> Self {
+    pub fn repeatable(mut self) -> Self {
         self.is_repeatable = true;
         self
     }
@@ -127,7 +127,8 @@ impl ApiCall {
         clippy::too_many_lines,
         reason = "a table of the released calls, which gains no row"
     )]
-    pub(crate) fn request(&self) -> Request {
+    #[doc(hidden)]
+    pub fn request(&self) -> Request {
         use Method::{Post, Put};
         match self {
             Self::Request(planned) => planned.request.clone(),
@@ -201,7 +202,7 @@ impl ApiCall {
 }
 
 impl LimitOwner {
-    pub(crate) fn limits_path(&self) -> String {
+    pub fn limits_path(&self) -> String {
         match self {
             Self::Vhost(vhost) => path(["vhost-limits", vhost.0.raw()]),
             Self::User(user) => path(["user-limits", user.raw()]),

@@ -145,12 +145,14 @@ pub fn fingerprint(vhost: &str, queue: &str) -> u64 {
 }
 
 impl QueueRow {
-    pub(crate) fn is_stream(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_stream(&self) -> bool {
         self.queue_type == Some(QueueType::Stream)
     }
 
     /// Corrects which replicas are online.
-    pub(crate) fn retain_online(&mut self, is_online: impl Fn(&NodeName) -> bool) {
+    #[doc(hidden)]
+    pub fn retain_online(&mut self, is_online: impl Fn(&NodeName) -> bool) {
         if !self.facts.online.iter().all(&is_online) {
             Arc::make_mut(&mut self.facts).online.retain(is_online);
         }

@@ -12,7 +12,7 @@ use std::sync::LazyLock;
 /// Why a broker closed a channel or a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Reason {
+pub enum Reason {
     InequivalentArgument,
     InvalidDeclaration,
     UnknownExchangeType,
@@ -92,7 +92,7 @@ const REASONS: &[(Reason, &[&str])] = &[
 
 impl Reason {
     /// For an error as a client prints it, such as `NOT_FOUND - no queue 'orders'`.
-    pub(crate) fn of_quote(error: &str) -> Option<Self> {
+    pub fn of_quote(error: &str) -> Option<Self> {
         let rest = Object::find(error).map(|(.., rest)| rest);
         let plain = without_names(rest.as_deref().unwrap_or(error));
         let plain = plain.replace(" - ", ": ").to_lowercase();
@@ -145,42 +145,42 @@ const QUOTED: usize = 400;
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Object {
+pub enum Object {
     Queue(Shown),
     Exchange(Shown),
 }
 
 /// What an entry says about a connection.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Client {
+pub struct Client {
     /// Its name in the management API: `192.168.0.1:51854 -> 192.168.0.12:5672`.
-    pub(crate) connection: Option<Shown>,
+    pub connection: Option<Shown>,
     /// The name that the application gave to it.
-    pub(crate) application: Option<Shown>,
+    pub application: Option<Shown>,
     pub(crate) user: Option<Shown>,
     pub(crate) vhost: Option<VhostName>,
 }
 
 /// One complaint.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Fault {
+pub struct Fault {
     pub(crate) reason: Reason,
-    pub(crate) client: Client,
+    pub client: Client,
     /// The AMQP method, such as `queue.declare`.
-    pub(crate) operation: Option<Shown>,
-    pub(crate) object: Option<Object>,
+    pub operation: Option<Shown>,
+    pub object: Option<Object>,
     /// The broker's explanation.
-    pub(crate) words: Shown,
+    pub words: Shown,
     /// The same without names and numbers, which tells kinds of errors apart.
     pub(in crate::model) wording: String,
 }
 
-pub(crate) fn between<'a>(text: &'a str, before: &str, after: &str) -> Option<&'a str> {
+pub fn between<'a>(text: &'a str, before: &str, after: &str) -> Option<&'a str> {
     Some(text.split_once(before)?.1.split_once(after)?.0)
 }
 
 impl Object {
-    pub(crate) fn name(&self) -> &Shown {
+    pub fn name(&self) -> &Shown {
         match self {
             Self::Queue(name) | Self::Exchange(name) => name,
         }
@@ -246,7 +246,7 @@ impl Client {
     }
 
     /// The address of the client, or of its load balancer.
-    pub(crate) fn peer(&self) -> Option<&str> {
+    pub fn peer(&self) -> Option<&str> {
         let (from, _) = self.connection.as_ref()?.raw().split_once(" -> ")?;
         Some(from.rsplit_once(':')?.0)
     }
@@ -431,16 +431,16 @@ impl Fault {
         signs.iter().any(|sign| self.words.raw().contains(sign))
     }
 
-    pub(crate) fn sets_alarm(&self) -> bool {
+    pub fn sets_alarm(&self) -> bool {
         self.mentions(&["resource limit alarm set"])
     }
 
     /// Whether it says that a member got no answer from others.
-    pub(crate) fn misses_peers(&self) -> bool {
+    pub fn misses_peers(&self) -> bool {
         self.mentions(&["net tick", "metadata store operation timed out"])
     }
 
-    pub(crate) fn lacks_descriptors(&self) -> bool {
+    pub fn lacks_descriptors(&self) -> bool {
         self.mentions(&["emfile", "out of file descriptors"])
     }
 

@@ -10,26 +10,26 @@ use std::time::Duration;
 
 /// A log that the operator gave. With one, those of the hosts are left aside.
 #[derive(Debug, Clone)]
-pub(crate) struct GivenLog {
+pub struct GivenLog {
     pub(super) tally: Tally,
     pub(super) read_at: Moment,
     /// The age of its last entry, and what it said then.
     pub(super) end: Option<(Duration, Tally)>,
     /// How many of its entries are a broker's.
-    pub(crate) understood: usize,
+    pub understood: usize,
     /// How many of those lack a line, as after `grep`.
-    pub(crate) partial: usize,
-    pub(crate) foreign: usize,
-    pub(crate) failed_boots: Vec<Incident>,
+    pub partial: usize,
+    pub foreign: usize,
+    pub failed_boots: Vec<Incident>,
 }
 
 /// A file has text, but no entry.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("it has no entry of a RabbitMQ log; give the broker's own output, as text or JSON")]
-pub(crate) struct NotALog;
+pub struct NotALog;
 
 impl GivenLog {
-    pub(crate) fn new(
+    pub fn new(
         mut entries: Vec<Entry>,
         failed_boots: Vec<Incident>,
         now: Moment,

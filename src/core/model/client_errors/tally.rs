@@ -30,11 +30,11 @@ const SHORTAGES: [&str; 3] = [
 
 /// What one log says.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Tally {
-    pub(crate) denials: Vec<Denial>,
+pub struct Tally {
+    pub denials: Vec<Denial>,
     pub(crate) grants: Vec<Grant>,
     /// The last line about a lack of descriptors.
-    pub(crate) shortage: Option<Shown>,
+    pub shortage: Option<Shown>,
     pub(super) groups: Vec<Group>,
 }
 

@@ -71,7 +71,7 @@ impl<'a> Disagreement<'a> {
 
 impl ClientError {
     /// The client, as far as the evidence names it.
-    pub(crate) fn who(&self) -> String {
+    pub fn who(&self) -> String {
         let families = self.clients();
         if let Some(user) = self.user.as_ref().filter(|_| families.len() > 1) {
             return format!(
@@ -128,7 +128,7 @@ impl ClientError {
         clippy::too_many_lines,
         reason = "a table, with one arm for each reason"
     )]
-    pub(crate) fn describe(&self) -> String {
+    pub fn describe(&self) -> String {
         let (who, object) = (self.who(), self.object());
         let deed = match self.reason {
             Reason::QueueCrashed => return format!("{object} keeps crashing"),
@@ -223,7 +223,7 @@ impl ClientError {
     }
 
     /// What to change, and on which side.
-    pub(crate) fn remedy(&self, aim: &Aim) -> String {
+    pub fn remedy(&self, aim: &Aim) -> String {
         let first = if self.has_given_up {
             "restart the application; then "
         } else {

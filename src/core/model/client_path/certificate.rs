@@ -27,7 +27,8 @@ pub enum Lapse {
 
 impl Lapse {
     /// The lapse in a message of rustls.
-    pub(crate) fn of(message: &str) -> Option<Self> {
+    #[doc(hidden)]
+    pub fn of(message: &str) -> Option<Self> {
         let (_, why) = message.split_once("invalid peer certificate: ")?;
         let is = |words: [&str; 2]| words.iter().any(|it| why.starts_with(it));
         if is(["certificate expired", "Expired"]) {
@@ -47,7 +48,8 @@ const NOTICE: SignedDuration = SignedDuration::from_hours(14 * 24);
 
 impl Validity {
     /// Why it is not valid at this time.
-    pub(crate) fn lapse(self, at: Timestamp) -> Option<Lapse> {
+    #[doc(hidden)]
+    pub fn lapse(self, at: Timestamp) -> Option<Lapse> {
         if at > self.until {
             return Some(Lapse::Expired(Some(self.until)));
         }
@@ -56,7 +58,8 @@ impl Validity {
 
     /// Whether it is time to renew it. Short-lived certificates are renewed automatically, usually with a
     /// third left.
-    pub(crate) fn ends_soon(self, at: Timestamp) -> bool {
+    #[doc(hidden)]
+    pub fn ends_soon(self, at: Timestamp) -> bool {
         self.until.duration_since(at) <= NOTICE.min(self.until.duration_since(self.from) / 4)
     }
 
@@ -75,13 +78,15 @@ impl Validity {
 }
 
 /// Who issued a certificate, and to whom; both in DER.
-pub(crate) struct Names<'a> {
-    pub(crate) issuer: &'a [u8],
-    pub(crate) subject: &'a [u8],
+#[derive(Debug)]
+#[doc(hidden)]
+pub struct Names<'a> {
+    pub issuer: &'a [u8],
+    pub subject: &'a [u8],
 }
 
 impl<'a> Names<'a> {
-    pub(crate) fn from_der(mut der: &'a [u8]) -> Option<Self> {
+    pub fn from_der(mut der: &'a [u8]) -> Option<Self> {
         let (_, mut certificate) = take(&mut der)?;
         let (_, mut signed) = take(&mut certificate)?;
         let mut sequences =
@@ -93,7 +98,7 @@ impl<'a> Names<'a> {
     }
 
     /// The parts of a name, such as its organisation and its common name.
-    pub(crate) fn label(mut name: &[u8]) -> crate::model::text::Shown {
+    pub fn label(mut name: &[u8]) -> crate::model::text::Shown {
         let parts = std::iter::from_fn(|| take(&mut name)).filter_map(|(_, mut set)| {
             let (_, mut pair) = take(&mut set)?;
             take(&mut pair)?;

@@ -39,7 +39,7 @@ struct HostFacts {
 
 /// What keepalived's checks do when HAProxy fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum CheckScript {
+pub enum CheckScript {
     OnlyReports,
     NotUnderstood,
     StopsKeepalived,
@@ -47,7 +47,7 @@ pub(crate) enum CheckScript {
 
 /// A server whose broker refuses every client, because only one of the two speaks the PROXY protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
-pub(crate) enum HeaderMismatch {
+pub enum HeaderMismatch {
     #[strum(to_string = "the brokers expect the PROXY protocol, but HAProxy does not send it")]
     Missing,
     #[strum(to_string = "HAProxy sends the PROXY protocol, but the brokers do not expect it")]
@@ -187,6 +187,7 @@ fn dropped(file: &ConfigFile) -> Option<Vec<(IpAddr, &'static str)>> {
     Some(found)
 }
 
+#[doc(hidden)]
 impl Model {
     pub(in crate::model) fn note_files(&mut self, host: &HostName) {
         let file = |kind: ConfigKind| self.config_files.get(host)?.last()?.get(&kind);
@@ -218,12 +219,7 @@ impl Model {
     }
 
     /// The port that HAProxy on `on` checks, if that is not the one to which it sends clients.
-    pub(crate) fn check_port(
-        &self,
-        on: &HostName,
-        backend: &Backend,
-        server: &ServerRow,
-    ) -> Option<u16> {
+    pub fn check_port(&self, on: &HostName, backend: &Backend, server: &ServerRow) -> Option<u16> {
         let mut ports = self.file_facts.0.get(on)?.check_ports.iter();
         let (.., port) = ports
             .find(|(proxy, name, _)| proxy == backend.name.raw() && name == server.name.raw())?;
@@ -238,18 +234,13 @@ impl Model {
             .map_or(&[], |facts| &facts.destinations)
     }
 
-    pub(crate) fn check_script(&self, host: &HostName) -> Option<CheckScript> {
+    pub fn check_script(&self, host: &HostName) -> Option<CheckScript> {
         self.file_facts.0.get(host)?.script
     }
 
     /// The keyword with which keepalived on `host` drops the packets for a VIP. Any sign that clients get
     /// through overrules the file: keepalived may lack the means to filter.
-    pub(crate) fn drops_vip(
-        &self,
-        host: &HostName,
-        vip: IpAddr,
-        now: Moment,
-    ) -> Option<&'static str> {
+    pub fn drops_vip(&self, host: &HostName, vip: IpAddr, now: Moment) -> Option<&'static str> {
         let mut dropped = self.file_facts.0.get(host)?.dropped.iter();
         let (_, keyword) = dropped.find(|(address, _)| *address == vip)?;
         let backends = self.broker_backends(self.inventory.host(host)?, self.balancer(host, now)?);
@@ -265,7 +256,7 @@ impl Model {
         (!is_served).then_some(*keyword)
     }
 
-    pub(crate) fn expects_proxy_header(&self, host: &HostName) -> Option<bool> {
+    pub fn expects_proxy_header(&self, host: &HostName) -> Option<bool> {
         self.file_facts.0.get(host)?.expects_header
     }
 
@@ -307,10 +298,7 @@ impl Model {
     }
 
     /// Every server in use that has a mismatch, with its load balancer.
-    pub(crate) fn header_mismatches(
-        &self,
-        now: Moment,
-    ) -> Vec<(&HostName, &ServerRow, HeaderMismatch)> {
+    pub fn header_mismatches(&self, now: Moment) -> Vec<(&HostName, &ServerRow, HeaderMismatch)> {
         let mut found = Vec::new();
         for (host, _) in self.inventory.balancers() {
             let backends = self
@@ -352,7 +340,8 @@ fn idle_limit(proxy: &Proxy<'_>) -> Option<Duration> {
 
 impl Model {
     /// The shortest idle timeout on each load balancer whose file is known.
-    pub(crate) fn idle_limits(&self) -> impl Iterator<Item = (&HostName, Duration)> {
+    #[doc(hidden)]
+    pub fn idle_limits(&self) -> impl Iterator<Item = (&HostName, Duration)> {
         let hosts = self.file_facts.0.iter();
         hosts.filter_map(|(host, facts)| {
             Some((

@@ -8,12 +8,12 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 /// How long an increase is remembered.
-pub(crate) const SPAN: Duration = Duration::from_secs(300);
+pub const SPAN: Duration = Duration::from_secs(300);
 const MINUTE: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Copy)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Counted {
+pub enum Counted {
     Downs,
     FailedChecks,
     ConnectErrors,
@@ -24,25 +24,25 @@ pub(crate) enum Counted {
 
 /// One counter: what it counts, in which proxy, and for which server.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub(crate) struct Counter {
-    pub(crate) counted: Counted,
-    pub(crate) proxy: Shown,
-    pub(crate) server: Shown,
+pub struct Counter {
+    pub counted: Counted,
+    pub proxy: Shown,
+    pub server: Shown,
 }
 
 /// The counters that are not zero.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub struct Counters(pub(crate) Vec<(Counter, u64)>);
+pub struct Counters(pub Vec<(Counter, u64)>);
 
 #[derive(Debug, Clone)]
-pub(crate) struct CounterHistory {
+pub struct CounterHistory {
     last: (Moment, Counters),
     /// Each increase, with the two answers between which it happened.
     increases: Vec<(Moment, Moment, Counter, u64)>,
 }
 
 impl Counters {
-    pub(crate) fn of(&self, counter: &Counter) -> u64 {
+    pub fn of(&self, counter: &Counter) -> u64 {
         self.0
             .iter()
             .find(|(it, _)| it == counter)
@@ -50,7 +50,7 @@ impl Counters {
     }
 
     /// Whether a second answer could show a rate that matters.
-    pub(crate) fn may_rise_fast(&self) -> bool {
+    pub fn may_rise_fast(&self) -> bool {
         self.0.iter().any(|(it, value)| match it.counted {
             Counted::Downs | Counted::FailedChecks => false,
             Counted::ConnectErrors | Counted::Retries | Counted::Denied => *value >= 100,
@@ -60,7 +60,7 @@ impl Counters {
 }
 
 impl CounterHistory {
-    pub(crate) fn increase(&self, counter: &Counter, span: Duration, now: Moment) -> u64 {
+    pub fn increase(&self, counter: &Counter, span: Duration, now: Moment) -> u64 {
         let recent = self
             .increases
             .iter()
@@ -69,7 +69,7 @@ impl CounterHistory {
     }
 
     /// The counters that rose between the last two answers, each with its rate per second.
-    pub(crate) fn rates(&self, now: Moment) -> impl Iterator<Item = (&Counter, f64)> {
+    pub fn rates(&self, now: Moment) -> impl Iterator<Item = (&Counter, f64)> {
         let latest = self
             .increases
             .iter()

@@ -37,9 +37,10 @@ pub enum Front {
     Keepalived,
 }
 
+#[doc(hidden)]
 impl Front {
     /// `None` for the broker.
-    pub(crate) fn of(program: Program) -> Option<Self> {
+    pub fn of(program: Program) -> Option<Self> {
         match program {
             Program::Broker => None,
             Program::Haproxy => Some(Self::Haproxy),
@@ -47,7 +48,7 @@ impl Front {
         }
     }
 
-    pub(crate) fn program(self) -> Program {
+    pub fn program(self) -> Program {
         match self {
             Self::Haproxy => Program::Haproxy,
             Self::Keepalived => Program::Keepalived,

@@ -113,7 +113,8 @@ impl Model {
     }
 
     /// The same in any scenario.
-    pub(crate) fn reach_in(&self, scenario: &Scenario, now: Moment) -> Vec<Reach> {
+    #[doc(hidden)]
+    pub fn reach_in(&self, scenario: &Scenario, now: Moment) -> Vec<Reach> {
         if !self.inventory.vips.is_empty() {
             let vips = self.inventory.vips.iter();
             let doors = vips.map(|vip| {

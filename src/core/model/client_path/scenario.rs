@@ -19,8 +19,8 @@ pub(crate) type ServerKey = (HostName, HaproxyName, HaproxyName);
 
 /// How the cluster differs from what was last seen; in nothing by default.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Scenario {
-    pub(crate) without: Without,
+pub struct Scenario {
+    pub without: Without,
     /// The brokers that serve, whatever their state is now.
     started_nodes: BTreeSet<NodeName>,
     /// The same for HAProxy.
@@ -33,16 +33,16 @@ pub(crate) struct Scenario {
 
 /// Whether more than half of the members run and see each other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Majority {
-    pub(crate) running: usize,
+pub struct Majority {
+    pub running: usize,
     /// The members whose state is not known.
-    pub(crate) unknown: usize,
-    pub(crate) members: usize,
+    pub unknown: usize,
+    pub members: usize,
 }
 
 impl Majority {
     /// `None` if the members whose state is not known decide that.
-    pub(crate) fn holds(self) -> Option<bool> {
+    pub fn holds(self) -> Option<bool> {
         if self.running * 2 > self.members {
             Some(true)
         } else if (self.running + self.unknown) * 2 > self.members {
@@ -63,32 +63,32 @@ impl From<Without> for Scenario {
 }
 
 impl Scenario {
-    pub(crate) fn stop_node(&mut self, node: &NodeName) {
+    pub fn stop_node(&mut self, node: &NodeName) {
         self.started_nodes.remove(node);
         self.without.nodes.insert(node.clone());
     }
 
-    pub(crate) fn start_node(&mut self, node: &NodeName) {
+    pub fn start_node(&mut self, node: &NodeName) {
         self.without.nodes.remove(node);
         self.started_nodes.insert(node.clone());
     }
 
-    pub(crate) fn stop_haproxy(&mut self, host: &HostName) {
+    pub fn stop_haproxy(&mut self, host: &HostName) {
         self.started_balancers.remove(host);
         self.without.balancers.insert(host.clone());
     }
 
-    pub(crate) fn start_haproxy(&mut self, host: &HostName) {
+    pub fn start_haproxy(&mut self, host: &HostName) {
         self.without.balancers.remove(host);
         self.started_balancers.insert(host.clone());
     }
 
-    pub(crate) fn set_server(&mut self, server: ServerKey, admits_clients: bool) {
+    pub fn set_server(&mut self, server: ServerKey, admits_clients: bool) {
         self.servers.insert(server, admits_clients);
     }
 
     /// Moves the VIPs of `host` to the standby that VRRP would elect.
-    pub(crate) fn stop_keepalived(&mut self, model: &Model, host: &HostName, now: Moment) {
+    pub fn stop_keepalived(&mut self, model: &Model, host: &HostName, now: Moment) {
         let host = model.inventory.speaker(host);
         for vip in model.vips(now) {
             if self.holder(model, vip.address, now).as_ref() != Some(host) {
@@ -107,7 +107,7 @@ impl Scenario {
     }
 
     /// Moves to `host` the VIPs that nobody holds, and those that it takes back.
-    pub(crate) fn start_keepalived(&mut self, model: &Model, host: &HostName, now: Moment) {
+    pub fn start_keepalived(&mut self, model: &Model, host: &HostName, now: Moment) {
         let host = model.inventory.speaker(host);
         for vip in model.vips(now) {
             let instance = model.instance(host, vip.address, now);
@@ -121,7 +121,7 @@ impl Scenario {
     }
 
     /// The host that has the VIP, if that is known.
-    pub(crate) fn holder(&self, model: &Model, address: IpAddr, now: Moment) -> Option<HostName> {
+    pub fn holder(&self, model: &Model, address: IpAddr, now: Moment) -> Option<HostName> {
         match self.moves.get(&address) {
             Some(Takeover::By(next, _)) => Some(next.clone()),
             Some(Takeover::Never(_) | Takeover::Unknown(_)) => None,
@@ -183,11 +183,8 @@ impl Scenario {
 
 impl Model {
     /// The majority without these nodes; `None` if the members are hidden from this user.
-    pub(crate) fn majority_without(
-        &self,
-        gone: &BTreeSet<NodeName>,
-        now: Moment,
-    ) -> Option<Majority> {
+    #[doc(hidden)]
+    pub fn majority_without(&self, gone: &BTreeSet<NodeName>, now: Moment) -> Option<Majority> {
         if !self.sees_members() {
             return None;
         }

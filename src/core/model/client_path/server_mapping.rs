@@ -6,7 +6,9 @@
 mod brokers;
 mod listeners;
 
-pub(crate) use listeners::{Destination, Protocol, SideServer};
+pub(crate) use listeners::Destination;
+#[doc(hidden)]
+pub use listeners::{Protocol, SideServer};
 
 use crate::model::Model;
 use crate::model::balancer::{Backend, BalancerReport, ServerRow};
@@ -66,7 +68,8 @@ impl KnownServer<'_> {
 
 impl Model {
     /// Whether HAProxy on this host was last seen with a server that takes clients.
-    pub(crate) fn reaches_a_broker(&self, on: &HostName) -> bool {
+    #[doc(hidden)]
+    pub fn reaches_a_broker(&self, on: &HostName) -> bool {
         self.known_servers(on)
             .iter()
             .any(|it| it.server.takes_clients())

@@ -10,22 +10,23 @@ use crate::model::reach::{Reach, Without};
 
 /// A backend with side servers, on one load balancer.
 #[derive(Debug)]
-pub(crate) struct SideProxy<'a> {
-    pub(crate) on: &'a HostName,
-    pub(crate) backend: &'a Backend,
-    pub(crate) protocol: Protocol<'a>,
-    pub(crate) reach: Reach,
+pub struct SideProxy<'a> {
+    pub on: &'a HostName,
+    pub backend: &'a Backend,
+    pub protocol: Protocol<'a>,
+    pub reach: Reach,
 }
 
 impl SideProxy<'_> {
-    pub(crate) fn is_shut(&self) -> bool {
+    pub fn is_shut(&self) -> bool {
         matches!(self.reach, Reach::Shut(_))
     }
 }
 
+#[doc(hidden)]
 impl Model {
     /// The side proxies of the load balancers that answer, as they would be without these nodes or servers.
-    pub(crate) fn side_proxies(&self, without: &Without, now: Moment) -> Vec<SideProxy<'_>> {
+    pub fn side_proxies(&self, without: &Without, now: Moment) -> Vec<SideProxy<'_>> {
         let scenario = without.clone().into();
         let mut servers = self.current_side_servers(now);
         servers.dedup_by(|one, other| std::ptr::eq(one.known.backend, other.known.backend));
@@ -43,11 +44,7 @@ impl Model {
     }
 
     /// The side proxies that may serve now, and would have no broker left.
-    pub(crate) fn emptied_side_proxies(
-        &self,
-        without: &Without,
-        now: Moment,
-    ) -> Vec<SideProxy<'_>> {
+    pub fn emptied_side_proxies(&self, without: &Without, now: Moment) -> Vec<SideProxy<'_>> {
         let present = self.side_proxies(&Without::default(), now).into_iter();
         let both = present.zip(self.side_proxies(without, now));
         both.filter_map(|(before, after)| (!before.is_shut() && after.is_shut()).then_some(after))

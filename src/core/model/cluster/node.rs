@@ -58,7 +58,8 @@ const ONE_SURVEY: Duration = Duration::from_secs(1);
 const ONE_LOOK: Duration = Duration::from_millis(500);
 
 /// The state of a node that runs outside the cluster, in words.
-pub(crate) const OUTSIDE: &str = "not a member";
+#[doc(hidden)]
+pub const OUTSIDE: &str = "not a member";
 
 /// The tags with which a user may list the nodes.
 const WATCHER_TAGS: [&str; 2] = ["monitoring", "administrator"];
@@ -151,7 +152,8 @@ pub struct NodeView<'a> {
 
 impl NodeView<'_> {
     /// Whether it runs, but outside the cluster: it left, or never joined.
-    pub(crate) fn is_outside(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_outside(&self) -> bool {
         self.state == NodeState::Running && self.member == Some(false)
     }
 
@@ -168,7 +170,8 @@ impl NodeView<'_> {
 impl Model {
     /// Whether the broker lists its members to this user, according to its newest answer. If not,
     /// `members` has only those that are declared or that answered, and says nothing about their number.
-    pub(crate) fn sees_members(&self) -> bool {
+    #[doc(hidden)]
+    pub fn sees_members(&self) -> bool {
         let newest = self.brokers.values().max_by_key(|it| it.seen_at());
         match newest.and_then(|it| it.last()) {
             Some(report) => report.scope != ViewScope::Hidden,
@@ -304,7 +307,8 @@ impl Model {
             .filter(move |(host, _)| Some(*host) == own || self.may_be_member(host, now))
     }
 
-    pub(crate) fn may_be_member(&self, host: &HostName, now: Moment) -> bool {
+    #[doc(hidden)]
+    pub fn may_be_member(&self, host: &HostName, now: Moment) -> bool {
         let entry = self.inventory.host(host);
         let node = entry.and_then(|entry| entry.node.as_ref());
         node.is_none_or(|node| self.is_member(node, now) != Some(false))
@@ -460,7 +464,8 @@ impl Model {
     }
 
     /// Whether the others list the node, while it runs as a cluster of its own.
-    pub(crate) fn is_blank_member(&self, name: &NodeName, now: Moment) -> bool {
+    #[doc(hidden)]
+    pub fn is_blank_member(&self, name: &NodeName, now: Moment) -> bool {
         let node = self.node(name, now);
         let Some(host) = node.host.filter(|_| node.member == Some(true)) else {
             return false;
@@ -475,7 +480,8 @@ impl Model {
     }
 
     /// Whether nothing listens on the port of the node's management API.
-    pub(crate) fn refuses_api(&self, host: &HostName) -> bool {
+    #[doc(hidden)]
+    pub fn refuses_api(&self, host: &HostName) -> bool {
         self.source(SourceKind::Management, host)
             .and_then(|status| status.failure.as_ref())
             .is_some_and(|failure| failure.kind == FailureKind::Refused)

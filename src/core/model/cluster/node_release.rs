@@ -10,40 +10,40 @@ use serde::{Deserialize, Serialize};
 /// A node's release, and its settings that an upgrade or a migration depends on.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct NodeRelease {
-    pub(crate) version: Shown,
-    pub(crate) members: Vec<NodeName>,
+    pub version: Shown,
+    pub members: Vec<NodeName>,
     /// Whether a quorum queue may be declared again as a classic one.
     pub(crate) is_relaxed: bool,
-    pub(crate) max_message_size: Option<u64>,
+    pub max_message_size: Option<u64>,
     /// The deprecated features that its configuration permits.
-    pub(crate) permitted: Vec<String>,
+    pub permitted: Vec<String>,
     /// The users of connections whose frames are smaller than 4.1 accepts.
-    pub(crate) small_frames: Vec<Shown>,
+    pub small_frames: Vec<Shown>,
     /// `None` if the node could not read them, or an older probe answered.
     #[serde(default)]
-    pub(crate) extensions: Option<Box<Extensions>>,
+    pub extensions: Option<Box<Extensions>>,
 }
 
 /// What a node runs beside the settings of rabbitmq.conf.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Extensions {
+pub struct Extensions {
     /// The major release of its Erlang.
-    pub(crate) erlang: u16,
+    pub erlang: u16,
     /// The plugins that run, without libraries.
-    pub(crate) plugins: Vec<Shown>,
+    pub plugins: Vec<Shown>,
     /// Each file of Erlang terms with each `application.name` that it sets.
-    pub(crate) terms: Vec<(Shown, Shown)>,
+    pub terms: Vec<(Shown, Shown)>,
     /// The shovels and federation upstreams that use TLS and do not say whether to verify the server.
-    pub(crate) unverified_links: Vec<Shown>,
+    pub unverified_links: Vec<Shown>,
     /// The same for its LDAP client.
-    pub(crate) is_ldap_unverified: bool,
+    pub is_ldap_unverified: bool,
 }
 
 /// The size of a node's data and the free space beside it, in bytes.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct DataSpace {
     pub(crate) used: u64,
-    pub(crate) free: u64,
+    pub free: u64,
     #[serde(default)]
     device: u64,
     /// The folders to which settings have moved quorum queues or streams.
@@ -51,18 +51,18 @@ pub struct DataSpace {
     others: Vec<DataFolder>,
     /// The settings that name such a folder, but not as a plain path.
     #[serde(default)]
-    pub(crate) unclear: Vec<Shown>,
+    pub unclear: Vec<Shown>,
     /// The largest other files on that file system that changed within a week, unless it is mostly free.
     #[serde(default)]
-    pub(crate) large_files: Vec<(Shown, u64)>,
+    pub large_files: Vec<(Shown, u64)>,
 }
 
 /// A folder with data outside the data directory, its size, and the free space beside it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct DataFolder {
-    pub(crate) dir: Shown,
+pub struct DataFolder {
+    pub dir: Shown,
     used: u64,
-    pub(crate) free: u64,
+    pub free: u64,
     device: u64,
 }
 
@@ -103,17 +103,17 @@ impl DataSpace {
         Some(space)
     }
 
-    pub(crate) fn other_folders(&self) -> Vec<Shown> {
+    pub fn other_folders(&self) -> Vec<Shown> {
         self.others.iter().map(|it| it.dir.clone()).collect()
     }
 
     /// What a copy of all data takes on the file system of the data directory.
-    pub(crate) fn needed(&self) -> u64 {
+    pub fn needed(&self) -> u64 {
         self.used.saturating_add(self.others_on(self.device))
     }
 
     /// A folder on another file system that has no room for the copies, and what those take.
-    pub(crate) fn cramped(&self) -> Option<(&DataFolder, u64)> {
+    pub fn cramped(&self) -> Option<(&DataFolder, u64)> {
         let apart = self.others.iter().filter(|it| it.device != self.device);
         apart
             .map(|folder| (folder, self.others_on(folder.device)))
@@ -128,7 +128,8 @@ impl DataSpace {
 
 impl Model {
     /// The answer of every running member; `None` if one is missing.
-    pub(crate) fn releases_of_nodes(&self, now: Moment) -> Option<Vec<&NodeRelease>> {
+    #[doc(hidden)]
+    pub fn releases_of_nodes(&self, now: Moment) -> Option<Vec<&NodeRelease>> {
         let running = self
             .nodes(now)
             .into_iter()

@@ -20,7 +20,8 @@ pub struct Refusals(VecDeque<(Moment, Refused)>);
 
 impl Refusals {
     /// Whether the last count is above the one before it.
-    pub(crate) fn is_rising(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_rising(&self) -> bool {
         let mut sums = self.0.iter().rev().map(|(_, it)| it.values().sum::<u64>());
         sums.next()
             .zip(sums.next())

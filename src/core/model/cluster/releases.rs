@@ -13,7 +13,7 @@ macro_rules! features {
     ($($(#[$doc:meta])* $name:ident $releases:expr;)*) => {
         /// Something that only some releases have or do.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        pub(crate) enum Feature { $($(#[$doc])* $name,)* }
+        pub enum Feature { $($(#[$doc])* $name,)* }
 
         impl Feature {
             fn releases(self) -> Range<Release> {
@@ -117,14 +117,15 @@ features! {
 
 impl Feature {
     /// Whether the first release of a series has it.
-    pub(crate) fn is_in(self, (major, minor): (u16, u16)) -> bool {
+    pub fn is_in(self, (major, minor): (u16, u16)) -> bool {
         self.releases().contains(&(major, minor, 0))
     }
 }
 
 impl Version {
     /// Whether this release has the feature.
-    pub(crate) fn has(&self, feature: Feature) -> bool {
+    #[doc(hidden)]
+    pub fn has(&self, feature: Feature) -> bool {
         feature.releases().contains(&self.numbers)
     }
 }

@@ -6,7 +6,7 @@ use crate::model::series::Series;
 
 /// What a series does with a setting.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Removal {
+pub enum Removal {
     /// The node does not boot with this key of rabbitmq.conf.
     Key,
     /// The node does not boot, or refuses every client, if the function holds for the key's value. The value has
@@ -20,24 +20,24 @@ pub(crate) enum Removal {
 
 /// A setting that ends with a series.
 #[derive(Debug)]
-pub(crate) struct RemovedSetting {
-    pub(crate) series: Series,
-    pub(crate) removal: Removal,
+pub struct RemovedSetting {
+    pub series: Series,
+    pub removal: Removal,
     /// `*` stands for any one part.
     key: &'static str,
     /// What to do about it. A key that only the newer release knows would keep the present one from booting, so
     /// it has to come with the installation.
-    pub(crate) remedy: &'static str,
+    pub remedy: &'static str,
 }
 
 impl RemovedSetting {
-    pub(crate) fn matches(&self, key: &str) -> bool {
+    pub fn matches(&self, key: &str) -> bool {
         let (wanted, parts) = (self.key.split('.'), key.split('.'));
         wanted.clone().count() == parts.clone().count()
             && wanted.zip(parts).all(|(it, part)| it == "*" || it == part)
     }
 
-    pub(crate) fn is_fatal(&self) -> bool {
+    pub fn is_fatal(&self) -> bool {
         matches!(self.removal, Removal::Key | Removal::Value(_))
     }
 }
@@ -91,7 +91,7 @@ const MAJORITY: &str = "only the side of a partition that has a majority works";
 
 /// Every such setting, by series.
 #[rustfmt::skip]
-pub(crate) static REMOVED_SETTINGS: &[RemovedSetting] = {
+pub static REMOVED_SETTINGS: &[RemovedSetting] = {
     use Removal::{Ignored, Key, Term, Value};
     &[
         row((3, 9), Key, "auth_http.connection_timeout", REMOVE),
@@ -166,7 +166,7 @@ static BUNDLED: &[&str] = &[
     "web_mqtt", "web_mqtt_examples", "web_stomp", "web_stomp_examples",
 ];
 
-pub(crate) fn is_bundled(plugin: &str) -> bool {
+pub fn is_bundled(plugin: &str) -> bool {
     plugin
         .strip_prefix("rabbitmq_")
         .is_some_and(|it| BUNDLED.contains(&it))

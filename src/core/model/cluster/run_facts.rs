@@ -29,7 +29,7 @@ const ORPHANS: SignedDuration = SignedDuration::from_mins(5);
 
 /// Something whose state a run can change.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Part {
+pub enum Part {
     Membership(NodeName),
     /// A node's app and service.
     Broker(NodeName),
@@ -43,7 +43,7 @@ pub(crate) enum Part {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Condition {
+pub enum Condition {
     InService,
     Drained,
     AppStopped,
@@ -53,16 +53,16 @@ pub(crate) enum Condition {
 
 /// What one command did to one part.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Trace {
-    pub(crate) part: Part,
-    pub(crate) condition: Condition,
-    pub(crate) sent: Timestamp,
+pub struct Trace {
+    pub part: Part,
+    pub condition: Condition,
+    pub sent: Timestamp,
     /// By when it had taken effect.
-    pub(crate) settled: Timestamp,
+    pub settled: Timestamp,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Progress {
+pub enum Progress {
     UnderWay,
     /// It was stopped or killed, and can be resumed.
     Interrupted,
@@ -74,39 +74,39 @@ pub(crate) enum Progress {
 /// A run that has sent something. Its texts may come from a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(crate) struct RunFact {
-    pub(crate) id: RunId,
-    pub(crate) who: Shown,
-    pub(crate) runbook: &'static str,
-    pub(crate) progress: Progress,
+pub struct RunFact {
+    pub id: RunId,
+    pub who: Shown,
+    pub runbook: &'static str,
+    pub progress: Progress,
     /// How far it got, in words.
-    pub(crate) done: Shown,
+    pub done: Shown,
     /// Whether it has work left even if every member serves.
-    pub(crate) goes_member_by_member: bool,
+    pub goes_member_by_member: bool,
     /// The node whose replicas it changes, as any change of membership does.
-    pub(crate) member: Option<NodeName>,
+    pub member: Option<NodeName>,
     /// The virtual host in which it publishes or consumes.
-    pub(crate) traffic: Option<VhostName>,
+    pub traffic: Option<VhostName>,
     /// The limit for alarms that it sets.
-    pub(crate) limit: Option<(NodeName, AlarmLimit)>,
-    pub(crate) has_way_back: bool,
+    pub limit: Option<(NodeName, AlarmLimit)>,
+    pub has_way_back: bool,
     /// Whether its checks found a copy of every queue on the other members.
-    pub(crate) found_copies: bool,
-    pub(crate) last_event: Timestamp,
-    pub(crate) traces: Vec<Trace>,
+    pub found_copies: bool,
+    pub last_event: Timestamp,
+    pub traces: Vec<Trace>,
 }
 
 /// Something that is out of service as a run left it.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Leftover<'m> {
-    pub(crate) run: &'m RunFact,
-    pub(crate) trace: &'m Trace,
+pub struct Leftover<'m> {
+    pub run: &'m RunFact,
+    pub trace: &'m Trace,
     /// Whether evidence shows that it has stayed so since.
-    pub(crate) is_confirmed: bool,
+    pub is_confirmed: bool,
 }
 
 impl Part {
-    pub(crate) fn node(&self) -> Option<&NodeName> {
+    pub fn node(&self) -> Option<&NodeName> {
         let (Self::Membership(node) | Self::Broker(node)) = self else {
             return None;
         };
@@ -138,9 +138,7 @@ impl Trace {
 }
 
 /// The last trace on each part, unless that put it into service.
-pub(crate) fn outstanding<'t, T>(
-    traces: impl IntoIterator<Item = (T, &'t Trace)>,
-) -> Vec<(T, &'t Trace)> {
+pub fn outstanding<'t, T>(traces: impl IntoIterator<Item = (T, &'t Trace)>) -> Vec<(T, &'t Trace)> {
     let mut last: BTreeMap<&Part, (T, &Trace)> = BTreeMap::new();
     for (owner, trace) in traces {
         if last
@@ -156,7 +154,7 @@ pub(crate) fn outstanding<'t, T>(
 }
 
 /// Such as `rabbit@mq2 stopped`. Servers are named only if no member is out; `None` if nothing is.
-pub(crate) fn describe(traces: &[&Trace]) -> Option<String> {
+pub fn describe(traces: &[&Trace]) -> Option<String> {
     let has_member = traces.iter().any(|trace| trace.part.node().is_some());
     let mut by_verb: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
     for trace in traces
@@ -175,7 +173,7 @@ pub(crate) fn describe(traces: &[&Trace]) -> Option<String> {
     (!parts.is_empty()).then(|| parts.join(", "))
 }
 
-pub(crate) fn ago(then: Timestamp, now: Moment) -> String {
+pub fn ago(then: Timestamp, now: Moment) -> String {
     format!(
         "{} ago",
         age(Duration::try_from(now.wall.duration_since(then)).unwrap_or_default())
@@ -183,14 +181,14 @@ pub(crate) fn ago(then: Timestamp, now: Moment) -> String {
 }
 
 impl RunFact {
-    pub(crate) fn is_open(&self) -> bool {
+    pub fn is_open(&self) -> bool {
         matches!(self.progress, Progress::Interrupted | Progress::Failed)
     }
 }
 
 impl Leftover<'_> {
     /// Who did it to `object`, and when.
-    pub(crate) fn words(&self, object: impl fmt::Display, now: Moment) -> String {
+    pub fn words(&self, object: impl fmt::Display, now: Moment) -> String {
         let RunFact {
             id, who, runbook, ..
         } = self.run;
@@ -202,15 +200,16 @@ impl Leftover<'_> {
     }
 }
 
+#[doc(hidden)]
 impl Model {
-    pub(crate) fn traces(&self) -> impl Iterator<Item = (&RunFact, &Trace)> {
+    pub fn traces(&self) -> impl Iterator<Item = (&RunFact, &Trace)> {
         self.runs
             .iter()
             .flat_map(|run| run.traces.iter().map(move |trace| (run, trace)))
     }
 
     /// Whether a run on members has ended since then, so that an older report describes another cluster.
-    pub(crate) fn has_changed_since(&self, then: Moment, now: Moment) -> bool {
+    pub fn has_changed_since(&self, then: Moment, now: Moment) -> bool {
         self.traces().any(|(run, trace)| {
             run.progress != Progress::UnderWay
                 && trace.part.node().is_some()
@@ -234,7 +233,7 @@ impl Model {
     }
 
     /// Whether a run stopped or started a keepalived shortly before this time.
-    pub(crate) fn follows_vip_move(&self, at: Timestamp) -> bool {
+    pub fn follows_vip_move(&self, at: Timestamp) -> bool {
         self.traces().any(|(_, trace)| {
             matches!(trace.part, Part::Program(_, Front::Keepalived))
                 && trace.sent <= at
@@ -243,7 +242,7 @@ impl Model {
     }
 
     /// The hosts whose last answer over SSH was no failure.
-    pub(crate) fn answering_hosts(&self) -> Vec<HostName> {
+    pub fn answering_hosts(&self) -> Vec<HostName> {
         let answered = self
             .services
             .iter()
@@ -252,7 +251,7 @@ impl Model {
     }
 
     /// Whether a node or a server is not in service, as a run may have left it.
-    pub(crate) fn has_parts_out(&self, now: Moment) -> bool {
+    pub fn has_parts_out(&self, now: Moment) -> bool {
         let mut servers = self
             .inventory
             .balancers()
@@ -267,7 +266,7 @@ impl Model {
     }
 
     /// Everything that is still as a run left it, members first.
-    pub(crate) fn leftovers(&self, now: Moment) -> Vec<Leftover<'_>> {
+    pub fn leftovers(&self, now: Moment) -> Vec<Leftover<'_>> {
         let held = outstanding(self.traces())
             .into_iter()
             .filter_map(|(run, trace)| {
@@ -375,7 +374,7 @@ impl Model {
     }
 
     /// Whether a run has both stopped `node` and started it again at this time. A start after a crash is no such restart.
-    pub(crate) fn is_planned_start(&self, node: &NodeName, at: Timestamp) -> bool {
+    pub fn is_planned_start(&self, node: &NodeName, at: Timestamp) -> bool {
         let own = || {
             self.traces()
                 .map(|(_, trace)| trace)
@@ -394,7 +393,7 @@ impl Model {
 
     /// How often runs have put this server or its member back into service within `span`, and whether that is the
     /// server's last change.
-    pub(crate) fn planned_returns(
+    pub fn planned_returns(
         &self,
         on: &HostName,
         server: &ServerRow,

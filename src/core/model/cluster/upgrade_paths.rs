@@ -44,7 +44,8 @@ static EARLIER: [Upgrade; 2] = [
 ];
 
 /// Every upgrade from 3.10 on.
-pub(crate) static ALL_UPGRADES: &[Upgrade] = &[
+#[doc(hidden)]
+pub static ALL_UPGRADES: &[Upgrade] = &[
     Upgrade {
         to: Series(3, 11),
         from: &[(Series(3, 10), 0)],
@@ -159,7 +160,8 @@ impl From<Series> for String {
 }
 
 /// The feature flag that migrates the metadata to Khepri.
-pub(crate) const KHEPRI_FLAG: &str = "khepri_db";
+#[doc(hidden)]
+pub const KHEPRI_FLAG: &str = "khepri_db";
 
 #[cfg(test)]
 mod tests {

@@ -57,7 +57,7 @@ impl Installation {
     }
 
     /// The keys that are set, with their values.
-    pub(crate) fn keys(&self) -> Vec<(&'static str, String)> {
+    pub fn keys(&self) -> Vec<(&'static str, String)> {
         let all = KEYS.into_iter().zip(self.0.iter().cloned());
         all.filter(|(_, value)| !value.is_empty()).collect()
     }

@@ -385,7 +385,8 @@ impl UnitState {
     }
 
     /// The state of every unit on a host where systemd does not run.
-    pub(crate) fn without_systemd() -> Self {
+    #[doc(hidden)]
+    pub fn without_systemd() -> Self {
         Self::Other(Shown::new("no systemd"))
     }
 

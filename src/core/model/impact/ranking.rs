@@ -25,13 +25,13 @@ enum Content {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Ranking {
+pub struct Ranking {
     queues: Vec<(Content, QueueName)>,
-    pub(crate) messages: Tally,
+    pub messages: Tally,
 }
 
 /// Whether the queue ends with its connection or its member's app.
-pub(crate) fn is_temporary(row: &QueueRow) -> bool {
+pub fn is_temporary(row: &QueueRow) -> bool {
     row.durable == Some(false) || row.exclusive == Some(true)
 }
 
@@ -45,7 +45,7 @@ fn content(row: &QueueRow) -> Content {
 }
 
 /// The rows in the order of a ranking, for a sentence that names only the first.
-pub(crate) fn fullest_first(rows: &[QueueRow]) -> Vec<&QueueRow> {
+pub fn fullest_first(rows: &[QueueRow]) -> Vec<&QueueRow> {
     let mut rows: Vec<&QueueRow> = rows.iter().collect();
     if rows.len() > NAMED {
         rows.order_by_cached_key(|row| content(row));
@@ -55,7 +55,7 @@ pub(crate) fn fullest_first(rows: &[QueueRow]) -> Vec<&QueueRow> {
 
 impl Ranking {
     /// `None` if there is no queue.
-    pub(crate) fn new<'r>(rows: impl IntoIterator<Item = &'r QueueRow>) -> Option<Self> {
+    pub fn new<'r>(rows: impl IntoIterator<Item = &'r QueueRow>) -> Option<Self> {
         let mut queues = Vec::new();
         let mut messages = Tally::default();
         for row in rows {
@@ -68,12 +68,12 @@ impl Ranking {
         (!queues.is_empty()).then_some(Self { queues, messages })
     }
 
-    pub(crate) fn names(&self) -> impl ExactSizeIterator<Item = &QueueName> {
+    pub fn names(&self) -> impl ExactSizeIterator<Item = &QueueName> {
         self.queues.iter().map(|(_, name)| name)
     }
 
     /// The list where rows are scarce; `None` if all queues are empty or temporary.
-    pub(crate) fn terse(&self) -> Option<String> {
+    pub fn terse(&self) -> Option<String> {
         let (gravest, _) = self.queues.first()?;
         (*gravest < Content::Empty).then(|| self.list(FEW))
     }

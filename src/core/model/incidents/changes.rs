@@ -14,13 +14,13 @@ use percent_encoding::percent_decode_str;
 
 /// A run that has sent something.
 #[derive(Debug, Clone)]
-pub(crate) struct PastRun {
-    pub(crate) title: String,
-    pub(crate) author: String,
-    pub(crate) start: Timestamp,
-    pub(crate) end: Timestamp,
+pub struct PastRun {
+    pub title: String,
+    pub author: String,
+    pub start: Timestamp,
+    pub end: Timestamp,
     /// The hosts on which it ran commands, and the name of what it acted on.
-    pub(crate) targets: Vec<Shown>,
+    pub targets: Vec<Shown>,
 }
 
 impl PastRun {

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::EnumString, strum::Display,
 )]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum LogSource {
+pub enum LogSource {
     #[strum(serialize = "broker", to_string = "broker log")]
     BrokerLog,
     #[strum(serialize = "journal")]
@@ -31,21 +31,21 @@ pub(crate) enum LogSource {
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub(crate) struct Reach {
+pub struct Reach {
     source: LogSource,
     host: Option<Shown>,
     since: Timestamp,
 }
 
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct Coverage {
-    pub(crate) sources: Vec<Reach>,
+pub struct Coverage {
+    pub sources: Vec<Reach>,
     /// What was not read.
-    pub(crate) missing: Vec<String>,
+    pub missing: Vec<String>,
     /// The hosts whose times were corrected.
-    pub(crate) clocks: Vec<String>,
+    pub clocks: Vec<String>,
     /// Where the logs end, if all were given.
-    pub(crate) logs_until: Option<Timestamp>,
+    pub logs_until: Option<Timestamp>,
 }
 
 impl Coverage {
@@ -105,7 +105,7 @@ impl Coverage {
     }
 
     /// The time of which any source was read.
-    pub(crate) fn span(&self) -> Option<super::Window> {
+    pub fn span(&self) -> Option<super::Window> {
         let has_samples = self.sources.iter().any(|reach| reach.host.is_none());
         Some(super::Window {
             since: self.sources.iter().map(|reach| reach.since).min()?,
@@ -117,7 +117,7 @@ impl Coverage {
     }
 
     /// The oldest entry of the log to which keepalived writes on `host`.
-    pub(crate) fn system_log_since(&self, host: &str) -> Option<Timestamp> {
+    pub fn system_log_since(&self, host: &str) -> Option<Timestamp> {
         let logs = self.sources.iter().filter(|reach| {
             matches!(reach.source, LogSource::Journal | LogSource::Syslog)
                 && reach.host.as_ref().is_some_and(|own| own.raw() == host)
@@ -126,7 +126,7 @@ impl Coverage {
     }
 
     /// Each source, with its beginning where that is later than `since`.
-    pub(crate) fn describe(&self, since: Timestamp, zone: &TimeZone) -> String {
+    pub fn describe(&self, since: Timestamp, zone: &TimeZone) -> String {
         let mut by_source: BTreeMap<LogSource, Vec<&Reach>> = BTreeMap::new();
         // The journal has the same entries as these.
         let is_covered = |reach: &Reach| {

@@ -14,7 +14,7 @@ const QUOTED: usize = 12;
 /// What happened. An episode can only explain those of a later kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Kind {
+pub enum Kind {
     Run,
     Reboot,
     /// Without a shutdown.

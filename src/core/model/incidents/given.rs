@@ -21,7 +21,7 @@ const EXCERPT: usize = 100;
 const TALLEST: usize = 40;
 
 #[derive(Debug)]
-pub(crate) struct Collector {
+pub struct Collector {
     logs: HostLogs,
     window: Option<Window>,
     /// The place of each shape's last example.
@@ -58,7 +58,7 @@ fn shape(entry: &Entry) -> String {
 }
 
 impl Collector {
-    pub(crate) fn new(host: Shown, window: Option<Window>) -> Self {
+    pub fn new(host: Shown, window: Option<Window>) -> Self {
         Self {
             logs: HostLogs {
                 host,
@@ -75,7 +75,7 @@ impl Collector {
         }
     }
 
-    pub(crate) fn add(&mut self, mut entry: Entry) {
+    pub fn add(&mut self, mut entry: Entry) {
         // 3.8 and container engines give each line of that report a time of its own.
         let goes_on = |report: &&mut Entry| {
             entry.level.is_none_or(|level| level >= Level::Error)
@@ -204,7 +204,7 @@ impl Collector {
     }
 
     /// `None` if no entry was a broker's.
-    pub(crate) fn finish(mut self) -> Option<HostLogs> {
+    pub fn finish(mut self) -> Option<HostLogs> {
         self.end_report();
         if let Some(host) = self.node {
             self.logs
@@ -222,7 +222,7 @@ impl Collector {
 }
 
 /// The time from the first entry of these logs to their last.
-pub(crate) fn span(logs: &[HostLogs]) -> Option<Window> {
+pub fn span(logs: &[HostLogs]) -> Option<Window> {
     Some(Window {
         since: logs
             .iter()
@@ -234,7 +234,7 @@ pub(crate) fn span(logs: &[HostLogs]) -> Option<Window> {
 }
 
 /// The starts that had failed or were stuck when these logs ended.
-pub(crate) fn failed_boots(hosts: Vec<HostLogs>) -> Vec<Incident> {
+pub fn failed_boots(hosts: Vec<HostLogs>) -> Vec<Incident> {
     let Some(window) = span(&hosts) else {
         return Vec::new();
     };

@@ -7,17 +7,17 @@ use crate::model::text::Shown;
 use jiff::Timestamp;
 
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct PathEvent {
-    pub(crate) kind: Kind,
-    pub(crate) host: Option<Shown>,
+pub struct PathEvent {
+    pub kind: Kind,
+    pub host: Option<Shown>,
     /// The host that lost the VIP, or whose HAProxy made the check.
-    pub(crate) peer: Option<Shown>,
+    pub peer: Option<Shown>,
     /// The server, as `proxy/server`.
-    pub(crate) names: Vec<Shown>,
-    pub(crate) start: Timestamp,
-    pub(crate) end: Option<Timestamp>,
-    pub(crate) title: String,
-    pub(crate) cause: Option<String>,
+    pub names: Vec<Shown>,
+    pub start: Timestamp,
+    pub end: Option<Timestamp>,
+    pub title: String,
+    pub cause: Option<String>,
 }
 
 pub(super) fn collect(episodes: &[Episode], since: Timestamp) -> Vec<PathEvent> {

@@ -17,7 +17,7 @@ use std::net::IpAddr;
 /// Who wrote a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
 #[strum(serialize_all = "snake_case")]
-pub(crate) enum Origin {
+pub enum Origin {
     Broker,
     Haproxy,
     Keepalived,
@@ -36,11 +36,11 @@ pub(crate) enum Origin {
 
 /// A log entry, without its secrets.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Record {
-    pub(crate) at: Timestamp,
-    pub(crate) host: Shown,
-    pub(crate) origin: Origin,
-    pub(crate) text: Shown,
+pub struct Record {
+    pub at: Timestamp,
+    pub host: Shown,
+    pub origin: Origin,
+    pub text: Shown,
 }
 
 /// Entries of one shape within a minute.
@@ -52,13 +52,13 @@ pub(super) struct Count {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct HostLogs {
-    pub(crate) host: Shown,
+pub struct HostLogs {
+    pub host: Shown,
     pub(super) records: Vec<Record>,
     /// An example of each other warning or error of the broker, and when there were such.
     pub(super) complaints: Vec<(Entry, Vec<Count>)>,
     /// The oldest entry of each source.
-    pub(crate) reach: BTreeMap<LogSource, Timestamp>,
+    pub reach: BTreeMap<LogSource, Timestamp>,
     /// The address of each `PROXY/SERVER` of its HAProxy.
     pub(super) servers: BTreeMap<String, String>,
     pub(super) addresses: Vec<IpAddr>,
@@ -71,7 +71,7 @@ pub(crate) struct HostLogs {
     /// How far its clock is ahead.
     pub(super) skew: SignedDuration,
     /// What was not read.
-    pub(crate) missing: Vec<String>,
+    pub missing: Vec<String>,
 }
 
 fn epoch(text: &str) -> Option<Timestamp> {
@@ -84,7 +84,7 @@ fn epoch(text: &str) -> Option<Timestamp> {
 }
 
 /// The rest of each line that begins with `word`.
-pub(crate) fn tagged<'a>(output: &'a str, word: &'a str) -> impl Iterator<Item = &'a str> {
+pub fn tagged<'a>(output: &'a str, word: &'a str) -> impl Iterator<Item = &'a str> {
     output
         .lines()
         .filter_map(move |line| line.strip_prefix(word)?.strip_prefix(' '))
@@ -92,7 +92,7 @@ pub(crate) fn tagged<'a>(output: &'a str, word: &'a str) -> impl Iterator<Item =
 
 impl HostLogs {
     /// `asked` is the time from the request to the answer. `None` if the output is incomplete.
-    pub(crate) fn parse(host: Shown, output: &str, asked: Window) -> Option<Self> {
+    pub fn parse(host: Shown, output: &str, asked: Window) -> Option<Self> {
         let (began, offset) = tagged(output, "clock").next()?.split_once(' ')?;
         let ended = epoch(output.lines().next_back()?.strip_prefix("next ")?)?;
 
@@ -132,7 +132,7 @@ impl HostLogs {
     }
 
     /// Names a given log after the member that wrote it: the one in its file's name, or the only one that it never calls a peer.
-    pub(crate) fn attribute(&mut self, members: &BTreeMap<String, Shown>) {
+    pub fn attribute(&mut self, members: &BTreeMap<String, Shown>) {
         let is_peer = |node: &str| {
             self.records.iter().any(|record| matches!(Event::recognise(record), Some(Event::PeerDown(peer, _) | Event::PeerUp(peer)) if peer == node))
         };

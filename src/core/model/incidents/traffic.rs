@@ -20,42 +20,42 @@ const BATCHES: usize = 5;
 
 /// A length, or a rate per second, during some time.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct Step {
-    pub(crate) from: Timestamp,
-    pub(crate) to: Timestamp,
-    pub(crate) value: f64,
+pub struct Step {
+    pub from: Timestamp,
+    pub to: Timestamp,
+    pub value: f64,
 }
 
 /// What a chart draws of the cluster or a queue. Older steps come first, and are longer.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ChartSeries {
-    pub(crate) published: Vec<Step>,
-    pub(crate) delivered: Vec<Step>,
-    pub(crate) ready: Vec<Step>,
-    pub(crate) unacknowledged: Vec<Step>,
+    pub published: Vec<Step>,
+    pub delivered: Vec<Step>,
+    pub ready: Vec<Step>,
+    pub unacknowledged: Vec<Step>,
 }
 
 /// A request for the samples of a chart.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SampleQuery {
     /// `None` for the whole cluster.
-    pub(crate) queue: Option<Subject>,
-    pub(crate) minutes: u32,
+    pub queue: Option<Subject>,
+    pub minutes: u32,
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Traffic {
+pub struct Traffic {
     /// Of the cluster, which has no name, and of each virtual host; the finest first.
-    pub(crate) flows: BTreeMap<Option<VhostName>, Vec<DatedSamples>>,
-    pub(crate) queues: Vec<crate::model::queue::drain::past::QueuePast>,
+    pub flows: BTreeMap<Option<VhostName>, Vec<DatedSamples>>,
+    pub queues: Vec<crate::model::queue::drain::past::QueuePast>,
     /// How far back the queues were screened.
-    pub(crate) queues_since: Option<Timestamp>,
+    pub queues_since: Option<Timestamp>,
     /// How old a queue's depth may be, in seconds.
-    pub(crate) delay: u64,
+    pub delay: u64,
     /// What was left out.
-    pub(crate) missing: Vec<String>,
+    pub missing: Vec<String>,
     /// Each member, and when it started if it runs.
-    pub(crate) starts: BTreeMap<Shown, Option<Timestamp>>,
+    pub starts: BTreeMap<Shown, Option<Timestamp>>,
 }
 
 impl Traffic {

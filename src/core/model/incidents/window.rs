@@ -10,13 +10,13 @@ use jiff::{SignedDuration, Timestamp, Zoned};
 const DAY: SignedDuration = SignedDuration::from_hours(24);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) struct Window {
-    pub(crate) since: Timestamp,
-    pub(crate) until: Timestamp,
+pub struct Window {
+    pub since: Timestamp,
+    pub until: Timestamp,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum TimeError {
+pub enum TimeError {
     #[error(
         "`{0}` is not a time; write 2h, 03:10, yesterday, 'yesterday 22:00' or '2026-12-31 22:00'"
     )]
@@ -45,7 +45,7 @@ enum Edge {
 }
 
 impl Window {
-    pub(crate) fn day_before(until: Timestamp) -> Self {
+    pub fn day_before(until: Timestamp) -> Self {
         Self {
             since: until.saturating_sub(DAY).unwrap_or(until),
             until,
@@ -53,11 +53,7 @@ impl Window {
     }
 
     /// Without a start it is a day long. Times are in the zone of `now`, unless they name one.
-    pub(crate) fn parse(
-        since: Option<&str>,
-        until: Option<&str>,
-        now: &Zoned,
-    ) -> Result<Self, TimeError> {
+    pub fn parse(since: Option<&str>, until: Option<&str>, now: &Zoned) -> Result<Self, TimeError> {
         let present = now.timestamp();
         let shown = |at: Timestamp| {
             at.to_zoned(now.time_zone().clone())
@@ -95,7 +91,7 @@ impl Window {
     }
 
     /// Such as `from Jan 2 22:00 to Jan 3 06:00 CET`. Each end can be typed again.
-    pub(crate) fn describe(self, now: &Zoned) -> String {
+    pub fn describe(self, now: &Zoned) -> String {
         let is_old = now.timestamp().duration_since(self.since) > DAY * 300;
         let format = if is_old { "%F %H:%M" } else { "%b %-d %H:%M" };
         let [since, until] =
@@ -108,11 +104,11 @@ impl Window {
         )
     }
 
-    pub(crate) fn contains(self, at: Timestamp) -> bool {
+    pub fn contains(self, at: Timestamp) -> bool {
         (self.since..=self.until).contains(&at)
     }
 
-    pub(crate) fn widened(self, by: SignedDuration) -> Self {
+    pub fn widened(self, by: SignedDuration) -> Self {
         Self {
             since: self
                 .since

@@ -4,19 +4,19 @@
 use super::{AmqpEntry, AmqpTls, HostEntry};
 
 /// Begins the name of the queue by which a connection proves its cluster.
-pub(crate) const PROOF_QUEUE: &str = "rmqtop.proof.";
+pub const PROOF_QUEUE: &str = "rmqtop.proof.";
 
 /// The AMQP address of a cluster that the command line names. The port is in `AmqpEntry`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AmqpRoute {
-    pub(crate) origin: Origin,
+    pub origin: Origin,
     /// `None`: only if a broker accepts nothing else.
-    pub(crate) with_tls: Option<bool>,
+    pub with_tls: Option<bool>,
 }
 
 /// Who chose an AMQP address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Origin {
+pub enum Origin {
     /// rmqtop, from the address of the management API and the ports that it lists.
     Guess,
     /// The operator, with `--amqp-url`, which names this host.
@@ -28,9 +28,10 @@ pub(crate) enum Origin {
     },
 }
 
+#[doc(hidden)]
 impl AmqpEntry {
     /// `None` if the configuration has the address.
-    pub(crate) fn origin(&self) -> Option<Origin> {
+    pub fn origin(&self) -> Option<Origin> {
         match self.tls {
             AmqpTls::Unconfigured(route) => Some(route.origin),
             AmqpTls::Never | AmqpTls::IfNeeded | AmqpTls::Always => None,
@@ -38,7 +39,7 @@ impl AmqpEntry {
     }
 
     /// The name or address at which the broker of `host` is reached.
-    pub(crate) fn address_of<'a>(&self, host: &'a HostEntry) -> &'a str {
+    pub fn address_of<'a>(&self, host: &'a HostEntry) -> &'a str {
         match self.origin() {
             Some(Origin::Option(named) | Origin::Url { host: named, .. }) => named,
             Some(Origin::Guess) | None => &host.address,

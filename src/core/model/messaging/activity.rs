@@ -14,7 +14,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Everything that is asked for a list of publishers or readers.
-pub(crate) const SOURCES: &[SourceKind] = &[
+pub const SOURCES: &[SourceKind] = &[
     SourceKind::Publishers,
     SourceKind::DetailedRates,
     SourceKind::StreamClients,
@@ -23,37 +23,37 @@ pub(crate) const SOURCES: &[SourceKind] = &[
 /// Below this rate, a sample of two seconds says less than the difference between two answers.
 const SLOW: f64 = 2.0;
 /// A reader that keeps up may lag by one batch of messages.
-pub(crate) const BEHIND: u64 = 200;
+pub const BEHIND: u64 = 200;
 
 /// The answer of one source.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Activity {
-    pub(crate) publications: Vec<Publication>,
-    pub(crate) readers: Vec<Reader>,
+    pub publications: Vec<Publication>,
+    pub readers: Vec<Reader>,
     /// Whether it has the publishers that use channels.
-    pub(crate) counts_channels: bool,
+    pub counts_channels: bool,
     /// Whether there were too many to report.
-    pub(crate) is_cut: bool,
+    pub is_cut: bool,
 }
 
 /// The messages of one connection to one place.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Publication {
+pub struct Publication {
     /// `None` for channels that have closed.
-    pub(crate) connection: Option<Shown>,
-    pub(crate) user: Option<Shown>,
-    pub(crate) vhost: VhostName,
+    pub connection: Option<Shown>,
+    pub user: Option<Shown>,
+    pub vhost: VhostName,
     /// The stream protocol has none.
-    pub(crate) exchange: Option<Shown>,
-    pub(crate) target: Target,
+    pub exchange: Option<Shown>,
+    pub target: Target,
     /// Since it connected.
-    pub(crate) messages: u64,
-    pub(crate) rate: Option<f64>,
+    pub messages: u64,
+    pub rate: Option<f64>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Target {
+pub enum Target {
     /// All that it sent to the exchange.
     Exchange,
     Queue(QueueName),
@@ -64,15 +64,15 @@ pub(crate) enum Target {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Reader {
-    pub(crate) connection: Option<Shown>,
-    pub(crate) user: Option<Shown>,
-    pub(crate) vhost: VhostName,
-    pub(crate) stream: QueueName,
+pub struct Reader {
+    pub connection: Option<Shown>,
+    pub user: Option<Shown>,
+    pub vhost: VhostName,
+    pub stream: QueueName,
     /// The name of its subscription.
-    pub(crate) name: Option<Shown>,
-    pub(crate) offset: Option<u64>,
-    pub(crate) lag: Option<u64>,
+    pub name: Option<Shown>,
+    pub offset: Option<u64>,
+    pub lag: Option<u64>,
 }
 
 impl Publication {
@@ -85,14 +85,14 @@ impl Publication {
         )
     }
 
-    pub(crate) const fn queue(&self) -> Option<&QueueName> {
+    pub const fn queue(&self) -> Option<&QueueName> {
         match &self.target {
             Target::Queue(name) | Target::Towards(name) => Some(name),
             Target::Exchange | Target::Nowhere => None,
         }
     }
 
-    pub(crate) fn add(&mut self, other: &Self) {
+    pub fn add(&mut self, other: &Self) {
         self.messages = self.messages.saturating_add(other.messages);
         self.rate = self
             .rate
@@ -102,7 +102,7 @@ impl Publication {
     }
 
     /// Sorts the busiest first.
-    pub(crate) fn rank(&self) -> Reverse<(u64, u64)> {
+    pub fn rank(&self) -> Reverse<(u64, u64)> {
         Reverse((self.rate.unwrap_or_default().abs().to_bits(), self.messages))
     }
 }
@@ -167,6 +167,7 @@ fn merged<'a, T, K: Ord>(
     rows
 }
 
+#[doc(hidden)]
 impl Model {
     fn activity_by_ssh(&self, now: Moment) -> impl Iterator<Item = &Activity> {
         self.publishers
@@ -182,7 +183,7 @@ impl Model {
     }
 
     /// Whether channels have published that closed before they could be named.
-    pub(crate) fn has_closed_publishers(&self) -> bool {
+    pub fn has_closed_publishers(&self) -> bool {
         let answers = self.publishers.values().filter_map(Reading::last);
         answers
             .flat_map(|answer| &answer.publications)
@@ -190,7 +191,7 @@ impl Model {
     }
 
     /// The age of the oldest count over SSH that is still used.
-    pub(crate) fn activity_age(&self, now: Moment) -> Option<std::time::Duration> {
+    pub fn activity_age(&self, now: Moment) -> Option<std::time::Duration> {
         let used = self
             .publishers
             .values()
@@ -199,7 +200,7 @@ impl Model {
     }
 
     /// The known publishers, the busiest first.
-    pub(crate) fn publications(&self, now: Moment) -> Vec<&Publication> {
+    pub fn publications(&self, now: Moment) -> Vec<&Publication> {
         let counted = self
             .activity_by_ssh(now)
             .flat_map(|activity| &activity.publications);
@@ -212,7 +213,7 @@ impl Model {
     }
 
     /// The known readers of streams, the one that is furthest behind first.
-    pub(crate) fn readers(&self, now: Moment) -> Vec<&Reader> {
+    pub fn readers(&self, now: Moment) -> Vec<&Reader> {
         let listed = self
             .activity_by_api(now)
             .flat_map(|activity| &activity.readers);
@@ -225,7 +226,7 @@ impl Model {
     }
 
     /// The reader of this stream that is furthest behind.
-    pub(crate) fn slowest_reader(
+    pub fn slowest_reader(
         &self,
         vhost: &VhostName,
         stream: &QueueName,
@@ -237,7 +238,7 @@ impl Model {
     }
 
     /// Why the publishers with channels are not all known.
-    pub(crate) fn publisher_gap(&self, now: Moment) -> Option<Gap> {
+    pub fn publisher_gap(&self, now: Moment) -> Option<Gap> {
         let all = || self.activity_by_ssh(now).chain(self.activity_by_api(now));
         if all().any(|activity| activity.is_cut) {
             Some(Gap::TooMany)
@@ -257,7 +258,7 @@ impl Model {
     }
 
     /// Why the readers of streams are not all known.
-    pub(crate) fn reader_gap(&self, now: Moment) -> Option<Gap> {
+    pub fn reader_gap(&self, now: Moment) -> Option<Gap> {
         let has_plugin = self
             .stream_clients
             .known(SourceKind::StreamClients, now)
@@ -295,7 +296,7 @@ impl Model {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Gap {
+pub enum Gap {
     #[error("not counted yet")]
     Pending,
     #[error("there are too many publishers to read them all")]

@@ -8,12 +8,12 @@ use serde_json::Value;
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ObjectQuery {
     /// After `/api/`.
-    pub(crate) path: String,
+    pub path: String,
     /// JSON pointers.
-    pub(crate) fields: Vec<String>,
+    pub fields: Vec<String>,
     /// Whether the fields hold URIs, whose logins must not be kept.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) has_uris: bool,
+    pub has_uris: bool,
 }
 
 /// The answer to an `ObjectQuery`.
@@ -21,5 +21,5 @@ pub struct ObjectQuery {
 pub struct ObjectReport {
     /// The fields of the object, or of each in a list; null for one that it lacks. `None` if the broker itself says that
     /// there is no such object.
-    pub(crate) rows: Option<Vec<Vec<Value>>>,
+    pub rows: Option<Vec<Vec<Value>>>,
 }

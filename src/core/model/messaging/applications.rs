@@ -1,7 +1,7 @@
 //! Connections grouped into applications, with their machines, traffic, queues and errors. Used by the Applications
 //! pane and the Overview.
 
-pub(crate) use super::identity::ApplicationName;
+pub use super::identity::ApplicationName;
 use super::identity::{Login, Origin};
 use crate::model::Model;
 use crate::model::activity::{BEHIND, Reader};
@@ -23,7 +23,7 @@ const SPAN_LENGTHS: [u64; 6] = [5, 15, 60, 300, 1800, 10_800];
 
 /// What makes a row of the list of applications.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Grouping {
+pub enum Grouping {
     #[default]
     Families,
     /// The exact name, as the broker has it. Scripts rely on these rows.
@@ -43,63 +43,63 @@ impl Grouping {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Subscriptions {
     /// By the names of their connections.
-    pub(crate) clients: BTreeMap<Shown, Login>,
+    pub clients: BTreeMap<Shown, Login>,
     /// The queues with a consumer whose deliveries the broker does not count.
     #[serde(default)]
-    pub(crate) uncounted: BTreeSet<(VhostName, QueueName)>,
-    pub(crate) consumers: Vec<Subscription>,
+    pub uncounted: BTreeSet<(VhostName, QueueName)>,
+    pub consumers: Vec<Subscription>,
 }
 
 /// One consumer.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Subscription {
-    pub(crate) vhost: VhostName,
-    pub(crate) queue: QueueName,
-    pub(crate) connection: Shown,
-    pub(crate) user: Option<Shown>,
+pub struct Subscription {
+    pub vhost: VhostName,
+    pub queue: QueueName,
+    pub connection: Shown,
+    pub user: Option<Shown>,
 }
 
 /// The clients of one family. A figure is `None` while its list is not known.
 #[derive(Debug, Clone)]
-pub(crate) struct Application {
-    pub(crate) name: ApplicationName,
-    pub(crate) users: BTreeSet<Shown>,
-    pub(crate) libraries: BTreeSet<Shown>,
-    pub(crate) connections: Vec<Shown>,
-    pub(crate) blocked: usize,
+pub struct Application {
+    pub name: ApplicationName,
+    pub users: BTreeSet<Shown>,
+    pub libraries: BTreeSet<Shown>,
+    pub connections: Vec<Shown>,
+    pub blocked: usize,
     /// The names of its clients.
-    pub(crate) names: BTreeSet<Shown>,
-    pub(crate) families: BTreeSet<Shown>,
+    pub names: BTreeSet<Shown>,
+    pub families: BTreeSet<Shown>,
     /// Each with the number of its connections.
-    pub(crate) machines: BTreeMap<Origin, usize>,
+    pub machines: BTreeMap<Origin, usize>,
     /// Its protocols for which the broker keeps no rates.
-    pub(crate) uncounted: BTreeSet<Shown>,
+    pub uncounted: BTreeSet<Shown>,
     /// Bytes per second from it and to it.
-    pub(crate) received: Option<f64>,
-    pub(crate) sent: Option<f64>,
+    pub received: Option<f64>,
+    pub sent: Option<f64>,
     /// The connections that it gains a minute, if it keeps opening more.
-    pub(crate) growth: Option<f64>,
+    pub growth: Option<f64>,
     /// The lag of its slowest reader of a stream, if that is behind.
-    pub(crate) lag: Option<u64>,
+    pub lag: Option<u64>,
     /// The names in `queues` for a column, with one for each family.
-    pub(crate) queue_families: Option<String>,
+    pub queue_families: Option<String>,
     /// The ages of its connections, in seconds.
     ages: Vec<(Option<Origin>, u64)>,
-    pub(crate) traffic: Option<Traffic>,
+    pub traffic: Option<Traffic>,
     /// Each with the number of its consumers there.
-    pub(crate) queues: Option<BTreeMap<(VhostName, QueueName), usize>>,
+    pub queues: Option<BTreeMap<(VhostName, QueueName), usize>>,
     /// What the brokers' logs keep holding against it.
-    pub(crate) errors: Option<Vec<ClientError>>,
+    pub errors: Option<Vec<ClientError>>,
 }
 
 /// The sums over an application's channels.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Traffic {
-    pub(crate) channels: u64,
-    pub(crate) published: f64,
-    pub(crate) delivered: f64,
-    pub(crate) acknowledged: f64,
-    pub(crate) unacknowledged: u64,
+pub struct Traffic {
+    pub channels: u64,
+    pub published: f64,
+    pub delivered: f64,
+    pub acknowledged: f64,
+    pub unacknowledged: u64,
 }
 
 impl From<ApplicationName> for Subject {
@@ -110,7 +110,7 @@ impl From<ApplicationName> for Subject {
 
 impl ClientError {
     /// The applications that had this error; none for a client that never logged in.
-    pub(crate) fn clients(&self) -> BTreeSet<ApplicationName> {
+    pub fn clients(&self) -> BTreeSet<ApplicationName> {
         let given = self.applications.iter().chain(&self.application);
         let mut names: BTreeSet<_> = given
             .map(|name| ApplicationName::new(Some(name), self.user.as_ref(), ""))
@@ -247,7 +247,7 @@ impl Application {
     }
 
     /// One machine's part of `growth`.
-    pub(crate) fn growth_at(&self, machine: Origin) -> Option<f64> {
+    pub fn growth_at(&self, machine: Origin) -> Option<f64> {
         self.growth?;
         let own = self
             .ages
@@ -264,27 +264,28 @@ impl Application {
     }
 
     /// A figure of its channels. With a protocol that has none, zero only means that nothing was counted.
-    pub(crate) fn figure<T: Default + PartialEq>(&self, of: fn(Traffic) -> T) -> Option<T> {
+    pub fn figure<T: Default + PartialEq>(&self, of: fn(Traffic) -> T) -> Option<T> {
         self.traffic
             .map(of)
             .filter(|sum| self.uncounted.is_empty() || *sum != T::default())
     }
 
     /// Bytes per second in both directions, which the broker counts for every protocol.
-    pub(crate) fn throughput(&self) -> f64 {
+    pub fn throughput(&self) -> f64 {
         self.received.unwrap_or_default() + self.sent.unwrap_or_default()
     }
 
-    pub(crate) fn subject(&self) -> Subject {
+    pub fn subject(&self) -> Subject {
         self.name.clone().into()
     }
 
     /// Whether the broker refuses or repeats its work.
-    pub(crate) fn is_failing(&self) -> bool {
+    pub fn is_failing(&self) -> bool {
         self.errors.iter().flatten().any(|error| error.is_harmful)
     }
 }
 
+#[doc(hidden)]
 impl Model {
     /// The applications that consume a queue, each with its number of consumers; `None` if that is not known.
     pub(crate) fn consumers_of(
@@ -296,7 +297,7 @@ impl Model {
     }
 
     /// The same for several queues together.
-    pub(crate) fn consumers_of_all(
+    pub fn consumers_of_all(
         &self,
         queues: &[QueueRow],
     ) -> Option<BTreeMap<ApplicationName, usize>> {
@@ -318,7 +319,7 @@ impl Model {
     }
 
     /// Every application that is connected, or that the brokers keep turning away.
-    pub(crate) fn applications(&self, grouping: Grouping, now: Moment) -> Vec<Application> {
+    pub fn applications(&self, grouping: Grouping, now: Moment) -> Vec<Application> {
         let errors = self.all_client_errors(now).ok();
         let blank = |name| Application::new(name, self, errors.is_some());
         let mut all: BTreeMap<ApplicationName, Application> = BTreeMap::new();

@@ -10,32 +10,32 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// A catalog with more bindings is only read while it is on screen.
-pub(crate) const MOST_BINDINGS: usize = 20_000;
+pub const MOST_BINDINGS: usize = 20_000;
 
 /// What the broker shows this user.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Catalog {
-    pub(crate) vhosts: BTreeMap<VhostName, Routing>,
+    pub vhosts: BTreeMap<VhostName, Routing>,
     /// Each user with its tags; `None` unless this user is an administrator.
-    pub(crate) users: Option<Vec<(Shown, Shown)>>,
-    pub(crate) grants: Option<Vec<Grant>>,
+    pub users: Option<Vec<(Shown, Shown)>>,
+    pub grants: Option<Vec<Grant>>,
 }
 
 /// The exchanges of a virtual host, and their bindings without those of the default exchange.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Routing {
-    pub(crate) exchanges: Vec<ExchangeRow>,
-    pub(crate) bindings: Vec<BindingRow>,
+pub struct Routing {
+    pub exchanges: Vec<ExchangeRow>,
+    pub bindings: Vec<BindingRow>,
 }
 
 /// The permissions of a user in a virtual host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Grant {
-    pub(crate) user: Shown,
-    pub(crate) vhost: VhostName,
-    pub(crate) configure: Shown,
-    pub(crate) write: Shown,
-    pub(crate) read: Shown,
+pub struct Grant {
+    pub user: Shown,
+    pub vhost: VhostName,
+    pub configure: Shown,
+    pub write: Shown,
+    pub read: Shown,
 }
 
 impl Catalog {
@@ -43,15 +43,12 @@ impl Catalog {
         self.vhosts.values().map(|it| it.bindings.len()).sum()
     }
 
-    pub(crate) fn is_large(&self) -> bool {
+    pub fn is_large(&self) -> bool {
         self.bindings() > MOST_BINDINGS
     }
 
     /// The exchange that `subject` names, with its virtual host.
-    pub(crate) fn exchange(
-        &self,
-        subject: &Subject,
-    ) -> Option<(&VhostName, &Routing, &ExchangeRow)> {
+    pub fn exchange(&self, subject: &Subject) -> Option<(&VhostName, &Routing, &ExchangeRow)> {
         self.vhosts.iter().find_map(|(vhost, routing)| {
             let mut exchanges = routing.exchanges.iter();
             let found = exchanges.find(|it| Subject::exchange(vhost, &it.name) == *subject)?;
@@ -61,20 +58,21 @@ impl Catalog {
 }
 
 /// The name under which an exchange is listed.
-pub(crate) fn exchange_name(name: &str) -> Shown {
+pub fn exchange_name(name: &str) -> Shown {
     Shown::new(if name.is_empty() { "(default)" } else { name })
 }
 
+#[doc(hidden)]
 impl Subject {
     /// An exchange, as its row in the list identifies it.
-    pub(crate) fn exchange(vhost: &VhostName, name: &str) -> Self {
+    pub fn exchange(vhost: &VhostName, name: &str) -> Self {
         Self::Resource {
             kind: Resource::Exchanges,
             name: Shown::new(&format!("{} {}", exchange_name(name).raw(), vhost.0.raw())),
         }
     }
 
-    pub(crate) const fn is_exchange(&self) -> bool {
+    pub const fn is_exchange(&self) -> bool {
         matches!(
             self,
             Self::Resource {

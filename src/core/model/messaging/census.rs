@@ -18,18 +18,18 @@ pub struct Census {
     vhosts: Vec<(VhostName, Vec<QueueName>)>,
     /// Why queues are missing from it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) gap: Option<String>,
+    pub gap: Option<String>,
 }
 
 /// The queues of a census that no longer work.
 #[derive(Debug, Default)]
-pub(crate) struct Casualties {
-    pub(crate) gone: Vec<QueueId>,
-    pub(crate) down: Vec<QueueId>,
+pub struct Casualties {
+    pub gone: Vec<QueueId>,
+    pub down: Vec<QueueId>,
 }
 
 impl Census {
-    pub(crate) fn add(&mut self, (vhost, name): QueueId) {
+    pub fn add(&mut self, (vhost, name): QueueId) {
         match self.vhosts.last_mut() {
             Some((last, names)) if *last == vhost => names.push(name),
             Some(_) | None => self.vhosts.push((vhost, vec![name])),
@@ -37,32 +37,32 @@ impl Census {
     }
 
     /// One that could not be taken.
-    pub(crate) fn unknown(why: String) -> Self {
+    pub fn unknown(why: String) -> Self {
         Self {
             vhosts: Vec::new(),
             gap: Some(why),
         }
     }
 
-    pub(crate) fn ids(&self) -> impl Iterator<Item = QueueId> {
+    pub fn ids(&self) -> impl Iterator<Item = QueueId> {
         let vhosts = self.vhosts.iter();
         vhosts
             .flat_map(|(vhost, names)| names.iter().map(move |name| (vhost.clone(), name.clone())))
     }
 
     /// A census of some of its queues.
-    pub(crate) fn filtered(&self, is_kept: impl Fn(&QueueId) -> bool) -> Self {
+    pub fn filtered(&self, is_kept: impl Fn(&QueueId) -> bool) -> Self {
         let mut kept = Self::default();
         self.ids().filter(is_kept).for_each(|id| kept.add(id));
         kept
     }
 
-    pub(crate) fn len(&self) -> usize {
+    pub fn len(&self) -> usize {
         self.vhosts.iter().map(|(_, names)| names.len()).sum()
     }
 
     /// Leaves out what a journal has no room for.
-    pub(crate) fn fit_journal(&mut self) {
+    pub fn fit_journal(&mut self) {
         let (all, mut bytes) = (self.len(), 0);
         for (_, names) in &mut self.vhosts {
             names.retain(|name| {
@@ -78,7 +78,7 @@ impl Census {
         }
     }
 
-    pub(crate) fn compare(&self, rows: &[QueueRow]) -> Casualties {
+    pub fn compare(&self, rows: &[QueueRow]) -> Casualties {
         let present: BTreeMap<_, _> = rows
             .iter()
             .map(|row| ((&row.vhost, &row.name), row))

@@ -124,7 +124,8 @@ impl Model {
 
 impl Ends {
     /// Both ends from a connection's name, their only source without statistics.
-    pub(crate) fn from_name(name: &str) -> Option<Self> {
+    #[doc(hidden)]
+    pub fn from_name(name: &str) -> Option<Self> {
         let (client, broker) = name.split_once(" -> ")?;
         Some(Self {
             client: parse_address(client)?,
@@ -141,7 +142,8 @@ pub(crate) fn parse_address(text: &str) -> Option<SocketAddr> {
 }
 
 /// RabbitMQ's own libraries all have the same name, and differ in their platform.
-pub(crate) fn library(
+#[doc(hidden)]
+pub fn library(
     product: Option<&str>,
     platform: Option<&str>,
     version: Option<&str>,
@@ -157,7 +159,8 @@ pub(crate) fn library(
 
 /// The protocol of a connection, if its messages pass no channel: only a channel counts them. The "channels" of AMQP 1.0
 /// are its sessions.
-pub(crate) fn uncounted_protocol(protocol: Option<&Shown>, channels: Option<u64>) -> Option<Shown> {
+#[doc(hidden)]
+pub fn uncounted_protocol(protocol: Option<&Shown>, channels: Option<u64>) -> Option<Shown> {
     let protocol = protocol?.raw();
     if protocol.contains("AMQP 1") {
         return Some("AMQP 1.0".into());
@@ -169,7 +172,8 @@ pub(crate) fn uncounted_protocol(protocol: Option<&Shown>, channels: Option<u64>
 }
 
 impl ConnectionRow {
-    pub(crate) fn login(&self) -> Login {
+    #[doc(hidden)]
+    pub fn login(&self) -> Login {
         Login {
             name: self.given_name.clone(),
             user: self.user.clone(),

@@ -7,38 +7,38 @@ use serde::{Deserialize, Serialize};
 
 /// Bytes in base64: a name, a binding key, or a field table without its length.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub(crate) struct Encoded(String);
+pub struct Encoded(String);
 
 impl Encoded {
-    pub(crate) fn of(bytes: &[u8]) -> Self {
+    pub fn of(bytes: &[u8]) -> Self {
         Self(BASE64_STANDARD.encode(bytes))
     }
 
-    pub(crate) fn bytes(&self) -> Option<Vec<u8>> {
+    pub fn bytes(&self) -> Option<Vec<u8>> {
         BASE64_STANDARD.decode(&self.0).ok()
     }
 
-    pub(crate) fn text(&self) -> String {
+    pub fn text(&self) -> String {
         String::from_utf8_lossy(&self.bytes().unwrap_or_default()).into_owned()
     }
 }
 
 /// A binding of a queue.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub(crate) struct TypedBinding {
-    pub(crate) source: Encoded,
-    pub(crate) key: Encoded,
+pub struct TypedBinding {
+    pub source: Encoded,
+    pub key: Encoded,
     /// `None` if AMQP cannot express them.
-    pub(crate) arguments: Option<Encoded>,
+    pub arguments: Option<Encoded>,
     /// Whether its exchange is deleted with its last binding.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) is_auto_delete: bool,
+    pub is_auto_delete: bool,
 }
 
 /// What a classic queue says when it is asked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Usage {
+pub enum Usage {
     Idle,
     /// It has consumers or unacknowledged messages.
     Busy,
@@ -47,19 +47,19 @@ pub(crate) enum Usage {
 
 /// A queue.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
-pub(crate) struct Declaration {
+pub struct Declaration {
     name: Encoded,
-    pub(crate) is_classic: bool,
+    pub is_classic: bool,
     /// `None` if AMQP cannot express them.
-    pub(crate) arguments: Option<Encoded>,
-    pub(crate) bindings: Vec<TypedBinding>,
+    pub arguments: Option<Encoded>,
+    pub bindings: Vec<TypedBinding>,
     /// Only a run asks for this and the next.
-    pub(crate) state: Option<Usage>,
-    pub(crate) ready: Option<u64>,
+    pub state: Option<Usage>,
+    pub ready: Option<u64>,
 }
 
 impl Declaration {
-    pub(crate) fn name(&self) -> QueueName {
+    pub fn name(&self) -> QueueName {
         QueueName::new(&self.name.text())
     }
 }
@@ -83,9 +83,9 @@ impl LocalShovel {
 
 /// A member's answer.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
-pub(crate) struct Declarations {
+pub struct Declarations {
     /// Those of one virtual host.
-    pub(crate) queues: Vec<Declaration>,
+    pub queues: Vec<Declaration>,
     /// The virtual hosts and names of the queues with a consumer that uses a global prefetch.
     #[serde(default)]
     pub(crate) global_qos: Vec<(Encoded, Encoded)>,
@@ -93,12 +93,12 @@ pub(crate) struct Declarations {
     pub(crate) local_shovels: Vec<LocalShovel>,
     /// Whether permissions may come from LDAP or a token.
     #[serde(default)]
-    pub(crate) has_external_users: bool,
+    pub has_external_users: bool,
 }
 
 impl Declarations {
     /// Finds the answer in what `rabbitmqctl eval` printed.
-    pub(crate) fn parse(output: &str) -> Option<Self> {
+    pub fn parse(output: &str) -> Option<Self> {
         serde_json::from_str(output.lines().find(|it| it.starts_with('{'))?).ok()
     }
 }

@@ -7,9 +7,9 @@ mod rules;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use admission::{Admission, Extensions, check_declaration, is_queue_argument};
-pub(crate) use export::{Export, excerpt};
-pub(crate) use rules::Rejection;
+pub use admission::{Admission, Extensions, check_declaration, is_queue_argument};
+pub use export::{Export, excerpt};
+pub use rules::Rejection;
 
 use crate::model::name::VhostName;
 use crate::model::policy::{ApplyTo, Definition, PolicyName, PolicyRule};
@@ -34,7 +34,7 @@ use serde_json::{Value, json};
 )]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-pub(crate) enum Part {
+pub enum Part {
     Vhosts,
     Users,
     Permissions,
@@ -50,8 +50,8 @@ pub(crate) enum Part {
 /// One object in one version. The digest is too short to test guesses of a password against it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Defined {
-    pub(crate) part: Part,
-    pub(crate) key: Vec<String>,
+    pub part: Part,
+    pub key: Vec<String>,
     /// `None` for a user without a password hash: the broker makes its own.
     digest: Option<u16>,
     /// The `x-queue-type` with which a queue is imported.
@@ -60,11 +60,11 @@ pub struct Defined {
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Object {
-    pub(crate) id: Defined,
+pub struct Object {
+    pub id: Defined,
     digest: String,
     /// Its fields, as far as they cannot be secret.
-    pub(crate) fields: Value,
+    pub fields: Value,
     /// What is wrong with the fields that are not kept.
     #[serde(skip)]
     rejection: Option<Rejection>,
@@ -77,19 +77,19 @@ pub(crate) struct Object {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Definitions {
-    pub(crate) objects: Vec<Object>,
+    pub objects: Vec<Object>,
     #[serde(skip)]
-    pub(crate) extensions: Extensions,
+    pub extensions: Extensions,
 }
 
 /// An export in a file on this machine.
 #[derive(Debug, Clone)]
-pub(crate) struct SavedDefinitions {
-    pub(crate) path: String,
+pub struct SavedDefinitions {
+    pub path: String,
     /// Whether rmqtop saved it.
-    pub(crate) is_own: bool,
-    pub(crate) digest: String,
-    pub(crate) definitions: Definitions,
+    pub is_own: bool,
+    pub digest: String,
+    pub definitions: Definitions,
 }
 
 impl Part {
@@ -135,12 +135,12 @@ impl Part {
         key.collect()
     }
 
-    pub(crate) fn words(self) -> String {
+    pub fn words(self) -> String {
         <&str>::from(self).replace('_', " ")
     }
 }
 
-pub(crate) fn digest(text: &str) -> String {
+pub fn digest(text: &str) -> String {
     let digest = ring::digest::digest(&ring::digest::SHA256, text.as_bytes());
     format!(
         "{:032x}",
@@ -248,43 +248,43 @@ impl Object {
         }
     }
 
-    pub(crate) fn queue_type(&self) -> &str {
+    pub fn queue_type(&self) -> &str {
         let kind = self.fields.pointer("/arguments/x-queue-type");
         kind.and_then(Value::as_str).unwrap_or("classic")
     }
 
     /// Its id for an import that would give a queue the default type of its virtual host.
-    pub(crate) fn typed_id(&self) -> Defined {
+    pub fn typed_id(&self) -> Defined {
         Defined {
             queue_type: (self.id.part == Part::Queues).then(|| self.queue_type().to_owned()),
             ..self.id.clone()
         }
     }
 
-    pub(crate) fn is_operator_policy(&self) -> bool {
+    pub fn is_operator_policy(&self) -> bool {
         self.id.part == Part::Parameters && self.text("component") == "operator_policy"
     }
 
     /// Whether it is a shovel that may consume in this virtual host. Any address may lead to this cluster.
-    pub(crate) fn reads_vhost(&self, vhost: &str) -> bool {
+    pub fn reads_vhost(&self, vhost: &str) -> bool {
         self.text("component") == "shovel"
             && (self.text("vhost") == vhost || self.source_vhosts.contains(&digest(vhost)))
     }
 
     /// A field that holds text; empty if it is missing.
-    pub(crate) fn text(&self, field: &str) -> &str {
+    pub fn text(&self, field: &str) -> &str {
         self.fields
             .get(field)
             .and_then(Value::as_str)
             .unwrap_or_default()
     }
 
-    pub(crate) fn is_like(&self, other: &Self) -> bool {
+    pub fn is_like(&self, other: &Self) -> bool {
         self.digest == other.digest
     }
 
     /// The rule of a policy or an operator policy.
-    pub(crate) fn policy(&self) -> Option<PolicyRule> {
+    pub fn policy(&self) -> Option<PolicyRule> {
         let rule = if self.is_operator_policy() {
             self.fields.get("value")?
         } else {
@@ -303,16 +303,16 @@ impl Object {
 
 impl Defined {
     /// The virtual host that it is, or belongs to.
-    pub(crate) fn vhost(&self) -> Option<&str> {
+    pub fn vhost(&self) -> Option<&str> {
         let is_global = matches!(self.part, Part::Users | Part::GlobalParameters);
         self.key.first().filter(|_| !is_global).map(String::as_str)
     }
 
-    pub(crate) fn is_comparable(&self) -> bool {
+    pub fn is_comparable(&self) -> bool {
         self.digest.is_some()
     }
 
-    pub(crate) fn name(&self) -> Shown {
+    pub fn name(&self) -> Shown {
         let (vhost, name) = match self.key.as_slice() {
             [vhost, source, _, destination, key, _] => {
                 (vhost.as_str(), format!("{source} to {destination} ({key})"))
@@ -329,7 +329,7 @@ impl Defined {
 }
 
 impl Definitions {
-    pub(crate) fn named<T: AsRef<str>>(&self, part: Part, key: &[T]) -> Option<&Object> {
+    pub fn named<T: AsRef<str>>(&self, part: Part, key: &[T]) -> Option<&Object> {
         let at = self.objects.binary_search_by(|it| {
             let own = it.id.key.iter().map(String::as_str);
             it.id
@@ -341,21 +341,21 @@ impl Definitions {
     }
 
     /// The object of the same name, in whichever version.
-    pub(crate) fn find(&self, id: &Defined) -> Option<&Object> {
+    pub fn find(&self, id: &Defined) -> Option<&Object> {
         self.named(id.part, &id.key)
     }
 
     /// Whether it has the object in this version.
-    pub(crate) fn has(&self, id: &Defined) -> bool {
+    pub fn has(&self, id: &Defined) -> bool {
         self.find(id)
             .is_some_and(|it| !id.is_comparable() || it.id.digest == id.digest)
     }
 
-    pub(crate) fn has_vhost(&self, name: &str) -> bool {
+    pub fn has_vhost(&self, name: &str) -> bool {
         self.named(Part::Vhosts, &[name]).is_some()
     }
 
-    pub(crate) fn of(&self, part: Part) -> impl Iterator<Item = &Object> {
+    pub fn of(&self, part: Part) -> impl Iterator<Item = &Object> {
         self.objects.iter().filter(move |it| it.id.part == part)
     }
 }

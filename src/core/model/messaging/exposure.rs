@@ -7,53 +7,53 @@ use crate::model::queue::report::QueueReport;
 use crate::model::text::Shown;
 use std::collections::BTreeMap;
 
-pub(crate) type QueueId = (VhostName, QueueName);
+pub type QueueId = (VhostName, QueueName);
 
 /// The queues and clients of the whole cluster.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Exposure {
-    pub(crate) queues: BTreeMap<QueueId, ExposedQueue>,
+pub struct Exposure {
+    pub queues: BTreeMap<QueueId, ExposedQueue>,
     /// `None` if the broker does not list them.
-    pub(crate) consumers: Option<BTreeMap<QueueId, Vec<Subscription>>>,
+    pub consumers: Option<BTreeMap<QueueId, Vec<Subscription>>>,
     /// Each connection of a shovel, with the shovel's name. The shovel may run on another cluster.
-    pub(crate) shovel_connections: Vec<(Shown, Client)>,
+    pub shovel_connections: Vec<(Shown, Client)>,
     /// Each connection with its virtual host.
-    pub(crate) connections: Vec<(VhostName, Client)>,
+    pub connections: Vec<(VhostName, Client)>,
     /// The exclusive queues that were asked for their owner, each with its connection if the broker named it.
-    pub(crate) owners: BTreeMap<QueueId, Option<Shown>>,
+    pub owners: BTreeMap<QueueId, Option<Shown>>,
     /// Federation puts it into the names of its queues.
-    pub(crate) cluster_name: Option<Shown>,
+    pub cluster_name: Option<Shown>,
     /// The queues whose statistics show that no held message can be near the default delivery limit.
-    pub(crate) rarely_redelivering: std::collections::BTreeSet<QueueId>,
+    pub rarely_redelivering: std::collections::BTreeSet<QueueId>,
     /// Why `queues` is incomplete.
-    pub(crate) hidden: Option<String>,
+    pub hidden: Option<String>,
     /// What else could not be read.
-    pub(crate) gaps: Vec<String>,
+    pub gaps: Vec<String>,
 }
 
 #[derive(Debug, Clone, Default)]
-pub(crate) struct ExposedQueue {
-    pub(crate) report: QueueReport,
+pub struct ExposedQueue {
+    pub report: QueueReport,
     /// How many of its messages are known not to be persistent.
-    pub(crate) transient: u64,
+    pub transient: u64,
 }
 
 /// The delivery limit of quorum queues from 4.0 on.
-pub(crate) const USUAL_DELIVERY_LIMIT: u64 = 20;
+pub const USUAL_DELIVERY_LIMIT: u64 = 20;
 
 /// A connection.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Client {
-    pub(crate) name: Option<Shown>,
-    pub(crate) user: Option<Shown>,
-    pub(crate) node: Option<NodeName>,
-    pub(crate) ends: Option<Ends>,
+pub struct Client {
+    pub name: Option<Shown>,
+    pub user: Option<Shown>,
+    pub node: Option<NodeName>,
+    pub ends: Option<Ends>,
 }
 
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Subscription {
-    pub(crate) client: Client,
-    pub(crate) acknowledges: bool,
+pub struct Subscription {
+    pub client: Client,
+    pub acknowledges: bool,
 }
 
 impl Client {

@@ -11,7 +11,7 @@ use std::fmt;
 use std::sync::LazyLock;
 
 /// Fewer queues than this are easier to read by their own names.
-pub(crate) const SMALLEST: usize = 3;
+pub const SMALLEST: usize = 3;
 /// The lengths of 128 random bits in base64, and of a Nano ID. Both may contain `-` and `_`.
 const ID_LENGTHS: [usize; 2] = [22, 21];
 /// So many random parts in one place show that a part of the same length there is random too.
@@ -19,10 +19,10 @@ const WITNESSES: usize = 4;
 
 /// Queues that share a line.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct QueueGroup(pub(crate) Membership);
+pub struct QueueGroup(pub Membership);
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub(crate) enum Membership {
+pub enum Membership {
     Family(VhostName, Shown),
     /// They hold messages, and nothing enters or leaves them.
     Parked,
@@ -172,13 +172,13 @@ fn starred(name: &str, suspect: Option<usize>) -> String {
 }
 
 /// The name with `*` for its generated parts.
-pub(crate) fn pattern(name: &str) -> String {
+pub fn pattern(name: &str) -> String {
     starred(&without_ids(name), None)
 }
 
 /// The pattern of each name. Some random ids happen to look like words; their siblings in the same scope, which is a
 /// user or a virtual host, give them away.
-pub(crate) fn patterns<S: Ord>(names: &[(S, &str)]) -> Vec<String> {
+pub fn patterns<S: Ord>(names: &[(S, &str)]) -> Vec<String> {
     let bare: Vec<Cow<'_, str>> = names.iter().map(|(_, name)| without_ids(name)).collect();
     let own: Vec<String> = bare.iter().map(|name| starred(name, None)).collect();
     let all = || {
@@ -214,15 +214,15 @@ pub(crate) fn patterns<S: Ord>(names: &[(S, &str)]) -> Vec<String> {
 
 /// One thing, or a family of them.
 #[derive(Debug)]
-pub(crate) struct Group<'a, T> {
+pub struct Group<'a, T> {
     /// `None` for a thing that stands alone.
-    pub(crate) pattern: Option<Shown>,
-    pub(crate) first: &'a T,
-    pub(crate) members: Vec<&'a T>,
+    pub pattern: Option<Shown>,
+    pub first: &'a T,
+    pub members: Vec<&'a T>,
 }
 
 /// Groups `things`, in the order of each group's first member. `key` gives the scope and the name.
-pub(crate) fn group<'a, T, S: Ord>(
+pub fn group<'a, T, S: Ord>(
     things: &'a [T],
     key: impl Fn(&'a T) -> (S, &'a str),
 ) -> Vec<Group<'a, T>> {
@@ -258,10 +258,7 @@ pub(crate) fn group<'a, T, S: Ord>(
 }
 
 /// A regular expression that matches the `chosen` names and no other of `all`, if a short one does.
-pub(crate) fn regex<'a>(
-    chosen: &BTreeSet<&str>,
-    all: impl Iterator<Item = &'a str>,
-) -> Option<String> {
+pub fn regex<'a>(chosen: &BTreeSet<&str>, all: impl Iterator<Item = &'a str>) -> Option<String> {
     const MOST_EXCEPTIONS: usize = 5;
     let pairs = chosen.first()?.chars().zip(chosen.last()?.chars());
     let prefix: String = pairs
@@ -289,7 +286,7 @@ pub(crate) fn regex<'a>(
 }
 
 /// The names of queues for a sentence, with `reply_* x60` for a family. Each has its virtual host if that is given.
-pub(crate) fn summary(queues: &[(Option<&VhostName>, &str)]) -> Vec<String> {
+pub fn summary(queues: &[(Option<&VhostName>, &str)]) -> Vec<String> {
     let words = |group: Group<'_, (Option<&VhostName>, &str)>| {
         let (vhost, name) = *group.first;
         let name = match group.pattern {

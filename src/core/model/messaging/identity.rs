@@ -32,45 +32,45 @@ pub struct ApplicationName {
 /// What a client has told the broker about itself.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Login {
+pub struct Login {
     /// The name of its connection, or the id of an MQTT client or an AMQP 1.0 container.
-    pub(crate) name: Option<Shown>,
-    pub(crate) user: Option<Shown>,
+    pub name: Option<Shown>,
+    pub user: Option<Shown>,
     /// In milliseconds.
-    pub(crate) connected_at: Option<u64>,
+    pub connected_at: Option<u64>,
     /// Its protocol, if the broker keeps no rates for that.
-    pub(crate) uncounted: Option<Shown>,
+    pub uncounted: Option<Shown>,
     /// Its library, with the version.
-    pub(crate) library: Option<Shown>,
+    pub library: Option<Shown>,
 }
 
 /// Where a client connects from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Origin {
+pub enum Origin {
     Own(IpAddr),
     /// Only the load balancer's address is known.
     Balancer(IpAddr),
 }
 
 #[derive(Debug, Clone)]
-pub(crate) struct Identity {
-    pub(crate) application: ApplicationName,
+pub struct Identity {
+    pub application: ApplicationName,
     /// Its own name within the family.
-    pub(crate) name: Shown,
-    pub(crate) is_named: bool,
-    pub(crate) origin: Option<Origin>,
+    pub name: Shown,
+    pub is_named: bool,
+    pub origin: Option<Origin>,
 }
 
 /// The identities of the listed connections.
 #[derive(Debug, Default)]
-pub(crate) struct Directory {
-    pub(crate) identities: HashMap<Shown, Identity>,
+pub struct Directory {
+    pub identities: HashMap<Shown, Identity>,
     /// When each application was first listed, and with how many connections.
     pub(crate) first_seen: BTreeMap<ApplicationName, (Moment, usize)>,
     /// The protocols in use for which the broker keeps no rates.
-    pub(crate) uncounted: BTreeSet<Shown>,
+    pub uncounted: BTreeSet<Shown>,
     /// Whether a load balancer's table of sessions would tell more.
-    pub(crate) lacks_addresses: bool,
+    pub lacks_addresses: bool,
     /// The users whose clients without a name have used several libraries, and so are several applications.
     shared_users: BTreeSet<Option<Shown>>,
 }
@@ -113,16 +113,16 @@ impl ApplicationName {
         Self::new(row.given_name.as_ref(), row.user.as_ref(), row.name.raw())
     }
 
-    pub(crate) const fn text(&self) -> &Shown {
+    pub const fn text(&self) -> &Shown {
         &self.text
     }
 
-    pub(crate) fn pattern(&self) -> &Shown {
+    pub fn pattern(&self) -> &Shown {
         &self.family.0
     }
 
     /// What the names of all its connections contain, if it stands for several.
-    pub(crate) fn common_part(&self) -> Option<&str> {
+    pub fn common_part(&self) -> Option<&str> {
         if self.is_library {
             return self.family.1.as_ref().map(Shown::as_str);
         }
@@ -225,29 +225,26 @@ impl fmt::Display for Origin {
 }
 
 impl Identity {
-    pub(crate) const fn is_hidden(&self) -> bool {
+    pub const fn is_hidden(&self) -> bool {
         matches!(self.origin, Some(Origin::Balancer(_)))
     }
 
-    pub(crate) fn address(&self) -> Option<String> {
+    pub fn address(&self) -> Option<String> {
         self.origin.map(|origin| origin.to_string())
     }
 }
 
+#[doc(hidden)]
 impl Model {
     /// Whether a load balancer can be asked for its sessions.
-    pub(crate) fn has_session_tables(&self) -> bool {
+    pub fn has_session_tables(&self) -> bool {
         self.inventory
             .balancers()
             .any(|(_, balancer)| balancer.socket.is_some())
     }
 
     /// The client's own end of a connection that came through a load balancer.
-    pub(crate) fn behind_balancer(
-        &self,
-        ends: Ends,
-        connected_at: Option<u64>,
-    ) -> Option<SocketAddr> {
+    pub fn behind_balancer(&self, ends: Ends, connected_at: Option<u64>) -> Option<SocketAddr> {
         let mut found = self
             .sessions
             .values()
@@ -323,11 +320,7 @@ impl Model {
         )
     }
 
-    pub(crate) fn identity_at(
-        &self,
-        connection: &Shown,
-        user: Option<&Shown>,
-    ) -> Cow<'_, Identity> {
+    pub fn identity_at(&self, connection: &Shown, user: Option<&Shown>) -> Cow<'_, Identity> {
         self.identity_by(
             connection,
             &Login {
@@ -337,19 +330,19 @@ impl Model {
         )
     }
 
-    pub(crate) fn identity_of(&self, row: &ConnectionRow) -> Cow<'_, Identity> {
+    pub fn identity_of(&self, row: &ConnectionRow) -> Cow<'_, Identity> {
         self.identity_by(&row.name, &row.login())
     }
 
     /// The application of the connection with this name.
-    pub(crate) fn application_at(&self, connection: &str, user: Option<&Shown>) -> ApplicationName {
+    pub fn application_at(&self, connection: &str, user: Option<&Shown>) -> ApplicationName {
         self.identity_at(&Shown::new(connection), user)
             .application
             .clone()
     }
 
     /// The name under which the family of `name` is listed.
-    pub(crate) fn family_name<'a>(&'a self, name: &'a ApplicationName) -> &'a ApplicationName {
+    pub fn family_name<'a>(&'a self, name: &'a ApplicationName) -> &'a ApplicationName {
         self.directory
             .first_seen
             .get_key_value(name)
@@ -454,7 +447,7 @@ impl Model {
 }
 
 /// `10.0.0.5, 10.0.0.6`; `None` if no address is known.
-pub(crate) fn addresses(origins: impl IntoIterator<Item = Option<Origin>>) -> Option<String> {
+pub fn addresses(origins: impl IntoIterator<Item = Option<Origin>>) -> Option<String> {
     let known: BTreeSet<Origin> = origins.into_iter().flatten().into_set();
     (!known.is_empty()).then(|| some(known))
 }

@@ -21,7 +21,7 @@ pub enum LimitOwner {
 /// Every virtual host and user that the API shows, each with its limit if it has one.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct LimitReport {
-    pub(crate) connections: Vec<(LimitOwner, Option<u64>)>,
+    pub connections: Vec<(LimitOwner, Option<u64>)>,
 }
 
 impl fmt::Display for LimitOwner {
@@ -34,11 +34,8 @@ impl fmt::Display for LimitOwner {
 }
 
 impl Model {
-    pub(crate) fn connection_limit(
-        &self,
-        owner: &LimitOwner,
-        now: Moment,
-    ) -> Result<Option<u64>, String> {
+    #[doc(hidden)]
+    pub fn connection_limit(&self, owner: &LimitOwner, now: Moment) -> Result<Option<u64>, String> {
         let mut all = self
             .limits
             .known(SourceKind::Limits, now)?

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
     Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, Copy, strum::Display,
 )]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum LinkKind {
+pub enum LinkKind {
     #[strum(to_string = "shovel")]
     Shovel,
     #[strum(to_string = "federation link")]
@@ -21,47 +21,47 @@ pub(crate) enum LinkKind {
 /// Every shovel and federation link.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct LinkReport {
-    pub(crate) links: Vec<Link>,
+    pub links: Vec<Link>,
     /// What is defined, but has no state that the API would report.
-    pub(crate) omitted: Vec<Shown>,
+    pub omitted: Vec<Shown>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Link {
-    pub(crate) kind: LinkKind,
+pub struct Link {
+    pub kind: LinkKind,
     /// `None` for a shovel from a configuration file.
-    pub(crate) vhost: Option<VhostName>,
+    pub vhost: Option<VhostName>,
     /// The shovel, or the upstream.
-    pub(crate) name: Shown,
+    pub name: Shown,
     /// The federated exchange or queue.
-    pub(crate) serves: Option<Shown>,
-    pub(crate) id: Option<Shown>,
-    pub(crate) node: Option<NodeName>,
-    pub(crate) state: Shown,
+    pub serves: Option<Shown>,
+    pub id: Option<Shown>,
+    pub node: Option<NodeName>,
+    pub state: Shown,
     /// The broker's own reason.
-    pub(crate) reason: Option<Shown>,
+    pub reason: Option<Shown>,
     /// When its state last changed, as the broker writes it.
-    pub(crate) since: Option<Shown>,
+    pub since: Option<Shown>,
     /// The exchange that it reads through a queue of its own, if that queue goes when the link stops.
     #[serde(default)]
-    pub(crate) buffered_exchange: Option<Shown>,
+    pub buffered_exchange: Option<Shown>,
     /// Whether it is the definition of an upstream whose links leave their queues behind.
     #[serde(skip)]
-    pub(crate) keeps_queue: bool,
+    pub keeps_queue: bool,
     /// The queue to which a shovel publishes.
     #[serde(default)]
-    pub(crate) destination: Option<Shown>,
+    pub destination: Option<Shown>,
     /// Or else the exchange, with the routing key if the shovel sets one.
     #[serde(default)]
-    pub(crate) destination_exchange: Option<(Shown, Option<Shown>)>,
+    pub destination_exchange: Option<(Shown, Option<Shown>)>,
     /// Their virtual host, on whichever cluster.
     #[serde(default)]
-    pub(crate) destination_vhost: Option<VhostName>,
+    pub destination_vhost: Option<VhostName>,
 }
 
 impl Link {
     /// The link that a federated exchange has if its upstream can be reached.
-    pub(crate) fn presumed(vhost: &VhostName, upstream: Shown, exchange: Shown) -> Self {
+    pub fn presumed(vhost: &VhostName, upstream: Shown, exchange: Shown) -> Self {
         Self {
             kind: LinkKind::Federation,
             vhost: Some(vhost.clone()),
@@ -80,23 +80,23 @@ impl Link {
         }
     }
 
-    pub(crate) fn runs(&self) -> bool {
+    pub fn runs(&self) -> bool {
         matches!(self.state.raw(), "running" | "flow")
     }
 
     /// Whether it consumes from its source, even if it cannot deliver.
-    pub(crate) fn is_connected(&self) -> bool {
+    pub fn is_connected(&self) -> bool {
         self.runs() || self.state.raw() == "blocked"
     }
 
     /// `shovel orders`, `federation link east of events`.
-    pub(crate) fn title(&self) -> String {
+    pub fn title(&self) -> String {
         let of = self.serves.as_ref().map(|it| format!(" of {it}"));
         format!("{} {}{}", self.kind, self.name, of.unwrap_or_default())
     }
 
     /// Its state, with the reason.
-    pub(crate) fn condition(&self) -> String {
+    pub fn condition(&self) -> String {
         self.reason.as_ref().map_or_else(
             || self.state.to_string(),
             |reason| format!("{}: {reason}", self.state),
@@ -104,14 +104,15 @@ impl Link {
     }
 }
 
+#[doc(hidden)]
 impl Model {
     /// The links as they were last listed.
-    pub(crate) fn all_links(&self) -> impl Iterator<Item = &Link> {
+    pub fn all_links(&self) -> impl Iterator<Item = &Link> {
         self.links.last().into_iter().flat_map(|it| &it.links)
     }
 
     /// Why those may not be all.
-    pub(crate) fn link_gaps(&self) -> impl Iterator<Item = String> {
+    pub fn link_gaps(&self) -> impl Iterator<Item = String> {
         let omitted = self.links.last().into_iter().flat_map(|it| &it.omitted);
         let failure = self
             .links
@@ -121,7 +122,7 @@ impl Model {
     }
 
     /// The shovel of this name, or the links of this upstream.
-    pub(crate) fn links_named(
+    pub fn links_named(
         &self,
         vhost: &VhostName,
         name: &Shown,

@@ -1,8 +1,10 @@
 //! Owns a message fetched for inspection: where it was published, where and why it was dead-lettered,
 //! and its body in readable form. It may hold secrets, so no journal or log ever gets it.
 
-pub(crate) mod choice;
-pub(crate) mod export;
+#[doc(hidden)]
+pub mod choice;
+#[doc(hidden)]
+pub mod export;
 pub(crate) mod origin;
 mod tapped;
 
@@ -45,7 +47,8 @@ pub struct Looked {
 
 impl Looked {
     /// Whether only the first `SHOWN` bytes of this message's body were kept.
-    pub(crate) fn is_cut(&self, message: &Message) -> bool {
+    #[doc(hidden)]
+    pub fn is_cut(&self, message: &Message) -> bool {
         let last = self.messages.last().map(|it| it.number);
         message.bytes > SHOWN as u64 && last != Some(message.number) && message.gzip().is_none()
     }
@@ -154,7 +157,8 @@ impl Body {
     }
 
     /// The lines of about its first `SHOWN` bytes, which is all that a screen needs.
-    pub(crate) fn beginning(&self) -> impl Iterator<Item = Shown> {
+    #[doc(hidden)]
+    pub fn beginning(&self) -> impl Iterator<Item = Shown> {
         self.lines().iter().scan(SHOWN, move |left, line| {
             let text = line.raw();
             let length = match self {
@@ -174,7 +178,8 @@ impl Body {
     }
 
     /// What a hex dump shows.
-    pub(crate) fn dumped(&self) -> Option<Vec<u8>> {
+    #[doc(hidden)]
+    pub fn dumped(&self) -> Option<Vec<u8>> {
         let Self::Bytes(lines) = self else {
             return None;
         };
@@ -262,7 +267,8 @@ pub(crate) fn gunzipped(body: &[u8]) -> Option<Decoded> {
 
 impl Message {
     /// Sets its body, or the first `most` bytes of it. Of a gzip body it shows the beginning, decoded.
-    pub(crate) fn show(&mut self, body: &[u8], most: Option<usize>) {
+    #[doc(hidden)]
+    pub fn show(&mut self, body: &[u8], most: Option<usize>) {
         let Some(Decoded { bytes, is_whole }) = gunzipped(body) else {
             let start = most.and_then(|it| body.get(..it));
             self.body = Body::of(start.unwrap_or(body), body.len());
@@ -282,18 +288,21 @@ impl Message {
     }
 
     /// Keeps only the beginning of its body.
-    pub(crate) fn cut(&mut self) {
+    #[doc(hidden)]
+    pub fn cut(&mut self) {
         let beginning = self.body.beginning().collect();
         let (Body::Json(lines) | Body::Text(lines) | Body::Bytes(lines)) = &mut self.body;
         *lines = beginning;
     }
 
-    pub(crate) fn is_cut_after_decoding(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_cut_after_decoding(&self) -> bool {
         self.properties.iter().any(|(name, _)| name.raw() == CUT)
     }
 
     /// How its body was decoded.
-    pub(crate) fn gzip(&self) -> Option<&Shown> {
+    #[doc(hidden)]
+    pub fn gzip(&self) -> Option<&Shown> {
         let own = self.properties.iter().find(|(name, _)| name.raw() == GZIP);
         own.map(|(_, words)| words)
     }

@@ -22,27 +22,27 @@
 
 pub(crate) mod conversion;
 mod dead_letter_route;
-pub(crate) mod detour;
-pub(crate) mod disruption;
+pub mod detour;
+pub mod disruption;
 mod forecast;
-pub(crate) mod migration;
+pub mod migration;
 mod near_miss;
 mod pause;
-pub(crate) mod policy;
+pub mod policy;
 mod redeclaration;
-pub(crate) mod replay;
+pub mod replay;
 pub(crate) mod requeue;
-pub(crate) mod room;
-pub(crate) mod route_change;
-pub(crate) mod route_trace;
+pub mod room;
+pub mod route_change;
+pub mod route_trace;
 mod routes;
-pub(crate) mod settings;
-pub(crate) mod side_effects;
+pub mod settings;
+pub mod side_effects;
 #[cfg(test)]
 mod tests;
-pub(crate) mod topology;
-pub(crate) mod transfer;
-pub(crate) mod upstream;
+pub mod topology;
+pub mod transfer;
+pub mod upstream;
 
 pub(crate) use forecast::LONG_ENOUGH;
 
@@ -52,7 +52,7 @@ use std::fmt;
 
 /// What becomes of some messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Fate {
+pub enum Fate {
     /// They stay for now, but a setting of their queue can drop them later.
     Kept,
     /// They exist afterwards, but differ.
@@ -71,7 +71,7 @@ pub(crate) enum Fate {
 
 impl Fate {
     /// What stands between some messages and their queue, if they leave it or stay out.
-    pub(crate) fn verb(self) -> Option<&'static str> {
+    pub fn verb(self) -> Option<&'static str> {
         match self {
             Self::Kept | Self::Altered | Self::Duplicated => None,
             Self::DeadLettered => Some("will be dead-lettered from"),
@@ -82,22 +82,22 @@ impl Fate {
     }
 
     /// Whether messages are gone, or may be.
-    pub(crate) fn is_loss(self) -> bool {
+    pub fn is_loss(self) -> bool {
         matches!(self, Self::Dropped | Self::Unknown)
     }
 }
 
 /// The messages of one queue that share a fate.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Share {
-    pub(crate) queue: QueueName,
-    pub(crate) fate: Fate,
+pub struct Share {
+    pub queue: QueueName,
+    pub fate: Fate,
     /// At most this many; `None` if the broker has not counted them.
-    pub(crate) count: Option<u64>,
+    pub count: Option<u64>,
     /// The setting of `queue` that decides it, as policies spell it.
-    pub(crate) key: Option<&'static str>,
+    pub key: Option<&'static str>,
     /// Why, as a clause.
-    pub(crate) cause: String,
+    pub cause: String,
 }
 
 impl Share {
@@ -122,17 +122,17 @@ impl fmt::Display for Share {
 
 /// What becomes of all messages that an action touches.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Outcome(pub(crate) Vec<Share>);
+pub struct Outcome(pub Vec<Share>);
 
 impl Outcome {
     /// The shares that are gone afterwards, or may be.
-    pub(crate) fn losses(&self) -> impl Iterator<Item = &Share> {
+    pub fn losses(&self) -> impl Iterator<Item = &Share> {
         self.0.iter().filter(|share| share.fate.is_loss())
     }
 
     /// The shares that a limit pushes out or keeps out, and all losses: with any of them, messages
     /// that are sent to a queue do not all stay there.
-    pub(crate) fn misfits(&self) -> impl Iterator<Item = &Share> {
+    pub fn misfits(&self) -> impl Iterator<Item = &Share> {
         self.0.iter().filter(|share| {
             share.fate.is_loss()
                 || (share.is_overflow()

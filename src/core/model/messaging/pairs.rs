@@ -5,7 +5,7 @@ use crate::model::text::Shown;
 use serde_json::Value;
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum PairError {
+pub enum PairError {
     #[error("write NAME=VALUE, or a JSON object")]
     Form,
     #[error("a name has at most 255 bytes")]
@@ -27,7 +27,7 @@ fn value(text: &str) -> Value {
     }
 }
 
-pub(crate) fn parse<'a>(texts: impl IntoIterator<Item = &'a str>) -> Result<Keys, PairError> {
+pub fn parse<'a>(texts: impl IntoIterator<Item = &'a str>) -> Result<Keys, PairError> {
     let mut all = Keys::new();
     for text in texts {
         let pairs: Keys = if text.starts_with('{') {
@@ -51,7 +51,7 @@ pub(crate) fn parse<'a>(texts: impl IntoIterator<Item = &'a str>) -> Result<Keys
 }
 
 /// The pairs in one line of a form: each word with `=` begins another.
-pub(crate) fn split(line: &str) -> Vec<String> {
+pub fn split(line: &str) -> Vec<String> {
     let mut pairs: Vec<String> = Vec::new();
     for word in line.trim().split(' ') {
         match pairs.last_mut() {
@@ -69,7 +69,7 @@ pub(crate) fn split(line: &str) -> Vec<String> {
 }
 
 /// Each pair as `parse` reads it.
-pub(crate) fn written<'a>(pairs: impl IntoIterator<Item = (&'a String, &'a Value)>) -> Vec<String> {
+pub fn written<'a>(pairs: impl IntoIterator<Item = (&'a String, &'a Value)>) -> Vec<String> {
     let write = |(name, own): (&String, &Value)| match own.as_str() {
         _ if name.contains('=') || name.starts_with('{') || own.is_null() => {
             serde_json::json!({ name: own }).to_string()

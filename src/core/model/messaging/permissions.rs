@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::Display, strum::IntoStaticStr,
 )]
 #[strum(serialize_all = "lowercase")]
-pub(crate) enum Permission {
+pub enum Permission {
     Configure,
     Write,
     Read,
@@ -19,7 +19,7 @@ pub(crate) enum Permission {
 
 /// Why the permissions are not known.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum PermissionsUnknown {
+pub enum PermissionsUnknown {
     #[error("the broker lists permissions only for an administrator")]
     NotListed,
     #[error("the broker does not list the permissions of a user whom another system authorises")]
@@ -28,15 +28,15 @@ pub(crate) enum PermissionsUnknown {
 
 /// By virtual host: the permissions whose pattern matches any name at all, with that pattern.
 #[derive(Debug)]
-pub(crate) struct Permissions<'a>(BTreeMap<&'a str, Vec<(Permission, &'a str)>>);
+pub struct Permissions<'a>(BTreeMap<&'a str, Vec<(Permission, &'a str)>>);
 
 impl<'a> Permissions<'a> {
     /// The virtual hosts in which anybody has a permission.
-    pub(crate) fn vhosts(&self) -> impl Iterator<Item = &'a str> {
+    pub fn vhosts(&self) -> impl Iterator<Item = &'a str> {
         self.0.keys().copied()
     }
 
-    pub(crate) fn lacking(&self, vhost: &str, wanted: &[Permission]) -> Vec<Permission> {
+    pub fn lacking(&self, vhost: &str, wanted: &[Permission]) -> Vec<Permission> {
         let lacking = wanted.iter().copied();
         lacking
             .filter(|wanted| self.pattern(vhost, *wanted).is_none())
@@ -44,7 +44,7 @@ impl<'a> Permissions<'a> {
     }
 
     /// Whether the broker is sure to deny `wanted` on the queue or exchange `name`.
-    pub(crate) fn denies(&self, vhost: &str, wanted: Permission, name: &str) -> bool {
+    pub fn denies(&self, vhost: &str, wanted: Permission, name: &str) -> bool {
         self.pattern(vhost, wanted)
             .is_none_or(|pattern| Pattern::new(pattern).matches(name) == Some(false))
     }
@@ -56,7 +56,8 @@ impl<'a> Permissions<'a> {
 }
 
 impl Model {
-    pub(crate) fn permissions(&self) -> Result<Permissions<'_>, PermissionsUnknown> {
+    #[doc(hidden)]
+    pub fn permissions(&self) -> Result<Permissions<'_>, PermissionsUnknown> {
         let list = self
             .resources
             .of(&Subject::Resources(Resource::Permissions));

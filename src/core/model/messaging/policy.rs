@@ -2,10 +2,12 @@
 //! `pattern` decides what a policy matches, `effect` what it changes. Pure.
 
 pub mod effect;
-pub(crate) mod guide;
+#[doc(hidden)]
+pub mod guide;
 pub mod keys;
 pub mod pattern;
-pub(crate) mod safeguard;
+#[doc(hidden)]
+pub mod safeguard;
 mod support;
 pub mod usage;
 
@@ -200,7 +202,8 @@ impl Definition {
     }
 
     /// Reads a JSON object, or pairs such as `max-length=100 overflow=reject-publish`.
-    pub(crate) fn typed(text: &str) -> Result<Self, PolicyFault> {
+    #[doc(hidden)]
+    pub fn typed(text: &str) -> Result<Self, PolicyFault> {
         Self::parse(text).or_else(|fault| {
             let words = pairs::split(text);
             // A comma between two pairs would become part of a value.

@@ -3,7 +3,8 @@
 
 pub mod depths;
 pub mod deserted;
-pub(crate) mod drain;
+#[doc(hidden)]
+pub mod drain;
 pub mod looping;
 pub mod report;
 pub mod settings;
@@ -161,7 +162,8 @@ pub fn trouble(row: &QueueRow) -> Option<Trouble> {
 }
 
 /// Reads the names of queues where older journals have a single one.
-pub(crate) fn one_or_several<'de, D: serde::Deserializer<'de>>(
+#[doc(hidden)]
+pub fn one_or_several<'de, D: serde::Deserializer<'de>>(
     from: D,
 ) -> Result<Vec<QueueName>, D::Error> {
     #[derive(Deserialize)]

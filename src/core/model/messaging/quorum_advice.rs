@@ -30,7 +30,7 @@ use std::fmt;
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::Display,
 )]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Readiness {
+pub enum Readiness {
     #[strum(to_string = "needs a client change")]
     NeedsClientChange,
     #[strum(to_string = "stays classic")]
@@ -42,15 +42,15 @@ pub(crate) enum Readiness {
 /// The advice for one classic queue.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct QueueAdvice {
-    pub(crate) verdict: Readiness,
+    pub verdict: Readiness,
     pub(crate) vhost: VhostName,
     pub(crate) name: QueueName,
-    pub(crate) reasons: Vec<String>,
+    pub reasons: Vec<String>,
     /// Policy keys and arguments.
-    pub(crate) loses: Vec<Shown>,
+    pub loses: Vec<Shown>,
     /// What was not checked, and what changes without breaking a client.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) notes: Vec<String>,
+    pub notes: Vec<String>,
 }
 
 impl fmt::Display for QueueAdvice {
@@ -66,10 +66,11 @@ impl fmt::Display for QueueAdvice {
     }
 }
 
-pub(crate) struct Candidate<'a> {
-    pub(crate) queue: &'a Queue,
-    pub(crate) advice: QueueAdvice,
-    pub(crate) conversion: Conversion,
+#[derive(Debug)]
+pub struct Candidate<'a> {
+    pub queue: &'a Queue,
+    pub advice: QueueAdvice,
+    pub conversion: Conversion,
 }
 
 impl<'a> Candidate<'a> {
@@ -111,7 +112,7 @@ impl<'a> Candidate<'a> {
     }
 
     /// Whether it is on a member that does not answer.
-    pub(crate) fn is_down(&self) -> bool {
+    pub fn is_down(&self) -> bool {
         is_unavailable(&self.queue.row)
     }
 }
@@ -157,9 +158,10 @@ fn temporary(queue: &Queue) -> Option<&'static str> {
     .find_map(|(holds, why)| holds.then_some(why))
 }
 
+#[doc(hidden)]
 impl Model {
     /// Some columns of a list that was looked into.
-    pub(crate) fn listed_words<const N: usize>(
+    pub fn listed_words<const N: usize>(
         &self,
         kind: Resource,
         ids: [&str; N],
@@ -212,7 +214,7 @@ impl Model {
     }
 
     /// The lowest `max_message_size` of the members.
-    pub(crate) fn max_message_size(&self) -> Option<u64> {
+    pub fn max_message_size(&self) -> Option<u64> {
         let answers = self.node_releases.values().filter_map(|it| it.last());
         answers.filter_map(|it| it.max_message_size).min()
     }
@@ -229,7 +231,7 @@ impl Model {
     }
 
     /// A queue that is declared again as `new`.
-    pub(crate) fn redeclaration<'a>(
+    pub fn redeclaration<'a>(
         &self,
         topology: &Topology,
         (old, new): (&'a Queue, &Queue),
@@ -280,7 +282,7 @@ impl Model {
     }
 
     /// The classic queues, and those whose migration was not finished.
-    pub(crate) fn candidates<'a>(
+    pub fn candidates<'a>(
         &self,
         vhost: &VhostName,
         topology: &'a Topology,
@@ -315,7 +317,7 @@ impl Model {
 
     /// The queues of `past` that are quorum queues, or whose messages are still in a holding queue. Each
     /// becomes classic again. Those without an original in the journal are left out.
-    pub(crate) fn reversals<'a>(
+    pub fn reversals<'a>(
         &self,
         (past, topology): (&PastMigration, &'a Topology),
         removed: &[&PolicyName],
@@ -345,7 +347,7 @@ impl Model {
     }
 
     /// The virtual hosts that have queues.
-    pub(crate) fn vhosts_with_queues(&self) -> Option<BTreeSet<&VhostName>> {
+    pub fn vhosts_with_queues(&self) -> Option<BTreeSet<&VhostName>> {
         Some(
             self.queues
                 .last()?

@@ -16,23 +16,23 @@ use std::collections::BTreeMap;
 /// The answer of `scripts/read/replicas.erl`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicaReport {
-    pub(crate) groups: Vec<ReplicaGroup>,
+    pub groups: Vec<ReplicaGroup>,
     /// The members whose repair has removed replicas, and has not seen all new ones current.
-    pub(crate) unfinished: Vec<NodeName>,
+    pub unfinished: Vec<NodeName>,
 }
 
 /// Queues whose replicas are in the same states.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct ReplicaGroup {
-    pub(crate) replicas: BTreeMap<NodeName, ReplicaState>,
+pub struct ReplicaGroup {
+    pub replicas: BTreeMap<NodeName, ReplicaState>,
     /// The members from which a repair has removed them.
-    pub(crate) owed: Vec<NodeName>,
-    pub(crate) queues: Vec<QueueId>,
+    pub owed: Vec<NodeName>,
+    pub queues: Vec<QueueId>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum ReplicaState {
+pub enum ReplicaState {
     /// It has applied what its leader had.
     Current,
     /// It is catching up.
@@ -51,7 +51,7 @@ pub(crate) enum ReplicaState {
 
 /// Whether a queue can do without one of its replicas.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Reserve {
+pub enum Reserve {
     /// A majority is current without it.
     Majority,
     /// A majority runs without it, but is not known to be current.
@@ -63,13 +63,13 @@ pub(crate) enum Reserve {
 }
 
 impl ReplicaGroup {
-    pub(crate) fn is_damaged_on(&self, node: &NodeName) -> bool {
+    pub fn is_damaged_on(&self, node: &NodeName) -> bool {
         let state = self.replicas.get(node);
         matches!(state, Some(ReplicaState::Dead | ReplicaState::Stuck))
     }
 
     /// The members besides `node` whose replicas are in one of these states.
-    pub(crate) fn others<'a>(
+    pub fn others<'a>(
         &'a self,
         node: &'a NodeName,
         states: &'a [ReplicaState],
@@ -79,7 +79,7 @@ impl ReplicaGroup {
             .map(|(other, _)| other)
     }
 
-    pub(crate) fn reserve(&self, node: &NodeName) -> Reserve {
+    pub fn reserve(&self, node: &NodeName) -> Reserve {
         let are_majority = |states| 2 * self.others(node, states).count() > self.replicas.len();
         if self.replicas.keys().all(|it| it == node) {
             Reserve::Nothing
@@ -94,7 +94,7 @@ impl ReplicaGroup {
 }
 
 /// The states of a replica that may be part of a majority.
-pub(crate) const ALIVE: &[ReplicaState] = &[
+pub const ALIVE: &[ReplicaState] = &[
     ReplicaState::Current,
     ReplicaState::Behind,
     ReplicaState::Silent,
@@ -115,7 +115,7 @@ pub enum ReplicaChoice {
 
 impl ReplicaReport {
     /// The chosen queues that have a replica on `node`, or have lost it to a repair.
-    pub(crate) fn chosen<'a>(
+    pub fn chosen<'a>(
         &'a self,
         node: &'a NodeName,
         choice: &'a ReplicaChoice,
@@ -137,15 +137,15 @@ impl ReplicaReport {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicaFolder {
     /// `None` if the path is not a plain one.
-    pub(crate) dir: Option<DataPath>,
-    pub(crate) state: FolderState,
+    pub dir: Option<DataPath>,
+    pub state: FolderState,
     /// The copies that were set aside.
-    pub(crate) aside: Vec<Shown>,
+    pub aside: Vec<Shown>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum FolderState {
+pub enum FolderState {
     /// The node has no data directory at all.
     NoData,
     /// Renaming it would fail, or would leave the WAL behind.
@@ -180,27 +180,29 @@ impl ReplicaFolder {
 
 impl DataPath {
     /// Whether it is the folder of Ra, which has the node's name, and not the directory of all data.
-    pub(crate) fn holds_replicas_of(&self, node: &NodeName) -> bool {
+    #[doc(hidden)]
+    pub fn holds_replicas_of(&self, node: &NodeName) -> bool {
         self.as_str().rsplit('/').next() == Some(node.as_str())
     }
 }
 
+#[doc(hidden)]
 impl Model {
     /// The current report of the member `by`, or why there is none.
-    pub(crate) fn replicas_by(&self, by: &NodeName, now: Moment) -> Result<&ReplicaReport, String> {
+    pub fn replicas_by(&self, by: &NodeName, now: Moment) -> Result<&ReplicaReport, String> {
         let host = self.inventory.host_of(by);
         let host = host.ok_or_else(|| format!("no host is configured for {by}"))?;
         Self::report(&self.replicas, &host.name, SourceKind::Replicas, now)
     }
 
     /// The current report of any member.
-    pub(crate) fn replica_report(&self, now: Moment) -> Option<&ReplicaReport> {
+    pub fn replica_report(&self, now: Moment) -> Option<&ReplicaReport> {
         let mut hosts = self.replicas.keys();
         hosts.find_map(|host| Self::current(&self.replicas, host, SourceKind::Replicas, now))
     }
 
     /// Only the replicas themselves can tell. Those of a member that starts or is overloaded are listed as offline too.
-    pub(crate) fn has_damaged_replicas(&self, node: &NodeName, now: Moment) -> bool {
+    pub fn has_damaged_replicas(&self, node: &NodeName, now: Moment) -> bool {
         self.replica_report(now).is_some_and(|report| {
             let mut damaged = report.chosen(node, &ReplicaChoice::Damaged(None));
             damaged.next().is_some()
@@ -208,7 +210,7 @@ impl Model {
     }
 
     /// Whether all replicas of this member should run.
-    pub(crate) fn hosts_replicas(&self, node: &NodeName, now: Moment) -> bool {
+    pub fn hosts_replicas(&self, node: &NodeName, now: Moment) -> bool {
         let view = self.node(node, now);
         view.state == NodeState::Running
             && view.draining != Some(true)
@@ -217,7 +219,7 @@ impl Model {
     }
 
     /// The quorum queues that are listed as offline on a member although that runs, by member.
-    pub(crate) fn offline_replicas(&self, now: Moment) -> BTreeMap<&NodeName, Vec<&QueueRow>> {
+    pub fn offline_replicas(&self, now: Moment) -> BTreeMap<&NodeName, Vec<&QueueRow>> {
         let mut offline: BTreeMap<&NodeName, Vec<&QueueRow>> = BTreeMap::new();
         let lacks_one = |row: &&QueueRow| {
             row.queue_type == Some(QueueType::Quorum) && row.online.len() < row.members.len()
@@ -232,7 +234,7 @@ impl Model {
     }
 
     /// The last resort for queues whose majority cannot return, as a manual step.
-    pub(crate) fn rescue_on(&self, survivor: &NodeName, lost: &NodeName, now: Moment) -> String {
+    pub fn rescue_on(&self, survivor: &NodeName, lost: &NodeName, now: Moment) -> String {
         let version = self.capability(now).version;
         if version.is_some_and(|it| !it.has(Feature::ForcedQuorum)) {
             return format!(

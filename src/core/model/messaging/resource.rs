@@ -186,7 +186,8 @@ const NOTHING: &str = "RabbitMQ 3.10 or later";
 
 /// Every kind, in the order of `Resource`.
 #[rustfmt::skip]
-pub(crate) static ALL_RESOURCES: &[ResourceSpec] = &[
+#[doc(hidden)]
+pub static ALL_RESOURCES: &[ResourceSpec] = &[
     ResourceSpec {
         kind: Resource::Exchanges, name: "exchanges", title: "Exchanges", path: "exchanges", needs: NOTHING, holds: Holds::Them,
         doc: "Every exchange, with its incoming messages.",

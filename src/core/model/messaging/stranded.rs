@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 
 /// What is left of such a queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Stranded {
+pub enum Stranded {
     /// Some replicas, but no majority.
     Minority,
     /// No copy.
@@ -20,16 +20,16 @@ pub(crate) enum Stranded {
 
 /// The members that stay.
 #[derive(Debug)]
-pub(crate) struct Survivors<'a>(BTreeSet<&'a NodeName>);
+pub struct Survivors<'a>(BTreeSet<&'a NodeName>);
 
 impl<'a> Survivors<'a> {
-    pub(crate) fn without(mut self, lost: &[NodeName]) -> Self {
+    pub fn without(mut self, lost: &[NodeName]) -> Self {
         self.0.retain(|node| !lost.contains(node));
         self
     }
 
     /// The other nodes that the queue counts on.
-    pub(crate) fn missed_by<'r>(&self, row: &'r QueueRow) -> Vec<&'r NodeName> {
+    pub fn missed_by<'r>(&self, row: &'r QueueRow) -> Vec<&'r NodeName> {
         let holders = holders(row).iter();
         let mut missed: Vec<_> = holders.filter(|it| !self.0.contains(it)).collect();
         missed.order();
@@ -37,7 +37,7 @@ impl<'a> Survivors<'a> {
     }
 
     /// `None` if the queue can work with these members, or its replicas are not known.
-    pub(crate) fn leave(&self, row: &QueueRow) -> Option<Stranded> {
+    pub fn leave(&self, row: &QueueRow) -> Option<Stranded> {
         let (missed, all) = (self.missed_by(row).len(), holders(row).len());
         if missed == 0 || missed * 2 < all {
             None
@@ -49,7 +49,7 @@ impl<'a> Survivors<'a> {
     }
 
     /// Like `leave`, if the queue is unavailable. The list of 3.10 shows a stream without a majority as running.
-    pub(crate) fn strand(&self, row: &QueueRow) -> Option<Stranded> {
+    pub fn strand(&self, row: &QueueRow) -> Option<Stranded> {
         let is_suspect = row.queue_type == Some(QueueType::Stream) || is_unavailable(row);
         is_suspect.then(|| self.leave(row)).flatten()
     }
@@ -75,16 +75,17 @@ fn holders(row: &QueueRow) -> &[NodeName] {
     }
 }
 
+#[doc(hidden)]
 impl Model {
     /// Every node that some member lists; `None` without a complete list.
-    pub(crate) fn survivors(&self, now: Moment) -> Option<Survivors<'_>> {
+    pub fn survivors(&self, now: Moment) -> Option<Survivors<'_>> {
         let reports = self.views(now).map(|(_, report)| report);
         let complete = reports.filter(|it| it.scope == ViewScope::Cluster && it.skipped_rows == 0);
         Survivors::of(complete.flat_map(|it| &it.nodes).map(|row| &row.name))
     }
 
     /// Whether the queue is unavailable because nodes have been removed from the cluster.
-    pub(crate) fn is_stranded(&self, row: &QueueRow, now: Moment) -> bool {
+    pub fn is_stranded(&self, row: &QueueRow, now: Moment) -> bool {
         let may_be = row.queue_type == Some(QueueType::Stream) || is_unavailable(row);
         may_be
             && self
@@ -94,7 +95,7 @@ impl Model {
 
     /// The host of the only node that answers, if that lists only itself and has queues. A node that has left or
     /// lost its data has none, so this is usually what remains of the cluster.
-    pub(crate) fn last_member(&self, now: Moment) -> Option<&HostName> {
+    pub fn last_member(&self, now: Moment) -> Option<&HostName> {
         let mut views = self.views(now);
         let (host, report) = views.next().filter(|_| views.next().is_none())?;
         let is_alone =

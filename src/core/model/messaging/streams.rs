@@ -17,38 +17,38 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StreamReport {
     /// The members on which the coordinator runs.
-    pub(crate) coordinating: Vec<NodeName>,
+    pub coordinating: Vec<NodeName>,
     /// The running members on which it does not.
     pub(crate) absent: Vec<NodeName>,
     /// The members that it counts; `None` if it has no leader.
-    pub(crate) listed: Option<Vec<NodeName>>,
-    pub(crate) streams: Vec<Stream>,
+    pub listed: Option<Vec<NodeName>>,
+    pub streams: Vec<Stream>,
     /// The members of the cluster. Like the other defaults, it is missing from the answer of an older probe.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) members: Vec<NodeName>,
+    pub members: Vec<NodeName>,
     /// The Raft groups that belong to no queue, by name, without the metadata store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) groups: Option<BTreeMap<Shown, RaftGroup>>,
+    pub groups: Option<BTreeMap<Shown, RaftGroup>>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct RaftGroup {
+pub struct RaftGroup {
     /// `None` if it has no leader.
-    pub(crate) voters: Option<Vec<NodeName>>,
+    pub voters: Option<Vec<NodeName>>,
     /// The voters as the server of each running member knows them, also without a leader.
     #[serde(default)]
     pub(crate) views: BTreeMap<NodeName, Option<Vec<NodeName>>>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Stream {
-    pub(crate) name: QueueName,
-    pub(crate) replicas: Vec<NodeName>,
+pub struct Stream {
+    pub name: QueueName,
+    pub replicas: Vec<NodeName>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) vhost: Option<VhostName>,
     /// Whether the members' coordinator has a record of it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) known: Option<bool>,
+    pub known: Option<bool>,
     /// Whether the coordinator knows a writer, and that is alive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) writer: Option<bool>,
@@ -59,13 +59,13 @@ const COORDINATOR: &str = "rabbit_stream_coordinator";
 
 impl StreamReport {
     /// Whether the streams of this name, in whichever virtual host, have at least three replicas.
-    pub(crate) fn has_spare_replica(&self, name: &QueueName) -> bool {
+    pub fn has_spare_replica(&self, name: &QueueName) -> bool {
         let named = self.streams.iter().filter(|it| it.name == *name);
         named.map(|it| it.replicas.len()).min() >= Some(3)
     }
 
     /// The streams that clients can read.
-    pub(crate) fn working_streams(&self) -> BTreeSet<QueueId> {
+    pub fn working_streams(&self) -> BTreeSet<QueueId> {
         let working = self
             .streams
             .iter()
@@ -76,7 +76,7 @@ impl StreamReport {
     }
 
     /// The streams that exist, but of which the members' coordinator has no record.
-    pub(crate) fn orphans(&self) -> Vec<&QueueName> {
+    pub fn orphans(&self) -> Vec<&QueueName> {
         let orphans = self
             .streams
             .iter()
@@ -85,7 +85,7 @@ impl StreamReport {
     }
 
     /// The nodes that have a vote in the coordinator, though they are no members.
-    pub(crate) fn strangers(&self) -> BTreeSet<&NodeName> {
+    pub fn strangers(&self) -> BTreeSet<&NodeName> {
         let groups = self.groups.iter().flatten();
         let coordinator = groups.filter(|(name, _)| name.raw() == COORDINATOR);
         let voters = coordinator.flat_map(|(_, group)| match &group.voters {
@@ -99,7 +99,7 @@ impl StreamReport {
     }
 
     /// Whether more than half of the coordinator's voters run it, apart from these nodes.
-    pub(crate) fn has_majority_without(&self, gone: &BTreeSet<NodeName>) -> bool {
+    pub fn has_majority_without(&self, gone: &BTreeSet<NodeName>) -> bool {
         let voters = self.listed.as_deref().unwrap_or_default();
         let running = voters
             .iter()
@@ -108,23 +108,21 @@ impl StreamReport {
     }
 
     /// Whether the coordinator counts on a member that does not run it. It never repairs that itself.
-    pub(crate) fn has_lost(&self, node: &NodeName) -> bool {
+    pub fn has_lost(&self, node: &NodeName) -> bool {
         self.absent.contains(node) && self.listed.as_ref().is_some_and(|it| it.contains(node))
     }
 }
 
+#[doc(hidden)]
 impl Model {
     /// Whether the list of queues has a stream.
-    pub(crate) fn has_streams(&self) -> bool {
+    pub fn has_streams(&self) -> bool {
         let mut rows = self.queues.last().into_iter().flat_map(|page| &page.rows);
         rows.any(|row| row.queue_type == Some(QueueType::Stream))
     }
 
     /// What the members have said about streams. A node that has left speaks of a cluster of its own.
-    pub(crate) fn stream_readings(
-        &self,
-        now: Moment,
-    ) -> impl Iterator<Item = &Reading<StreamReport>> {
+    pub fn stream_readings(&self, now: Moment) -> impl Iterator<Item = &Reading<StreamReport>> {
         let own = self
             .streams
             .iter()
@@ -133,7 +131,7 @@ impl Model {
     }
 
     /// The current report of the member `by`, or why there is none.
-    pub(crate) fn streams_of(&self, by: &NodeName, now: Moment) -> Result<&StreamReport, String> {
+    pub fn streams_of(&self, by: &NodeName, now: Moment) -> Result<&StreamReport, String> {
         let host = self
             .inventory
             .host_of(by)

@@ -12,31 +12,31 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct VhostReport {
     /// Its queues, without their consumers, bindings and history.
-    pub(crate) queues: Vec<(QueueName, QueueReport)>,
-    pub(crate) exchanges: Vec<ExchangeRow>,
-    pub(crate) bindings: Vec<BindingRow>,
+    pub queues: Vec<(QueueName, QueueReport)>,
+    pub exchanges: Vec<ExchangeRow>,
+    pub bindings: Vec<BindingRow>,
     /// `None` if they could not be listed.
     #[serde(default)]
-    pub(crate) consumers: Option<Vec<ConsumerRow>>,
+    pub consumers: Option<Vec<ConsumerRow>>,
     /// The queues that have answered a `basic.get`.
     #[serde(default)]
-    pub(crate) polled: Vec<QueueName>,
+    pub polled: Vec<QueueName>,
     /// The messages that wait in each delayed exchange; `None` unless every member has counted its own.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) delayed: BTreeMap<String, Option<u64>>,
+    pub delayed: BTreeMap<String, Option<u64>>,
 }
 
 /// A consumer.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct ConsumerRow {
-    pub(crate) queue: QueueName,
-    pub(crate) channel: String,
+pub struct ConsumerRow {
+    pub queue: QueueName,
+    pub channel: String,
     #[serde(default)]
-    pub(crate) user: Option<Shown>,
-    pub(crate) is_exclusive: bool,
+    pub user: Option<Shown>,
+    pub is_exclusive: bool,
     /// Whether it may hold any number of unacknowledged messages.
-    pub(crate) is_unlimited: bool,
-    pub(crate) arguments: Keys,
+    pub is_unlimited: bool,
+    pub arguments: Keys,
 }
 
 /// An exchange.
@@ -45,46 +45,46 @@ pub(crate) struct ConsumerRow {
     clippy::struct_excessive_bools,
     reason = "the flags of its declaration"
 )]
-pub(crate) struct ExchangeRow {
-    pub(crate) name: String,
+pub struct ExchangeRow {
+    pub name: String,
     /// `direct`, `topic`, or the type of a plugin.
-    pub(crate) kind: String,
-    pub(crate) arguments: Keys,
+    pub kind: String,
+    pub arguments: Keys,
     /// The policy in force.
-    pub(crate) policy: Option<Shown>,
+    pub policy: Option<Shown>,
     /// No client may publish to it.
     #[serde(default)]
-    pub(crate) is_internal: bool,
+    pub is_internal: bool,
     /// It is deleted with its last binding.
     #[serde(default)]
-    pub(crate) is_auto_delete: bool,
+    pub is_auto_delete: bool,
     #[serde(default)]
-    pub(crate) is_transient: bool,
+    pub is_transient: bool,
 }
 
 /// Whether exchanges of this type need no plugin. Each of their bindings matches regardless of the others.
-pub(crate) fn is_built_in_type(kind: &str) -> bool {
+pub fn is_built_in_type(kind: &str) -> bool {
     matches!(kind, "direct" | "topic" | "fanout" | "headers")
 }
 
 /// A binding of a queue or of an exchange.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct BindingRow {
-    pub(crate) source: String,
-    pub(crate) to: Bound,
-    pub(crate) key: String,
-    pub(crate) arguments: Keys,
+pub struct BindingRow {
+    pub source: String,
+    pub to: Bound,
+    pub key: String,
+    pub arguments: Keys,
 }
 
 /// How the names of a tap's objects begin.
 pub(crate) const TAP: &str = "rmqtop.tap.";
 
-pub(crate) fn is_tap(name: &str) -> bool {
+pub fn is_tap(name: &str) -> bool {
     name.starts_with(TAP)
 }
 
 impl BindingRow {
-    pub(crate) fn match_mode(&self) -> &str {
+    pub fn match_mode(&self) -> &str {
         self.arguments
             .get("x-match")
             .and_then(|mode| mode.as_str())
@@ -92,7 +92,7 @@ impl BindingRow {
     }
 
     /// The arguments that a headers exchange compares.
-    pub(crate) fn matched_headers(&self) -> impl Iterator<Item = (&String, &serde_json::Value)> {
+    pub fn matched_headers(&self) -> impl Iterator<Item = (&String, &serde_json::Value)> {
         let reads_all = self.match_mode().ends_with("-with-x");
         self.arguments
             .iter()
@@ -100,7 +100,7 @@ impl BindingRow {
     }
 
     /// Its key and its arguments, as far as it has them.
-    pub(crate) fn condition(&self) -> String {
+    pub fn condition(&self) -> String {
         let arguments = self
             .arguments
             .iter()
@@ -119,13 +119,13 @@ impl BindingRow {
 /// The destination of a binding.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Bound {
+pub enum Bound {
     Queue(QueueName),
     Exchange(String),
 }
 
 impl Bound {
-    pub(crate) fn name(&self) -> Shown {
+    pub fn name(&self) -> Shown {
         match self {
             Self::Queue(queue) => queue.0.clone(),
             Self::Exchange(name) => Shown::new(name),
@@ -134,19 +134,19 @@ impl Bound {
 }
 
 impl VhostReport {
-    pub(crate) fn exchange(&self, name: &str) -> Option<&ExchangeRow> {
+    pub fn exchange(&self, name: &str) -> Option<&ExchangeRow> {
         self.exchanges.iter().find(|it| it.name == name)
     }
 }
 
 /// The exchanges before one exchange, with the bindings that decide whether a message gets there.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct Upstream {
-    pub(crate) goal: String,
-    pub(crate) exchanges: Vec<ExchangeRow>,
+pub struct Upstream {
+    pub goal: String,
+    pub exchanges: Vec<ExchangeRow>,
     /// The alternate exchange of each that has one.
-    pub(crate) alternates: BTreeMap<String, String>,
-    pub(crate) bindings: Vec<BindingRow>,
+    pub alternates: BTreeMap<String, String>,
+    pub bindings: Vec<BindingRow>,
 }
 
 impl Upstream {
@@ -156,7 +156,7 @@ impl Upstream {
 
     /// Whether a binding of `source` matters; `next` is its destination, if that is an exchange. Any binding can keep a
     /// message from an alternate exchange.
-    pub(crate) fn depends_on(&self, source: &str, next: Option<&str>) -> bool {
+    pub fn depends_on(&self, source: &str, next: Option<&str>) -> bool {
         let alternate = self.alternates.get(source).map(String::as_str);
         let mut exits = next.into_iter().chain(alternate);
         self.has(source) && exits.any(|name| name == self.goal || self.has(name))

@@ -16,195 +16,195 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The time between two samples of the cluster's figures.
-pub(crate) const STEP: Duration = Duration::from_secs(10);
+pub const STEP: Duration = Duration::from_secs(10);
 /// How long unroutable messages are reported.
-pub(crate) const UNROUTABLE_SPAN: Duration = Duration::from_secs(300);
+pub const UNROUTABLE_SPAN: Duration = Duration::from_secs(300);
 /// How long churn must last.
-pub(crate) const CHURN_MINUTES: usize = 3;
+pub const CHURN_MINUTES: usize = 3;
 
 /// Samples at equal distances, the oldest first.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Series(pub(crate) Vec<u64>);
+pub struct Series(pub Vec<u64>);
 
 /// Samples at one resolution, for the past.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct DatedSamples {
-    pub(crate) samples: Samples,
+pub struct DatedSamples {
+    pub samples: Samples,
     /// The time of the counters' last sample, in seconds of the Unix epoch.
-    pub(crate) end: i64,
+    pub end: i64,
     /// The seconds between two samples.
-    pub(crate) step: u64,
+    pub step: u64,
 }
 
 /// What the samples show.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct FlowReport {
-    pub(crate) totals: Totals,
+    pub totals: Totals,
     /// The same figures for an hour, a minute apart; only the first answer has them.
-    pub(crate) earlier: Totals,
+    pub earlier: Totals,
     /// The ready messages of that hour without what streams keep; empty without streams, or if it is not known.
     #[serde(default)]
-    pub(crate) earlier_waiting: Series,
+    pub earlier_waiting: Series,
     /// The queues that hold messages, or that a threshold names.
-    pub(crate) queues: Vec<QueueFlow>,
-    pub(crate) exchanges: Vec<ExchangeFlow>,
+    pub queues: Vec<QueueFlow>,
+    pub exchanges: Vec<ExchangeFlow>,
     /// The clients that have published unroutable messages.
-    pub(crate) unrouted_by: Vec<ConsumingClient>,
+    pub unrouted_by: Vec<ConsumingClient>,
     /// The connections with the most channels.
-    pub(crate) channel_users: Vec<ChannelUse>,
+    pub channel_users: Vec<ChannelUse>,
     /// The newest connections, during churn.
-    pub(crate) newest_clients: Vec<ConsumingClient>,
+    pub newest_clients: Vec<ConsumingClient>,
     /// Each member's free disk space in the last hour, a minute apart.
-    pub(crate) disks: BTreeMap<NodeName, Series>,
+    pub disks: BTreeMap<NodeName, Series>,
     /// Each member's memory, likewise.
     #[serde(default)]
-    pub(crate) memory_used: BTreeMap<NodeName, Series>,
+    pub memory_used: BTreeMap<NodeName, Series>,
     /// The same for ten minutes, in finer steps.
     #[serde(default)]
-    pub(crate) recent_memory: BTreeMap<NodeName, Series>,
+    pub recent_memory: BTreeMap<NodeName, Series>,
     /// What uses the memory of each member with a memory alarm, the largest first.
     #[serde(default)]
-    pub(crate) memory: BTreeMap<NodeName, Vec<(Shown, u64)>>,
+    pub memory: BTreeMap<NodeName, Vec<(Shown, u64)>>,
     /// What the brokers do not count, or what would cost them too much.
-    pub(crate) omitted: Vec<Shown>,
+    pub omitted: Vec<Shown>,
     #[serde(default)]
-    pub(crate) stops: Vec<super::stops::Stop>,
+    pub stops: Vec<super::stops::Stop>,
     #[serde(default)]
-    pub(crate) idle_channels: Vec<super::stops::IdleChannel>,
+    pub idle_channels: Vec<super::stops::IdleChannel>,
     #[serde(default)]
-    pub(crate) stalled_readers: Vec<StalledReader>,
+    pub stalled_readers: Vec<StalledReader>,
     /// The seconds between two reports of a classic queue, a connection or a member, if that is more than a step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) long_interval: Option<u64>,
+    pub long_interval: Option<u64>,
     /// The virtual hosts with unroutable messages.
     #[serde(default)]
-    pub(crate) unrouted: BTreeMap<VhostName, Unrouted>,
+    pub unrouted: BTreeMap<VhostName, Unrouted>,
 }
 
 /// A reader of a stream that is behind, and takes no data.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct StalledReader {
-    pub(crate) vhost: VhostName,
-    pub(crate) stream: QueueName,
-    pub(crate) client: ConsumingClient,
-    pub(crate) lag: u64,
-    pub(crate) seconds: u64,
+pub struct StalledReader {
+    pub vhost: VhostName,
+    pub stream: QueueName,
+    pub client: ConsumingClient,
+    pub lag: u64,
+    pub seconds: u64,
 }
 
 /// What the broker counts as unroutable in one virtual host.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Unrouted {
-    pub(crate) messages: Series,
+pub struct Unrouted {
+    pub messages: Series,
     /// Whether clients seem to use direct replies, which count as unroutable before 4.2 although they arrive.
-    pub(crate) has_direct_replies: bool,
+    pub has_direct_replies: bool,
 }
 
 /// The figures of the whole cluster. All but the first two are counters.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Totals {
-    pub(crate) ready: Series,
-    pub(crate) unacknowledged: Series,
-    pub(crate) published: Series,
-    pub(crate) delivered: Series,
-    pub(crate) acknowledged: Series,
-    pub(crate) dropped: Series,
-    pub(crate) returned: Series,
-    pub(crate) opened: Series,
+pub struct Totals {
+    pub ready: Series,
+    pub unacknowledged: Series,
+    pub published: Series,
+    pub delivered: Series,
+    pub acknowledged: Series,
+    pub dropped: Series,
+    pub returned: Series,
+    pub opened: Series,
     #[serde(default)]
-    pub(crate) closed: Series,
-    pub(crate) connections: Option<u64>,
+    pub closed: Series,
+    pub connections: Option<u64>,
 }
 
 /// A queue, and its last ten minutes.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(crate) struct QueueFlow {
-    pub(crate) vhost: VhostName,
-    pub(crate) name: QueueName,
-    pub(crate) queue_type: Option<QueueType>,
-    pub(crate) arguments: Keys,
-    pub(crate) policies: Keys,
-    pub(crate) policy: Option<Shown>,
-    pub(crate) operator_policy: Option<Shown>,
-    pub(crate) figures: crate::model::broker::QueueFigures,
+pub struct QueueFlow {
+    pub vhost: VhostName,
+    pub name: QueueName,
+    pub queue_type: Option<QueueType>,
+    pub arguments: Keys,
+    pub policies: Keys,
+    pub policy: Option<Shown>,
+    pub operator_policy: Option<Shown>,
+    pub figures: crate::model::broker::QueueFigures,
     /// A minute apart.
     #[serde(flatten)]
-    pub(crate) minutes: Samples,
+    pub minutes: Samples,
     /// Only for a queue that may not drain.
-    pub(crate) close_look: Option<CloseLook>,
+    pub close_look: Option<CloseLook>,
     /// Whether a client has ever finished one of its messages.
-    pub(crate) was_consumed: bool,
+    pub was_consumed: bool,
     /// Whether most deliveries were asked for with `basic.get`.
-    pub(crate) is_polled: bool,
+    pub is_polled: bool,
     /// Whether it holds messages that their publisher wanted on disk.
-    pub(crate) is_persistent: bool,
-    pub(crate) ready_bytes: Option<u64>,
+    pub is_persistent: bool,
+    pub ready_bytes: Option<u64>,
     /// The memory of its process, and of the messages that it keeps there.
-    pub(crate) memory: u64,
+    pub memory: u64,
     /// The least that the segment files of a stream take, if the broker counts them.
-    pub(crate) segment_bytes: Option<u64>,
+    pub segment_bytes: Option<u64>,
     /// The members that have a copy.
-    pub(crate) nodes: Vec<NodeName>,
+    pub nodes: Vec<NodeName>,
     /// Dead letters that their target has not taken for a while.
-    pub(crate) stuck_letters: u64,
+    pub stuck_letters: u64,
     /// The `timestamp` that the publisher gave its first message, in seconds.
-    pub(crate) head_timestamp: Option<i64>,
+    pub head_timestamp: Option<i64>,
 }
 
 /// A queue's samples. The first two are lengths, whose last sample is the present. The others are
 /// counters, which end one sample earlier.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Samples {
-    pub(crate) ready: Series,
-    pub(crate) unacknowledged: Series,
-    pub(crate) published: Series,
-    pub(crate) delivered: Series,
-    pub(crate) redelivered: Series,
+pub struct Samples {
+    pub ready: Series,
+    pub unacknowledged: Series,
+    pub published: Series,
+    pub delivered: Series,
+    pub redelivered: Series,
     /// The deliveries by `basic.get` that need an acknowledgement, as those of a look.
-    pub(crate) fetched: Series,
+    pub fetched: Series,
     /// Acknowledgements, and deliveries that need none. In a list, only the more frequent of the two.
-    pub(crate) finished: Series,
+    pub finished: Series,
     /// The messages that no queue took; only of the cluster and of virtual hosts.
-    pub(crate) dropped: Series,
+    pub dropped: Series,
 }
 
 /// What the broker says about a single queue.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct CloseLook {
+pub struct CloseLook {
     /// Ten minutes, `STEP` apart.
-    pub(crate) recent: Samples,
+    pub recent: Samples,
     /// An hour, a minute apart.
-    pub(crate) hour: Samples,
+    pub hour: Samples,
     /// The most steps for which the queue worked without reporting its depth.
-    pub(crate) unreported_steps: usize,
+    pub unreported_steps: usize,
     /// The first few connections that consume, without rmqtop's own.
-    pub(crate) clients: Vec<ConsumingClient>,
+    pub clients: Vec<ConsumingClient>,
     /// Whether a consumer has no channel. The samples then lack what it takes and acknowledges.
-    pub(crate) has_uncounted_consumers: bool,
+    pub has_uncounted_consumers: bool,
     /// The clients that hold messages and acknowledge none, while other consumers do.
-    pub(crate) stalled: Vec<crate::model::queue::drain::consumer::StalledConsumer>,
+    pub stalled: Vec<crate::model::queue::drain::consumer::StalledConsumer>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct ConsumingClient {
-    pub(crate) connection: Shown,
-    pub(crate) user: Option<Shown>,
+pub struct ConsumingClient {
+    pub connection: Shown,
+    pub user: Option<Shown>,
     /// The name that the client gave its connection.
-    pub(crate) application: Option<Shown>,
+    pub application: Option<Shown>,
     /// When it connected, in seconds.
-    pub(crate) connected_at: Option<i64>,
+    pub connected_at: Option<i64>,
     /// Whether an alarm keeps the broker from reading it.
-    pub(crate) is_blocked: bool,
-    pub(crate) is_mqtt: bool,
+    pub is_blocked: bool,
+    pub is_mqtt: bool,
 }
 
 impl ConsumingClient {
-    pub(crate) fn identity(&self, model: &Model) -> Identity {
+    pub fn identity(&self, model: &Model) -> Identity {
         let login = Login {
             name: self.application.clone(),
             user: self.user.clone(),
@@ -217,7 +217,7 @@ impl ConsumingClient {
     }
 
     /// `billing of user shop`, or `shop@10.0.0.5` without a name.
-    pub(crate) fn describe(&self, model: &Model) -> String {
+    pub fn describe(&self, model: &Model) -> String {
         let identity = self.identity(model);
         match self.user.as_ref().filter(|_| identity.is_named) {
             Some(user) => format!("{} of user {user}", identity.name),
@@ -228,52 +228,52 @@ impl ConsumingClient {
 
 /// An exchange's messages within `UNROUTABLE_SPAN`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct ExchangeFlow {
-    pub(crate) vhost: VhostName,
-    pub(crate) name: Shown,
-    pub(crate) incoming: Series,
-    pub(crate) routed: u64,
+pub struct ExchangeFlow {
+    pub vhost: VhostName,
+    pub name: Shown,
+    pub incoming: Series,
+    pub routed: u64,
     /// Its type.
     #[serde(default)]
-    pub(crate) kind: String,
+    pub kind: String,
     /// The keys of its bindings, if it loses messages and they were listed.
     #[serde(default)]
-    pub(crate) keys: Option<Vec<Shown>>,
+    pub keys: Option<Vec<Shown>>,
     /// The clients of its virtual host whose messages reach no queue.
     #[serde(default)]
-    pub(crate) publishers: Vec<ConsumingClient>,
+    pub publishers: Vec<ConsumingClient>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct ChannelUse {
-    pub(crate) client: ConsumingClient,
-    pub(crate) channels: u64,
-    pub(crate) limit: u64,
+pub struct ChannelUse {
+    pub client: ConsumingClient,
+    pub channels: u64,
+    pub limit: u64,
 }
 
 impl Series {
     /// The samples that span the last `steps` steps, or all.
-    pub(crate) fn tail(&self, steps: usize) -> &[u64] {
+    pub fn tail(&self, steps: usize) -> &[u64] {
         self.0
             .get(self.0.len().saturating_sub(steps + 1)..)
             .unwrap_or_default()
     }
 
     /// The last `steps` steps, each as its two samples.
-    pub(crate) fn steps(&self, steps: usize) -> impl DoubleEndedIterator<Item = (u64, u64)> {
+    pub fn steps(&self, steps: usize) -> impl DoubleEndedIterator<Item = (u64, u64)> {
         let samples = self.tail(steps).iter().copied();
         samples.clone().zip(samples.skip(1))
     }
 
     /// By how much a counter rose in the last `steps` steps. It falls when a member restarts.
-    pub(crate) fn increase(&self, steps: usize) -> u64 {
+    pub fn increase(&self, steps: usize) -> u64 {
         self.steps(steps)
             .map(|(before, after)| after.saturating_sub(before))
             .sum()
     }
 
     /// The sum of two counters; one that is missing adds nothing.
-    pub(crate) fn plus(self, other: Self) -> Self {
+    pub fn plus(self, other: Self) -> Self {
         let (mut longer, shorter) = if self.0.len() < other.0.len() {
             (other, self)
         } else {
@@ -286,13 +286,13 @@ impl Series {
     }
 
     /// Like `increase`, for samples that are `STEP` apart.
-    pub(crate) fn increase_within(&self, span: Duration) -> u64 {
+    pub fn increase_within(&self, span: Duration) -> u64 {
         self.increase(usize::try_from(span.as_secs() / STEP.as_secs()).unwrap_or(0))
     }
 
     /// For how many minutes a length has grown steadily, and by how much. A backlog that builds up fast counts
     /// after five minutes, a slow one after ten. The newest step may be only seconds long.
-    pub(crate) fn growth(&self) -> Option<(usize, u64)> {
+    pub fn growth(&self) -> Option<(usize, u64)> {
         [(10, 8, 10), (6, 5, 100)]
             .into_iter()
             .find_map(|(minutes, rising, least)| {
@@ -312,7 +312,7 @@ impl Series {
 
 impl Totals {
     /// Messages that no queue took: those dropped, and those returned to their publishers.
-    pub(crate) fn unroutable(&self) -> (u64, u64) {
+    pub fn unroutable(&self) -> (u64, u64) {
         (
             self.dropped.increase_within(UNROUTABLE_SPAN),
             self.returned.increase_within(UNROUTABLE_SPAN),
@@ -320,7 +320,7 @@ impl Totals {
     }
 
     /// For how long no message has been unroutable, if that followed a steady loss and publishing went on.
-    pub(crate) fn routed_for(&self, of_vhost: Option<&Unrouted>) -> Option<Duration> {
+    pub fn routed_for(&self, of_vhost: Option<&Unrouted>) -> Option<Duration> {
         let losses = of_vhost.map_or_else(
             || self.dropped.clone().plus(self.returned.clone()).rises(),
             |own| own.messages.rises(),
@@ -334,7 +334,7 @@ impl Totals {
 
     /// New connections per second, if there were too many in each of the last minutes. Closed ones are
     /// not counted, because they include HAProxy's health checks.
-    pub(crate) fn churn(&self) -> Option<f64> {
+    pub fn churn(&self) -> Option<f64> {
         let open = self.connections?;
         let most_per_minute = if open >= 100 { open * 3 } else { 600 };
         let in_minute =
@@ -346,12 +346,12 @@ impl Totals {
 }
 
 impl ExchangeFlow {
-    pub(crate) fn is_celery_broadcast(&self) -> bool {
+    pub fn is_celery_broadcast(&self) -> bool {
         self.name.raw() == "celeryev" || self.name.raw().split('.').next_back() == Some("pidbox")
     }
 
     /// At least this many of its messages reached no queue.
-    pub(crate) fn lost(&self) -> u64 {
+    pub fn lost(&self) -> u64 {
         self.incoming
             .increase_within(UNROUTABLE_SPAN)
             .saturating_sub(self.routed)
@@ -359,7 +359,7 @@ impl ExchangeFlow {
 }
 
 impl QueueFlow {
-    pub(crate) fn settings(&self) -> Settings {
+    pub fn settings(&self) -> Settings {
         Settings::of(
             self.queue_type.as_ref(),
             &self.arguments,
@@ -368,24 +368,25 @@ impl QueueFlow {
         )
     }
 
-    pub(crate) fn key(&self) -> (VhostName, QueueName) {
+    pub fn key(&self) -> (VhostName, QueueName) {
         (self.vhost.clone(), self.name.clone())
     }
 
-    pub(crate) fn subject(&self) -> Subject {
+    pub fn subject(&self) -> Subject {
         Subject::queue(&self.vhost, &self.name)
     }
 }
 
+#[doc(hidden)]
 impl Model {
-    pub(crate) fn current_flow(&self, now: Moment) -> Option<&FlowReport> {
+    pub fn current_flow(&self, now: Moment) -> Option<&FlowReport> {
         self.flow
             .current(now, freshness_limit(SourceKind::Flow))
             .map(Box::as_ref)
     }
 
     /// How many dead letters are stuck in this queue.
-    pub(crate) fn stuck_letters(&self, row: &QueueRow, now: Moment) -> Option<u64> {
+    pub fn stuck_letters(&self, row: &QueueRow, now: Moment) -> Option<u64> {
         let mut queues = self.current_flow(now)?.queues.iter();
         queues
             .find(|it| it.stuck_letters > 0 && it.name == row.name && it.vhost == row.vhost)

@@ -7,7 +7,7 @@ use crate::model::Model;
 
 impl FlowReport {
     /// Drops what the next report may yet disprove.
-    pub(crate) fn allow_for_interval(&mut self) {
+    pub fn allow_for_interval(&mut self) {
         let Some(due) = self
             .long_interval
             .map(|seconds| seconds + 2 * STEP.as_secs())
@@ -45,7 +45,7 @@ impl Series {
 impl Samples {
     /// Spreads each reported change of depth over the time that it took, and ends with the last report. The queue's
     /// `reductions` rise with each one. Returns the most steps that had traffic but no report.
-    pub(crate) fn align(&mut self, reductions: &Series) -> usize {
+    pub fn align(&mut self, reductions: &Series) -> usize {
         let traffic = self
             .published
             .clone()
@@ -106,7 +106,8 @@ impl Samples {
 
 impl Model {
     /// By how many seconds more than usual the brokers' figures may be late.
-    pub(crate) fn statistics_delay(&self) -> u64 {
+    #[doc(hidden)]
+    pub fn statistics_delay(&self) -> u64 {
         self.flow
             .last()
             .and_then(|flow| flow.long_interval)

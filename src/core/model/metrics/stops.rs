@@ -15,7 +15,7 @@ const PACE_STEPS: usize = 8;
 /// What has stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Activity {
+pub enum Activity {
     Publishing,
     /// Deliveries have ended for lack of messages, whose publishers are not counted.
     Arriving,
@@ -27,44 +27,44 @@ pub(crate) enum Activity {
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Stop {
-    pub(crate) activity: Activity,
+pub struct Stop {
+    pub activity: Activity,
     /// `None` for the whole cluster.
-    pub(crate) vhost: Option<VhostName>,
-    pub(crate) queue: Option<QueueName>,
+    pub vhost: Option<VhostName>,
+    pub queue: Option<QueueName>,
     /// The queue's consumers now.
-    pub(crate) consumers: Option<u64>,
+    pub consumers: Option<u64>,
     /// Whether consumers worked until then.
     #[serde(default)]
-    pub(crate) was_consumed: bool,
+    pub was_consumed: bool,
     #[serde(flatten)]
-    pub(crate) silence: Silence,
+    pub silence: Silence,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Silence {
-    pub(crate) seconds: u64,
+pub struct Silence {
+    pub seconds: u64,
     /// Per second, before it.
-    pub(crate) rate: f64,
+    pub rate: f64,
     /// Whether not even a trickle is left.
-    pub(crate) is_total: bool,
+    pub is_total: bool,
 }
 
 /// A channel that has published or consumed in a virtual host whose traffic has stopped.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct IdleChannel {
-    pub(crate) vhost: VhostName,
-    pub(crate) client: super::flow::ConsumingClient,
+pub struct IdleChannel {
+    pub vhost: VhostName,
+    pub client: super::flow::ConsumingClient,
     /// The messages and acknowledgements in its open transaction.
-    pub(crate) uncommitted: u64,
-    pub(crate) unconfirmed: u64,
+    pub uncommitted: u64,
+    pub unconfirmed: u64,
     /// For how long its own steady flow has stood still.
     #[serde(default)]
-    pub(crate) seconds: u64,
+    pub seconds: u64,
 }
 
 impl Stop {
-    pub(crate) const fn new(activity: Activity, silence: Silence) -> Self {
+    pub const fn new(activity: Activity, silence: Silence) -> Self {
         Self {
             activity,
             vhost: None,
@@ -130,7 +130,7 @@ fn silence_above(rises: &[u64], floor: u64, step: u64) -> Option<Silence> {
 
 impl Series {
     /// By how much a counter rose in each step, the newest first.
-    pub(crate) fn rises(&self) -> Vec<u64> {
+    pub fn rises(&self) -> Vec<u64> {
         self.steps(self.0.len())
             .rev()
             .map(|(before, after)| after.saturating_sub(before))
@@ -139,7 +139,7 @@ impl Series {
 
     /// Since when a counter that rose steadily has stood still, or has kept less than a tenth of its pace. Its samples are
     /// `step` seconds apart.
-    pub(crate) fn silence(&self, step: u64) -> Option<Silence> {
+    pub fn silence(&self, step: u64) -> Option<Silence> {
         let rises = self.rises();
         let mut sorted = rises.clone();
         sorted.sort_unstable();
@@ -148,7 +148,7 @@ impl Series {
     }
 
     /// The rate of a counter in the last `seconds`, if it has been rising far faster than before. Its samples are `STEP` apart.
-    pub(crate) fn surge(&self, seconds: u64) -> Option<f64> {
+    pub fn surge(&self, seconds: u64) -> Option<f64> {
         let rises = self.rises();
         let (since, before) =
             rises.split_at_checked(usize::try_from(seconds / STEP.as_secs()).ok()?)?;
@@ -161,7 +161,7 @@ impl Series {
 
 /// How many seconds ago far more connections closed than opened. Refused logins and health checks count as closed too, so
 /// this only corroborates other evidence.
-pub(crate) fn burst_of_closings(opened: &Series, closed: &Series, open: u64) -> Option<u64> {
+pub fn burst_of_closings(opened: &Series, closed: &Series, open: u64) -> Option<u64> {
     let opened = opened.rises();
     let closed = closed.rises();
     let excess = |rises: &[u64], usual: u64| {

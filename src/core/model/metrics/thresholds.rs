@@ -8,8 +8,8 @@ use serde::{Deserialize, Deserializer};
 /// A regular expression, as in a policy.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(try_from = "String")]
-pub(crate) struct NamePattern {
-    pub(crate) text: String,
+pub struct NamePattern {
+    pub text: String,
     compiled: Pattern,
 }
 
@@ -17,17 +17,17 @@ pub(crate) struct NamePattern {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct QueueThresholds {
-    pub(crate) pattern: NamePattern,
+    pub pattern: NamePattern,
     #[serde(default, deserialize_with = "named_vhost")]
     vhost: Option<VhostName>,
-    pub(crate) messages: Option<u64>,
-    pub(crate) ready: Option<u64>,
-    pub(crate) unacknowledged: Option<u64>,
-    pub(crate) min_consumers: Option<u64>,
-    pub(crate) max_consumers: Option<u64>,
-    pub(crate) oldest_s: Option<u64>,
+    pub messages: Option<u64>,
+    pub ready: Option<u64>,
+    pub unacknowledged: Option<u64>,
+    pub min_consumers: Option<u64>,
+    pub max_consumers: Option<u64>,
+    pub oldest_s: Option<u64>,
     #[serde(default)]
-    pub(crate) critical: bool,
+    pub critical: bool,
 }
 
 /// The least traffic that some exchanges must get.
@@ -37,7 +37,7 @@ pub struct ExchangeThresholds {
     pub(crate) pattern: NamePattern,
     #[serde(default, deserialize_with = "named_vhost")]
     vhost: Option<VhostName>,
-    pub(crate) min_per_minute: u64,
+    pub min_per_minute: u64,
 }
 
 /// With an empty name the thresholds would apply to nothing.
@@ -77,13 +77,13 @@ impl NamePattern {
 }
 
 impl QueueThresholds {
-    pub(crate) fn applies_to(&self, vhost: &VhostName, name: &QueueName) -> bool {
+    pub fn applies_to(&self, vhost: &VhostName, name: &QueueName) -> bool {
         self.vhost.as_ref().is_none_or(|it| it == vhost) && self.pattern.matches(&name.0)
     }
 }
 
 impl ExchangeThresholds {
-    pub(crate) fn applies_to(&self, vhost: &VhostName, name: &Shown) -> bool {
+    pub fn applies_to(&self, vhost: &VhostName, name: &Shown) -> bool {
         self.vhost.as_ref().is_none_or(|it| it == vhost) && self.pattern.matches(name)
     }
 }

@@ -4,8 +4,9 @@
 mod figures;
 mod ranking;
 
-pub(crate) use figures::{Figure, Figures};
-pub(crate) use ranking::UsageRow;
+pub use figures::Figure;
+pub(crate) use figures::Figures;
+pub use ranking::UsageRow;
 
 use crate::model::Model;
 use crate::model::identity::Login;
@@ -21,52 +22,52 @@ use std::time::Duration;
 #[serde(default)]
 pub struct UsageReport {
     /// The model turns these into `rows` and `rows_by_node`.
-    pub(crate) loads: Vec<Load>,
-    pub(crate) members: BTreeMap<NodeName, MemberUsage>,
+    pub loads: Vec<Load>,
+    pub members: BTreeMap<NodeName, MemberUsage>,
     /// What could not be read.
-    pub(crate) gaps: Vec<Shown>,
+    pub gaps: Vec<Shown>,
     /// How long the broker took for its lists.
-    pub(crate) listing: Duration,
+    pub listing: Duration,
     #[serde(skip)]
-    pub(crate) rows: Vec<UsageRow>,
+    pub rows: Vec<UsageRow>,
     #[serde(skip)]
-    pub(crate) rows_by_node: Vec<UsageRow>,
+    pub rows_by_node: Vec<UsageRow>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct MemberUsage {
+pub struct MemberUsage {
     /// All its reductions a second; known only if its processes were read.
-    pub(crate) work: Option<f64>,
-    pub(crate) memory: Option<u64>,
-    pub(crate) cpu: Option<Cpu>,
+    pub work: Option<f64>,
+    pub memory: Option<u64>,
+    pub cpu: Option<Cpu>,
     /// By address: for how many percent of the sample the HTTP listeners were serving it.
-    pub(crate) api_callers: BTreeMap<Shown, u8>,
+    pub api_callers: BTreeMap<Shown, u8>,
 }
 
 /// In percent of one core.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Cpu {
-    pub(crate) broker: f64,
-    pub(crate) host: f64,
-    pub(crate) cores: u32,
+pub struct Cpu {
+    pub broker: f64,
+    pub host: f64,
+    pub cores: u32,
 }
 
 /// A part of what one owner uses on one member.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Load {
-    pub(crate) node: NodeName,
-    pub(crate) owner: Owner,
+pub struct Load {
+    pub node: NodeName,
+    pub owner: Owner,
     /// Reductions a second.
-    pub(crate) work: Option<f64>,
-    pub(crate) memory: Option<u64>,
+    pub work: Option<f64>,
+    pub memory: Option<u64>,
     #[serde(default)]
-    pub(crate) figures: Figures,
+    pub figures: Figures,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Owner {
+pub enum Owner {
     Client { connection: Shown, login: Login },
     Queue { vhost: VhostName, name: QueueName },
     Part(Part),
@@ -75,7 +76,7 @@ pub(crate) enum Owner {
 /// What is neither a known client nor a queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Part {
+pub enum Part {
     Api,
     Links,
     Logging,
@@ -127,13 +128,14 @@ impl Part {
 
 impl Model {
     /// Whether the lists are short enough to be read without the operator's asking.
-    pub(crate) fn is_usage_cheap(&self, now: Moment) -> bool {
+    #[doc(hidden)]
+    pub fn is_usage_cheap(&self, now: Moment) -> bool {
         !self.counts_apart && self.connection_count(now) <= Some(crate::model::client::FEW)
     }
 }
 
 impl Load {
-    pub(crate) fn new(node: NodeName, owner: Owner) -> Self {
+    pub fn new(node: NodeName, owner: Owner) -> Self {
         Self {
             node,
             owner,
@@ -146,7 +148,7 @@ impl Load {
 
 impl UsageReport {
     /// The rows of one member, the busiest first.
-    pub(crate) fn on<'a>(&'a self, node: &'a NodeName) -> impl Iterator<Item = &'a UsageRow> {
+    pub fn on<'a>(&'a self, node: &'a NodeName) -> impl Iterator<Item = &'a UsageRow> {
         self.rows_by_node
             .iter()
             .filter(move |row| row.nodes.contains(node))

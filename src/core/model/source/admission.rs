@@ -1,8 +1,8 @@
 //! What keeps clients out of a running broker, as its host shows it: descriptors, refusals in the log,
 //! the owners of message stores, and certificates.
 
-pub(crate) mod denial;
-pub(crate) mod tls;
+pub mod denial;
+pub mod tls;
 
 use super::logs::entries::EntryReader;
 use super::usual::{FILES, SSH, secs};
@@ -42,30 +42,30 @@ pub(super) const CERTIFICATES_ROW: SourceSpec = SourceSpec {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AdmissionReport {
     /// How many descriptors the broker has open, and may have.
-    pub(crate) descriptors: Option<(u64, u64)>,
+    pub descriptors: Option<(u64, u64)>,
     /// How many are sockets; only counted if many are in use.
-    pub(crate) sockets: Option<u64>,
+    pub sockets: Option<u64>,
     /// The addresses with the most of them, the most first.
-    pub(crate) peers: Vec<(u64, Shown)>,
+    pub peers: Vec<(u64, Shown)>,
     /// The same by user, as far as the log still names them.
-    pub(crate) users: Vec<(u64, Shown)>,
+    pub users: Vec<(u64, Shown)>,
     /// `connection_max` in rabbitmq.conf.
-    pub(crate) most_connections: Option<u64>,
+    pub most_connections: Option<u64>,
     /// What its log says, if that could be read.
-    pub(crate) log: Option<Tally>,
-    pub(crate) foreign: Option<ForeignFile>,
+    pub log: Option<Tally>,
+    pub foreign: Option<ForeignFile>,
     pub(crate) listeners: Vec<TlsListener>,
 }
 
 /// A file of a message store that the broker's account does not own.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct ForeignFile {
-    pub(crate) path: Shown,
-    pub(crate) owner: Shown,
+pub struct ForeignFile {
+    pub path: Shown,
+    pub owner: Shown,
     /// The broker's account.
-    pub(crate) account: Shown,
+    pub account: Shown,
     /// The folder of all message stores.
-    pub(crate) stores: Shown,
+    pub stores: Shown,
 }
 
 impl ForeignFile {
@@ -128,16 +128,17 @@ fn read(text: &str) -> Option<AdmissionReport> {
     None
 }
 
+#[doc(hidden)]
 impl Model {
     /// Why a host that answers other queries has given no report, unless the login lacks a right.
-    pub(crate) fn unread_admission(&self, host: &HostName, now: Moment) -> Option<&SourceFailure> {
+    pub fn unread_admission(&self, host: &HostName, now: Moment) -> Option<&SourceFailure> {
         self.service(host, now)?;
         let failure = self.admissions.get(host)?.failure();
         failure.filter(|it| it.kind.is_silence() || it.kind == FailureKind::Malformed)
     }
 
     /// The report of a host, if it is current.
-    pub(crate) fn admission(&self, host: &HostName, now: Moment) -> Option<&AdmissionReport> {
+    pub fn admission(&self, host: &HostName, now: Moment) -> Option<&AdmissionReport> {
         Self::current(&self.admissions, host, SourceKind::Admission, now)
     }
 }

@@ -42,7 +42,8 @@ pub enum Fit {
 
 impl ConfigCheck {
     /// The mistakes that keepalived names in a file with which it would still start.
-    pub(crate) fn complaints(&self, program: Front) -> Option<String> {
+    #[doc(hidden)]
+    pub fn complaints(&self, program: Front) -> Option<String> {
         let checked = self
             .0
             .iter()
@@ -57,7 +58,8 @@ impl ConfigCheck {
     }
 
     /// Whether `SELinux` lets keepalived's scripts connect to any port.
-    pub(crate) fn lets_keepalived_connect(&self) -> Option<bool> {
+    #[doc(hidden)]
+    pub fn lets_keepalived_connect(&self) -> Option<bool> {
         self.0
             .iter()
             .find(|it| it.program == Front::Keepalived)?

@@ -24,38 +24,38 @@ pub(super) const ROW: SourceSpec = SourceSpec {
 #[serde(default)]
 pub struct ListenerReport {
     /// The settings that advertise a name which does not resolve, each with that name.
-    pub(crate) unresolved: Vec<(Shown, Shown)>,
+    pub unresolved: Vec<(Shown, Shown)>,
     /// Whether the broker logs an error for each connection without a PROXY header.
-    pub(crate) is_proxied: bool,
-    pub(crate) addresses: Vec<IpAddr>,
-    pub(crate) binds: Vec<Bind>,
-    pub(crate) probes: Vec<PortProbe>,
+    pub is_proxied: bool,
+    pub addresses: Vec<IpAddr>,
+    pub binds: Vec<Bind>,
+    pub probes: Vec<PortProbe>,
 }
 
 /// A `bind` line of HAProxy, with one of the servers behind it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Bind {
-    pub(crate) address: String,
-    pub(crate) port: u16,
-    pub(crate) ends_tls: bool,
-    pub(crate) server: String,
-    pub(crate) server_port: u16,
+pub struct Bind {
+    pub address: String,
+    pub port: u16,
+    pub ends_tls: bool,
+    pub server: String,
+    pub server_port: u16,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct PortProbe {
-    pub(crate) address: String,
-    pub(crate) port: u16,
+pub struct PortProbe {
+    pub address: String,
+    pub port: u16,
     /// As the broker names it.
-    pub(crate) protocol: Shown,
+    pub protocol: Shown,
     /// The brokers' port, if this one is HAProxy's.
-    pub(crate) leads_to: Option<u16>,
-    pub(crate) fault: Option<PortFault>,
+    pub leads_to: Option<u16>,
+    pub fault: Option<PortFault>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum PortFault {
+pub enum PortFault {
     Closed(Shown),
     /// HAProxy forwards it to a port on which no member listens.
     NoListener,
@@ -102,7 +102,8 @@ impl ListenerReport {
 }
 
 impl Model {
-    pub(crate) fn probed_ports(&self, host: &HostName, now: Moment) -> Option<&ListenerReport> {
+    #[doc(hidden)]
+    pub fn probed_ports(&self, host: &HostName, now: Moment) -> Option<&ListenerReport> {
         Self::current(&self.ports, host, SourceKind::Listeners, now)
     }
 }

@@ -22,7 +22,7 @@ const JUST_NOW: Duration = secs(5);
 /// What a process can wait for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::EnumString)]
 #[strum(serialize_all = "lowercase")]
-pub(crate) enum Bottleneck {
+pub enum Bottleneck {
     Cpu,
     Memory,
     Io,
@@ -32,11 +32,11 @@ pub(crate) enum Bottleneck {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct LoadReport {
     /// The one-minute load average, and the number of processors.
-    pub(crate) average: Option<(f64, u32)>,
+    pub average: Option<(f64, u32)>,
     /// The percentage of recent time that was spent waiting, if the kernel counts that.
-    pub(crate) waits: Vec<(Bottleneck, u32)>,
+    pub waits: Vec<(Bottleneck, u32)>,
     /// The CPU limit of its service, in percent of one processor.
-    pub(crate) quota: Option<u64>,
+    pub quota: Option<u64>,
     /// The time since it last sent data to a client or a peer.
     idle_for: Option<Duration>,
     /// Whether its own service spent most of the last ten seconds waiting for a CPU.
@@ -70,12 +70,12 @@ impl LoadReport {
     }
 
     /// Whether the broker has just sent data or waited for a CPU. A frozen one does neither.
-    pub(crate) fn is_working(&self) -> bool {
+    pub fn is_working(&self) -> bool {
         self.is_starved || self.idle_for.is_some_and(|idle| idle < JUST_NOW)
     }
 
     /// What the broker waits for, if anything stands out.
-    pub(crate) fn bottleneck(&self) -> Option<Bottleneck> {
+    pub fn bottleneck(&self) -> Option<Bottleneck> {
         let longest = self.waits.iter().max_by_key(|(_, share)| *share);
         if let Some(&(what, share)) = longest {
             return (share >= 50).then_some(what);

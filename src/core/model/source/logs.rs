@@ -4,8 +4,10 @@
 //! together with what systemd says about all three; some hosts write `HAProxy`'s lines to a file only
 //! (`log 127.0.0.1`, or its chroot without the journal's socket).
 
-pub(crate) mod entries;
-pub(crate) mod lines;
+#[doc(hidden)]
+pub mod entries;
+#[doc(hidden)]
+pub mod lines;
 
 use super::{Payload, Script};
 use crate::scripts::read::LOGS;

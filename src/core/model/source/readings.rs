@@ -119,7 +119,8 @@ pub struct Readings {
     /// The replicas of quorum queues, as each node sees them.
     pub(crate) replicas: ByHost<ReplicaReport>,
     /// Where each node keeps its replicas.
-    pub(crate) replica_folders: ByHost<ReplicaFolder>,
+    #[doc(hidden)]
+    pub replica_folders: ByHost<ReplicaFolder>,
     /// What a node left on its host's disk.
     pub files: ByHost<NodeFiles>,
     /// HAProxy.
@@ -155,7 +156,8 @@ pub struct Readings {
     /// Why the programs of each host that do not run have failed.
     pub(crate) start_failures: ByHost<StartReport>,
     /// What would keep the broker of each host from starting.
-    pub(crate) start_checks: ByHost<StartReport>,
+    #[doc(hidden)]
+    pub start_checks: ByHost<StartReport>,
     /// The startup settings of each host's programs.
     pub settings: ByHost<SettingsReport>,
     /// The logs of all hosts, as of when they were last viewed.
@@ -163,51 +165,70 @@ pub struct Readings {
     /// The virtual hosts whose messages a plan or a run follows.
     pub vhost: OfFew<VhostReport, 64>,
     /// The brokers' samples of the last minutes: queues, rates, churn and disks.
-    pub(crate) flow: Reading<Box<FlowReport>>,
+    #[doc(hidden)]
+    pub flow: Reading<Box<FlowReport>>,
     /// The queues that were lately reported as not draining.
     pub(crate) undrained: crate::model::queue::drain::Reported,
     /// What keeps clients out of each host's running programs.
-    pub(crate) admissions: ByHost<AdmissionReport>,
+    #[doc(hidden)]
+    pub admissions: ByHost<AdmissionReport>,
     /// What happened before the console was started.
-    pub(crate) chronicle: Option<std::sync::Arc<crate::model::incidents::Chronicle>>,
+    #[doc(hidden)]
+    pub chronicle: Option<std::sync::Arc<crate::model::incidents::Chronicle>>,
     /// The operator's time zone, for plans.
-    pub(crate) zone: Option<jiff::tz::TimeZone>,
+    #[doc(hidden)]
+    pub zone: Option<jiff::tz::TimeZone>,
     /// The logs of `check --broker-log`.
-    pub(crate) given_logs: Vec<GivenLog>,
+    #[doc(hidden)]
+    pub given_logs: Vec<GivenLog>,
     /// The TLS listeners of each host, after a handshake.
     pub(crate) certificates: ByHost<Vec<TlsListener>>,
     /// Shovels and federation links.
-    pub(crate) links: Reading<LinkReport>,
+    #[doc(hidden)]
+    pub links: Reading<LinkReport>,
     /// The connection limits of virtual hosts and users.
     pub(crate) limits: Reading<LimitReport>,
     /// The cluster's definitions, without their secrets.
-    pub(crate) definitions: Reading<Definitions>,
+    #[doc(hidden)]
+    pub definitions: Reading<Definitions>,
     /// HAProxy's counts of errors and failed checks.
-    pub(crate) counters: ByHost<Counters>,
+    #[doc(hidden)]
+    pub counters: ByHost<Counters>,
     /// The names of the nodes that really run on a host, over SSH.
-    pub(crate) running_nodes: ByHost<Vec<NodeName>>,
+    #[doc(hidden)]
+    pub running_nodes: ByHost<Vec<NodeName>>,
     /// What a node says about its release.
-    pub(crate) node_releases: ByHost<NodeRelease>,
+    #[doc(hidden)]
+    pub node_releases: ByHost<NodeRelease>,
     /// The room for a copy of a node's data.
-    pub(crate) data_spaces: ByHost<DataSpace>,
+    #[doc(hidden)]
+    pub data_spaces: ByHost<DataSpace>,
     /// The objects that prove requests.
-    pub(crate) objects: OfFew<ObjectReport, 64>,
+    #[doc(hidden)]
+    pub objects: OfFew<ObjectReport, 64>,
     /// Exchanges, bindings, users and permissions.
-    pub(crate) catalog: Reading<crate::model::catalog::Catalog>,
+    #[doc(hidden)]
+    pub catalog: Reading<crate::model::catalog::Catalog>,
     /// The consumers, and the applications of the connections.
-    pub(crate) subscriptions: Reading<crate::model::applications::Subscriptions>,
+    #[doc(hidden)]
+    pub subscriptions: Reading<crate::model::applications::Subscriptions>,
     /// The load of the members that answer slowly.
-    pub(crate) loads: ByHost<super::load::LoadReport>,
+    #[doc(hidden)]
+    pub loads: ByHost<super::load::LoadReport>,
     /// The clients behind each load balancer's connections.
-    pub(crate) sessions: ByHost<super::sessions::Sessions>,
+    #[doc(hidden)]
+    pub sessions: ByHost<super::sessions::Sessions>,
     /// The publishers and stream readers of each node.
     pub(crate) publishers: ByHost<Activity>,
     /// Those of the stream protocol.
-    pub(crate) stream_clients: Reading<Activity>,
+    #[doc(hidden)]
+    pub stream_clients: Reading<Activity>,
     /// The publishers of the busiest exchanges.
     pub(crate) detailed_rates: Reading<Activity>,
     /// Who uses the brokers.
-    pub(crate) usage: Reading<Box<crate::model::usage::UsageReport>>,
+    #[doc(hidden)]
+    pub usage: Reading<Box<crate::model::usage::UsageReport>>,
     /// Whether the ports of each host accept clients.
-    pub(crate) ports: ByHost<super::listeners::ListenerReport>,
+    #[doc(hidden)]
+    pub ports: ByHost<super::listeners::ListenerReport>,
 }

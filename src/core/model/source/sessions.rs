@@ -65,7 +65,7 @@ fn keep(known: &mut super::Readings, mut seen: Observation) {
 
 impl Sessions {
     /// Parses the output of `scripts/read/sessions.sh`.
-    pub(crate) fn parse(text: &str) -> Option<Self> {
+    pub fn parse(text: &str) -> Option<Self> {
         let clock = text
             .lines()
             .next_back()?
@@ -128,7 +128,8 @@ impl Sessions {
 
 impl Model {
     /// The machines that keep connecting for a moment, each with its connections per second; the busiest first.
-    pub(crate) fn brief_clients(&self, now: Moment) -> Vec<(IpAddr, f64)> {
+    #[doc(hidden)]
+    pub fn brief_clients(&self, now: Moment) -> Vec<(IpAddr, f64)> {
         let tables = self
             .sessions
             .values()

@@ -193,7 +193,8 @@ impl SourceKind {
     }
 
     /// Whether it lists clients, whose addresses a load balancer may hide.
-    pub(crate) const fn names_clients(self) -> bool {
+    #[doc(hidden)]
+    pub const fn names_clients(self) -> bool {
         matches!(self, Self::Connections | Self::Subscriptions)
     }
 

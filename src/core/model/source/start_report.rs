@@ -31,7 +31,7 @@ impl StartReport {
 
 /// What was found about one program.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Inspection {
+pub struct Inspection {
     /// Its last failure, unless it has started since.
     pub(crate) failure: Option<Failure>,
     flags: Vec<Flag>,
@@ -68,7 +68,7 @@ pub(crate) struct Inspection {
 /// A fact without a value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::EnumString)]
 #[strum(serialize_all = "lowercase")]
-pub(crate) enum Flag {
+pub enum Flag {
     Masked,
     /// One of its files, or a file that the error names, has changed since the failure.
     Changed,
@@ -140,7 +140,7 @@ pub(crate) struct Listener {
 }
 
 impl Inspection {
-    pub(crate) fn has(&self, flag: Flag) -> bool {
+    pub fn has(&self, flag: Flag) -> bool {
         self.flags.contains(&flag)
     }
 

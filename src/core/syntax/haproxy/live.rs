@@ -16,7 +16,8 @@ pub fn readings(text: &str) -> Option<Vec<Vec<Section>>> {
 }
 
 /// Like `readings`, with the limit that prevents them.
-pub(crate) fn within_limits(text: &str) -> Result<Vec<Vec<Section>>, Limit> {
+#[doc(hidden)]
+pub fn within_limits(text: &str) -> Result<Vec<Vec<Section>>, Limit> {
     limits::exceeded(text).map_or(Ok(()), Err)?;
     let mut lines = lex(text);
     lines.retain(|line| !line.words.is_empty());

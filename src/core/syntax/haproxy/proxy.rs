@@ -128,7 +128,8 @@ impl<'a> Proxy<'a> {
     }
 
     /// Whether HAProxy begins connections to this server with a PROXY header.
-    pub(crate) fn sends_proxy_header(&self, server: &'a Line) -> bool {
+    #[doc(hidden)]
+    pub fn sends_proxy_header(&self, server: &'a Line) -> bool {
         let mut words = self
             .lines_of(server)
             .flat_map(|line| line.words.iter().rev());

@@ -4,7 +4,7 @@ use super::{HIDDEN, Setting};
 use crate::syntax::keywords::{RABBITMQ, has, near_miss};
 
 /// Why RabbitMQ does not start with this setting.
-pub(crate) fn objection(setting: &Setting<'_>) -> Option<String> {
+pub fn objection(setting: &Setting<'_>) -> Option<String> {
     misspelt(setting.key).or_else(|| Some(format!("`{}` takes {}", setting.key, wanted(setting)?)))
 }
 

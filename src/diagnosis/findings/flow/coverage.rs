@@ -31,7 +31,7 @@ pub(in crate::findings) const CHECK: Check = define_check! {
 };
 
 /// What "nothing is wrong" does not cover, to be appended to it; empty if all was seen.
-pub(crate) fn unseen(model: &Model, now: Moment) -> &'static str {
+pub fn unseen(model: &Model, now: Moment) -> &'static str {
     let mut hosts = model.inventory.hosts.iter();
     let sees_balancers = hosts.any(|host| host.balancer.is_some());
     match (sees_balancers, !model.broker_logs(now).is_empty()) {
@@ -44,7 +44,7 @@ pub(crate) fn unseen(model: &Model, now: Moment) -> &'static str {
 
 /// The queue that has grown fastest for a minute, though not yet for long enough to be a finding. It replaces "nothing is
 /// wrong".
-pub(crate) fn growing_backlog(model: &Model, now: Moment) -> Option<String> {
+pub fn growing_backlog(model: &Model, now: Moment) -> Option<String> {
     let growing = model
         .sampled_queues(now)
         .iter()
@@ -136,7 +136,7 @@ fn unexplained_failure(model: &Model, now: Moment) -> Option<String> {
 }
 
 /// The traffic of the last half minute, to be appended to "nothing is wrong".
-pub(crate) fn traffic(model: &Model, now: Moment) -> String {
+pub fn traffic(model: &Model, now: Moment) -> String {
     let Some(totals) = model.current_flow(now).map(|flow| &flow.totals) else {
         return "; traffic not known".to_owned();
     };

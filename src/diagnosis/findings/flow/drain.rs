@@ -78,7 +78,7 @@ fn check(model: &Model, now: Moment) -> Vec<Draft> {
 }
 
 /// The finding about this queue; it is info while its state may still be normal.
-pub(crate) fn explain(model: &Model, found: &Undrained<'_>, now: Moment) -> Draft {
+pub fn explain(model: &Model, found: &Undrained<'_>, now: Moment) -> Draft {
     let (queue, figures) = (&found.queue, found.queue.figures);
     let name = match queue.vhost.0.raw() {
         "/" => queue.name.to_string(),

@@ -336,7 +336,7 @@ fn publishers(
 }
 
 /// Whether the API leaves open which of several clients loses its messages at which exchange.
-pub(crate) fn needs_publishers(model: &Model, now: Moment) -> bool {
+pub fn needs_publishers(model: &Model, now: Moment) -> bool {
     let exchanges = model
         .current_flow(now)
         .into_iter()

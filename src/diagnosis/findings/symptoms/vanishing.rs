@@ -75,7 +75,7 @@ pub(in crate::findings) fn needs_routes(model: &Model, now: Moment) -> bool {
 }
 
 /// How messages leave this queue unconsumed, unless a finding says it.
-pub(crate) fn describe(model: &Model, queue: &Subject, now: Moment) -> Option<String> {
+pub fn describe(model: &Model, queue: &Subject, now: Moment) -> Option<String> {
     let queue = model
         .sampled_queues(now)
         .iter()

@@ -8,13 +8,19 @@ use proptest::sample::Index;
 const FILES: [(&str, &str); 5] = [
     (
         "haproxy.cfg",
-        include_str!("../../../tests/lint/haproxy.cfg"),
+        include_str!("../../../../tests/lint/haproxy.cfg"),
     ),
-    ("node1.conf", include_str!("../../../tests/lint/node1.conf")),
-    ("node2.conf", include_str!("../../../tests/lint/node2.conf")),
+    (
+        "node1.conf",
+        include_str!("../../../../tests/lint/node1.conf"),
+    ),
+    (
+        "node2.conf",
+        include_str!("../../../../tests/lint/node2.conf"),
+    ),
     (
         "keepalived",
-        include_str!("../../../tests/lint/sysconfig-keepalived"),
+        include_str!("../../../../tests/lint/sysconfig-keepalived"),
     ),
     ("haproxy_check.sh", CHECK),
 ];

@@ -9,11 +9,11 @@ use serde::Serialize;
 
 /// Whether this configuration and this user can run a runbook.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct Standing {
-    pub(crate) runbook: &'static str,
-    pub(crate) state: State,
+pub struct Standing {
+    pub runbook: &'static str,
+    pub state: State,
     /// What is missing or not known, or where the runbook does not apply.
-    pub(crate) reason: Option<String>,
+    pub reason: Option<String>,
 }
 
 /// Whether a right is granted, and if not, why.

@@ -4,7 +4,7 @@
 mod api_message;
 mod fields;
 mod reader;
-pub(crate) mod record;
+pub mod record;
 mod values;
 
 use crate::invocation::scan::ExportFile;
@@ -25,7 +25,7 @@ pub(crate) const LONGEST_LINE: u64 = 200_000_000;
 
 /// Why a file cannot be written or read. It never quotes a message.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum FileError {
+pub enum FileError {
     #[error("{0} exists, and is never overwritten")]
     Exists(Shown),
     #[error("{0}: {1}")]
@@ -60,7 +60,8 @@ fn create(path: &Path) -> io::Result<File> {
 }
 
 /// Writes an export.
-pub(crate) struct Writer {
+#[derive(Debug)]
+pub struct Writer {
     file: File,
     /// How much of it is on disk, in whole lines.
     length: u64,
@@ -71,7 +72,7 @@ pub(crate) struct Writer {
 
 impl Writer {
     /// For messages that leave their queue. It goes on with a file that the same plan has begun.
-    pub(crate) fn appending(to: &ExportFile) -> Result<Self, FileError> {
+    pub fn appending(to: &ExportFile) -> Result<Self, FileError> {
         let path = PathBuf::from(&to.path);
         let opened = match create(&path) {
             Err(error) if error.kind() == ErrorKind::AlreadyExists => reopen(&path, &to.exported),
@@ -88,7 +89,7 @@ impl Writer {
     }
 
     /// For messages that stay. The file gets its name when it is complete, so a new export can start again.
-    pub(crate) fn whole(to: &ExportFile) -> Result<Self, FileError> {
+    pub fn whole(to: &ExportFile) -> Result<Self, FileError> {
         let path = PathBuf::from(&to.path);
         let digits: String = to.exported.chars().filter(char::is_ascii_digit).collect();
         let partial = PathBuf::from(format!("{}.{digits}.partial", to.path));
@@ -106,10 +107,7 @@ impl Writer {
     }
 
     /// Adds all of these messages or none. Those that leave their queue are on disk afterwards.
-    pub(crate) fn write(
-        &mut self,
-        records: impl IntoIterator<Item = Record>,
-    ) -> Result<(), FileError> {
+    pub fn write(&mut self, records: impl IntoIterator<Item = Record>) -> Result<(), FileError> {
         let mut text = Vec::new();
         for record in records {
             let start = text.len();
@@ -141,7 +139,7 @@ impl Writer {
     }
 
     /// Gives a copy its name.
-    pub(crate) fn complete(&mut self) -> Result<(), FileError> {
+    pub fn complete(&mut self) -> Result<(), FileError> {
         let Some(partial) = self.partial.take() else {
             return Ok(());
         };
@@ -186,7 +184,7 @@ fn reopen(path: &Path, exported: &str) -> io::Result<(File, u64)> {
 }
 
 /// Checks every line of a file.
-pub(crate) fn check(path: &Path) -> Result<ExportSummary, FileError> {
+pub fn check(path: &Path) -> Result<ExportSummary, FileError> {
     let path = fs::canonicalize(path).map_err(failed(path))?;
     let (mut reader, mut summary) = (Reader::open(&path)?, ExportSummary::default());
     let stand_ins = super::short_strings::StandIns::default();

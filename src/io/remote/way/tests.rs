@@ -123,7 +123,7 @@ async fn vip_is_reached_through_any_host_that_answers() {
 /// The routes to a host and to the VIP, if these SSH destinations of the article's cluster have
 /// `via_ssh`.
 fn ways(destinations: &[&str]) -> (Way, Way) {
-    let mut text = include_str!("../../../tests/config/valid/article.toml").to_owned();
+    let mut text = include_str!("../../../../tests/config/valid/article.toml").to_owned();
     for destination in destinations {
         let line = format!("ssh = \"{destination}\"");
         assert!(text.contains(&line));

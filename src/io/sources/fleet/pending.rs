@@ -33,7 +33,8 @@ impl Pending {
 
 impl Fleet {
     /// Lists `kind` as pending during a wait that is no survey.
-    pub(crate) async fn awaiting<T>(&self, kind: SourceKind, wait: impl Future<Output = T>) -> T {
+    #[doc(hidden)]
+    pub async fn awaiting<T>(&self, kind: SourceKind, wait: impl Future<Output = T>) -> T {
         self.pending.during(kind, wait).await
     }
 }

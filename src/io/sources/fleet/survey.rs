@@ -74,7 +74,8 @@ impl Fleet {
     }
 
     /// Like `survey_of`, but lists only the queues of `vhost`, if there is one.
-    pub(crate) async fn survey_within(
+    #[doc(hidden)]
+    pub async fn survey_within(
         &self,
         vhost: Option<&VhostName>,
         wanted: impl Fn(&SourceId) -> bool,
@@ -128,12 +129,14 @@ impl Fleet {
     }
 
     /// The seconds between the brokers' statistics, if a query has found them to be rare.
-    pub(crate) fn long_interval(&self) -> Option<u64> {
+    #[doc(hidden)]
+    pub fn long_interval(&self) -> Option<u64> {
         self.api.known_long_interval()
     }
 
     /// Renews the answers in `model` that aged during later surveys.
-    pub(crate) async fn refresh(&self, model: &mut Model) {
+    #[doc(hidden)]
+    pub async fn refresh(&self, model: &mut Model) {
         let attempts = self.sources.iter().filter_map(|source| {
             let status = model.sources.get(&source.id().key())?;
             let attempt = Attempt::new(status.attempted_at, status.took, status.failure.as_ref());

@@ -120,7 +120,7 @@ async fn a_refused_login_is_renewed_without_logging_in_again() {
 /// Every row in the table of sources has a source.
 #[test]
 fn every_source_kind_has_a_source() {
-    let text = include_str!("../../../tests/config/valid/article.toml");
+    let text = include_str!("../../../../tests/config/valid/article.toml");
     // Only a HAProxy without a socket is asked whether its page takes commands.
     let text = text.replacen(r#"socket = "/run/haproxy/admin.sock", "#, "", 1);
     let config = file::parse(Path::new("/etc/rmqtop/config.toml"), &text).unwrap();

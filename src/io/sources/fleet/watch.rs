@@ -211,7 +211,8 @@ impl Watch {
     }
 
     /// Polls the small sources that show what a step did to a member or the VIP.
-    pub(crate) fn poll_members(&self) {
+    #[doc(hidden)]
+    pub fn poll_members(&self) {
         const KINDS: [SourceKind; 4] = [
             SourceKind::Keepalived,
             SourceKind::Management,

@@ -28,7 +28,7 @@ const REPEATS: usize = 2;
 
 /// The management API of all nodes of a cluster.
 #[derive(Debug)]
-pub(crate) struct Api {
+pub struct Api {
     pub(super) scheduler: Arc<Scheduler>,
     user: String,
     /// Each host with the URL up to `/api/`.
@@ -205,7 +205,7 @@ impl Api {
     }
 
     /// Like `forgive`, but keeps the logins and connections that work.
-    pub(crate) fn end_pauses(&self) {
+    pub fn end_pauses(&self) {
         self.scheduler.client.end_pauses();
     }
 

@@ -39,7 +39,7 @@ const AT_ONCE: usize = 8;
 
 /// A member that answers for the cluster.
 #[derive(Debug)]
-pub(crate) struct ExposureReader {
+pub struct ExposureReader {
     api: Arc<Api>,
     host: HostName,
     /// The number of queues, with those that the user may not see.
@@ -79,7 +79,7 @@ impl ExposureReader {
     }
 
     /// Every queue, without figures.
-    pub(crate) async fn queues(&self) -> Result<Exposure, SourceFailure> {
+    pub async fn queues(&self) -> Result<Exposure, SourceFailure> {
         let queues = self
             .list(&format!(
                 "queues?disable_stats=true&columns={PLAIN},{MIRRORS},arguments,auto_delete"
@@ -100,7 +100,7 @@ impl ExposureReader {
     }
 
     /// Adds the consumers, and the connections of shovels.
-    pub(crate) async fn add_clients(&self, exposure: &mut Exposure) {
+    pub async fn add_clients(&self, exposure: &mut Exposure) {
         let (clients, name) = tokio::join!(
             async {
                 tokio::try_join!(
@@ -144,7 +144,7 @@ impl ExposureReader {
 
     /// Adds the owners of the first of these exclusive queues. Only the member on a queue's own host names its owner
     /// (seen on 3.9.9), and only once the queue has reported.
-    pub(crate) async fn add_owners(
+    pub async fn add_owners(
         &self,
         exposure: &mut Exposure,
         queues: &[(QueueId, Option<HostName>)],
@@ -166,11 +166,7 @@ impl ExposureReader {
     }
 
     /// Adds those of `queues` whose statistics prove that no held message is at its delivery limit.
-    pub(crate) async fn add_redeliveries(
-        &self,
-        exposure: &mut Exposure,
-        queues: &BTreeSet<QueueId>,
-    ) {
+    pub async fn add_redeliveries(&self, exposure: &mut Exposure, queues: &BTreeSet<QueueId>) {
         let rows = self.rows(REDELIVERIES, |row| {
             let id = (
                 VhostName(text_at(row, "/vhost")?),
@@ -199,13 +195,13 @@ impl ExposureReader {
     }
 
     /// What each queue says that it holds now; nothing if a member is slow to ask them.
-    pub(crate) async fn counts(&self) -> BTreeMap<QueueId, ExposedQueue> {
+    pub async fn counts(&self) -> BTreeMap<QueueId, ExposedQueue> {
         let counts = timeout(self.api.stretch(gaps::LIMIT), Box::pin(self.list(COUNTS))).await;
         counts.ok().and_then(Result::ok).unwrap_or_default()
     }
 
     /// The kinds of messages that plugins keep on one node, outside any queue.
-    pub(crate) async fn node_local_messages(&self) -> Result<Vec<Risk>, SourceFailure> {
+    pub async fn node_local_messages(&self) -> Result<Vec<Risk>, SourceFailure> {
         let answer = self.get("overview").await?;
         let overview: Option<Value> = serde_json::from_str(&answer.body).ok();
         // What cannot be read rules nothing out.
@@ -226,7 +222,7 @@ impl ExposureReader {
     }
 
     /// Adds what the queues say that they hold now, and what only their statistics tell.
-    pub(crate) async fn add_counts(&self, exposure: &mut Exposure) {
+    pub async fn add_counts(&self, exposure: &mut Exposure) {
         let (counts, statistics) = tokio::join!(self.list(COUNTS), self.list(STATISTICS));
         let mut statistics = statistics.unwrap_or_default();
         let counts = match counts {

@@ -27,7 +27,8 @@ const MOST_VHOSTS: usize = 200;
 const LIMIT: Duration = Duration::from_secs(20);
 
 /// The member that is asked.
-pub(crate) struct SampleReader {
+#[derive(Debug)]
+pub struct SampleReader {
     api: Arc<Api>,
     host: HostName,
     traffic: Traffic,
@@ -98,7 +99,7 @@ impl SampleReader {
         self.traffic.starts.values().flatten().min().copied()
     }
 
-    pub(crate) async fn chart(&self, query: &SampleQuery) -> Result<ChartSeries, SourceFailure> {
+    pub async fn chart(&self, query: &SampleQuery) -> Result<ChartSeries, SourceFailure> {
         let (path, minutes) = match &query.queue {
             Some(Subject::Queue { vhost, name }) => (
                 format!(
@@ -122,11 +123,7 @@ impl SampleReader {
 
     /// One request follows the other, to spare the broker. With more than `most_queues`, these are left out.
     /// A console does this when it starts, so plans and a reading of Usage go first.
-    pub(crate) async fn traffic(
-        self,
-        window: Window,
-        most_queues: u64,
-    ) -> Result<Traffic, SourceFailure> {
+    pub async fn traffic(self, window: Window, most_queues: u64) -> Result<Traffic, SourceFailure> {
         unhurried(Box::pin(self.read_traffic(window, most_queues))).await
     }
 

@@ -32,7 +32,7 @@ impl Api {
     }
 
     /// Bars each host whose cluster is not that of most.
-    pub(crate) async fn bar_strangers(&self) {
+    pub async fn bar_strangers(&self) {
         if self
             .strangers()
             .proved_at

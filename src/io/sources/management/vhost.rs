@@ -166,7 +166,7 @@ fn update(queues: &mut [(QueueName, QueueReport)], counts: &BTreeMap<QueueName, 
 
 impl Api {
     /// The user's virtual host, if it sees no other.
-    pub(crate) async fn only_vhost(&self) -> Option<String> {
+    pub async fn only_vhost(&self) -> Option<String> {
         let answer = self
             .get(&self.preferred(), "vhosts?disable_stats=true&columns=name")
             .await;

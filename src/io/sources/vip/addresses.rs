@@ -25,7 +25,7 @@ pub(super) fn parse_event(line: &str) -> Option<Event> {
 }
 
 /// The address that a line of `ip -o monitor address` is about, and whether the host has it now.
-pub(crate) fn address_change(line: &str) -> Option<(IpAddr, bool)> {
+pub fn address_change(line: &str) -> Option<(IpAddr, bool)> {
     Some(match parse_event(line)? {
         Event::Added(held) => (held.address, true),
         Event::Deleted(held) => (held.address, false),

@@ -6,7 +6,8 @@ use crate::action::Action;
 
 impl Arg {
     /// Validates a value that was given for it.
-    pub(crate) fn check(&self, text: &str) -> Result<(), String> {
+    #[doc(hidden)]
+    pub fn check(&self, text: &str) -> Result<(), String> {
         self.check_blank(text)?;
         self.takes.check(text)
     }

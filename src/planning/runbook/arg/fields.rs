@@ -8,6 +8,7 @@ use crate::model::pairs::{self, PairError};
 use crate::model::queue::settings::Keys;
 use serde_json::{Map, Value};
 
+#[doc(hidden)]
 impl Arg {
     /// Whether its answer may be a secret: a password, or a part of a message.
     pub(crate) fn is_withheld(&self) -> bool {
@@ -15,20 +16,21 @@ impl Arg {
     }
 
     /// Only a form asks for it, because a command line can be read by others.
-    pub(crate) fn is_password(&self) -> bool {
+    pub fn is_password(&self) -> bool {
         self.key == "password"
     }
 
-    pub(crate) fn takes_pairs(&self) -> bool {
+    pub fn takes_pairs(&self) -> bool {
         ["K=V", "QUEUE[=KEY]"].contains(&self.value)
     }
 }
 
 /// The fields of an action, also those that are withheld.
-pub(crate) struct Fields(Map<String, Value>);
+#[expect(missing_debug_implementations, reason = "it may hold a secret")]
+pub struct Fields(Map<String, Value>);
 
 impl Fields {
-    pub(crate) fn of(action: &Action) -> Self {
+    pub fn of(action: &Action) -> Self {
         let mut fields: Map<String, Value> =
             serde_json::from_value(action.fields()).unwrap_or_default();
         fields.extend(
@@ -40,7 +42,7 @@ impl Fields {
         Self(fields)
     }
 
-    pub(crate) fn get(&self, key: &str) -> Option<&str> {
+    pub fn get(&self, key: &str) -> Option<&str> {
         self.0.get(key)?.as_str()
     }
 
@@ -65,7 +67,8 @@ impl Fields {
 
 impl Runbook {
     /// The action with these answers, and with the defaults of the other arguments.
-    pub(crate) fn with<'a>(
+    #[doc(hidden)]
+    pub fn with<'a>(
         self,
         answers: impl IntoIterator<Item = (&'static str, &'a str)>,
     ) -> Option<Action> {
@@ -80,6 +83,7 @@ impl Runbook {
     }
 }
 
+#[doc(hidden)]
 impl Action {
     /// Its arguments as the planner's own struct.
     pub(crate) fn read<T: serde::de::DeserializeOwned>(
@@ -90,7 +94,7 @@ impl Action {
     }
 
     /// The file on this machine that has its body or its password.
-    pub(crate) fn input_file(&self) -> Option<String> {
+    pub fn input_file(&self) -> Option<String> {
         let fields = Fields::of(self);
         fields
             .get("body_file")
@@ -99,7 +103,7 @@ impl Action {
     }
 
     /// The answers with which a form makes this action.
-    pub(crate) fn answers(&self) -> Vec<(&'static str, String)> {
+    pub fn answers(&self) -> Vec<(&'static str, String)> {
         let fields = self.fields();
         let each = self
             .spec()

@@ -69,7 +69,8 @@ impl World {
     }
 
     /// Adds what a real site has besides its work queues: a stream, and a family of queues with generated names.
-    pub(crate) fn furnish(&mut self) {
+    #[doc(hidden)]
+    pub fn furnish(&mut self) {
         let everywhere = Seats::first(self.hosts.len());
         let mut stream = Queue::new("clicks", Kind::Quorum, 0, everywhere);
         stream.is_stream = true;
@@ -92,7 +93,8 @@ impl World {
     }
 
     /// Leaves only replicated queues, empty and without limits, so that no member has anything to lose.
-    pub(crate) fn keep_replicated_queues(&mut self) {
+    #[doc(hidden)]
+    pub fn keep_replicated_queues(&mut self) {
         self.policies.clear();
         self.queues.retain(|queue| queue.kind == Kind::Quorum);
         for queue in &mut self.queues {
@@ -104,7 +106,8 @@ impl World {
     }
 
     /// Declares a durable classic queue with these messages on one member, as an application would.
-    pub(crate) fn declare_on(&mut self, at: usize, name: &str, messages: u64) {
+    #[doc(hidden)]
+    pub fn declare_on(&mut self, at: usize, name: &str, messages: u64) {
         let mut queue = Queue::new(name, Kind::Classic, at, Seats::only(at));
         queue.messages = messages;
         self.queues.push(queue);
@@ -112,7 +115,8 @@ impl World {
     }
 
     /// Declares a stream with one replica, on this member.
-    pub(crate) fn declare_stream_on(&mut self, at: usize, name: &str) {
+    #[doc(hidden)]
+    pub fn declare_stream_on(&mut self, at: usize, name: &str) {
         let mut stream = Queue::new(name, Kind::Quorum, at, Seats::only(at));
         stream.is_stream = true;
         self.queues.push(stream);

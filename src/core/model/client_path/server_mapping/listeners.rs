@@ -41,11 +41,11 @@ pub(crate) struct Destination {
 
 /// The protocol of a listener, as the broker names it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Protocol<'a>(&'a str);
+pub struct Protocol<'a>(&'a str);
 
 impl Protocol<'_> {
     /// The protocol for which RabbitMQ uses this port by default.
-    pub(crate) fn usual_on(port: u16) -> Option<&'static str> {
+    pub fn usual_on(port: u16) -> Option<&'static str> {
         DEFAULT_PORTS
             .iter()
             .find(|(usual, _)| *usual == port)
@@ -53,12 +53,12 @@ impl Protocol<'_> {
     }
 
     /// Whether applications connect to a listener with this name.
-    pub(crate) fn is_for_clients(name: &str) -> bool {
+    pub fn is_for_clients(name: &str) -> bool {
         !name.starts_with("clustering") && Protocol(name).carries_messages()
     }
 
     /// Whether applications use it, unlike the management UI and the metrics.
-    pub(crate) fn carries_messages(self) -> bool {
+    pub fn carries_messages(self) -> bool {
         !matches!(
             self.0,
             "http" | "https" | "http/prometheus" | "https/prometheus"
@@ -67,10 +67,10 @@ impl Protocol<'_> {
 }
 
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct SideServer<'a> {
-    pub(crate) known: KnownServer<'a>,
-    pub(crate) node: &'a NodeName,
-    pub(crate) protocol: Protocol<'a>,
+pub struct SideServer<'a> {
+    pub known: KnownServer<'a>,
+    pub node: &'a NodeName,
+    pub protocol: Protocol<'a>,
 }
 
 /// A server that points at a member's host. `S` identifies it.
@@ -82,22 +82,24 @@ struct Candidate<'a, S> {
     listed: Option<Protocol<'a>>,
 }
 
+#[doc(hidden)]
 impl KnownServer<'_> {
     /// `proxy/server`, as HAProxy and `lb-server` take it.
-    pub(crate) fn full_name(&self) -> String {
+    pub fn full_name(&self) -> String {
         format!("{}/{}", self.backend.name, self.server.name)
     }
 
     /// Whether it takes on the state of `other` (`track`).
-    pub(crate) fn tracks(&self, other: &KnownServer<'_>) -> bool {
+    pub fn tracks(&self, other: &KnownServer<'_>) -> bool {
         let tracked = self.server.tracks.as_ref();
         self.on == other.on && tracked.is_some_and(|name| name.as_str() == other.full_name())
     }
 }
 
+#[doc(hidden)]
 impl Model {
     /// The side servers of a load balancer, by its last statistics.
-    pub(crate) fn side_servers(&self, on: &HostName) -> Vec<SideServer<'_>> {
+    pub fn side_servers(&self, on: &HostName) -> Vec<SideServer<'_>> {
         let Some(host) = self.inventory.host(on) else {
             return Vec::new();
         };
@@ -126,14 +128,14 @@ impl Model {
     }
 
     /// The side servers of all load balancers that answer.
-    pub(crate) fn current_side_servers(&self, now: Moment) -> Vec<SideServer<'_>> {
+    pub fn current_side_servers(&self, now: Moment) -> Vec<SideServer<'_>> {
         let hosts = self.inventory.balancers().map(|(host, _)| &host.name);
         let answering = hosts.filter(|on| self.balancer(on, now).is_some());
         answering.flat_map(|on| self.side_servers(on)).collect()
     }
 
     /// The last known servers of all proxies that lead to the brokers, those for AMQP first, each with its member.
-    pub(crate) fn all_servers(&self, on: &HostName) -> Vec<(KnownServer<'_>, Option<&NodeName>)> {
+    pub fn all_servers(&self, on: &HostName) -> Vec<(KnownServer<'_>, Option<&NodeName>)> {
         let amqp = self.known_servers(on).into_iter();
         let amqp = amqp.map(|known| {
             (
@@ -147,18 +149,14 @@ impl Model {
     }
 
     /// Every server of a load balancer that points at a listener of `node`, those for AMQP first.
-    pub(crate) fn all_servers_of(&self, node: &NodeName, on: &HostName) -> Vec<KnownServer<'_>> {
+    pub fn all_servers_of(&self, node: &NodeName, on: &HostName) -> Vec<KnownServer<'_>> {
         let all = self.all_servers(on).into_iter();
         all.filter_map(|(known, behind)| (behind == Some(node)).then_some(known))
             .collect()
     }
 
     /// The same by haproxy.cfg, as proxy and server, for a load balancer that does not run.
-    pub(crate) fn configured_servers_of(
-        &self,
-        node: &NodeName,
-        on: &HostEntry,
-    ) -> Vec<(String, String)> {
+    pub fn configured_servers_of(&self, node: &NodeName, on: &HostEntry) -> Vec<(String, String)> {
         let proxies = self
             .destinations(&on.name)
             .chunk_by(|one, next| one.0 == next.0);
@@ -174,7 +172,7 @@ impl Model {
     }
 
     /// The proxies with a server that is named like `node`, but whose destination is not known.
-    pub(crate) fn unclear_proxies(&self, node: &NodeName, on: &HostEntry) -> Vec<&Backend> {
+    pub fn unclear_proxies(&self, node: &NodeName, on: &HostEntry) -> Vec<&Backend> {
         let mut backends = self.other_backends(on);
         backends.retain(|backend| {
             backend.servers.iter().any(|server| {

@@ -117,19 +117,22 @@ impl Evidence {
     }
 
     /// Whether it is a member that does not know the cluster's users.
-    pub(crate) fn may_be_blank(&self) -> bool {
+    #[doc(hidden)]
+    pub fn may_be_blank(&self) -> bool {
         self.listed == Some(true) && self.door == Response::OtherUsers
     }
 
     /// Whether its API is mute, but its host shows that it works.
-    pub(crate) fn still_works(&self) -> bool {
+    #[doc(hidden)]
+    pub fn still_works(&self) -> bool {
         self.door_fault
             .as_ref()
             .is_some_and(|fault| fault.kind == FailureKind::Slow)
     }
 
     /// Whether nothing answers for it. A connection that was open when the link went looks mute.
-    pub(crate) fn is_unheard(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_unheard(&self) -> bool {
         let has_witness = self.service.is_some()
             || self.has_peers
             || !self.served_by.is_empty()
@@ -142,7 +145,8 @@ impl Evidence {
         self.service.as_ref().is_some_and(so)
     }
 
-    pub(crate) const UNLISTED: &str = "the other members do not list it";
+    #[doc(hidden)]
+    pub const UNLISTED: &str = "the other members do not list it";
 
     /// The evidence as lines of text.
     pub(super) fn lines(&self, state: NodeState) -> Vec<String> {

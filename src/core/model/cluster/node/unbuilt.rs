@@ -6,7 +6,8 @@ use crate::model::host::UnitState;
 
 impl Model {
     /// Whether several nodes are configured, no API or load balancer has ever answered, and no node has named a peer.
-    pub(crate) fn may_be_unbuilt(&self) -> bool {
+    #[doc(hidden)]
+    pub fn may_be_unbuilt(&self) -> bool {
         let mut statuses = self.statuses.values().filter_map(|status| status.last());
         self.brokers.values().all(|broker| broker.last().is_none())
             && self
@@ -29,7 +30,8 @@ impl Model {
 
 impl NodeView<'_> {
     /// Whether its host has neither its service nor a running broker.
-    pub(crate) fn lacks_broker(&self) -> bool {
+    #[doc(hidden)]
+    pub fn lacks_broker(&self) -> bool {
         self.known.service.as_ref().is_some_and(|service| {
             service.unit == Some(UnitState::missing())
                 && !service.is_container

@@ -21,22 +21,23 @@ const BUNDLED: &str = "amqp auth aws consistent_hash event exchange_federation f
 
 /// What plugins and settings add to a release or take from it; `None` where the broker does not say.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct Extensions {
-    pub(crate) applications: Option<BTreeSet<String>>,
-    pub(crate) exchange_types: Option<BTreeSet<String>>,
-    pub(crate) denied_features: BTreeSet<String>,
+pub struct Extensions {
+    pub applications: Option<BTreeSet<String>>,
+    pub exchange_types: Option<BTreeSet<String>>,
+    pub denied_features: BTreeSet<String>,
 }
 
 /// A cluster, and the export that is restored to it.
+#[expect(missing_debug_implementations, reason = "it may hold a secret")]
 #[derive(Clone, Copy)]
-pub(crate) struct Admission<'a> {
-    pub(crate) live: &'a Definitions,
-    pub(crate) saved: &'a Definitions,
-    pub(crate) version: Option<&'a Version>,
+pub struct Admission<'a> {
+    pub live: &'a Definitions,
+    pub saved: &'a Definitions,
+    pub version: Option<&'a Version>,
 }
 
 /// Whether a broker of this release would take one declaration; `None` for the type of exchanges if it does not say.
-pub(crate) fn check_declaration(
+pub fn check_declaration(
     part: Part,
     row: &Value,
     version: Option<&Version>,
@@ -61,7 +62,7 @@ pub(crate) fn check_declaration(
 }
 
 /// Whether the broker reads this argument of a queue.
-pub(crate) fn is_queue_argument(name: &str, version: Option<&Version>) -> bool {
+pub fn is_queue_argument(name: &str, version: Option<&Version>) -> bool {
     let none = Definitions::default();
     let admission = Admission {
         live: &none,
@@ -73,11 +74,11 @@ pub(crate) fn is_queue_argument(name: &str, version: Option<&Version>) -> bool {
 }
 
 impl<'a> Admission<'a> {
-    pub(crate) fn has(self, feature: Feature) -> bool {
+    pub fn has(self, feature: Feature) -> bool {
         self.version.is_none_or(|it| it.has(feature))
     }
 
-    pub(crate) fn denies(self, feature: &str) -> bool {
+    pub fn denies(self, feature: &str) -> bool {
         self.live.extensions.denied_features.contains(feature)
     }
 
@@ -87,7 +88,7 @@ impl<'a> Admission<'a> {
             .or_else(|| self.saved.named(part, key))
     }
 
-    pub(crate) fn check(self, object: &Object) -> Result<(), Rejection> {
+    pub fn check(self, object: &Object) -> Result<(), Rejection> {
         let exists = |part, field| {
             let name = object.text(field);
             ensure(self.find(part, &[name]).is_some(), || {

@@ -11,7 +11,7 @@ use strum::IntoEnumIterator;
 type Table = Map<String, Value>;
 
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ExportError {
+pub enum ExportError {
     #[error("it is not JSON: see line {0}, column {1}")]
     Syntax(usize, usize),
     #[error("it is not an export of definitions")]
@@ -31,10 +31,11 @@ pub(crate) enum ExportError {
 }
 
 /// It has no `Debug`, because it holds secrets.
-pub(crate) struct Export(Table);
+#[expect(missing_debug_implementations, reason = "it may hold a secret")]
+pub struct Export(Table);
 
 impl Export {
-    pub(crate) fn parse(json: &str) -> Result<Self, ExportError> {
+    pub fn parse(json: &str) -> Result<Self, ExportError> {
         let parsed =
             serde_json::from_str(json).map_err(|it| ExportError::Syntax(it.line(), it.column()))?;
         let Value::Object(parts) = parsed else {
@@ -53,7 +54,7 @@ impl Export {
     }
 
     /// An export with these fields.
-    pub(crate) fn of(fields: impl IntoIterator<Item = (&'static str, Value)>) -> Self {
+    pub fn of(fields: impl IntoIterator<Item = (&'static str, Value)>) -> Self {
         Self(
             fields
                 .into_iter()
@@ -62,14 +63,14 @@ impl Export {
         )
     }
 
-    pub(crate) fn add_exchanges(&mut self, more: Vec<Value>) {
+    pub fn add_exchanges(&mut self, more: Vec<Value>) {
         if let Some(Value::Array(exchanges)) = self.0.get_mut("exchanges") {
             exchanges.extend(more);
         }
     }
 
     /// Gives each virtual host without metadata that of its row in `listed`.
-    pub(crate) fn add_metadata(&mut self, listed: &[Value]) {
+    pub fn add_metadata(&mut self, listed: &[Value]) {
         let metadata: BTreeMap<_, _> = listed
             .iter()
             .filter_map(|row| row["name"].as_str().zip(row["metadata"].as_object()))
@@ -91,7 +92,7 @@ impl Export {
     }
 
     /// Without other virtual hosts, and without what belongs to none.
-    pub(crate) fn only_of(mut self, vhost: &str) -> Self {
+    pub fn only_of(mut self, vhost: &str) -> Self {
         for (part, rows) in &mut self.0 {
             let key = if part == "vhosts" { "name" } else { "vhost" };
             let is_about_users = part.ends_with("permissions");
@@ -102,7 +103,7 @@ impl Export {
         self
     }
 
-    pub(crate) fn into_json(self) -> String {
+    pub fn into_json(self) -> String {
         Value::from(self.0).to_string()
     }
 
@@ -172,7 +173,7 @@ impl Export {
     }
 
     /// Its objects: all, or those of one virtual host.
-    pub(crate) fn definitions(mut self, vhost: Option<&str>) -> Result<Definitions, ExportError> {
+    pub fn definitions(mut self, vhost: Option<&str>) -> Result<Definitions, ExportError> {
         self.widen(vhost)?;
         let mut objects = Vec::new();
         for part in Part::iter() {
@@ -193,7 +194,7 @@ impl Export {
 }
 
 /// An export with only these objects, secrets included.
-pub(crate) fn excerpt(json: &str, only: &[Defined]) -> Result<String, ExportError> {
+pub fn excerpt(json: &str, only: &[Defined]) -> Result<String, ExportError> {
     let mut export = Export::parse(json)?;
     export.widen(Some(only.iter().find_map(Defined::vhost).unwrap_or("/")))?;
     let mut parts = Table::new();

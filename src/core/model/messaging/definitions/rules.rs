@@ -7,7 +7,7 @@ use serde_json::Value;
 
 /// Why the broker would not import an entry.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Rejection {
+pub enum Rejection {
     #[error("{0} must be {1}")]
     Value(Shown, Rule),
     #[error("it needs {0}")]
@@ -30,7 +30,7 @@ pub(crate) enum Rejection {
 
 /// What a field must hold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Rule {
+pub enum Rule {
     Between(i64, i64),
     Number,
     Text,

@@ -11,8 +11,9 @@ mod syntax;
 mod tests;
 mod value;
 
-pub(crate) use syntax::FilterError;
-pub(crate) use value::{Doubt, Value, Verdict};
+pub use syntax::FilterError;
+pub(crate) use value::Doubt;
+pub use value::{Value, Verdict};
 
 use super::{Looked, Message};
 use crate::model::collections::Ordered;
@@ -26,14 +27,14 @@ use std::fmt;
 
 /// A message with the values that its publisher sent.
 #[derive(Debug)]
-pub(crate) struct Candidate<'a> {
+pub struct Candidate<'a> {
     /// Gives the exchange and the deaths.
-    pub(crate) head: &'a Message,
-    pub(crate) key: Value,
+    pub head: &'a Message,
+    pub key: Value,
     /// By their names in a filter.
-    pub(crate) properties: Vec<(&'a str, Value)>,
-    pub(crate) headers: Vec<(String, Value)>,
-    pub(crate) body: &'a [u8],
+    pub properties: Vec<(&'a str, Value)>,
+    pub headers: Vec<(String, Value)>,
+    pub body: &'a [u8],
 }
 
 impl Candidate<'_> {
@@ -50,7 +51,7 @@ impl Candidate<'_> {
 
 /// The value of `--match`.
 #[derive(Debug)]
-pub(crate) struct MessageFilter {
+pub struct MessageFilter {
     field: Field,
     condition: Condition,
     is_negated: bool,
@@ -60,7 +61,7 @@ pub(crate) struct MessageFilter {
 
 impl MessageFilter {
     /// Ages are counted back from `now`, in whole seconds.
-    pub(crate) fn parse(typed: &str, now: Timestamp) -> Result<Self, FilterError> {
+    pub fn parse(typed: &str, now: Timestamp) -> Result<Self, FilterError> {
         syntax::parse(
             typed,
             Timestamp::from_second(now.as_second()).unwrap_or(now),
@@ -89,7 +90,7 @@ impl MessageFilter {
     }
 
     /// How it was understood. A time without a zone is UTC, so the operator's time stands beside it.
-    pub(crate) fn describe(&self, zone: Option<&jiff::tz::TimeZone>) -> String {
+    pub fn describe(&self, zone: Option<&jiff::tz::TimeZone>) -> String {
         let time = number::date(self.value.raw()).filter(|_| {
             self.field == Field::Timestamp || matches!(self.condition, Condition::Beyond { .. })
         });
@@ -106,7 +107,7 @@ impl MessageFilter {
         }
     }
 
-    pub(crate) fn judge(&self, message: &Candidate<'_>) -> Verdict {
+    pub fn judge(&self, message: &Candidate<'_>) -> Verdict {
         // A field that is missing matches nothing.
         let verdict = self.find(message).unwrap_or(Verdict::No);
         if self.is_negated {
@@ -242,11 +243,11 @@ impl fmt::Display for MessageFilter {
 
 /// The messages that a scan could not judge, by the reason.
 #[derive(Debug, Default)]
-pub(crate) struct Unjudged(BTreeMap<Doubt, u64>);
+pub struct Unjudged(BTreeMap<Doubt, u64>);
 
 impl Unjudged {
     /// Whether the verdict chooses its message. Counts it if it is unknown.
-    pub(crate) fn chooses(&mut self, verdict: Verdict) -> bool {
+    pub fn chooses(&mut self, verdict: Verdict) -> bool {
         if let Verdict::Unknown(doubt) = verdict {
             *self.0.entry(doubt).or_default() += 1;
         }
@@ -254,7 +255,7 @@ impl Unjudged {
     }
 
     /// `3 could not be judged (body not JSON)`; `None` if all could.
-    pub(crate) fn describe(&self) -> Option<String> {
+    pub fn describe(&self) -> Option<String> {
         let total: u64 = self.0.values().sum();
         let reason = |(doubt, count): (&Doubt, &u64)| match self.0.len() {
             1 => doubt.to_string(),
@@ -267,15 +268,15 @@ impl Unjudged {
 
 /// Dead letters that first died in the same queue, for the same reason.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct DeadLetters {
+pub struct DeadLetters {
     /// `rejected in orders`.
-    pub(crate) died: Shown,
-    pub(crate) count: usize,
+    pub died: Shown,
+    pub count: usize,
 }
 
 impl DeadLetters {
     /// The value of `--match` that chooses them. It has only characters that can be shown and pasted.
-    pub(crate) fn filter(&self) -> String {
+    pub fn filter(&self) -> String {
         let died = self.died.raw();
         if died == self.died.as_str() && died.starts_with(char::is_alphabetic) {
             return format!("died:={died}");
@@ -306,7 +307,8 @@ impl Message {
 
 impl Looked {
     /// The largest group first.
-    pub(crate) fn dead_letters(&self) -> Vec<DeadLetters> {
+    #[doc(hidden)]
+    pub fn dead_letters(&self) -> Vec<DeadLetters> {
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
         for died in self.messages.iter().filter_map(Message::died) {
             *counts.entry(died).or_default() += 1;

@@ -10,33 +10,33 @@ use std::time::Duration;
 
 /// A file in which every line is a valid message.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct ExportSummary {
+pub struct ExportSummary {
     /// Its absolute path.
-    pub(crate) path: String,
+    pub path: String,
     /// Changes with any of its bytes.
-    pub(crate) digest: String,
+    pub digest: String,
     /// Its messages by the queue that they came from; `None` for lines that do not say.
-    pub(crate) queues: BTreeMap<Option<QueueName>, Exported>,
+    pub queues: BTreeMap<Option<QueueName>, Exported>,
 }
 
 /// The messages of one queue in a file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Exported {
-    pub(crate) messages: u64,
+pub struct Exported {
+    pub messages: u64,
     /// Of their bodies.
-    pub(crate) bytes: u64,
-    pub(crate) queue_type: Option<Shown>,
-    pub(crate) largest: Option<LargestBody>,
+    pub bytes: u64,
+    pub queue_type: Option<Shown>,
+    pub largest: Option<LargestBody>,
     /// How many have a TTL of their own that leaves nobody time to act, and their bodies' bytes.
-    pub(crate) short_lived: u64,
-    pub(crate) short_lived_bytes: u64,
-    pub(crate) shortest_ttl: Option<Duration>,
+    pub short_lived: u64,
+    pub short_lived_bytes: u64,
+    pub shortest_ttl: Option<Duration>,
 }
 
 /// Where a message is in its file, from 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Position {
+pub enum Position {
     Line(u64),
     /// In a file that is one JSON array.
     Element(u64),
@@ -53,14 +53,14 @@ impl fmt::Display for Position {
 
 /// The message that a broker's size limit would refuse first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub(crate) struct LargestBody {
-    pub(crate) bytes: u64,
-    pub(crate) position: Position,
+pub struct LargestBody {
+    pub bytes: u64,
+    pub position: Position,
 }
 
 impl Exported {
     /// One message.
-    pub(crate) fn single(position: Position, bytes: u64, ttl: Option<Duration>) -> Self {
+    pub fn single(position: Position, bytes: u64, ttl: Option<Duration>) -> Self {
         let shortest_ttl = ttl.filter(|ttl| *ttl < LONG_ENOUGH);
         Self {
             messages: 1,
@@ -73,7 +73,7 @@ impl Exported {
         }
     }
 
-    pub(crate) fn add(&mut self, other: &Self) {
+    pub fn add(&mut self, other: &Self) {
         self.messages += other.messages;
         self.bytes += other.bytes;
         if self.queue_type.is_none() {
@@ -93,7 +93,7 @@ impl Exported {
 /// The folder on this machine for copies of purged messages.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CopyFolder {
-    pub(crate) path: String,
+    pub path: String,
     /// In bytes.
-    pub(crate) free: u64,
+    pub free: u64,
 }

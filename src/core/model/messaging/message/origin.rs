@@ -9,7 +9,7 @@ use std::fmt;
 
 /// A library that keeps an error queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-pub(crate) enum Framework {
+pub enum Framework {
     /// Its `RepublishMessageRecoverer`.
     Spring,
     MassTransit,
@@ -18,7 +18,7 @@ pub(crate) enum Framework {
 
 impl Framework {
     /// Whether this header records a failure, or counts the retries before it.
-    pub(crate) fn is_failure_header(self, name: &str) -> bool {
+    pub fn is_failure_header(self, name: &str) -> bool {
         let starts: &[&str] = match self {
             Self::Spring => &["x-exception-", SPRING_EXCHANGE, SPRING_KEY],
             // The sender sets this one.
@@ -42,8 +42,8 @@ const FAILED_QUEUE: &str = "NServiceBus.FailedQ";
 
 /// Where a consumer got the message that it failed on.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct Origin {
-    pub(crate) framework: Framework,
+pub struct Origin {
+    pub framework: Framework,
     #[serde(flatten)]
     pub(crate) place: Place,
 }
@@ -70,7 +70,8 @@ impl fmt::Display for Origin {
 
 impl Message {
     /// It goes before any `x-death`, which the frameworks' delayed retries leave behind.
-    pub(crate) fn origin(&self) -> Option<Origin> {
+    #[doc(hidden)]
+    pub fn origin(&self) -> Option<Origin> {
         let header = |name: &str| self.headers.get(name).and_then(Value::as_str);
         let (framework, place) = if let Some(address) = header(INPUT_ADDRESS) {
             (Framework::MassTransit, endpoint(address)?)

@@ -6,16 +6,21 @@ use crate::model::name::{QueueName, VhostName};
 /// The next messages that a tap has seen.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Tapped {
-    pub(crate) vhost: VhostName,
+    #[doc(hidden)]
+    pub vhost: VhostName,
     /// The queue or the exchange.
-    pub(crate) source: QueueName,
+    #[doc(hidden)]
+    pub source: QueueName,
     /// The last of them, for a screen.
-    pub(crate) messages: Vec<Message>,
+    #[doc(hidden)]
+    pub messages: Vec<Message>,
     /// All of them as lines of an export, unless they go to a file.
-    pub(crate) lines: Vec<String>,
+    #[doc(hidden)]
+    pub lines: Vec<String>,
 }
 
 impl Tapped {
     /// How many messages a screen keeps.
-    pub(crate) const KEPT: usize = 200;
+    #[doc(hidden)]
+    pub const KEPT: usize = 200;
 }

@@ -20,17 +20,17 @@ const PROPERTIES: u64 = 512;
 
 /// How a queue's settings carry over.
 #[derive(Debug)]
-pub(crate) struct Conversion {
-    pub(crate) migration: QueueMigration,
+pub struct Conversion {
+    pub migration: QueueMigration,
     /// The keys of its present policy.
-    pub(crate) present: Keys,
+    pub present: Keys,
     /// The definition of a policy that it needs, because none of the present ones would have the same effect.
-    pub(crate) policy: Option<Keys>,
+    pub policy: Option<Keys>,
     /// Its policy keys and arguments that the other type does not have.
     pub(crate) lost: Vec<String>,
-    pub(crate) settings: Settings,
+    pub settings: Settings,
     /// Why it cannot be migrated as things are.
-    pub(crate) obstacles: Vec<String>,
+    pub obstacles: Vec<String>,
 }
 
 /// The policies of a virtual host.
@@ -72,7 +72,7 @@ impl Goal {
     }
 
     /// A policy cannot be empty; this one repeats a default.
-    pub(crate) fn neutral_policy(self) -> Keys {
+    pub fn neutral_policy(self) -> Keys {
         let (key, value) = match self {
             Self::Quorum => ("dead-letter-strategy", "at-most-once"),
             Self::Classic => ("overflow", "drop-head"),
@@ -120,21 +120,21 @@ fn new_row(vhost: &VhostName, name: QueueName, goal: Goal) -> QueueRow {
 }
 
 impl Queue {
-    pub(crate) fn argument(&self, name: &str) -> Option<&Value> {
+    pub fn argument(&self, name: &str) -> Option<&Value> {
         self.arguments.get(name)
     }
 
-    pub(crate) fn arguments(&self) -> &Keys {
+    pub fn arguments(&self) -> &Keys {
         &self.arguments
     }
 
-    pub(crate) fn holding_row(&self) -> QueueRow {
+    pub fn holding_row(&self) -> QueueRow {
         new_row(&self.row.vhost, holding(self.name()), Goal::Quorum)
     }
 }
 
 impl Topology {
-    pub(crate) fn all_queues(&self) -> impl Iterator<Item = &Queue> {
+    pub fn all_queues(&self) -> impl Iterator<Item = &Queue> {
         self.queues.values()
     }
 
@@ -166,7 +166,7 @@ impl Topology {
     }
 
     /// The arguments of the new queue. With `former`, it becomes that classic queue again.
-    pub(crate) fn new_arguments(&self, present: &Keys, former: Option<&Original>) -> Keys {
+    pub fn new_arguments(&self, present: &Keys, former: Option<&Original>) -> Keys {
         if let Some(former) = former {
             return filtered(&former.arguments, |it| is_current(it, self.series));
         }
@@ -229,7 +229,7 @@ impl Topology {
 
     /// Only the two queues of a migration's move, each with its messages. Only their limits can stop a
     /// message: a TTL does to it what it did in the old queue.
-    pub(crate) fn of_move(
+    pub fn of_move(
         &self,
         (vhost, migration): (&VhostName, &QueueMigration),
         ends: [(&QueueName, u64); 2],

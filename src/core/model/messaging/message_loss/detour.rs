@@ -10,14 +10,14 @@ use crate::model::name::QueueName;
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) const DETOUR: &str = "rmqtop.via.";
+pub const DETOUR: &str = "rmqtop.via.";
 const LONGEST_NAME: usize = 255;
 
 /// A binding of a queue: its exchange, the queue, and its key.
-pub(crate) type Edge = (String, QueueName, String);
+pub type Edge = (String, QueueName, String);
 
 /// The detour to `queue` for messages that were published to `exchange`.
-pub(crate) fn detour(queue: &QueueName, exchange: &str) -> String {
+pub fn detour(queue: &QueueName, exchange: &str) -> String {
     let start = format!("{DETOUR}{:.12}.", digest(queue.0.raw()));
     if start.len() + exchange.len() <= LONGEST_NAME {
         start + exchange
@@ -27,7 +27,7 @@ pub(crate) fn detour(queue: &QueueName, exchange: &str) -> String {
 }
 
 /// The exchange to which a message that shows `exchange` was first published.
-pub(crate) fn original_exchange(exchange: &str) -> &str {
+pub fn original_exchange(exchange: &str) -> &str {
     let rest = exchange.strip_prefix(DETOUR);
     rest.and_then(|it| it.split_once('.'))
         .map_or(exchange, |(_, original)| original)
@@ -35,7 +35,7 @@ pub(crate) fn original_exchange(exchange: &str) -> &str {
 
 /// The key that a moved message needs, by the dead-letter exchange of its new queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum MovedKey {
+pub enum MovedKey {
     /// The name of that queue.
     Name,
     /// Its own; the name leads nowhere, so it may come along.
@@ -45,20 +45,20 @@ pub(crate) enum MovedKey {
 
 /// What reaches queues without a client that publishes.
 #[derive(Debug)]
-pub(crate) struct Inflow<'a> {
+pub struct Inflow<'a> {
     routes: Option<&'a Routes>,
     /// `None` if dead letters may reach any queue.
     dead_letters: Option<Reach>,
 }
 
 impl Inflow<'_> {
-    pub(crate) fn gets_dead_letters(&self, queue: &QueueName) -> bool {
+    pub fn gets_dead_letters(&self, queue: &QueueName) -> bool {
         let targets = self.dead_letters.as_ref();
         targets.is_none_or(|it| it.contains_key(queue))
     }
 
     /// The broker publishes logs, events and traces, and a plugin's exchange may hold messages back.
-    pub(crate) fn feeds(&self, queue: &QueueName) -> bool {
+    pub fn feeds(&self, queue: &QueueName) -> bool {
         let has_own_source = |routes: &Routes| {
             let mut sources = routes.addresses_of(queue).into_iter();
             sources.any(|(it, _)| it.starts_with("amq.rabbitmq.") || !routes.is_built_in(it))
@@ -68,7 +68,7 @@ impl Inflow<'_> {
 }
 
 impl Topology {
-    pub(crate) fn inflow(&self) -> Inflow<'_> {
+    pub fn inflow(&self) -> Inflow<'_> {
         Inflow {
             routes: self.routes.as_ref(),
             dead_letters: self.dead_letter_targets(),
@@ -76,18 +76,14 @@ impl Topology {
     }
 
     /// Replaces the bindings of queues by `edges`. Those of `renamed` queues count as the others'.
-    pub(crate) fn rebind(
-        &mut self,
-        edges: BTreeSet<Edge>,
-        renamed: &BTreeMap<QueueName, QueueName>,
-    ) {
+    pub fn rebind(&mut self, edges: BTreeSet<Edge>, renamed: &BTreeMap<QueueName, QueueName>) {
         if let Some(routes) = &mut self.routes {
             routes.rebind(edges, renamed);
         }
     }
 
     /// Whether this address is certain to lead to `own`, and to no other queue.
-    pub(crate) fn leads_only_to(
+    pub fn leads_only_to(
         &self,
         own: &QueueName,
         (exchange, keys): (&str, &[&str]),
@@ -100,7 +96,7 @@ impl Topology {
     }
 
     /// Whether some address of `queue` may lead to another queue too.
-    pub(crate) fn shares_an_address(&self, queue: &QueueName) -> bool {
+    pub fn shares_an_address(&self, queue: &QueueName) -> bool {
         self.routes.iter().any(|routes| {
             let mut addresses = routes.addresses_of(queue).into_iter();
             addresses.any(|(exchange, key)| routes.route(exchange, &[key], None).len() > 1)
@@ -119,13 +115,13 @@ impl Topology {
 
     /// An exchange that chooses among its queues by a hash, and is bound to `queue`. A queue that is bound
     /// anew takes another place there.
-    pub(crate) fn hashing_source(&self, queue: &QueueName) -> Option<&str> {
+    pub fn hashing_source(&self, queue: &QueueName) -> Option<&str> {
         self.routes.as_ref()?.hashing_source(queue)
     }
 
     /// Which key a message needs that is moved from `source` to `target`. One that was sent to its source
     /// by name is sent to the target by name too, if that has a future.
-    pub(crate) fn moved_key(&self, (source, target): (&QueueName, &Queue), key: &str) -> MovedKey {
+    pub fn moved_key(&self, (source, target): (&QueueName, &Queue), key: &str) -> MovedKey {
         let dead_letter = target.settings.dead_letter.as_ref();
         let Some((dead_letter, routes)) = dead_letter
             .filter(|it| it.key.is_none())

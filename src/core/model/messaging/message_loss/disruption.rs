@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 /// What one step disturbs.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Disruption {
+pub enum Disruption {
     /// Connections close.
     Disconnect(Clients),
     /// The clients of a virtual host are kept out for a long time; `pause` has the consequences.
@@ -37,7 +37,7 @@ pub(crate) enum Disruption {
 
 /// The connections that close, or among which some do.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Clients {
+pub enum Clients {
     Named(Shown),
     OfUser(Shown),
     OfNode(NodeName),
@@ -72,7 +72,7 @@ impl Clients {
 
 impl Disruption {
     /// Whether it takes anything away.
-    pub(crate) fn interrupts(&self) -> bool {
+    pub fn interrupts(&self) -> bool {
         !matches!(self, Self::Start(_))
     }
 

@@ -12,16 +12,16 @@ use std::ops::Not;
 use std::time::Duration;
 
 /// The start of the name of a queue that holds another's messages meanwhile.
-pub(crate) const HOLDING: &str = "rmqtop.holding.";
+pub const HOLDING: &str = "rmqtop.holding.";
 const MARKER: &str = "rmqtop.migration.";
 /// How long a migration waits for messages that are about to be dead-lettered into its queue.
-pub(crate) const FEEDER_WAIT: Duration = Duration::from_secs(60);
+pub const FEEDER_WAIT: Duration = Duration::from_secs(60);
 /// A queue that expires sooner might do so before an interrupted migration is resumed.
 pub(crate) const SHORT_EXPIRY: Duration = Duration::from_secs(3600);
 /// How many queues are migrated at a time.
-pub(crate) const LANES: usize = 8;
+pub const LANES: usize = 8;
 /// Of the queues with more bytes than this, only one is migrated at a time.
-pub(crate) const LARGE: u64 = 32 << 20;
+pub const LARGE: u64 = 32 << 20;
 
 /// The type that the queues get.
 #[derive(
@@ -29,7 +29,7 @@ pub(crate) const LARGE: u64 = 32 << 20;
 )]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-pub(crate) enum Goal {
+pub enum Goal {
     #[default]
     Quorum,
     Classic,
@@ -40,12 +40,12 @@ impl Goal {
         clippy::trivially_copy_pass_by_ref,
         reason = "serde passes a reference"
     )]
-    pub(crate) fn is_quorum(&self) -> bool {
+    pub fn is_quorum(&self) -> bool {
         *self == Self::Quorum
     }
 
     /// The type of the queues that it replaces.
-    pub(crate) fn replaces(self) -> Kind {
+    pub fn replaces(self) -> Kind {
         match self {
             Self::Quorum => Kind::Classic,
             Self::Classic => Kind::Quorum,
@@ -55,82 +55,82 @@ impl Goal {
 
 /// Clients are kept out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct Pause {
+pub struct Pause {
     /// The connection limit that the virtual host gets back.
-    pub(crate) limit: Option<u64>,
+    pub limit: Option<u64>,
 }
 
 /// One queue of a migration.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct QueueMigration {
-    pub(crate) name: QueueName,
+pub struct QueueMigration {
+    pub name: QueueName,
     /// Those of the new queue.
-    pub(crate) arguments: Keys,
-    pub(crate) max_length: Option<u64>,
+    pub arguments: Keys,
+    pub max_length: Option<u64>,
     pub(super) max_bytes: Option<u64>,
     /// What a message is assumed to count towards `max_bytes`.
-    pub(crate) weight: u64,
-    pub(crate) feeders: Vec<Feeder>,
+    pub weight: u64,
+    pub feeders: Vec<Feeder>,
     /// The queue that is replaced; journals of earlier releases lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) original: Option<Original>,
+    pub original: Option<Original>,
     /// The table that has the types of `arguments`, if not that of `original`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) types: Option<Encoded>,
+    pub types: Option<Encoded>,
     /// How many it had in the plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) messages: Option<u64>,
+    pub messages: Option<u64>,
     /// That of the old queue, if putting a message back counts towards it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) delivery_limit: Option<u64>,
+    pub delivery_limit: Option<u64>,
     /// Whether it is replaced directly if it is empty, because nothing can publish to it meanwhile.
     #[serde(default, skip_serializing_if = "Not::not")]
-    pub(crate) skips_holding: bool,
+    pub skips_holding: bool,
     /// Whether an earlier attempt may have deleted it so, and not have given it all its bindings back.
     #[serde(default, skip_serializing_if = "Not::not")]
-    pub(crate) may_be_open: bool,
+    pub may_be_open: bool,
 }
 
 /// A queue before its migration.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct Original {
-    pub(crate) is_classic: bool,
-    pub(crate) arguments: Keys,
+pub struct Original {
+    pub is_classic: bool,
+    pub arguments: Keys,
     /// The same with their types.
-    pub(crate) table: Encoded,
-    pub(crate) bindings: Vec<TypedBinding>,
+    pub table: Encoded,
+    pub bindings: Vec<TypedBinding>,
     /// The keys of its policy.
-    pub(crate) policy: Keys,
+    pub policy: Keys,
 }
 
 /// A queue that may dead-letter into another by its name. No binding can catch such a letter while that
 /// queue is replaced.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub(crate) struct Feeder {
-    pub(crate) name: QueueName,
-    pub(crate) has_ttl: bool,
+pub struct Feeder {
+    pub name: QueueName,
+    pub has_ttl: bool,
 }
 
 /// A migration in a journal.
 #[derive(Debug, Clone)]
-pub(crate) struct PastMigration {
-    pub(crate) vhost: VhostName,
-    pub(crate) goal: Goal,
-    pub(crate) queues: Vec<QueueMigration>,
+pub struct PastMigration {
+    pub vhost: VhostName,
+    pub goal: Goal,
+    pub queues: Vec<QueueMigration>,
     /// The policies that it set for its queues.
-    pub(crate) policies: Vec<PolicyRule>,
+    pub policies: Vec<PolicyRule>,
 }
 
 /// An empty queue that exists while a migration is under way or unfinished. Its name tells every machine
 /// the run, and the connection limit to restore.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Marker {
-    pub(crate) run: RunId,
-    pub(crate) pause: Option<Pause>,
+pub struct Marker {
+    pub run: RunId,
+    pub pause: Option<Pause>,
 }
 
 impl Marker {
-    pub(crate) fn queue(&self) -> QueueName {
+    pub fn queue(&self) -> QueueName {
         let limit = self.pause.map(|Pause { limit }| {
             limit.map_or_else(|| ".limit-none".to_owned(), |it| format!(".limit-{it}"))
         });
@@ -141,7 +141,7 @@ impl Marker {
         ))
     }
 
-    pub(crate) fn of(queue: &QueueName) -> Option<Self> {
+    pub fn of(queue: &QueueName) -> Option<Self> {
         let name = queue.0.raw().strip_prefix(MARKER)?;
         let (run, pause) = match name.split_once(".limit-") {
             None => (name, None),
@@ -155,7 +155,7 @@ impl Marker {
     }
 }
 
-pub(crate) fn holding(queue: &QueueName) -> QueueName {
+pub fn holding(queue: &QueueName) -> QueueName {
     let whole = format!("{HOLDING}{}", queue.0.raw());
     QueueName::new(&if whole.len() <= 200 {
         whole
@@ -165,17 +165,17 @@ pub(crate) fn holding(queue: &QueueName) -> QueueName {
 }
 
 /// Whether a migration declared this queue for its own use.
-pub(crate) fn is_auxiliary(queue: &QueueName) -> bool {
+pub fn is_auxiliary(queue: &QueueName) -> bool {
     queue.0.raw().starts_with(HOLDING) || Marker::of(queue).is_some()
 }
 
 impl QueueMigration {
-    pub(crate) fn holding(&self) -> QueueName {
+    pub fn holding(&self) -> QueueName {
         holding(&self.name)
     }
 
     /// How much it adds to a migration, by `tests/lab/measure pause migrate`.
-    pub(crate) fn effort(&self) -> Duration {
+    pub fn effort(&self) -> Duration {
         let messages = self.messages.unwrap_or(0);
         let declaring = if self.skips_holding && messages == 0 {
             20
@@ -189,7 +189,7 @@ impl QueueMigration {
 
 /// The queues in groups that may be migrated at the same time, one group after another. A queue and its
 /// feeders keep their order: a feeder that gets its messages back could let one expire into the gap.
-pub(crate) fn waves(queues: &[QueueMigration]) -> Vec<Vec<&QueueMigration>> {
+pub fn waves(queues: &[QueueMigration]) -> Vec<Vec<&QueueMigration>> {
     let mut neighbours: BTreeMap<&QueueName, BTreeSet<&QueueName>> = BTreeMap::new();
     for queue in queues {
         for feeder in &queue.feeders {

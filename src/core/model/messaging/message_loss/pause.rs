@@ -21,7 +21,7 @@ impl Queue {
 impl Topology {
     /// What a pause of up to `SHORT_EXPIRY` can lose of the messages that are there now. What would expire
     /// without a pause too is left out.
-    pub(crate) fn lost_in_a_pause(&self) -> Outcome {
+    pub fn lost_in_a_pause(&self) -> Outcome {
         let (mut forecast, mut lost) = (Forecast::new(self), Vec::new());
         for queue in self.all_queues() {
             let load = queue.contents().all();
@@ -87,7 +87,7 @@ impl Topology {
     }
 
     /// What threatens messages that arrive later, or in a longer pause.
-    pub(crate) fn risks_of_a_pause(&self) -> Vec<String> {
+    pub fn risks_of_a_pause(&self) -> Vec<String> {
         let (temporary, lasting): (Vec<&Queue>, Vec<&Queue>) =
             self.all_queues().partition(|it| it.goes_with_its_clients());
         let shortest = |mut times: Vec<_>| {

@@ -17,24 +17,24 @@ use std::time::Duration;
 
 /// One policy is set or removed.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct PolicyChange<'a> {
-    pub(crate) before: &'a Policies,
-    pub(crate) name: &'a PolicyName,
+pub struct PolicyChange<'a> {
+    pub before: &'a Policies,
+    pub name: &'a PolicyName,
     /// Its new form; `None` if it is removed.
-    pub(crate) rule: Option<&'a PolicyRule>,
+    pub rule: Option<&'a PolicyRule>,
 }
 
 /// What a change of policies does to messages.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct PolicyOutcome {
+pub struct PolicyOutcome {
     /// What the limits that the operator wrote do to the queues that get them.
-    pub(crate) intended: Outcome,
+    pub intended: Outcome,
     /// Everything else.
-    pub(crate) side_effects: Outcome,
+    pub side_effects: Outcome,
     /// Whether a limit is lowered on a queue whose figures are some seconds old.
-    pub(crate) rests_on_statistics: bool,
+    pub rests_on_statistics: bool,
     /// For each key of the policy, the queues whose own argument stays in force instead.
-    pub(crate) overridden: BTreeMap<String, Vec<QueueName>>,
+    pub overridden: BTreeMap<String, Vec<QueueName>>,
 }
 
 impl PolicyOutcome {
@@ -67,7 +67,7 @@ impl PolicyOutcome {
 
 impl PolicyChange<'_> {
     /// Whether any policy involved has a key that can cost messages.
-    pub(crate) fn is_risky(self) -> bool {
+    pub fn is_risky(self) -> bool {
         let mut rules = self.before.ready.iter().map(|it| &it.rule).chain(self.rule);
         let is_risky = |rule: &PolicyRule| {
             let keys = rule.definition.keys();
@@ -77,16 +77,12 @@ impl PolicyChange<'_> {
     }
 
     /// The outcome for the queues of `topology`.
-    pub(crate) fn outcome(self, topology: &Topology) -> PolicyOutcome {
+    pub fn outcome(self, topology: &Topology) -> PolicyOutcome {
         self.compare(topology, |was, rule| vec![was.under(rule, topology.series)])
     }
 
     /// The outcome if this changes the operator policies, and the ordinary ones are `policies` by then.
-    pub(crate) fn operator_outcome(
-        self,
-        topology: &Topology,
-        policies: &Policies,
-    ) -> PolicyOutcome {
+    pub fn operator_outcome(self, topology: &Topology, policies: &Policies) -> PolicyOutcome {
         self.compare(topology, |was, rule| {
             let mut is = was.clone();
             is.imposed = rule.map(|it| it.definition.keys()).unwrap_or_default();

@@ -23,7 +23,7 @@ const SHORTEST_TTL: Duration = Duration::from_secs(1);
 
 /// Which queues get a replayed letter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Audience {
+pub enum Audience {
     /// All that its original exchange routes it to.
     Bound,
     /// Only the one in which it first died.
@@ -32,7 +32,7 @@ pub(crate) enum Audience {
 
 /// Why a letter stays where it is.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Undeliverable {
+pub enum Undeliverable {
     #[error("the bindings are not known")]
     Unknown,
     #[error("there is no queue {0} any more")]
@@ -56,7 +56,7 @@ pub(crate) enum Undeliverable {
 
 /// How a letter gets back to its queue.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Route {
+pub enum Route {
     /// By its original exchange and keys, which may lead to these queues.
     Original(Vec<QueueName>),
     /// By the default exchange, with its original key and its queue in `BCC`, so that a dead-letter
@@ -69,7 +69,7 @@ pub(crate) enum Route {
 
 impl Topology {
     /// The queues whose dead letters may end in one of `sources`, directly or through others.
-    pub(crate) fn origins(&self, sources: &[QueueName]) -> Vec<&Queue> {
+    pub fn origins(&self, sources: &[QueueName]) -> Vec<&Queue> {
         let Some(routes) = &self.routes else {
             return Vec::new();
         };
@@ -98,7 +98,7 @@ impl Topology {
     }
 
     /// What happens if all of `load` died in `origin`, and is replayed.
-    pub(crate) fn replay(&self, origin: &Queue, load: Load, audience: Audience) -> Outcome {
+    pub fn replay(&self, origin: &Queue, load: Load, audience: Audience) -> Outcome {
         let flow = Flow::new(load, Key::Any);
         let mut forecast = Forecast::new(self);
         forecast.fill(origin, &flow);
@@ -132,12 +132,12 @@ impl Topology {
     }
 
     /// Whether the route of a letter depends on more than its exchange and keys.
-    pub(crate) fn routes_by_headers(&self) -> bool {
+    pub fn routes_by_headers(&self) -> bool {
         self.routes.as_ref().is_some_and(Routes::reads_headers)
     }
 
     /// The death that a message in the error queue `from` would have, had the broker dead-lettered it.
-    pub(crate) fn death_at(
+    pub fn death_at(
         &self,
         origin: &Origin,
         (from, letter): (&QueueName, &Message),
@@ -182,7 +182,7 @@ impl Topology {
     }
 
     /// The route of a letter that died in `own`, after it was published to `exchange` with `keys`.
-    pub(crate) fn route_back(
+    pub fn route_back(
         &self,
         own: &QueueName,
         (exchange, keys): (&str, &[String]),
@@ -215,7 +215,7 @@ impl Topology {
     }
 
     /// Whether a letter with this key may have its own TTL back: it must not be dropped when that ends.
-    pub(crate) fn may_restore_ttl(&self, own: &Queue, key: &str, ttl: Duration) -> bool {
+    pub fn may_restore_ttl(&self, own: &Queue, key: &str, ttl: Duration) -> bool {
         let is_routed = || {
             let (dead_letter, routes) = own
                 .settings

@@ -8,12 +8,12 @@ use super::{Fate, Outcome, Share};
 
 impl Queue {
     /// Whether a message that is put back goes to the end of the queue.
-    pub(crate) fn requeues_last(&self) -> bool {
+    pub fn requeues_last(&self) -> bool {
         self.settings.counts_requeues && self.settings.delivery_limit.is_none()
     }
 
     /// What happens if up to `taken` of its messages are fetched and put back.
-    pub(crate) fn requeue(&self, taken: u64) -> Outcome {
+    pub fn requeue(&self, taken: u64) -> Outcome {
         let (name, settings) = (self.name(), &self.settings);
         // A count of zero may be older than the messages.
         let ready = self.row.figures().ready.filter(|it| *it > 0);

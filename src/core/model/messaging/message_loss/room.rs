@@ -10,14 +10,14 @@ use crate::model::words::count;
 
 /// The size of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Size {
-    pub(crate) body: u64,
-    pub(crate) properties: u64,
+pub struct Size {
+    pub body: u64,
+    pub properties: u64,
 }
 
 /// Why a queue must not get another message.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum NoRoom {
+pub enum NoRoom {
     #[error("{queue} has no room left for them: it holds at most {} (max-length)", count(*most, "message"))]
     Messages { queue: QueueName, most: u64 },
     #[error("{queue} has no room left for them: it holds at most {} (max-length-bytes)", bytes(*most))]
@@ -28,7 +28,7 @@ pub(crate) enum NoRoom {
 
 /// What one queue holds during a move.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Room {
+pub struct Room {
     messages: Option<u64>,
     /// Never lowered while any message is left, because we do not know which ones were consumed.
     bytes: Option<u64>,
@@ -38,7 +38,7 @@ pub(crate) struct Room {
 
 impl Room {
     /// As the statistics of `queue` show it.
-    pub(crate) fn of(queue: &Queue) -> Self {
+    pub fn of(queue: &Queue) -> Self {
         let held = queue.contents().all();
         Self {
             messages: held.messages,
@@ -48,7 +48,7 @@ impl Room {
     }
 
     /// Takes note that the queue itself has just counted `ready` messages.
-    pub(crate) fn recount(&mut self, queue: &Queue, ready: u64) {
+    pub fn recount(&mut self, queue: &Queue, ready: u64) {
         let (figures, reported) = (queue.row.figures(), queue.contents().all());
         let unready = figures.messages.zip(figures.ready);
         let now = ready + unready.map_or(0, |(all, ready)| all.saturating_sub(ready));
@@ -66,7 +66,7 @@ impl Room {
     }
 
     /// Whether every figure is known that a limit of the queue bounds.
-    pub(crate) fn is_known(&self, queue: &Queue) -> bool {
+    pub fn is_known(&self, queue: &Queue) -> bool {
         let empty = Size {
             body: 0,
             properties: 0,
@@ -75,13 +75,13 @@ impl Room {
     }
 
     /// How many more messages the length limit allows; `None` without such a limit.
-    pub(crate) fn places(&self, queue: &Queue) -> Option<u64> {
+    pub fn places(&self, queue: &Queue) -> Option<u64> {
         let most = queue.settings.max_length?;
         Some(self.messages.map_or(0, |held| most.saturating_sub(held)))
     }
 
     /// Whether a message of this size fits without pushing another one out.
-    pub(crate) fn fits(&self, queue: &Queue, size: Size) -> Result<(), NoRoom> {
+    pub fn fits(&self, queue: &Queue, size: Size) -> Result<(), NoRoom> {
         let (name, settings) = (|| queue.name().clone(), &queue.settings);
         // A stream discards its oldest segments as a matter of course; the plan names that.
         if settings.kind == Kind::Stream {
@@ -108,7 +108,7 @@ impl Room {
     }
 
     /// Adds a message that is being sent.
-    pub(crate) fn add(&mut self, queue: &Queue, size: Size) {
+    pub fn add(&mut self, queue: &Queue, size: Size) {
         self.messages = self.messages.map(|held| held + 1);
         self.bytes = self.bytes.map(|held| held + weight(queue, size));
         self.sent += weight(queue, size);

@@ -10,10 +10,11 @@ mod landing;
 mod tests;
 mod traffic;
 
-pub(crate) use address::{Address, Selector};
-pub(crate) use edit::{Edit, QueueDeclaration};
-pub(crate) use landing::{End, Landing};
-pub(crate) use traffic::traffic_subjects;
+pub use address::{Address, Selector};
+pub use edit::{Edit, QueueDeclaration};
+pub use landing::End;
+pub(crate) use landing::Landing;
+pub use traffic::traffic_subjects;
 
 use super::Outcome;
 use super::route_trace::Envelope;
@@ -31,7 +32,7 @@ use traffic::Traffic;
 
 /// What a runbook does to a virtual host.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Alteration<'a> {
+pub enum Alteration<'a> {
     Edits(&'a [Edit]),
     /// A policy is set or removed. `policy` counts what its limits cut off at once.
     Policy(&'a PolicyName, Option<&'a PolicyRule>),
@@ -50,7 +51,7 @@ pub(crate) enum Alteration<'a> {
 
 /// Who sends messages to an exchange.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Sender {
+pub enum Sender {
     /// Any clients.
     Publishers,
     /// A queue, with its dead letters.
@@ -63,7 +64,7 @@ pub(crate) enum Sender {
 
 /// The messages that a sender is known to hold, and would send after the change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Backlog {
+pub enum Backlog {
     None,
     Counted(u64),
     Uncounted,
@@ -81,19 +82,19 @@ impl From<Option<u64>> for Backlog {
 
 /// Messages that end elsewhere after the change.
 #[derive(Debug, Clone)]
-pub(crate) struct Diversion {
-    pub(crate) sender: Sender,
-    pub(crate) address: Address,
-    pub(crate) backlog: Backlog,
+pub struct Diversion {
+    pub sender: Sender,
+    pub address: Address,
+    pub backlog: Backlog,
     /// Messages per second into the exchange or the sending queue, whatever their keys; `None` if none were seen.
-    pub(crate) rate: Option<f64>,
-    pub(crate) was: Landing,
-    pub(crate) is: Landing,
+    pub rate: Option<f64>,
+    pub was: Landing,
+    pub is: Landing,
 }
 
 impl Diversion {
     /// Whether the broker then drops messages that a queue or their sender keeps now.
-    pub(crate) fn loses(&self) -> bool {
+    pub fn loses(&self) -> bool {
         match (self.was.end, self.is.end) {
             (End::Dropped, _) | (_, End::Kept | End::Refused | End::Closed) => false,
             (End::Partly, End::Partly) => self.was.beyond(&self.is).next().is_some(),
@@ -104,25 +105,26 @@ impl Diversion {
 
 #[derive(Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(crate) struct Consequences {
-    pub(crate) diversions: Vec<Diversion>,
+pub struct Consequences {
+    pub diversions: Vec<Diversion>,
     /// What becomes of messages that queues hold now.
-    pub(crate) outcome: Outcome,
+    pub outcome: Outcome,
     /// The auto-delete exchanges that go with their last binding.
-    pub(crate) vanishing: Vec<String>,
+    pub vanishing: Vec<String>,
     /// The queues that are down, and whose bindings the broker does not list.
-    pub(crate) hidden: Vec<QueueName>,
+    pub hidden: Vec<QueueName>,
     /// Whether shovels may send here that this user cannot list.
-    pub(crate) hides_shovels: bool,
+    pub hides_shovels: bool,
     /// Whether the brokers' logs were read, and show no client that retries a missing exchange.
-    pub(crate) has_no_retries: bool,
+    pub has_no_retries: bool,
     /// Whether a queue is taken to be empty, to have room or to be unused by figures that are some seconds old.
-    pub(crate) rests_on_statistics: bool,
+    pub rests_on_statistics: bool,
 }
 
 impl Model {
     /// `None` if the virtual host was not read whole.
-    pub(crate) fn forecast(
+    #[doc(hidden)]
+    pub fn forecast(
         &self,
         vhost: &VhostName,
         alteration: Alteration<'_>,
@@ -194,10 +196,10 @@ fn forecast(
     }
 }
 
-pub(crate) fn topic_matches(pattern: &str, key: &str) -> bool {
+pub fn topic_matches(pattern: &str, key: &str) -> bool {
     overlap(pattern, Key::Exact(key))
 }
 
-pub(crate) fn topics_overlap(one: &str, other: &str) -> bool {
+pub fn topics_overlap(one: &str, other: &str) -> bool {
     overlap(one, Key::Like(other))
 }

@@ -1,16 +1,16 @@
 //! Follows one message through a virtual host: each exchange and binding on its way, the queues that get it, and
 //! where it goes from there. `route` prints that, and it is the plan of `publish`.
 
+mod queue_state;
+
 use super::forecast::span;
 use super::near_miss;
 use super::routes::{Chance, Key, Routes, matches};
-use super::settings::{Kind, Overflow};
-use super::topology::{Queue, Topology};
+use super::settings::Kind;
+use super::topology::Topology;
 use crate::model::Model;
 use crate::model::moment::Moment;
 use crate::model::name::{QueueName, VhostName};
-use crate::model::queue::is_unavailable;
-use crate::model::queue::trouble;
 use crate::model::text::Shown;
 use crate::model::vhost::{Bound, is_tap};
 use crate::model::words::{count, nearest, some};
@@ -19,15 +19,15 @@ use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 
 /// The name under which permissions and the management API know the default exchange.
-pub(crate) const DEFAULT_EXCHANGE: &str = "amq.default";
+pub const DEFAULT_EXCHANGE: &str = "amq.default";
 pub(crate) const NOWHERE: &str = "the broker drops it, or returns it if it is mandatory";
 
 /// What the route of a message depends on.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Envelope {
-    pub(crate) exchange: String,
-    pub(crate) key: String,
-    pub(crate) headers: Map<String, Value>,
+pub struct Envelope {
+    pub exchange: String,
+    pub key: String,
+    pub headers: Map<String, Value>,
 }
 
 /// An exchange, and how a message leaves it.
@@ -49,12 +49,12 @@ pub(crate) struct Path {
 
 /// A queue that gets the message.
 #[derive(Debug, Serialize)]
-pub(crate) struct Arrival {
-    pub(crate) queue: QueueName,
+pub struct Arrival {
+    pub queue: QueueName,
     pub(crate) certain: bool,
-    pub(crate) consumers: Option<u64>,
-    pub(crate) applications: Vec<String>,
-    pub(crate) warning: Option<String>,
+    pub consumers: Option<u64>,
+    pub applications: Vec<String>,
+    pub warning: Option<String>,
     dead_letters: Option<String>,
 }
 
@@ -68,8 +68,8 @@ pub(crate) struct Miss {
 }
 
 #[derive(Debug, Default, Serialize)]
-pub(crate) struct Trace {
-    pub(crate) queues: Vec<Arrival>,
+pub struct Trace {
+    pub queues: Vec<Arrival>,
     paths: Vec<Path>,
     misses: Vec<Miss>,
     /// What hides part of the answer.
@@ -80,7 +80,7 @@ pub(crate) struct Trace {
 }
 
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum TraceError {
+pub enum TraceError {
     #[error("{0}")]
     Unknown(String),
     #[error("vhost {0} has no exchange {1}{2}")]
@@ -88,7 +88,7 @@ pub(crate) enum TraceError {
 }
 
 /// The broker's own name for an exchange that an operator names.
-pub(crate) fn exchange_called(typed: &str) -> &str {
+pub fn exchange_called(typed: &str) -> &str {
     if [DEFAULT_EXCHANGE, "(default)"].contains(&typed) {
         ""
     } else {
@@ -96,7 +96,7 @@ pub(crate) fn exchange_called(typed: &str) -> &str {
     }
 }
 
-pub(crate) fn exchange_label(name: &str) -> Shown {
+pub fn exchange_label(name: &str) -> Shown {
     Shown::new(if name.is_empty() {
         DEFAULT_EXCHANGE
     } else {
@@ -120,7 +120,7 @@ impl Envelope {
 
 impl Trace {
     /// Whether the route has an exchange of this type.
-    pub(crate) fn passes(&self, kind: &str) -> bool {
+    pub fn passes(&self, kind: &str) -> bool {
         self.paths
             .iter()
             .flat_map(|path| &path.hops)
@@ -231,12 +231,12 @@ impl Trace {
     }
 
     /// Whether a queue gets it; `None` if that is not known.
-    pub(crate) fn is_delivered(&self) -> Option<bool> {
+    pub fn is_delivered(&self) -> Option<bool> {
         let is_certain = self.queues.iter().any(|it| it.certain);
         (is_certain || self.doubts.is_empty()).then_some(is_certain)
     }
 
-    pub(crate) fn headline(&self) -> String {
+    pub fn headline(&self) -> String {
         if let Some(refusal) = &self.refusal {
             return format!("it is refused: {refusal}");
         }
@@ -259,7 +259,7 @@ impl Trace {
     }
 
     /// A line for each path, each with the lines that belong below it.
-    pub(crate) fn lines(&self) -> Vec<(Shown, Vec<Shown>)> {
+    pub fn lines(&self) -> Vec<(Shown, Vec<Shown>)> {
         let (mut lines, mut described) = (Vec::new(), Vec::new());
         for path in &self.paths {
             let last = path.hops.len().saturating_sub(1);
@@ -298,7 +298,7 @@ impl Trace {
         lines
     }
 
-    pub(crate) fn misses(&self) -> impl Iterator<Item = Shown> {
+    pub fn misses(&self) -> impl Iterator<Item = Shown> {
         self.misses.iter().map(
             |Miss {
                  exchange,
@@ -362,37 +362,9 @@ impl Arrival {
     }
 }
 
-impl Queue {
-    /// Whether one more message of this size exceeds a limit, as last counted.
-    pub(crate) fn is_full_for(&self, bytes: u64) -> bool {
-        let (figures, settings) = (self.row.figures(), &self.settings);
-        let exceeds = |has: Option<u64>, more: u64, most: Option<u64>| {
-            has.zip(most).is_some_and(|(has, most)| has + more > most)
-        };
-        settings.kind != Kind::Stream
-            && (exceeds(figures.ready, 1, settings.max_length)
-                || exceeds(figures.bytes, bytes, settings.max_bytes))
-    }
-
-    fn warning(&self) -> Option<String> {
-        let name = self.name();
-        if let Some(trouble) = trouble(&self.row).filter(|_| is_unavailable(&self.row)) {
-            return Some(format!(
-                "{name} is {}, and cannot take it now",
-                trouble.words()
-            ));
-        }
-        self.is_full_for(1).then(|| match self.settings.overflow {
-            Overflow::DropHead => format!("{name} is full, and gives up its oldest message for it"),
-            Overflow::Reject | Overflow::RejectAndDeadLetter => {
-                format!("{name} is full, and rejects it")
-            }
-        })
-    }
-}
-
 impl Model {
-    pub(crate) fn trace_route(
+    #[doc(hidden)]
+    pub fn trace_route(
         &self,
         vhost: &VhostName,
         envelope: &Envelope,
@@ -471,7 +443,7 @@ impl Model {
     }
 }
 
-pub(crate) fn no_exchange<'a>(
+pub fn no_exchange<'a>(
     vhost: &VhostName,
     name: &str,
     known: impl IntoIterator<Item = &'a str>,
@@ -492,7 +464,7 @@ fn misses(name: &str, exchange: &super::routes::Exchange, envelope: &Envelope) -
         .collect()
 }
 
-pub(crate) fn hidden_bindings(queues: &[QueueName]) -> String {
+pub fn hidden_bindings(queues: &[QueueName]) -> String {
     format!(
         "the member of {} is down, and this release neither lists nor uses their bindings meanwhile",
         some(queues)

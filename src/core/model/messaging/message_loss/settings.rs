@@ -9,7 +9,7 @@ use serde_json::Value;
 use std::time::Duration;
 
 /// A release series; `None` if it is unknown.
-pub(crate) type Series = Option<(u16, u16)>;
+pub type Series = Option<(u16, u16)>;
 
 /// The default delivery limit of quorum queues, since 4.0.
 const USUAL_DELIVERY_LIMIT: u64 = 20;
@@ -31,7 +31,7 @@ pub(crate) const RISKY_KEYS: [&str; 11] = [
 
 /// The type of a queue, as far as it matters to messages.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub enum Kind {
     #[default]
     Classic,
     Quorum,
@@ -40,7 +40,7 @@ pub(crate) enum Kind {
 
 /// What a full queue does with one more message.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Overflow {
+pub enum Overflow {
     /// It dead-letters or drops its oldest.
     #[default]
     DropHead,
@@ -52,10 +52,10 @@ pub(crate) enum Overflow {
 
 /// Where a queue sends its dead letters.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct DeadLetter {
-    pub(crate) exchange: String,
+pub struct DeadLetter {
+    pub exchange: String,
     /// `None`: each message keeps its own routing keys.
-    pub(crate) key: Option<String>,
+    pub key: Option<String>,
     /// Whether the queue holds a dead letter until another queue has confirmed it.
     pub(crate) is_at_least_once: bool,
 }
@@ -66,27 +66,27 @@ pub(crate) struct DeadLetter {
     clippy::struct_excessive_bools,
     reason = "independent rules of the broker"
 )]
-pub(crate) struct Settings {
-    pub(crate) kind: Kind,
-    pub(crate) max_length: Option<u64>,
-    pub(crate) max_bytes: Option<u64>,
-    pub(crate) overflow: Overflow,
+pub struct Settings {
+    pub kind: Kind,
+    pub max_length: Option<u64>,
+    pub max_bytes: Option<u64>,
+    pub overflow: Overflow,
     /// How long a message may wait; in a stream, `max-age`.
-    pub(crate) ttl: Option<Duration>,
+    pub ttl: Option<Duration>,
     /// How long the queue may be unused.
     pub(crate) expires: Option<Duration>,
-    pub(crate) dead_letter: Option<DeadLetter>,
+    pub dead_letter: Option<DeadLetter>,
     /// After this many deliveries the broker dead-letters or drops a message.
-    pub(crate) delivery_limit: Option<u64>,
+    pub delivery_limit: Option<u64>,
     /// Whether a message that is put back has used up a delivery.
     pub(crate) counts_requeues: bool,
     /// How long a message that is put back is withheld, at least.
-    pub(crate) retry_delay: Option<Duration>,
+    pub retry_delay: Option<Duration>,
     /// Whether it delays any retry: of messages that are put back, or of those that have failed.
     pub(crate) delays_retries: bool,
     /// How long a consumer may hold a message, if the queue sets that.
-    pub(crate) consumer_timeout: Option<Duration>,
-    pub(crate) has_single_active_consumer: bool,
+    pub consumer_timeout: Option<Duration>,
+    pub has_single_active_consumer: bool,
     /// Whether properties and headers count towards `max_bytes`, besides the body.
     pub(crate) counts_properties: bool,
     /// Whether an unsynchronised mirror takes over when the leader's node stops.
@@ -105,7 +105,7 @@ fn kind_of(queue_type: Option<&QueueType>) -> Kind {
 
 impl Settings {
     /// Resolves the arguments of a queue against the keys that its policies set.
-    pub(crate) fn of(
+    pub fn of(
         queue_type: Option<&QueueType>,
         arguments: &Keys,
         policies: &Keys,
@@ -174,12 +174,12 @@ impl Settings {
     }
 
     /// Whether the queue has a length or byte limit.
-    pub(crate) fn is_bounded(&self) -> bool {
+    pub fn is_bounded(&self) -> bool {
         self.max_length.is_some() || self.max_bytes.is_some()
     }
 
     /// Whether its byte limit covers properties, whose size no statistics show in advance.
-    pub(crate) fn limits_properties(&self) -> bool {
+    pub fn limits_properties(&self) -> bool {
         self.counts_properties && self.max_bytes.is_some()
     }
 
@@ -189,7 +189,7 @@ impl Settings {
     }
 
     /// The delivery limit, if putting a message back counts towards it.
-    pub(crate) fn requeue_limit(&self) -> Option<u64> {
+    pub fn requeue_limit(&self) -> Option<u64> {
         self.delivery_limit.filter(|_| self.counts_requeues)
     }
 }

@@ -25,7 +25,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A way to lose messages that a plan names, and for which it is not refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) enum Risk {
+pub enum Risk {
     Temporary,
     Expiry,
     Unconsumed,
@@ -48,7 +48,7 @@ pub(crate) enum Risk {
 
 impl Risk {
     /// Whether it comes and goes with ordinary clients, their queues and their traffic.
-    pub(crate) fn follows_clients(self) -> bool {
+    pub fn follows_clients(self) -> bool {
         !self.is_of_links()
             && !matches!(
                 self,
@@ -57,12 +57,12 @@ impl Risk {
     }
 
     /// Whether it names links, not queues.
-    pub(crate) fn is_of_links(self) -> bool {
+    pub fn is_of_links(self) -> bool {
         matches!(self, Self::LinkQueue | Self::LinkInFlight)
     }
 
     /// Short enough for one row of a plan.
-    pub(crate) fn words(self) -> &'static str {
+    pub fn words(self) -> &'static str {
         match self {
             Self::Temporary => "temporary queues are deleted when their clients leave",
             Self::Expiry => "queues expire if their consumers stay away too long",
@@ -95,57 +95,57 @@ impl Risk {
 
 /// What a plan does to messages besides its purpose.
 #[derive(Debug, Default)]
-pub(crate) struct SideEffects {
-    pub(crate) outcome: Outcome,
+pub struct SideEffects {
+    pub outcome: Outcome,
     /// What would avoid the losses.
-    pub(crate) remedies: BTreeSet<&'static str>,
+    pub remedies: BTreeSet<&'static str>,
     /// The fullest of the queues whose messages a move would save, with how many are ready.
-    pub(crate) movable: Option<(u64, QueueId)>,
+    pub movable: Option<(u64, QueueId)>,
     /// The queues or links under each risk.
-    pub(crate) risks: BTreeMap<Risk, BTreeSet<String>>,
+    pub risks: BTreeMap<Risk, BTreeSet<String>>,
     /// The queues to which clients are known to publish.
     busy: BTreeSet<String>,
     /// The messages that wait in the temporary queues of chosen connections, and go with them.
-    pub(crate) deleted_messages: Vec<(u64, QueueName)>,
+    pub deleted_messages: Vec<(u64, QueueName)>,
     /// The exclusive queues that may belong to chosen connections, with what they hold.
-    pub(crate) needs_owners: Vec<(Option<u64>, QueueId)>,
+    pub needs_owners: Vec<(Option<u64>, QueueId)>,
     /// The messages in temporary queues that may belong to chosen connections, or that are being consumed.
-    pub(crate) temporary_messages: Vec<(u64, QueueName)>,
+    pub temporary_messages: Vec<(u64, QueueName)>,
     /// The queues behind the names in `risks`.
-    pub(crate) queues: BTreeMap<String, QueueId>,
+    pub queues: BTreeMap<String, QueueId>,
     /// The durable queues that must work afterwards.
-    pub(crate) census: Census,
+    pub census: Census,
     /// How many durable queues may go with their consumers or their link.
-    pub(crate) temporary_queues: u64,
+    pub temporary_queues: u64,
     /// Whether the answer depends on how many messages queues hold.
-    pub(crate) needs_counts: bool,
+    pub needs_counts: bool,
     /// Whether a consumer or a message that the statistics do not show yet could change the answer.
-    pub(crate) rests_on_statistics: bool,
+    pub rests_on_statistics: bool,
     /// The virtual hosts in which dead letters must be followed.
-    pub(crate) needs_routes: BTreeSet<VhostName>,
+    pub needs_routes: BTreeSet<VhostName>,
 }
 
 impl SideEffects {
     /// Each risk with its queues or links. A plan has room for a few names, so the queues in use come first.
-    pub(crate) fn risks(&self) -> impl Iterator<Item = (Risk, impl Iterator<Item = &String>)> {
+    pub fn risks(&self) -> impl Iterator<Item = (Risk, impl Iterator<Item = &String>)> {
         self.risks.iter().map(|(risk, names)| {
             let busy = names.intersection(&self.busy);
             (*risk, busy.chain(names.difference(&self.busy)))
         })
     }
 
-    pub(crate) fn risk(&mut self, risk: Risk, name: &impl ToString) {
+    pub fn risk(&mut self, risk: Risk, name: &impl ToString) {
         self.risks.entry(risk).or_default().insert(name.to_string());
     }
 }
 
 /// What the steps of a plan do to the cluster.
 #[derive(Debug, Default)]
-pub(crate) struct Disturbance {
+pub struct Disturbance {
     /// In the order of the steps.
-    pub(crate) disruptions: Vec<Disruption>,
+    pub disruptions: Vec<Disruption>,
     /// Whether a member stops only after its mirrors have caught up.
-    pub(crate) awaits_mirrors: bool,
+    pub awaits_mirrors: bool,
 }
 
 /// The facts from which side effects follow.
@@ -212,7 +212,8 @@ impl Analysis<'_> {
 }
 
 impl Model {
-    pub(crate) fn side_effects(
+    #[doc(hidden)]
+    pub fn side_effects(
         &self,
         disturbance: &Disturbance,
         exposure: &Exposure,
@@ -266,7 +267,7 @@ impl Model {
 }
 
 /// A queue's name for a sentence about the whole cluster.
-pub(crate) fn qualified((vhost, name): &QueueId) -> QueueName {
+pub fn qualified((vhost, name): &QueueId) -> QueueName {
     match vhost.0.raw() {
         "/" => name.clone(),
         other => QueueName::new(&format!("{} in vhost {other}", name.0.raw())),

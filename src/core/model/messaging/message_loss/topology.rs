@@ -26,19 +26,19 @@ use std::collections::BTreeMap;
 
 /// An amount of messages; a part is `None` if the broker has not counted it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Load {
-    pub(crate) messages: Option<u64>,
-    pub(crate) bytes: Option<u64>,
+pub struct Load {
+    pub messages: Option<u64>,
+    pub bytes: Option<u64>,
 }
 
 impl Load {
-    pub(crate) const NOTHING: Self = Self {
+    pub const NOTHING: Self = Self {
         messages: Some(0),
         bytes: Some(0),
     };
 
     /// Both together.
-    pub(crate) fn and(self, other: Self) -> Self {
+    pub fn and(self, other: Self) -> Self {
         let sum = |one: Option<u64>, other: Option<u64>| Some(one?.saturating_add(other?));
         Self {
             messages: sum(self.messages, other.messages),
@@ -47,7 +47,7 @@ impl Load {
     }
 
     /// This many of the messages, taken to be of average size.
-    pub(crate) fn part(self, messages: u64) -> Self {
+    pub fn part(self, messages: u64) -> Self {
         let bytes = self.bytes.zip(self.messages).and_then(|(bytes, all)| {
             let share = u128::from(bytes) * u128::from(messages);
             u64::try_from(share.div_ceil(u128::from(all.max(1)))).ok()
@@ -61,11 +61,11 @@ impl Load {
 
 /// What a queue holds.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct Contents(pub(crate) QueueFigures);
+pub struct Contents(pub QueueFigures);
 
 impl Contents {
     /// Everything. Unacknowledged messages count against a limit too, because they may come back.
-    pub(crate) fn all(self) -> Load {
+    pub fn all(self) -> Load {
         let QueueFigures {
             messages, bytes, ..
         } = self.0;
@@ -77,13 +77,13 @@ impl Contents {
 
     /// The messages that a quorum queue holds back: dead letters that no queue has confirmed yet, and
     /// messages that wait for a retry.
-    pub(crate) fn withheld(self) -> Option<u64> {
+    pub fn withheld(self) -> Option<u64> {
         let known = self.0.ready?.saturating_add(self.0.unacknowledged?);
         Some(self.0.messages?.saturating_sub(known))
     }
 
     /// The messages that a purge deletes: the ready ones, and since 4.3 those that are withheld.
-    pub(crate) fn purgeable(self, series: Series) -> Option<u64> {
+    pub fn purgeable(self, series: Series) -> Option<u64> {
         let withheld = self
             .withheld()
             .filter(|_| series.is_none_or(|it| Feature::PurgesDeadLetters.is_in(it)));
@@ -93,32 +93,32 @@ impl Contents {
 
 /// A queue.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Queue {
-    pub(crate) row: QueueRow,
-    pub(crate) settings: Settings,
+pub struct Queue {
+    pub row: QueueRow,
+    pub settings: Settings,
     /// Whether it is deleted when its last consumer has gone; `None` if that is not known.
-    pub(crate) auto_delete: Option<bool>,
+    pub auto_delete: Option<bool>,
     pub(super) arguments: Keys,
     /// The keys of its operator policy.
     pub(super) imposed: Keys,
 }
 
 impl Queue {
-    pub(crate) fn name(&self) -> &QueueName {
+    pub fn name(&self) -> &QueueName {
         &self.row.name
     }
 
-    pub(crate) fn contents(&self) -> Contents {
+    pub fn contents(&self) -> Contents {
         Contents(self.row.figures())
     }
 
     /// Whether it is known to have a consumer.
-    pub(crate) fn has_consumers(&self) -> bool {
+    pub fn has_consumers(&self) -> bool {
         self.row.figures().consumers > Some(0)
     }
 
     /// A client that polls with `basic.get` is no consumer, and shows only in the statistics.
-    pub(crate) fn has_readers(&self) -> bool {
+    pub fn has_readers(&self) -> bool {
         let figures = self.row.figures();
         self.has_consumers() || figures.deliveries > Some(0) || figures.unacknowledged > Some(0)
     }
@@ -135,7 +135,7 @@ impl Queue {
 
 /// The queues of a virtual host that were read, and the routes between them.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct Topology {
+pub struct Topology {
     pub(super) queues: BTreeMap<QueueName, Queue>,
     /// `None` if only single queues were read.
     pub(super) routes: Option<Routes>,
@@ -144,7 +144,7 @@ pub(crate) struct Topology {
 
 impl Topology {
     /// Whether the queue outlives its clients. One that is not listed has just come or gone.
-    pub(crate) fn is_lasting(&self, name: &QueueName) -> bool {
+    pub fn is_lasting(&self, name: &QueueName) -> bool {
         self.queues.get(name).is_some_and(|queue| {
             queue.row.exclusive != Some(true)
                 && queue.auto_delete != Some(true)
@@ -152,24 +152,25 @@ impl Topology {
         })
     }
 
-    pub(crate) fn queue(&self, name: &QueueName) -> Option<&Queue> {
+    pub fn queue(&self, name: &QueueName) -> Option<&Queue> {
         self.queues.get(name)
     }
 
     /// Whether it has every queue and route of its virtual host.
-    pub(crate) fn is_whole(&self) -> bool {
+    pub fn is_whole(&self) -> bool {
         self.routes.is_some()
     }
 }
 
+#[doc(hidden)]
 impl Model {
     /// The release series whose rules the model applies.
-    pub(crate) fn series(&self, now: Moment) -> Series {
+    pub fn series(&self, now: Moment) -> Series {
         self.capability(now).version.as_ref().map(Version::series)
     }
 
     /// The whole virtual host if it was read, and otherwise those of `queues` that were looked up.
-    pub(crate) fn topology<'a>(
+    pub fn topology<'a>(
         &self,
         vhost: &VhostName,
         queues: impl IntoIterator<Item = &'a QueueName>,
@@ -195,7 +196,7 @@ impl Model {
     }
 
     /// Adds an empty queue that does not exist yet, under the policies that it would get.
-    pub(crate) fn add_queue(
+    pub fn add_queue(
         &self,
         topology: &mut Topology,
         (vhost, name): (&VhostName, &QueueName),
@@ -207,7 +208,7 @@ impl Model {
     }
 
     /// The queue that a declaration would make.
-    pub(crate) fn new_queue(
+    pub fn new_queue(
         &self,
         (vhost, name): (&VhostName, &QueueName),
         kind: QueueType,
@@ -264,12 +265,7 @@ impl Model {
     }
 
     /// The policy that an exchange of this name gets.
-    pub(crate) fn policy_for_exchange(
-        &self,
-        vhost: &VhostName,
-        name: &str,
-        now: Moment,
-    ) -> Option<Shown> {
+    pub fn policy_for_exchange(&self, vhost: &VhostName, name: &str, now: Moment) -> Option<Shown> {
         self.layers(vhost, now).policy_for_exchange(name)
     }
 
@@ -284,7 +280,7 @@ impl Model {
     }
 
     /// The alternate exchange of an exchange, by its arguments or its policy.
-    pub(crate) fn alternate_of(
+    pub fn alternate_of(
         &self,
         vhost: &VhostName,
         exchange: &ExchangeRow,
@@ -294,7 +290,7 @@ impl Model {
     }
 
     /// The queues that the catalog lets a dead letter of `queue` reach, each with whether that is certain.
-    pub(crate) fn dead_letter_queues(
+    pub fn dead_letter_queues(
         &self,
         (vhost, queue): (&VhostName, &QueueName),
         target: &DeadLetter,
@@ -337,12 +333,12 @@ impl Model {
     }
 
     /// The whole virtual host, if it was read.
-    pub(crate) fn vhost_report(&self, vhost: &VhostName) -> Option<&VhostReport> {
+    pub fn vhost_report(&self, vhost: &VhostName) -> Option<&VhostReport> {
         self.vhost.of(&Subject::Vhost(vhost.clone()))?.last()
     }
 
     /// Why the whole virtual host is not known.
-    pub(crate) fn vhost_gap(&self, vhost: &VhostName) -> String {
+    pub fn vhost_gap(&self, vhost: &VhostName) -> String {
         let reading = self.vhost.of(&Subject::Vhost(vhost.clone()));
         let failure = reading.and_then(Reading::failure);
         let why = failure.map_or_else(|| "it was not read".to_owned(), ToString::to_string);

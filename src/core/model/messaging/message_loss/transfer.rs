@@ -12,17 +12,17 @@ use std::time::Duration;
 
 /// What publishing a message again changes, whatever the destination. AMQP 0-9-1 does not show who may use another's
 /// name.
-pub(crate) const REPUBLISHING: &str = "each is published anew: its own TTL starts again, its CC and BCC headers and \
+pub const REPUBLISHING: &str = "each is published anew: its own TTL starts again, its CC and BCC headers and \
      its delivery count are removed, and so is a user_id that names another user";
 
 /// What a message of another protocol loses when it is replaced by what AMQP 0-9-1 shows of it.
-pub(crate) const CONVERSION: &str = "one that came over AMQP 1.0, MQTT or a stream client becomes an AMQP 0-9-1 \
+pub const CONVERSION: &str = "one that came over AMQP 1.0, MQTT or a stream client becomes an AMQP 0-9-1 \
      message: it loses fields such as subject, to, group-sequence and absolute-expiry-time, ids become text, \
      and timestamps are cut to seconds";
 
 impl Topology {
     /// What happens if `load` is moved to the end of `to`.
-    pub(crate) fn move_into(&self, to: &Queue, load: Load) -> Outcome {
+    pub fn move_into(&self, to: &Queue, load: Load) -> Outcome {
         let (name, mut outcome) = (to.name(), self.publish_into(to, load));
         if self.strands_own_name(to) {
             let cause = format!(
@@ -36,7 +36,7 @@ impl Topology {
     }
 
     /// What happens if `load` is published to the end of `to`, with the queue's name as its key.
-    pub(crate) fn publish_into(&self, to: &Queue, load: Load) -> Outcome {
+    pub fn publish_into(&self, to: &Queue, load: Load) -> Outcome {
         let (name, messages) = (to.name(), load.messages);
         let mut forecast = Forecast::new(self);
         forecast.arrive(to, &Flow::new(load, Key::Exact(name.0.raw())));
@@ -64,7 +64,7 @@ impl Topology {
     }
 
     /// What happens if `load` arrives in `to` with a TTL of its own. A stream ignores that.
-    pub(crate) fn expiry_in(&self, to: &Queue, load: Load, ttl: Duration) -> Outcome {
+    pub fn expiry_in(&self, to: &Queue, load: Load, ttl: Duration) -> Outcome {
         if to.settings.kind == Kind::Stream || to.settings.ttl.is_some_and(|it| it <= ttl) {
             return Outcome::default();
         }
@@ -100,7 +100,7 @@ impl Topology {
 
     /// Why `queue` would soon drop a message with this routing key and history, if it would. The broker
     /// drops a dead letter that returns to a queue which it left without being rejected since.
-    pub(crate) fn drops_soon(&self, queue: &Queue, key: &str, deaths: &[Death]) -> Option<String> {
+    pub fn drops_soon(&self, queue: &Queue, key: &str, deaths: &[Death]) -> Option<String> {
         let is_short = |time: Option<_>| time.is_some_and(|time| time < LONG_ENOUGH);
         if !is_short(queue.settings.ttl) && !is_short(queue.settings.expires) {
             return None;

@@ -8,10 +8,11 @@ use crate::model::queue::settings::Keys;
 use crate::model::vhost::{BindingRow, Bound, ExchangeRow, Upstream};
 
 /// The routes of an `Upstream`, in which its goal leads to a queue without a name.
-pub(crate) struct UpstreamFilter(Routes);
+#[derive(Debug)]
+pub struct UpstreamFilter(Routes);
 
 impl UpstreamFilter {
-    pub(crate) fn new(upstream: &Upstream) -> Self {
+    pub fn new(upstream: &Upstream) -> Self {
         let mut exchanges = upstream.exchanges.clone();
         exchanges.push(ExchangeRow {
             name: upstream.goal.clone(),
@@ -34,7 +35,7 @@ impl UpstreamFilter {
     }
 
     /// Whether the message may have passed the goal.
-    pub(crate) fn admits(&self, envelope: &Envelope) -> bool {
+    pub fn admits(&self, envelope: &Envelope) -> bool {
         let reach = self.0.route(
             &envelope.exchange,
             &envelope.keys(),

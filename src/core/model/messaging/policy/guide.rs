@@ -25,17 +25,17 @@ enum Unit {
 }
 
 #[derive(Debug)]
-pub(crate) struct Guide {
-    pub(crate) name: &'static str,
+pub struct Guide {
+    pub name: &'static str,
     unit: Unit,
     /// Short enough to stand beside the key in 80 columns.
-    pub(crate) meaning: &'static str,
-    pub(crate) details: &'static str,
+    pub meaning: &'static str,
+    pub details: &'static str,
 }
 
 /// Why a text is no value for a key. Each message follows the key's name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum ValueFault {
+pub enum ValueFault {
     #[error("takes a whole number, {0} or more")]
     Count(i64),
     #[error("takes milliseconds, or a time such as 30s, 5m or 2h")]
@@ -72,7 +72,7 @@ const fn guide(
 
 /// Every key of `KEYS`, the most used first.
 #[rustfmt::skip]
-pub(crate) static GUIDES: &[Guide] = &[
+pub static GUIDES: &[Guide] = &[
     guide("ha-mode", Choice, "mirrors classic queues", "all: a copy on every node. exactly: as many copies as ha-params says. nodes: a copy on each node that ha-params names."),
     guide("ha-params", Mirrors, "number of copies, or nodes", "For exactly: the number of copies, including the leader; a majority of the nodes is enough. For nodes: their names, with spaces between."),
     guide("ha-sync-mode", Choice, "how a new mirror catches up", "manual (the default): it gets only new messages until you synchronise it. automatic: it copies all at once, which blocks the queue."),
@@ -108,12 +108,12 @@ pub(crate) static GUIDES: &[Guide] = &[
 ];
 
 impl Guide {
-    pub(crate) fn key(&self) -> Option<&'static Key> {
+    pub fn key(&self) -> Option<&'static Key> {
         KEYS.iter().find(|key| key.name == self.name)
     }
 
     /// The words to choose from; none if the value is typed.
-    pub(crate) fn choices(&self) -> &'static [&'static str] {
+    pub fn choices(&self) -> &'static [&'static str] {
         match (self.unit, self.key().map(|key| key.takes)) {
             (Suggested(words), _) | (_, Some(Takes::OneOf(words))) => words,
             _ => &[],
@@ -121,7 +121,7 @@ impl Guide {
     }
 
     /// How to type a time or a size.
-    pub(crate) fn units(&self) -> Option<&'static str> {
+    pub fn units(&self) -> Option<&'static str> {
         match self.unit {
             Milliseconds => Some("Milliseconds, or 30s, 5m, 2h."),
             Bytes => Some("Bytes, or 500MB, 2GiB."),
@@ -129,7 +129,7 @@ impl Guide {
         }
     }
 
-    pub(crate) fn parse(&self, text: &str) -> Result<Value, ValueFault> {
+    pub fn parse(&self, text: &str) -> Result<Value, ValueFault> {
         let text = text.trim();
         let at_least = |least: i64| text.parse::<i64>().ok().filter(|number| *number >= least);
         match self.unit {
@@ -162,7 +162,7 @@ impl Guide {
     }
 
     /// A time or a size in its other notation: `1m` for `60000`, and `60000 ms` for `1m`.
-    pub(crate) fn conversion(&self, text: &str) -> Option<String> {
+    pub fn conversion(&self, text: &str) -> Option<String> {
         let number = self.parse(text).ok()?.as_u64()?;
         match (self.unit, text.trim().parse::<u64>().is_ok()) {
             (Milliseconds, true) if number % 1000 == 0 => {
@@ -185,12 +185,12 @@ fn milliseconds(text: &str) -> Option<i64> {
 }
 
 /// The value of a key without a guide: JSON, or else text.
-pub(crate) fn parse_unknown(text: &str) -> Value {
+pub fn parse_unknown(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or_else(|_| text.trim().into())
 }
 
 /// A value as it is typed. Text has quotes only where it would be read as something else.
-pub(crate) fn spell(value: &Value) -> String {
+pub fn spell(value: &Value) -> String {
     let is_plain = |text: &&str| {
         !text.is_empty() && parse_unknown(text) == *value && Shown::new(text).as_str() == *text
     };
@@ -201,7 +201,7 @@ pub(crate) fn spell(value: &Value) -> String {
 }
 
 /// Why the broker refuses this value of the key `name`, or its absence, beside this `ha-mode`.
-pub(crate) fn mirroring_fault(
+pub fn mirroring_fault(
     name: &str,
     value: Option<&Value>,
     mode: Option<&str>,

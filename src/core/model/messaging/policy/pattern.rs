@@ -171,7 +171,7 @@ mod tests {
     /// The table says how it was recorded.
     #[test]
     fn every_answer_is_that_of_the_oldest_and_the_newest_erlang() {
-        let table = include_str!("../../../../tests/fixtures/patterns.txt");
+        let table = include_str!("../../../../../tests/fixtures/patterns.txt");
         let mut lines = table.lines().filter(|line| !line.starts_with('#'));
         let names = lines.next().unwrap().replace("\\n", "\n");
         let mut wrong = Vec::new();

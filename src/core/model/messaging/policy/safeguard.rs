@@ -18,14 +18,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Safeguard {
+pub enum Safeguard {
     Mirroring,
     DeadLettering,
 }
 
 impl Safeguard {
     /// The key that turns it on.
-    pub(crate) fn key(self) -> &'static str {
+    pub fn key(self) -> &'static str {
         match self {
             Self::Mirroring => "ha-mode",
             Self::DeadLettering => "dead-letter-exchange",
@@ -62,9 +62,9 @@ impl Safeguard {
 
 /// The queues that lose one safeguard.
 #[derive(Debug, Clone)]
-pub(crate) struct Lapse {
-    pub(crate) safeguard: Safeguard,
-    pub(crate) queues: BTreeSet<QueueName>,
+pub struct Lapse {
+    pub safeguard: Safeguard,
+    pub queues: BTreeSet<QueueName>,
     /// The policies that provide it now, with its keys.
     sources: BTreeMap<PolicyName, Keys>,
     /// Not so if the broker chooses among policies, or if a queue's own arguments are unknown.
@@ -73,7 +73,7 @@ pub(crate) struct Lapse {
 
 impl Lapse {
     /// Its sentence, without the names of the queues.
-    pub(crate) fn headline(&self) -> String {
+    pub fn headline(&self) -> String {
         let verb = match (self.is_certain, self.queues.len()) {
             (false, _) => "may lose",
             (true, 1) => "loses",
@@ -106,8 +106,8 @@ impl Lapse {
 
 /// A policy to set instead, with which fewer queues lose a safeguard.
 #[derive(Debug, Clone)]
-pub(crate) struct KeptKeys {
-    pub(crate) rule: PolicyRule,
+pub struct KeptKeys {
+    pub rule: PolicyRule,
     keys: Keys,
     /// How many queues it no longer applies to, because their type does not support these keys.
     skipped: usize,
@@ -132,13 +132,14 @@ impl fmt::Display for KeptKeys {
 
 /// What a change of one policy does to the safeguards of queues.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Exposure {
-    pub(crate) lapses: Vec<Lapse>,
-    pub(crate) kept: Option<KeptKeys>,
+pub struct Exposure {
+    pub lapses: Vec<Lapse>,
+    pub kept: Option<KeptKeys>,
 }
 
 /// The safeguards that the queues of one virtual host have now.
-pub(crate) struct Safeguards<'a> {
+#[derive(Debug)]
+pub struct Safeguards<'a> {
     policies: Policies,
     operators: Policies,
     rows: &'a [QueueRow],
@@ -148,12 +149,7 @@ pub(crate) struct Safeguards<'a> {
 }
 
 impl<'a> Safeguards<'a> {
-    pub(crate) fn new(
-        model: &'a Model,
-        vhost: &VhostName,
-        rows: &'a [QueueRow],
-        now: Moment,
-    ) -> Self {
+    pub fn new(model: &'a Model, vhost: &VhostName, rows: &'a [QueueRow], now: Moment) -> Self {
         let known = model.policies.last().map_or(&[][..], Vec::as_slice);
         let reports = model
             .vhost_report(vhost)
@@ -175,13 +171,13 @@ impl<'a> Safeguards<'a> {
         }
     }
 
-    pub(crate) fn after_setting(&self, rule: &PolicyRule) -> Exposure {
+    pub fn after_setting(&self, rule: &PolicyRule) -> Exposure {
         let lapses = self.lapses(&self.policies.with(rule));
         let kept = self.keep(rule, rule.definition.keys(), &lapses);
         Exposure { lapses, kept }
     }
 
-    pub(crate) fn after_clearing(&self, name: &PolicyName) -> Exposure {
+    pub fn after_clearing(&self, name: &PolicyName) -> Exposure {
         let lapses = self.lapses(&self.policies.without(name));
         let kept = self.policies.named(name).and_then(|rule| {
             let kept = self.keep(rule, Keys::new(), &lapses)?;

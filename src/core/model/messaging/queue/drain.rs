@@ -1,13 +1,13 @@
 //! Why a queue does not drain: one answer from the brokers' samples and logs, for the findings and for the
 //! queue's details. Each cause has evidence that rules out the others.
 
-pub(crate) mod balance;
-pub(crate) mod consumer;
+pub mod balance;
+pub mod consumer;
 mod history;
-pub(crate) mod past;
+pub mod past;
 mod reported;
 
-pub(crate) use history::{Pace, Repeats};
+pub use history::{Pace, Repeats};
 pub(crate) use reported::Reported;
 
 use super::stalled::STALLS;
@@ -30,7 +30,7 @@ const BRIEF: u64 = 20;
 
 /// Why messages wait.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Obstacle {
+pub enum Obstacle {
     NoConsumer,
     /// The broker keeps closing the channels or connections of its consumers.
     TurnedAway(Box<ClientError>),
@@ -48,7 +48,7 @@ pub(crate) enum Obstacle {
 
 /// What has lasted long enough to be reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Symptom {
+pub enum Symptom {
     Deserted,
     Looping,
     Stalled,
@@ -57,17 +57,17 @@ pub(crate) enum Symptom {
 
 /// A queue that does not drain.
 #[derive(Debug, Clone)]
-pub(crate) struct Undrained<'a> {
-    pub(crate) queue: Cow<'a, QueueFlow>,
-    pub(crate) obstacle: Obstacle,
+pub struct Undrained<'a> {
+    pub queue: Cow<'a, QueueFlow>,
+    pub obstacle: Obstacle,
     /// `None` while it may still be normal.
-    pub(crate) symptom: Option<Symptom>,
+    pub symptom: Option<Symptom>,
     /// For how long no message has been finished, at least.
-    pub(crate) waited: Duration,
+    pub waited: Duration,
     /// Messages per second, lately.
-    pub(crate) growth: f64,
+    pub growth: f64,
     /// The redeliveries since the last acknowledgement.
-    pub(crate) redelivered: u64,
+    pub redelivered: u64,
     /// Whether only an earlier report keeps the symptom.
     is_carried: bool,
 }
@@ -85,13 +85,13 @@ struct Case<'a> {
 }
 
 impl QueueFlow {
-    pub(crate) fn has_uncounted_consumers(&self) -> bool {
+    pub fn has_uncounted_consumers(&self) -> bool {
         self.close_look
             .as_ref()
             .is_some_and(|look| look.has_uncounted_consumers)
     }
 
-    pub(crate) fn clients(&self) -> &[ConsumingClient] {
+    pub fn clients(&self) -> &[ConsumingClient] {
         self.close_look.as_ref().map_or(&[], |look| &look.clients)
     }
 
@@ -114,12 +114,12 @@ impl QueueFlow {
     }
 
     /// A queue whose messages have their own TTL looks like one whose consumer has never got in.
-    pub(crate) fn may_delay(&self) -> bool {
+    pub fn may_delay(&self) -> bool {
         self.is_unread() && self.settings().dead_letter.is_some()
     }
 
     /// Whether its last minutes are reason enough to ask the broker for more.
-    pub(crate) fn deserves_close_look(&self) -> bool {
+    pub fn deserves_close_look(&self) -> bool {
         let history = History::by_minute(self);
         let is_used = self.was_consumed || self.figures.consumers > Some(0);
         let ready = self.minutes.ready.tail(2);
@@ -359,9 +359,10 @@ impl Case<'_> {
     }
 }
 
+#[doc(hidden)]
 impl Model {
     /// The sampled queues. One poll that fails, as while a member stops, ends no finding.
-    pub(crate) fn sampled_queues(&self, now: Moment) -> &[QueueFlow] {
+    pub fn sampled_queues(&self, now: Moment) -> &[QueueFlow] {
         let limit = freshness_limit(SourceKind::Flow);
         let is_fresh = self.flow.age(now).is_some_and(|age| age <= limit);
         let flow = self.flow.last().filter(|_| is_fresh);
@@ -369,7 +370,7 @@ impl Model {
     }
 
     /// Every sampled queue that does not drain, whether or not that is still normal.
-    pub(crate) fn undrained_queues(&self, now: Moment) -> Vec<Undrained<'_>> {
+    pub fn undrained_queues(&self, now: Moment) -> Vec<Undrained<'_>> {
         let queues = self.sampled_queues(now);
         if queues.is_empty() {
             return Vec::new();
@@ -383,7 +384,7 @@ impl Model {
     }
 
     /// Why the queue of this row, which is newer than the samples, does not drain.
-    pub(crate) fn why_undrained(&self, row: &QueueRow, now: Moment) -> Option<Undrained<'_>> {
+    pub fn why_undrained(&self, row: &QueueRow, now: Moment) -> Option<Undrained<'_>> {
         let mut sampled = self.sampled_queues(now).iter();
         let mut queue = sampled
             .find(|it| it.name == row.name && it.vhost == row.vhost)?

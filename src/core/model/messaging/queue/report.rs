@@ -43,7 +43,8 @@ pub struct QueueReport {
 
 impl QueueReport {
     /// Whether a consumer has no channel, so that the broker does not count what it takes.
-    pub(crate) fn has_uncounted_consumers(&self) -> bool {
+    #[doc(hidden)]
+    pub fn has_uncounted_consumers(&self) -> bool {
         self.consumers
             .iter()
             .flatten()

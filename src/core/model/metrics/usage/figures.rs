@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 /// Rates are per second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Figure {
+pub enum Figure {
     Publishes,
     Deliveries,
     Redeliveries,
@@ -36,7 +36,7 @@ pub(crate) enum Figure {
 
 /// The figures that are not zero.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Figures(Vec<(Figure, f64)>);
+pub struct Figures(Vec<(Figure, f64)>);
 
 #[expect(
     clippy::cast_possible_truncation,
@@ -50,7 +50,7 @@ pub(super) fn rounded(value: f64) -> u64 {
 impl Figure {
     /// Roughly how many reductions one of them costs, or is worth beside those that do. Connections, channels and
     /// declarations were measured on 4.3; the others only decide what is said first.
-    pub(crate) const fn weight(self) -> f64 {
+    pub const fn weight(self) -> f64 {
         match self {
             Self::NewConnections => 21_000.0,
             Self::Declarations
@@ -93,18 +93,18 @@ impl Figure {
 }
 
 impl Figures {
-    pub(crate) fn get(&self, figure: Figure) -> f64 {
+    pub fn get(&self, figure: Figure) -> f64 {
         self.0
             .iter()
             .find(|(own, _)| *own == figure)
             .map_or(0.0, |(_, value)| *value)
     }
 
-    pub(crate) fn count(&self, figure: Figure) -> u64 {
+    pub fn count(&self, figure: Figure) -> u64 {
         rounded(self.get(figure))
     }
 
-    pub(crate) fn add(&mut self, figure: Figure, value: f64) {
+    pub fn add(&mut self, figure: Figure, value: f64) {
         if value <= 0.0 {
             return;
         }
@@ -115,7 +115,7 @@ impl Figures {
     }
 
     /// Drops what a queue shares with the client that uses it.
-    pub(crate) fn keep_contents(&mut self) {
+    pub fn keep_contents(&mut self) {
         self.0.retain(|(figure, _)| {
             matches!(
                 figure,
@@ -124,7 +124,7 @@ impl Figures {
         });
     }
 
-    pub(crate) fn add_all(&mut self, other: &Self) {
+    pub fn add_all(&mut self, other: &Self) {
         other
             .0
             .iter()

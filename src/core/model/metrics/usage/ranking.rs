@@ -17,22 +17,22 @@ const ONE_MONITOR: f64 = 1_000_000.0;
 const BUSY_CALLER: u8 = 25;
 
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct UsageRow {
-    pub(crate) subject: Subject,
-    pub(crate) part: Option<Part>,
-    pub(crate) name: Shown,
+pub struct UsageRow {
+    pub subject: Subject,
+    pub part: Option<Part>,
+    pub name: Shown,
     /// The user of an application, or the virtual host of a queue.
-    pub(crate) scope: Option<Shown>,
-    pub(crate) nodes: BTreeSet<NodeName>,
+    pub scope: Option<Shown>,
+    pub nodes: BTreeSet<NodeName>,
     /// In percent of the work that is known.
-    pub(crate) share: Option<f64>,
-    pub(crate) memory: Option<u64>,
+    pub share: Option<f64>,
+    pub memory: Option<u64>,
     /// Whether its memory is only a lower bound, from the numbers of its connections, channels and consumers.
-    pub(crate) may_hold_more: bool,
-    pub(crate) figures: Figures,
-    pub(crate) doing: String,
+    pub may_hold_more: bool,
+    pub figures: Figures,
+    pub doing: String,
     /// The connection that holds most, with its bytes.
-    pub(crate) largest: Option<(u64, Shown)>,
+    pub largest: Option<(u64, Shown)>,
     /// The address that kept the management API busiest, with its percent of the time.
     pub(crate) caller: Option<(u8, Shown)>,
     work: Option<f64>,
@@ -83,16 +83,16 @@ impl UsageRow {
         }
     }
 
-    pub(crate) fn is_application(&self) -> bool {
+    pub fn is_application(&self) -> bool {
         matches!(self.subject, Subject::Application(_))
     }
 
     /// Whether its work is enough to matter, whatever its share: roughly a twentieth of a core.
-    pub(crate) fn is_heavy(&self) -> bool {
+    pub fn is_heavy(&self) -> bool {
         self.work >= Some(200_000.0)
     }
 
-    pub(crate) fn is_upkeep(&self) -> bool {
+    pub fn is_upkeep(&self) -> bool {
         self.part.is_some_and(Part::is_upkeep)
             || (self.part == Some(Part::Api)
                 && self.caller.is_none()
@@ -110,7 +110,7 @@ impl UsageRow {
             .unwrap_or_default()
     }
 
-    pub(crate) fn kind(&self) -> &'static str {
+    pub fn kind(&self) -> &'static str {
         match self.part {
             None if !self.is_application() => "queue",
             None | Some(Part::BriefClients) => "application",

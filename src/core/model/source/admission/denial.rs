@@ -21,7 +21,7 @@ const SHORTEST_SILENCE: Duration = Duration::from_secs(20);
 /// Why a broker refused a client.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Reason {
+pub enum Reason {
     /// The user is unknown, or the password wrong.
     Password(Shown),
     /// The user may only connect from the broker's own host.
@@ -42,16 +42,16 @@ pub(crate) enum Reason {
 
 /// The refusals with one reason.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Denial {
-    pub(crate) reason: Reason,
-    pub(crate) count: u64,
+pub struct Denial {
+    pub reason: Reason,
+    pub count: u64,
     /// The ages of the first and the last one when the log was read.
-    pub(crate) first: Duration,
-    pub(crate) last: Duration,
+    pub first: Duration,
+    pub last: Duration,
     /// The address of the last client, or of its load balancer.
-    pub(crate) peer: Option<Shown>,
+    pub peer: Option<Shown>,
     /// The last one, in the broker's words.
-    pub(crate) line: Shown,
+    pub line: Shown,
 }
 
 /// The latest login of a user to a virtual host.
@@ -141,7 +141,7 @@ impl Reason {
         })
     }
 
-    pub(crate) const fn vhost(&self) -> Option<&VhostName> {
+    pub const fn vhost(&self) -> Option<&VhostName> {
         if let Self::Vhost(_, vhost)
         | Self::NoVhost(vhost)
         | Self::Resource(_, vhost)
@@ -153,7 +153,7 @@ impl Reason {
         }
     }
 
-    pub(crate) const fn user(&self) -> Option<&Shown> {
+    pub const fn user(&self) -> Option<&Shown> {
         let (Self::Password(user)
         | Self::Loopback(user)
         | Self::Vhost(user, _)
@@ -192,7 +192,7 @@ impl Denial {
     }
 
     /// Whether they are many, and the next one is not overdue.
-    pub(crate) fn goes_on(&self) -> bool {
+    pub fn goes_on(&self) -> bool {
         let gaps = u32::try_from(self.count.saturating_sub(1)).unwrap_or(u32::MAX);
         let usual = self.first.saturating_sub(self.last) / gaps.max(1);
         self.count >= REPEATED && self.last <= usual.saturating_mul(MISSED).max(SHORTEST_SILENCE)
@@ -201,21 +201,22 @@ impl Denial {
 
 /// Refusals that go on, summed over the members.
 #[derive(Debug)]
-pub(crate) struct Ongoing<'m> {
-    pub(crate) denial: Denial,
+pub struct Ongoing<'m> {
+    pub denial: Denial,
     /// Empty for a log that the operator gave.
-    pub(crate) hosts: Vec<&'m HostName>,
+    pub hosts: Vec<&'m HostName>,
     /// The age of the last one now.
-    pub(crate) age: Duration,
+    pub age: Duration,
 }
 
+#[doc(hidden)]
 impl Model {
     /// The refusals that go on, the most frequent first.
-    pub(crate) fn ongoing_denials(&self, now: Moment) -> Vec<Ongoing<'_>> {
+    pub fn ongoing_denials(&self, now: Moment) -> Vec<Ongoing<'_>> {
         Self::denials_in(self.broker_logs(now))
     }
 
-    pub(crate) fn denials_in(logs: Vec<ReadLog<'_>>) -> Vec<Ongoing<'_>> {
+    pub fn denials_in(logs: Vec<ReadLog<'_>>) -> Vec<Ongoing<'_>> {
         let mut all: BTreeMap<&Reason, Ongoing<'_>> = BTreeMap::new();
         let mut grants = Vec::new();
         for ReadLog { host, tally, delay } in logs {

@@ -19,26 +19,26 @@ const QUIET: Duration = Duration::from_secs(5);
 /// A port on which the broker or HAProxy speaks TLS.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TlsListener {
-    pub(crate) program: Program,
+    pub program: Program,
     /// `amqp`, `mqtt`, `management`, …
     protocol: Shown,
-    pub(crate) port: u16,
-    pub(crate) file: Option<Shown>,
+    pub port: u16,
+    pub file: Option<Shown>,
     /// What the file holds.
-    pub(crate) held: Option<Certificate>,
+    pub held: Option<Certificate>,
     /// Whether the file is newer than the program's process.
     is_changed: bool,
     /// How long before the report it changed, if it is newer.
     #[serde(default)]
     changed_ago: Option<Duration>,
     /// What a handshake showed.
-    pub(crate) served: Option<Certificate>,
-    pub(crate) key: Option<Key>,
+    pub served: Option<Certificate>,
+    pub key: Option<Key>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Certificate {
-    pub(crate) valid: Validity,
+pub struct Certificate {
+    pub valid: Validity,
     fingerprint: Shown,
 }
 
@@ -46,7 +46,7 @@ pub(crate) struct Certificate {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::EnumString)]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-pub(crate) enum Key {
+pub enum Key {
     Matches,
     Differs,
     /// The program cannot read it, or its certificate.
@@ -100,17 +100,17 @@ impl TlsListener {
         }
     }
 
-    pub(crate) fn is_for_clients(&self) -> bool {
+    pub fn is_for_clients(&self) -> bool {
         self.protocol.raw() != "management"
     }
 
     /// The dates that clients see; without a handshake, those of the file.
-    pub(crate) fn validity(&self) -> Option<Validity> {
+    pub fn validity(&self) -> Option<Validity> {
         Some(self.served.as_ref().or(self.held.as_ref())?.valid)
     }
 
     /// Whether its file is valid now and has another certificate than the one that it serves.
-    pub(crate) fn is_renewed(&self, now: Moment) -> bool {
+    pub fn is_renewed(&self, now: Moment) -> bool {
         let is_valid = |it: &Certificate| it.valid.lapse(now.wall).is_none();
         self.served.is_some()
             && self.served != self.held
@@ -124,6 +124,7 @@ impl TlsListener {
     }
 }
 
+#[doc(hidden)]
 impl Model {
     /// HAProxy may serve other applications too.
     fn is_of_brokers(&self, host: &HostName, listener: &TlsListener) -> bool {
@@ -135,7 +136,7 @@ impl Model {
 
     /// Whether the broker serves a certificate that was just renewed, and the last failed handshake, `failed`
     /// ago, came before that. The time of a reload is not known, so a later login or a pause counts too.
-    pub(crate) fn has_renewed_since(&self, host: &HostName, failed: Duration, now: Moment) -> bool {
+    pub fn has_renewed_since(&self, host: &HostName, failed: Duration, now: Moment) -> bool {
         let mut listeners = self.tls_listeners(host, now);
         listeners.retain(|it| it.program == Program::Broker);
         let is_loaded = |it: &&TlsListener| it.served.is_some() && it.served == it.held;
@@ -154,14 +155,14 @@ impl Model {
     }
 
     /// Whether a file of this host leaves open what a listener serves.
-    pub(crate) fn doubts_certificates(&self, host: &HostName, now: Moment) -> bool {
+    pub fn doubts_certificates(&self, host: &HostName, now: Moment) -> bool {
         let report = self.admission(host, now);
         let mut listeners = report.iter().flat_map(|it| &it.listeners);
         listeners.any(|it| self.is_of_brokers(host, it) && it.is_doubtful(now))
     }
 
     /// The listeners of a host after a handshake with each.
-    pub(crate) fn examined_listeners(
+    pub fn examined_listeners(
         &self,
         host: &HostName,
         now: Moment,
@@ -172,7 +173,7 @@ impl Model {
     }
 
     /// The listeners of a host, with the handshakes if those are needed and known.
-    pub(crate) fn tls_listeners(&self, host: &HostName, now: Moment) -> Vec<&TlsListener> {
+    pub fn tls_listeners(&self, host: &HostName, now: Moment) -> Vec<&TlsListener> {
         if self.doubts_certificates(host, now)
             && let Ok(examined) = self.examined_listeners(host, now)
         {

@@ -20,29 +20,29 @@ const STAMP: &str = "[0-9]{4}-[0-9]{2}-[0-9]{2}[ T][0-9:.]{8,18}(?:Z|[-+][0-9]{2
 const QUOTES: [char; 3] = ['\'', '"', '{'];
 
 /// Compiles a pattern that is part of the program.
-pub(crate) fn pattern(text: &str) -> Regex {
+pub fn pattern(text: &str) -> Regex {
     Regex::new(text).expect("a constant pattern")
 }
 
 /// An entry, with its secrets hidden.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Entry {
-    pub(crate) at: Option<Timestamp>,
+pub struct Entry {
+    pub at: Option<Timestamp>,
     /// `None` if the broker wrote to the journal, which keeps the level apart.
-    pub(crate) level: Option<Level>,
+    pub level: Option<Level>,
     /// The Erlang process that wrote it.
-    pub(crate) process: String,
+    pub process: String,
     /// Without empty ones.
-    pub(crate) lines: Vec<String>,
+    pub lines: Vec<String>,
     /// How many similar entries it stands for.
-    pub(crate) count: u64,
+    pub count: u64,
 }
 
 /// Takes lines, and gives entries.
 #[derive(Debug, Default)]
-pub(crate) struct EntryReader {
+pub struct EntryReader {
     /// For times without an offset, as 3.8 writes them.
-    pub(crate) zone: Option<TimeZone>,
+    pub zone: Option<TimeZone>,
     /// How many entries the next one stands for.
     pub(crate) next_count: Option<u64>,
     entries: Vec<Entry>,
@@ -57,16 +57,16 @@ pub(crate) struct Envelope {
 
 impl EntryReader {
     /// The entries since the last call.
-    pub(crate) fn take(&mut self) -> Vec<Entry> {
+    pub fn take(&mut self) -> Vec<Entry> {
         std::mem::take(&mut self.entries)
     }
 
     /// The same without the last one, which may get more lines.
-    pub(crate) fn take_complete(&mut self) -> impl Iterator<Item = Entry> {
+    pub fn take_complete(&mut self) -> impl Iterator<Item = Entry> {
         self.entries.drain(..self.entries.len().saturating_sub(1))
     }
 
-    pub(crate) fn read(&mut self, line: &str) {
+    pub fn read(&mut self, line: &str) {
         self.read_in(Envelope::default(), line);
     }
 
@@ -197,7 +197,7 @@ impl EntryReader {
 
 impl Entry {
     /// In the journal a broker's entry has no head.
-    pub(crate) fn is_brokers(&self) -> bool {
+    pub fn is_brokers(&self) -> bool {
         self.process.starts_with('<')
             || self.lines.iter().any(|line| {
                 line.contains("<0.") || line.contains("RabbitMQ ") && line.contains("Erlang")
@@ -212,7 +212,7 @@ impl Entry {
 }
 
 /// The first characters of a text, and a mark if there were more.
-pub(crate) fn cut(text: &str, characters: usize) -> String {
+pub fn cut(text: &str, characters: usize) -> String {
     match text.char_indices().nth(characters) {
         Some((end, _)) => format!("{}…", text.split_at(end).0),
         None => text.to_owned(),

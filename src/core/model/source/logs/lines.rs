@@ -28,7 +28,7 @@ struct Reader {
 }
 
 /// `None` if the output has no end.
-pub(crate) fn read(text: &str) -> Option<LogPage> {
+pub fn read(text: &str) -> Option<LogPage> {
     let mut reader = Reader::default();
     let mut is_whole = false;
     for line in text.lines() {
@@ -291,11 +291,11 @@ mod tests {
     const RECORDED: [(&str, &str); 2] = [
         (
             "3.10",
-            include_str!("../../../../tests/fixtures/3.10/logs.txt"),
+            include_str!("../../../../../tests/fixtures/3.10/logs.txt"),
         ),
         (
             "4.3",
-            include_str!("../../../../tests/fixtures/4.3/logs.txt"),
+            include_str!("../../../../../tests/fixtures/4.3/logs.txt"),
         ),
     ];
 

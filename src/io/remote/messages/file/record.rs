@@ -20,7 +20,7 @@ pub(crate) type Origin<'a> = (&'a VhostName, Option<&'a QueueName>, &'a ExportFi
 
 /// A line. Only a body is required, so that a person can write one.
 #[derive(Debug, Default, Serialize)]
-pub(crate) struct Record {
+pub struct Record {
     format: Option<u64>,
     exported: Option<String>,
     vhost: Option<String>,
@@ -80,7 +80,7 @@ properties! {
 
 impl Record {
     /// A message without properties.
-    pub(crate) fn new(
+    pub fn new(
         (vhost, queue, file): Origin<'_>,
         (exchange, key): (String, String),
         body: &[u8],

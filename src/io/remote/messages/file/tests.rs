@@ -11,7 +11,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-const FORMAT_1: &str = include_str!("../../../../tests/fixtures/messages/format-1.jsonl");
+const FORMAT_1: &str = include_str!("../../../../../tests/fixtures/messages/format-1.jsonl");
 
 fn origin(path: &Path, exported: &str) -> (MessageMove, ExportFile) {
     let call = json!({ "vhost": "/", "from": "orders", "to": "own_queue", "count": 1 });

@@ -103,7 +103,8 @@ fn copy_hints(
 
 impl Answers {
     /// The answers without the path that a form proposes, which differs each time.
-    pub(crate) fn without_copy(&self) -> Self {
+    #[doc(hidden)]
+    pub fn without_copy(&self) -> Self {
         self.without(SAVE.key)
     }
 }

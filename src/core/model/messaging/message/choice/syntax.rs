@@ -16,7 +16,7 @@ const REASONS: [&str; 4] = ["rejected", "expired", "maxlen", "delivery_limit"];
 
 /// Why a filter is refused.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum FilterError {
+pub enum FilterError {
     #[error("say what to look for; an empty value is written =\"\"")]
     Empty,
     #[error("it has ! twice")]

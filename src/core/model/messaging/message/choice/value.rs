@@ -5,7 +5,7 @@ use std::fmt;
 
 /// Whether a message matches. Of several values, the greatest verdict counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Verdict {
+pub enum Verdict {
     No,
     Unknown(Doubt),
     Yes,
@@ -13,7 +13,7 @@ pub(crate) enum Verdict {
 
 /// Why a message cannot be judged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
-pub(crate) enum Doubt {
+pub enum Doubt {
     #[strum(to_string = "not UTF-8 text")]
     Binary,
     #[strum(to_string = "body not decodable")]
@@ -70,7 +70,7 @@ impl From<bool> for Verdict {
 
 /// A property, a header, or a part of a JSON body.
 #[derive(Debug, Clone)]
-pub(crate) enum Value {
+pub enum Value {
     Text(String),
     /// A string that is not UTF-8, as far as it is readable.
     Binary(String),
@@ -84,14 +84,14 @@ pub(crate) enum Value {
 }
 
 impl Value {
-    pub(crate) fn from_bytes(bytes: &[u8]) -> Self {
+    pub fn from_bytes(bytes: &[u8]) -> Self {
         match str::from_utf8(bytes) {
             Ok(text) => Self::Text(text.to_owned()),
             Err(_) => Self::Binary(String::from_utf8_lossy(bytes).into_owned()),
         }
     }
 
-    pub(crate) fn number(number: impl fmt::Display) -> Self {
+    pub fn number(number: impl fmt::Display) -> Self {
         Self::Number(number.to_string())
     }
 

@@ -13,7 +13,7 @@ use std::fmt;
 
 /// Some routing keys.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(crate) enum Selector {
+pub enum Selector {
     Any,
     Key(String),
     Pattern(String),
@@ -45,9 +45,9 @@ impl Selector {
 
 /// Some of the messages to an exchange.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(crate) struct Address {
-    pub(crate) exchange: String,
-    pub(crate) selector: Selector,
+pub struct Address {
+    pub exchange: String,
+    pub selector: Selector,
     /// The least headers that they have; `None` for any.
     pub(super) headers: Option<Map<String, Value>>,
 }

@@ -13,7 +13,7 @@ use std::collections::HashSet;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Edit {
+pub enum Edit {
     Bind(BindingRow),
     Unbind(BindingRow),
     DeclareExchange(ExchangeRow),
@@ -24,18 +24,18 @@ pub(crate) enum Edit {
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct QueueDeclaration {
-    pub(crate) vhost: VhostName,
-    pub(crate) name: QueueName,
-    pub(crate) arguments: Keys,
-    pub(crate) is_transient: bool,
-    pub(crate) is_auto_delete: bool,
+pub struct QueueDeclaration {
+    pub vhost: VhostName,
+    pub name: QueueName,
+    pub arguments: Keys,
+    pub is_transient: bool,
+    pub is_auto_delete: bool,
     /// The member of a classic queue.
-    pub(crate) node: Option<NodeName>,
+    pub node: Option<NodeName>,
 }
 
 impl QueueDeclaration {
-    pub(crate) fn durable(vhost: &VhostName, name: &QueueName, arguments: &Keys) -> Self {
+    pub fn durable(vhost: &VhostName, name: &QueueName, arguments: &Keys) -> Self {
         Self {
             vhost: vhost.clone(),
             name: name.clone(),
@@ -46,7 +46,7 @@ impl QueueDeclaration {
         }
     }
 
-    pub(crate) fn from_report(name: &QueueName, report: &QueueReport) -> Self {
+    pub fn from_report(name: &QueueName, report: &QueueReport) -> Self {
         let facts = &report.facts;
         let mut declaration = Self {
             is_transient: facts.durable == Some(false),
@@ -68,7 +68,7 @@ impl QueueDeclaration {
         declaration
     }
 
-    pub(crate) fn queue_type(&self) -> QueueType {
+    pub fn queue_type(&self) -> QueueType {
         match self
             .arguments
             .get("x-queue-type")
@@ -98,7 +98,7 @@ impl QueueDeclaration {
 
 impl VhostReport {
     /// Returns the auto-delete exchanges that the broker deletes besides.
-    pub(crate) fn apply(&mut self, edits: &[Edit]) -> Vec<String> {
+    pub fn apply(&mut self, edits: &[Edit]) -> Vec<String> {
         let mut vanished = Vec::new();
         for edit in edits {
             let mut unbound = self.apply_one(edit);
@@ -150,7 +150,7 @@ impl VhostReport {
     }
 
     /// The edits that remove the bindings which `edits` add, and bring back whatever goes. Taps count as ended.
-    pub(crate) fn reversal(&self, edits: &[Edit]) -> Vec<Edit> {
+    pub fn reversal(&self, edits: &[Edit]) -> Vec<Edit> {
         let mut before = self.clone();
         before
             .bindings
@@ -190,7 +190,7 @@ impl VhostReport {
         back
     }
 
-    pub(crate) fn has(&self, object: &Bound) -> bool {
+    pub fn has(&self, object: &Bound) -> bool {
         match object {
             Bound::Queue(queue) => self.queues.iter().any(|(name, _)| name == queue),
             Bound::Exchange(name) => self.exchange(name).is_some(),
@@ -199,7 +199,7 @@ impl VhostReport {
 }
 
 impl Edit {
-    pub(crate) fn new_binding(&self) -> Option<&BindingRow> {
+    pub fn new_binding(&self) -> Option<&BindingRow> {
         let Self::Bind(binding) = self else {
             return None;
         };
@@ -209,7 +209,7 @@ impl Edit {
 
 impl Object {
     /// The edit that creates it, if it is a queue, an exchange or a binding.
-    pub(crate) fn edit(&self) -> Option<Edit> {
+    pub fn edit(&self) -> Option<Edit> {
         let arguments = self
             .fields
             .get("arguments")

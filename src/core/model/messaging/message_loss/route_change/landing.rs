@@ -12,7 +12,7 @@ use crate::model::vhost::{Bound, is_tap};
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum End {
+pub enum End {
     Kept,
     /// A queue is full or down, so their publisher gets no confirm.
     Refused,
@@ -25,12 +25,12 @@ pub(crate) enum End {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Landing {
-    pub(crate) end: End,
+pub struct Landing {
+    pub end: End,
     /// The queues that are offered any of them.
-    pub(crate) queues: BTreeSet<QueueName>,
+    pub queues: BTreeSet<QueueName>,
     /// Those of them that are full or down.
-    pub(crate) refusing: BTreeSet<QueueName>,
+    pub refusing: BTreeSet<QueueName>,
 }
 
 impl Landing {
@@ -43,12 +43,12 @@ impl Landing {
     }
 
     /// Its queues that `other` lacks.
-    pub(crate) fn beyond<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = &'a QueueName> {
+    pub fn beyond<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = &'a QueueName> {
         self.queues.difference(&other.queues)
     }
 
     /// Whether a sender that awaits confirms still has these messages.
-    pub(crate) fn holds_sender_up(&self) -> bool {
+    pub fn holds_sender_up(&self) -> bool {
         self.end == End::Closed || !self.refusing.is_empty()
     }
 }
@@ -69,7 +69,7 @@ impl Topology {
     }
 
     /// The queues that are down, on a release that then omits their bindings from every list.
-    pub(crate) fn hidden_queues(&self) -> Vec<QueueName> {
+    pub fn hidden_queues(&self) -> Vec<QueueName> {
         let omits = self
             .series
             .is_none_or(|series| Feature::UnroutesDownQueues.is_in(series));

@@ -96,7 +96,7 @@ fn shovels() -> Subject {
 }
 
 /// What a forecast reads besides the virtual host itself, given what is known so far.
-pub(crate) fn traffic_subjects(model: &Model, vhost: &VhostName) -> Vec<Subject> {
+pub fn traffic_subjects(model: &Model, vhost: &VhostName) -> Vec<Subject> {
     let may_list = model
         .user
         .last()

@@ -15,7 +15,7 @@ const WINDOWS: [usize; 4] = [30, 12, 6, 3];
 
 /// How messages leave a queue without being consumed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Exit {
+pub enum Exit {
     DeliveryLimit(u64),
     Rejected,
     Overflow,
@@ -26,24 +26,24 @@ pub(crate) enum Exit {
 }
 
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Deficit {
-    pub(crate) missing: u64,
-    pub(crate) finished: u64,
-    pub(crate) redelivered: u64,
+pub struct Deficit {
+    pub missing: u64,
+    pub finished: u64,
+    pub redelivered: u64,
     /// The time of these counts, in seconds.
-    pub(crate) span: u64,
+    pub span: u64,
     /// For how many seconds it has lasted, at least.
-    pub(crate) since: u64,
+    pub since: u64,
     /// Whether consumers finished all messages before that.
-    pub(crate) is_new: bool,
-    pub(crate) exit: Exit,
+    pub is_new: bool,
+    pub exit: Exit,
 }
 
 /// A backlog that has only grown.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Backlog {
-    pub(crate) seconds: u64,
-    pub(crate) grown: u64,
+pub struct Backlog {
+    pub seconds: u64,
+    pub grown: u64,
 }
 
 impl Wait<'_> {
@@ -169,18 +169,18 @@ impl QueueFlow {
             })
     }
 
-    pub(crate) fn uncounted_backlog(&self) -> Option<Backlog> {
+    pub fn uncounted_backlog(&self) -> Option<Backlog> {
         self.lacks_rates().then(|| self.backlog())?
     }
 
     /// What has piled up in a queue that nobody has ever consumed.
-    pub(crate) fn unread_backlog(&self) -> Option<Backlog> {
+    pub fn unread_backlog(&self) -> Option<Backlog> {
         (self.is_unread() && !self.is_meant_to_fill() && !self.is_offline_session())
             .then(|| self.backlog())?
     }
 
     /// Messages per second, if its backlog has grown in nearly every step of the last minute.
-    pub(crate) fn recent_growth(&self) -> Option<f64> {
+    pub fn recent_growth(&self) -> Option<f64> {
         let ready = &self.close_look.as_ref()?.recent.ready;
         let grown = ready.0.last()?.checked_sub(*ready.tail(6).first()?)?;
         let is_steady = ready
@@ -230,7 +230,8 @@ impl Model {
     }
 
     /// The messages that keep leaving this queue without being consumed.
-    pub(crate) fn deficit(&self, queue: &QueueFlow, now: Moment) -> Option<Deficit> {
+    #[doc(hidden)]
+    pub fn deficit(&self, queue: &QueueFlow, now: Moment) -> Option<Deficit> {
         if !queue.is_work_queue() || queue.lacks_rates() || queue.stuck_letters > 0 {
             return None;
         }

@@ -12,24 +12,25 @@ const MANY: u64 = 100;
 
 /// A consumer that holds messages and acknowledges none, while others do.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct StalledConsumer {
+pub struct StalledConsumer {
     #[serde(flatten)]
-    pub(crate) client: ConsumingClient,
+    pub client: ConsumingClient,
     #[serde(default)]
-    pub(crate) held: u64,
+    pub held: u64,
     #[serde(default)]
-    pub(crate) seconds: u64,
+    pub seconds: u64,
 }
 
 /// The figures of a consumer's channel.
-pub(crate) struct ConsumerSamples {
-    pub(crate) delivered: Series,
-    pub(crate) acknowledged: Series,
-    pub(crate) held: u64,
+#[derive(Debug)]
+pub struct ConsumerSamples {
+    pub delivered: Series,
+    pub acknowledged: Series,
+    pub held: u64,
     /// Zero for no limit.
-    pub(crate) prefetch: u64,
+    pub prefetch: u64,
     /// Celery does that for each task that it keeps for later.
-    pub(crate) adjusts_prefetch: bool,
+    pub adjusts_prefetch: bool,
 }
 
 impl ConsumerSamples {
@@ -56,7 +57,7 @@ impl ConsumerSamples {
 
     /// For how many seconds it has held messages, if that is far longer than before and the queue has `finished` others
     /// all along.
-    pub(crate) fn idle_for(&self, finished: &Series) -> Option<u64> {
+    pub fn idle_for(&self, finished: &Series) -> Option<u64> {
         let steps = self.idle_steps();
         let (acknowledged, delivered) = (self.acknowledged.rises(), self.delivered.rises());
         let earlier: Vec<(&u64, &u64)> = acknowledged.iter().zip(&delivered).skip(steps).collect();
@@ -81,7 +82,7 @@ impl ConsumerSamples {
     }
 
     /// Like `idle_for`, if it has kept taking more.
-    pub(crate) fn hoards_for(&self, finished: &Series) -> Option<u64> {
+    pub fn hoards_for(&self, finished: &Series) -> Option<u64> {
         let takes_more =
             self.delivered.increase(3) > 0 && self.delivered.increase(self.idle_steps()) >= SEVERAL;
         self.idle_for(finished)
@@ -90,7 +91,7 @@ impl ConsumerSamples {
 }
 
 impl QueueFlow {
-    pub(crate) fn may_hide_stalled_consumer(&self) -> bool {
+    pub fn may_hide_stalled_consumer(&self) -> bool {
         let held = self.minutes.unacknowledged.tail(2);
         let least = if held.first() < held.last() {
             SEVERAL

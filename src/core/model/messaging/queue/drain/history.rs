@@ -61,24 +61,24 @@ impl Wait<'_> {
 
 /// The messages that came back.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct Repeats {
+pub struct Repeats {
     /// In how many steps.
     pub(super) times: u64,
     pub(super) is_regular: bool,
-    pub(crate) count: u64,
-    pub(crate) seconds: u64,
+    pub count: u64,
+    pub seconds: u64,
     /// The usual seconds between two steps with one.
-    pub(crate) gap: u64,
+    pub gap: u64,
     /// How many other messages were finished meanwhile.
-    pub(crate) finished: u64,
+    pub finished: u64,
 }
 
 /// Messages per second.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct Pace {
-    pub(crate) finished: f64,
-    pub(crate) redelivered: f64,
-    pub(crate) growth: f64,
+pub struct Pace {
+    pub finished: f64,
+    pub redelivered: f64,
+    pub growth: f64,
 }
 
 /// The complete steps, the newest first.

@@ -13,10 +13,10 @@ const FEW: u64 = 10;
 
 /// A queue with its fine samples, and those of the hour.
 #[derive(Debug)]
-pub(crate) struct QueuePast {
-    pub(crate) queue: QueueFlow,
-    pub(crate) recent: DatedSamples,
-    pub(crate) hour: DatedSamples,
+pub struct QueuePast {
+    pub queue: QueueFlow,
+    pub recent: DatedSamples,
+    pub hour: DatedSamples,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
